@@ -10,8 +10,8 @@ use clap::{FromArgMatches, Subcommand};
 
 use crate::commands::{
     acls, bench, brokers, check, completion, configs, consume, control, down, faults, groups,
-    log_dump, logs, produce, quorum, roll, run, status, storage, topics, trace, transactions, ui,
-    up, users, wait,
+    log_dump, logs, produce, quorum, quotas, roll, run, status, storage, topics, trace,
+    transactions, ui, up, users, wait,
 };
 use crate::node::{self, NodeArgs};
 use crate::output::line;
@@ -56,6 +56,8 @@ pub enum Command {
     Acls(acls::AclsArgs),
     #[command(alias = "user")]
     Users(users::UsersArgs),
+    #[command(alias = "quota")]
+    Quotas(quotas::QuotasArgs),
     Produce(produce::ProduceArgs),
     #[command(alias = "tail")]
     Consume(consume::ConsumeArgs),
@@ -104,6 +106,7 @@ impl Command {
             Command::Configs(args) => configs::run(args),
             Command::Acls(args) => acls::run(args),
             Command::Users(args) => users::run(args),
+            Command::Quotas(args) => quotas::run(args),
             Command::Produce(args) => produce::run(args),
             Command::Consume(args) => consume::run(args),
             Command::Log(args) => log_dump::run(args),

@@ -18,6 +18,7 @@
 //! * [`metadata`]: records, the image that they fold into, and the controller's decisions.
 //! * [`broker`]: the life of a broker as the broker sees it: register, heartbeat, shut down.
 //! * [`access`]: which operations a client may perform on which resources.
+//! * [`quota`]: how much of a broker a client may use.
 //! * [`replica`]: one partition on one broker: leader, follower, ISR, high watermark, producers.
 //! * [`cleaner`]: which records compaction removes from a log.
 //! * [`trace`]: recordings of what a node's machines did, and how they are replayed.
@@ -41,6 +42,7 @@ pub mod limits;
 pub mod log;
 pub mod machine;
 pub mod metadata;
+pub mod quota;
 pub mod raft;
 pub mod replica;
 pub mod rules;

@@ -20,6 +20,15 @@ pub const MAX_RECORDS_PER_BATCH: usize = 10_000;
 /// The ACLs of a cluster, which every node has in memory: some 100,000.
 pub const MAX_ACLS_BYTES: usize = 20 * 1024 * 1024;
 
+/// Users, client ids and addresses with quotas, which every node has in memory: some 15 MB.
+pub const MAX_QUOTA_ENTITIES: usize = 50_000;
+
+/// Bytes of a user or client id in a quota: enough for the subject of a certificate.
+pub const MAX_QUOTA_NAME: usize = 512;
+
+/// Token buckets of a broker. Under a default quota each client id has one, and clients choose their ids.
+pub const MAX_QUOTA_BUCKETS: usize = 100_000;
+
 /// Decisions of one coordinator that wait while an append is in progress: seconds of work for a
 /// disk. Beyond that, clients try again.
 pub const MAX_WAITING_DECISIONS: usize = 10_000;

@@ -17,6 +17,7 @@ pub mod lag;
 pub mod limits;
 pub mod metrics;
 pub mod peer;
+pub mod quota;
 pub mod rarely;
 pub mod restore;
 mod samples;

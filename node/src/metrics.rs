@@ -29,6 +29,7 @@ use crate::config::Roles;
 use crate::held_back::HeldBack;
 use crate::lag::GroupLags;
 use crate::limits::{METRICS_CONNECTIONS, METRICS_TIME};
+use crate::quota::QuotaMetrics;
 
 /// Called when a node is healthy for the first time.
 pub type OnReady = Box<dyn FnOnce() + Send>;
@@ -46,6 +47,7 @@ pub struct Metrics {
     pub elections: Counter,
     pub peers_gone: Counter,
     pub certificate_reload_failed: Gauge,
+    pub quotas: QuotaMetrics,
     /// When the certificate of each place expires.
     certificates: Mutex<BTreeMap<String, SystemTime>>,
     /// The state behind [`Metrics::is_healthy`].
@@ -165,6 +167,7 @@ impl Metrics {
         }
         if let Some(partitions) = self.partitions.get() {
             register_partitions(&mut registry, partitions);
+            self.quotas.register(&mut registry);
         }
         registry
     }

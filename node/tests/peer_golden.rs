@@ -14,6 +14,7 @@ use kraft_model::metadata::{
     PartitionRecord, Record, Refusal, RegisterBroker, RegisterController, Request, ResourceKind,
     Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
 };
+use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_model::raft::{self, SnapshotId, Vote, VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker};
 use kraft_model::transaction::{Producer, TransactionVersion};
@@ -140,8 +141,15 @@ fn records() -> Vec<(&'static str, Record)> {
                 mechanism: ScramMechanism::Sha256,
             },
         ),
+        ("client-quota", quota()),
         ("salt-secret", Record::SaltSecret { secret: Secret::new("random") }),
     ]
+}
+
+fn quota() -> Record {
+    let (user, client_id) = (Some(Name::new(Some("ann"))), Some(Name::Default));
+    let entity = Entity { user, client_id, ip: None };
+    Record::ClientQuota { entity, kind: QuotaKind::Request, rate: Some(Rate::new(12.5)) }
 }
 
 fn acl() -> Acl {
@@ -346,8 +354,8 @@ fn the_encoding_of_messages_has_not_changed() {
 #[test]
 fn a_record_of_a_newer_release_names_what_it_needs() {
     let error = |bytes: &[u8]| record::decode(bytes).expect_err("not ours").to_string();
-    // [11, 0, null], [99, 0, null], [20, 1, null]
-    assert!(error(&[0x83, 14, 0, 0xf6]).contains("metadata.version 1 with ClientQuota"));
+    // [10, 0, null], [99, 0, null], [20, 1, null]
+    assert!(error(&[0x83, 10, 0, 0xf6]).contains("metadata.version 14 with DelegationToken"));
     assert!(error(&[0x83, 0x18, 99, 0, 0xf6]).contains("a metadata.version above 25"));
     assert!(error(&[0x83, 20, 1, 0xf6]).contains("version 1 of metadata record kind 20"));
     assert!(matches!(record::decode(&[0x83, 20, 0, 1]), Err(RecordError::Body { kind: 20, .. })));

@@ -16,6 +16,7 @@ use kraft_model::metadata::{
     OfClient, ReassignPartition, Refusal, Request, ResourceKind, Response, ScramCredential,
     ScramMechanism, SecurityProtocol, TopicCreated, TopicRef, UserChange,
 };
+use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
     PartitionEpoch, Secret, TopicId, TopicPartition,
@@ -128,8 +129,14 @@ fn requests() -> Vec<(&'static str, Request)> {
         ("alter-users", Request::AlterUsers(AlterUsers { changes, salt_secret })),
         ("create-acls", Request::CreateAcls { acls: vec![acl()] }),
         ("delete-acls", Request::DeleteAcls { filters: vec![filter] }),
+        ("alter-quotas", Request::AlterQuotas { changes: vec![quota()], validate_only: true }),
         ("of-client", Request::OfClient(Box::new(of_client))),
     ]
+}
+
+fn quota() -> QuotaChange {
+    let entity = Entity { ip: Some(Name::Default), ..Entity::default() };
+    QuotaChange { entity, rates: QuotaKind::ALL.map(|kind| (kind, None)).to_vec() }
 }
 
 fn acl() -> Acl {
@@ -178,6 +185,7 @@ fn responses() -> Vec<(&'static str, Response)> {
         ("allocate-producer-ids", Response::AllocateProducerIds(Ok(5000))),
         ("create-acls", Response::CreateAcls(vec![Ok(()), Err(refusal())])),
         ("delete-acls", Response::DeleteAcls(Ok(vec![vec![acl()], Vec::new()]))),
+        ("alter-quotas", Response::AlterQuotas(vec![Ok(()), Err(refusal())])),
         ("denied", Response::Denied(ErrorCode::TopicAuthorizationFailed)),
         ("not-controller", Response::NotController { leader: Some(NodeId(3)) }),
         ("too-large", Response::TooLarge),

@@ -14,7 +14,17 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Records", &["produce", "consume"]),
     (
         "Administration, of any Kafka cluster",
-        &["topics", "groups", "transactions", "configs", "acls", "users", "brokers", "quorum"],
+        &[
+            "topics",
+            "groups",
+            "transactions",
+            "configs",
+            "acls",
+            "users",
+            "quotas",
+            "brokers",
+            "quorum",
+        ],
     ),
     ("Proof and measurement", &["check", "trace", "log", "bench"]),
 ];

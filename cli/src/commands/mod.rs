@@ -20,6 +20,7 @@ mod named_clusters;
 mod new_cluster;
 pub mod produce;
 pub mod quorum;
+pub mod quotas;
 pub mod roll;
 pub mod run;
 mod select;

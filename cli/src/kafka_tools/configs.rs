@@ -112,7 +112,7 @@ impl Args {
         };
         found.ok_or_else(|| {
             Failure::usage("whose configuration?")
-                .next("pass --entity-type topics or brokers, and --entity-name NAME")
+                .next("pass --entity-type topics or brokers, and --entity-name NAME; for quotas use 'kraft quotas'")
         })
     }
 }
@@ -120,7 +120,7 @@ impl Args {
 fn mechanism_named(name: &str) -> Result<ScramMechanism, Failure> {
     ScramMechanism::from_name(name).ok_or_else(|| {
         Failure::usage(format!("users have no configuration '{name}'"))
-            .next("pass SCRAM-SHA-256 or SCRAM-SHA-512")
+            .next("pass SCRAM-SHA-256 or SCRAM-SHA-512; for quotas use 'kraft quotas'")
     })
 }
 

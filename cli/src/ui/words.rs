@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_model::access::Acl;
 use kraft_model::metadata::{Image, Partition, PartitionChange, Record, ResourceKind};
+use kraft_model::quota::QuotaChange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 
 use crate::verify::Decision;
@@ -72,6 +73,9 @@ impl Words<'_> {
             Record::UserScramCredential { user, .. } => format!("user {user} has a new password"),
             Record::RemoveUserScramCredential { user, mechanism } => {
                 format!("user {user} can no longer log in by {mechanism}")
+            }
+            Record::ClientQuota { entity, kind, rate } => {
+                QuotaChange { entity: entity.clone(), rates: vec![(*kind, *rate)] }.to_string()
             }
             Record::NoOp | Record::SaltSecret { .. } => return None,
             Record::AccessControlEntry(Acl { on, entry }) => {

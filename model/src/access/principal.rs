@@ -25,6 +25,11 @@ impl Principal {
         Principal::user("ANONYMOUS")
     }
 
+    /// The name without its type.
+    pub fn name(&self) -> &str {
+        self.0.split_once(':').map_or(&self.0, |(_, name)| name)
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::Acls;
 use crate::inline::Nodes;
+use crate::quota::Quotas;
 use crate::shared_map::SharedMap;
 use crate::{
     BrokerEpoch, DirectoryId, Incarnation, LeaderEpoch, NodeId, Offset, PartitionEpoch, Secret,
@@ -35,6 +36,7 @@ pub struct Image {
     /// Dynamic configuration. That of a topic is deleted with it.
     pub configs: SharedMap<(ResourceKind, String), Arc<Configs>>,
     pub acls: Acls,
+    pub quotas: Quotas,
     /// The levels of features, `metadata.version` among them (K5).
     pub features: SharedMap<String, i16>,
     /// The first producer id of the next block (K6).

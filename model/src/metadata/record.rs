@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::Acl;
 use crate::inline::Nodes;
+use crate::quota::{Entity, QuotaKind, Rate};
 use crate::{BrokerEpoch, DirectoryId, Incarnation, NodeId, Secret, TopicId, TopicPartition};
 
 use super::users::{ScramCredential, ScramMechanism};
@@ -62,6 +63,12 @@ pub enum Record {
     SaltSecret {
         #[serde(with = "crate::secret::exposed")]
         secret: Secret,
+    },
+    /// Sets a quota, or with `None` removes it.
+    ClientQuota {
+        entity: Entity,
+        kind: QuotaKind,
+        rate: Option<Rate>,
     },
 }
 

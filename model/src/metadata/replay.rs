@@ -85,6 +85,7 @@ pub fn touched(record: &Record) -> Touched<'_> {
         | Record::SaltSecret { .. }
         | Record::AccessControlEntry(_)
         | Record::RemoveAccessControlEntry(_)
+        | Record::ClientQuota { .. }
         | Record::NoOp => Touched::Nothing,
     }
 }
@@ -124,6 +125,7 @@ impl Image {
             Record::SaltSecret { secret } => self.salt_secret = secret.clone(),
             Record::AccessControlEntry(acl) => self.acls.insert(acl.clone()),
             Record::RemoveAccessControlEntry(acl) => self.acls.remove(acl),
+            Record::ClientQuota { entity, kind, rate } => self.quotas.set(entity, *kind, *rate),
             Record::NoOp => {}
         }
         self.end = offset.plus(1);

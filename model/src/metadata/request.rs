@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::{Acl, AclFilter, Client};
 use crate::inline::Nodes;
+use crate::quota::QuotaChange;
 use crate::{
     BrokerEpoch, ClusterId, DirectoryId, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
     PartitionEpoch, Secret, TopicId, TopicPartition,
@@ -31,6 +32,7 @@ pub enum Request {
     CreateAcls { acls: Vec<Acl> },
     DeleteAcls { filters: Vec<AclFilter> },
     OfClient(Box<OfClient>),
+    AlterQuotas { changes: Vec<QuotaChange>, validate_only: bool },
 }
 
 impl Request {
@@ -49,6 +51,7 @@ impl Request {
             | Request::ElectLeaders(_)
             | Request::ReassignPartitions { .. }
             | Request::AlterUsers(_)
+            | Request::AlterQuotas { .. }
             | Request::CreateAcls { .. }
             | Request::DeleteAcls { .. }
             | Request::OfClient(_) => None,
@@ -96,6 +99,8 @@ pub enum Response {
     TooLarge,
     /// For each user.
     AlterUsers(Vec<(String, Result<(), Refusal>)>),
+    /// For each change.
+    AlterQuotas(Vec<Result<(), Refusal>>),
 }
 
 /// The result for a topic that was to be deleted: its id and name, or an error.

@@ -42,6 +42,13 @@ impl Image {
             Record::UserScramCredential { user, mechanism: *mechanism, credential }
         }));
         records.extend(self.acls.iter().map(Record::AccessControlEntry));
+        for (entity, rates) in self.quotas.iter() {
+            records.extend(rates.iter().map(|(&kind, &rate)| Record::ClientQuota {
+                entity: entity.clone(),
+                kind,
+                rate: Some(rate),
+            }));
+        }
         if self.next_producer_id > 0 {
             let next = self.next_producer_id;
             records.push(Record::ProducerIds {

@@ -10,6 +10,7 @@ mod large;
 mod leadership;
 mod liveness;
 mod partitions;
+mod quotas;
 mod requests;
 mod topics;
 mod users;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kraft_model::NodeId;
 use kraft_model::metadata::config::{TOPIC_KEYS, TopicKey};
+use kraft_model::quota::{Window, Windows};
 
 use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
@@ -47,6 +48,19 @@ pub(super) fn directories(sources: &Sources) -> Result<Directories, ConfigErrors
     let mut reader = Reader::new(given, errors, warnings);
     let directories = read_directories(&mut reader);
     if reader.errors.is_empty() { Ok(directories) } else { Err(ConfigErrors(reader.errors)) }
+}
+
+fn quota_windows(reader: &Reader) -> Windows {
+    // The listeners read the present value of this key for each connection.
+    reader.is_given("max.connection.creation.rate");
+    let window = |samples, seconds| Window {
+        samples: reader.number(samples) as f64,
+        sample_seconds: reader.number(seconds) as f64,
+    };
+    Windows {
+        clients: window("quota.window.num", "quota.window.size.seconds"),
+        mutations: window("controller.quota.window.num", "controller.quota.window.size.seconds"),
+    }
 }
 
 fn read_directories(reader: &mut Reader) -> Directories {
@@ -125,6 +139,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         fetch_max_bytes: reader.count("fetch.max.bytes"),
         max_connections: reader.count("max.connections"),
         max_connections_per_ip: reader.count("max.connections.per.ip"),
+        quota_windows: quota_windows(reader),
         worker_threads: worker_threads(reader),
         open_files: reader.count("open.files"),
         faults: None,

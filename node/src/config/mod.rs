@@ -33,6 +33,7 @@ use std::time::Duration;
 use kraft_model::access::AccessPolicy;
 use kraft_model::group::GroupConfig;
 use kraft_model::metadata::Endpoint;
+use kraft_model::quota::Windows;
 use kraft_model::transaction::TransactionConfig;
 use kraft_model::{DirectoryId, NodeId};
 
@@ -123,6 +124,7 @@ pub struct NodeConfig {
     pub(crate) fetch_max_bytes: usize,
     pub(crate) max_connections: usize,
     pub(crate) max_connections_per_ip: usize,
+    pub(crate) quota_windows: Windows,
     pub worker_threads: usize,
     pub(crate) open_files: usize,
     /// Where the node looks for ordered faults. No key sets it: only `kraft up` and `kraft run` do.

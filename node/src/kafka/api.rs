@@ -11,8 +11,13 @@ use super::call::Call;
 /// The first and the last supported version of an API.
 pub type Versions = RangeInclusive<i16>;
 
+/// A request whose response can report the pause of its connection (KIP-219). The list of APIs implements this.
+pub trait Throttled: Request {
+    fn set_throttle_time(_response: &mut Self::Response, _millis: i32) {}
+}
+
 /// A supported request, with everything that is specific to its API.
-pub trait Api: Request + 'static {
+pub trait Api: Throttled + 'static {
     const SERVED: Versions;
     /// The first version that ApiVersions lists.
     const ADVERTISED_FROM: i16 = *Self::SERVED.start();

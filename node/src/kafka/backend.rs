@@ -21,6 +21,7 @@ use super::memory::RequestMemory;
 use super::waits::Waits;
 use crate::config::NodeConfig;
 use crate::peer::QuorumView;
+use crate::quota::Usage;
 use crate::storage::{AbortedTransaction, VoterEndpoint};
 
 /// A connection's right to send batches to the log, one request after the other. It ends when all
@@ -54,6 +55,9 @@ pub trait Backend: Authorizer {
 
     /// Whether Metadata responses contain this broker ([`super::RecentlyFenced`]).
     fn is_listed(&self, broker: &Broker) -> bool;
+
+    /// How much of their quotas the clients have used.
+    fn usage(&self) -> &Arc<Usage>;
 
     fn cluster_id(&self) -> ClusterId;
 

@@ -9,12 +9,13 @@
 //! Handlers of one connection run concurrently, up to a limit. Each is polled once before the next
 //! frame is read, so that the connection's batches reach the log in order.
 
-use std::future::ready;
+use std::future::{poll_fn, ready};
 use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::BytesMut;
 use futures_util::future::poll_immediate;
+use kraft_model::quota::QuotaKind;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
@@ -29,7 +30,7 @@ use super::frame::{Frame, FrameError, FrameReader};
 use super::handler::{Pending, Prepare};
 use super::login;
 use super::memory::{Memory, RequestMemory};
-use super::request::{ClientRequest, RequestError};
+use super::request::{self, ClientRequest, RequestError};
 use crate::limits;
 use crate::secure::sasl::SessionError;
 
@@ -102,24 +103,29 @@ impl<R: AsyncRead + Unpin> Requests<R> {
             // The channel is never closed, because the writing half outlives this one.
             let Ok(slot) = self.frames.wait_for(slot).await? else { return Ok(()) };
             let is_idle = || self.slots.available_permits() + 1 == limits::REQUESTS_IN_FLIGHT;
-            let Some(frame) = self.frames.next(is_idle).await? else { return Ok(()) };
+            let throttle = &self.context.throttle;
+            let Some(frame) = self.frames.next(is_idle, throttle).await? else { return Ok(()) };
             let Frame { mut bytes, mut memory } = frame;
             if let Some(input) = login::input(&bytes) {
                 self.context.receive(input)?;
             }
-            let request = ClientRequest::read(&bytes)?;
+            self.context.select_quotas(request::client_id(&bytes));
+            let request = throttle.timed(|| ClientRequest::read(&bytes))?;
+            if request.is_produce() {
+                throttle.charge(QuotaKind::Produce, bytes.len() as f64);
+            }
             let paid = pay(&self.context.memory, &mut memory, &bytes, &request);
             self.frames.wait_for(paid).await?;
             let client_id = request.client_id(&bytes);
             let call = Call::new(Rc::clone(&self.context), request.header, client_id, memory);
-            let asked = request.decode(&mut bytes, Prepare(call))?;
+            let asked = throttle.timed(|| request.decode(&mut bytes, Prepare(call)))?;
             drop(bytes);
             let room = self.frames.wait_for(room(&self.context, asked.answer_bytes)).await?;
             let making = match room {
                 Some(_) => Some(self.frames.wait_for(Making::begin()).await?),
                 None => None,
             };
-            let answering = (asked.answer)(room, slot);
+            let answering = timed(&self.context, (asked.answer)(room, slot));
             let pending = begin(answering).await;
             if let Some(making) = making {
                 making.end().await;
@@ -159,6 +165,15 @@ async fn room(context: &Context, expected: usize) -> Option<Taken> {
         return Some(answers.take(expected).await);
     }
     room
+}
+
+/// Measures the time in which a handler runs, but not the time in which it waits.
+fn timed(context: &Rc<Context>, mut answering: Pending) -> Pending {
+    if !context.throttle.has(QuotaKind::Request) {
+        return answering;
+    }
+    let context = Rc::clone(context);
+    Box::pin(poll_fn(move |task| context.throttle.timed(|| answering.as_mut().poll(task))))
 }
 
 /// Polls a handler once. After this, a Produce request's batches are queued for the log in order.

@@ -76,13 +76,17 @@ pub enum OpeningError {
     Nobody(String),
     #[error("a node on another machine does not encrypt: set peer.tls.* or allow.plaintext=true")]
     UnencryptedPeer,
+    #[error("the client's address is above its connection_creation_rate")]
+    Throttled,
 }
 
 impl Encryption {
+    /// `admission` decides about a client, before the expensive part of a TLS handshake. Peers need none.
     pub async fn open(
         &self,
         mut stream: Connection,
         from: SocketAddr,
+        admission: impl Future<Output = Result<(), OpeningError>>,
     ) -> Result<Opened, OpeningError> {
         let first = first_bytes(&mut stream).await?;
         if first == self.peer_preface {
@@ -94,22 +98,30 @@ impl Encryption {
         }
         match (is_handshake(&first), &self.server) {
             (false, None) => {
+                admission.await?;
                 Ok(Opened::Client { stream, first, principal: Principal::anonymous() })
             }
             (false, Some(_)) => Err(OpeningError::Unencrypted),
             (true, _) => {
-                let opened = timeout(limits::TLS_HANDSHAKE_TIME, self.handshake(stream, first));
+                let handshake = self.handshake(stream, first, admission);
+                let opened = timeout(limits::TLS_HANDSHAKE_TIME, handshake);
                 opened.await.map_err(|_| OpeningError::Slow)?
             }
         }
     }
 
-    async fn handshake(&self, stream: Connection, first: [u8; 4]) -> Result<Opened, OpeningError> {
+    async fn handshake(
+        &self,
+        stream: Connection,
+        first: [u8; 4],
+        admission: impl Future<Output = Result<(), OpeningError>>,
+    ) -> Result<Opened, OpeningError> {
         let opening = Opening::read(&first, stream).await.map_err(OpeningError::Handshake)?;
         if opening.wants(self.peer_protocol) {
             return Ok(Opened::Peer(PeerStream::Encrypted(opening)));
         }
         let server = self.server.as_ref().ok_or(OpeningError::Encrypted)?;
+        admission.await?;
         // The first step takes a millisecond of computing, and thousands of clients come at once after a
         // restart. Between two of them the thread serves its other connections.
         let mut accepting = Box::pin(opening.accept(server));

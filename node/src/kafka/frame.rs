@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::apis;
 use super::connection_limits::ConnectionLimits;
@@ -15,6 +15,7 @@ use super::memory::{Memory, RequestMemory, decoded_at_most};
 use super::pace::Pace;
 use super::waits::Waits;
 use crate::limits::{CLIENT_CLOSED_TIME, CLIENT_READ};
+use crate::quota::Throttle;
 
 /// The size of the length field.
 const PREFIX: usize = 4;
@@ -37,6 +38,8 @@ pub enum FrameError {
     Slow,
     #[error("the client was idle for too long")]
     Idle,
+    #[error("a quota has paused the client for longer than connections.max.idle.ms")]
+    Throttled,
     #[error("the client disconnected, and there was no memory for its last request")]
     Closed,
 }
@@ -72,9 +75,18 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
 
     /// The next frame, or `None` if the client disconnects between two frames. If `is_idle`,
     /// because no request is in progress, the idle timeout applies.
-    pub async fn next(&mut self, is_idle: impl Fn() -> bool) -> Result<Option<Frame>, FrameError> {
+    pub async fn next(
+        &mut self,
+        is_idle: impl Fn() -> bool,
+        throttle: &Throttle,
+    ) -> Result<Option<Frame>, FrameError> {
         if !self.begin(is_idle).await? {
             return Ok(None);
+        }
+        // A49: the pause comes before the frame takes memory that other clients may need.
+        while let Some(pause) = throttle.pause() {
+            let paused = timeout(self.limits.idle, sleep(pause));
+            self.wait_for(paused).await?.map_err(|_| FrameError::Throttled)?;
         }
         let now = Instant::now();
         self.limits.last_request.set(now.into_std());

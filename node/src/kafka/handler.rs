@@ -47,9 +47,15 @@ impl Visitor for Prepare {
 async fn answer<A: Api>(request: A, call: Call) -> Answer {
     let reply: Reply<A::Response> = request.answer(&call).await.into();
     let frame = match reply {
-        Reply::Response(response) => encode(&response, call.correlation_id, call.version),
+        Reply::Response(mut response) => {
+            A::set_throttle_time(&mut response, call.context.throttle.settle());
+            encode(&response, call.correlation_id, call.version)
+        }
         Reply::Encoded(answer) => return answer,
-        Reply::Silent => Ok(AnswerFrame::default()),
+        Reply::Silent => {
+            call.context.throttle.settle();
+            Ok(AnswerFrame::default())
+        }
         Reply::Close(reason) => Err(AnswerError::Silent(reason)),
     };
     let size = frame.as_ref().map_or(0, AnswerFrame::len);

@@ -18,6 +18,7 @@ use super::call::{Context, Origin};
 use super::connection::{ConnectionError, serve};
 use super::connection_limits::ConnectionLimits;
 use super::connections::{ConnectionSlot, Connections};
+use super::effective::Effective;
 use super::encryption::{Encryption, Opened, OpeningError, PeerStream};
 use super::login::log_in;
 use crate::faults::Faults;
@@ -86,7 +87,8 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             tracing::debug!(listener = %name, %address, %error, "the connection is already closed");
             return;
         }
-        let (stream, first, principal) = match self.encryption.open(stream, address).await {
+        let opening = self.encryption.open(stream, address, self.admit(address));
+        let (stream, first, principal) = match opening.await {
             Ok(Opened::Client { stream, first, principal }) => (stream, first, principal),
             Ok(Opened::Peer(stream)) => return (self.on_peer)(stream, address),
             Err(error) => return self.log_refusal(&name, address, &error),
@@ -146,6 +148,19 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
 }
 
 impl<P> Listener<P> {
+    /// Applies the limits for new connections of clients.
+    async fn admit(&self, from: SocketAddr) -> Result<(), OpeningError> {
+        let Some(backend) = &self.backend else { return Ok(()) };
+        let image = backend.image();
+        let effective = Effective { image: &image, config: backend.config() };
+        let rate = effective.broker_value("max.connection.creation.rate").parse().ok();
+        let rate = rate.filter(|&rate| rate < i32::MAX);
+        match backend.usage().admit(&image.quotas, from.ip(), rate).await {
+            true => Ok(()),
+            false => Err(OpeningError::Throttled),
+        }
+    }
+
     /// Mistakes of an operator are logged at a visible level, but not each time: clients try again.
     fn log_refusal(&self, listener: &str, address: SocketAddr, error: &OpeningError) {
         let cause = std::error::Error::source(error).map(ToString::to_string).unwrap_or_default();

@@ -4,7 +4,7 @@
 
 use bytes::{Buf, Bytes};
 use proto_kafka::error::ProtoError;
-use proto_kafka::messages::ApiVersionsRequest;
+use proto_kafka::messages::{ApiVersionsRequest, ProduceRequest};
 use proto_kafka::protocol::Request;
 
 use super::api::Api;
@@ -93,6 +93,10 @@ impl ClientRequest {
         self.items * REQUEST_ITEM_BYTES
     }
 
+    pub fn is_produce(&self) -> bool {
+        self.api.key == ProduceRequest::KEY
+    }
+
     pub fn is_for_controller(&self) -> bool {
         self.api.is_for_controller
     }
@@ -100,12 +104,8 @@ impl ClientRequest {
     /// The client id. It is empty if the API does not need it, because it may be long, and requests
     /// may wait for a long time.
     pub fn client_id(&self, frame: &[u8]) -> String {
-        let header = frame.get(FIXED..).filter(|_| self.api.needs_client_id);
-        let named = header.and_then(|rest| rest.split_first_chunk()).and_then(|(length, rest)| {
-            // Negative if there is none.
-            rest.get(..usize::try_from(i16::from_be_bytes(*length)).ok()?)
-        });
-        String::from_utf8_lossy(named.unwrap_or_default()).into_owned()
+        let id = if self.api.needs_client_id { client_id(frame) } else { &[] };
+        String::from_utf8_lossy(id).into_owned()
     }
 
     /// Decodes the body of the request in `frame`, and passes it to the visitor.
@@ -124,6 +124,15 @@ impl ClientRequest {
             false => Err(RequestError::Ambiguous { api, version }),
         }
     }
+}
+
+/// The client id in the header of a request.
+pub fn client_id(frame: &[u8]) -> &[u8] {
+    let field = frame.get(FIXED..).and_then(|rest| rest.split_first_chunk());
+    // The length is negative if there is none.
+    let id = field
+        .and_then(|(length, rest)| rest.get(..usize::try_from(i16::from_be_bytes(*length)).ok()?));
+    id.unwrap_or_default()
 }
 
 /// Checks and decodes the request in `frame` (without its length), without a response. For tests

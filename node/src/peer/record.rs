@@ -60,7 +60,6 @@ const FOREIGN: &[(u16, &str, i16)] = &[
     (7, "FenceBroker", 1),
     (8, "UnfenceBroker", 1),
     (10, "DelegationToken", 14),
-    (14, "ClientQuota", 1),
     (21, "ZkMigrationState", 8),
     (23, "BeginTransaction", 13),
     (24, "EndTransaction", 13),
@@ -118,6 +117,7 @@ pub fn encode(record: &Record) -> Result<Bytes, RecordError> {
         Record::FeatureLevel { name, level } => value(12, &(name, level)),
         Record::ProducerIds { broker, epoch, next } => value(15, &(broker, epoch, next)),
         Record::BrokerRegistrationChange(body) => value(17, body),
+        Record::ClientQuota { entity, kind, rate } => value(14, &(entity, kind, rate)),
         Record::NoOp => value(20, &()),
         Record::RegisterController(body) => value(27, body),
         Record::AccessControlEntry(acl) => value(18, acl),
@@ -159,7 +159,8 @@ pub fn decode_batch(batch: &Records) -> Result<Vec<Record>, UnreadableBatch> {
 pub fn decode(bytes: &[u8]) -> Result<Record, RecordError> {
     let (kind, version, _): (u16, u8, IgnoredAny) =
         cbor::decode(bytes).map_err(RecordError::Form)?;
-    let known = matches!(kind, 0..=5 | 9 | 11 | 12 | 15 | 17..=20 | 22 | 27 | 28 | SALT_SECRET);
+    let known =
+        matches!(kind, 0..=5 | 9 | 11 | 12 | 14 | 15 | 17..=20 | 22 | 27 | 28 | SALT_SECRET);
     if !known {
         return Err(RecordError::Kind { kind });
     }
@@ -190,6 +191,10 @@ pub fn decode(bytes: &[u8]) -> Result<Record, RecordError> {
         12 => {
             let (name, level) = body(kind, bytes)?;
             Record::FeatureLevel { name, level }
+        }
+        14 => {
+            let (entity, kind, rate) = body(kind, bytes)?;
+            Record::ClientQuota { entity, kind, rate }
         }
         15 => {
             let (broker, epoch, next) = body(kind, bytes)?;

@@ -29,6 +29,7 @@ use crate::kafka::{
     LogDirInfo, Operation, ProduceItem, ProduceOrder, Produced, RecentlyFenced, Resource, Waits,
 };
 use crate::peer::QuorumView;
+use crate::quota::Usage;
 use crate::storage::{VoterEndpoint, file_system_size};
 
 /// The timeout for a description of the quorum, and for the allocation of producer ids.
@@ -50,6 +51,7 @@ pub struct BrokerBackend {
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub faults: Faults,
+    pub usage: Arc<Usage>,
 }
 
 /// Without `authorizer.class.name` every client is authorized for everything.
@@ -91,6 +93,10 @@ impl Backend for BrokerBackend {
 
     fn is_listed(&self, broker: &Broker) -> bool {
         self.recently_fenced.lists(broker, Instant::now())
+    }
+
+    fn usage(&self) -> &Arc<Usage> {
+        &self.usage
     }
 
     fn cluster_id(&self) -> ClusterId {

@@ -31,6 +31,7 @@ use crate::kafka::{Backend, ConnectionLimits, Connections, RecentlyFenced};
 use crate::lag::GroupLags;
 use crate::metrics::Metrics;
 use crate::peer::Links;
+use crate::quota::Usage;
 use crate::secure::sasl::{FailedLogins, Logins};
 use crate::storage::DirectoryState;
 use crate::trace::Recorder;
@@ -124,6 +125,7 @@ pub async fn start_broker(
         controller: controller.clone(),
         producer_ids: Arc::new(Mutex::new(0..0)),
         faults: links.faults().clone(),
+        usage: Arc::new(Usage::new(&config, metrics.quotas.clone())),
     };
     let advertised = listeners::advertised(&config, &bound);
     let (listening, ends) = watch::channel(());

@@ -28,6 +28,7 @@ const NEEDS: &[(&str, &[&str], i16)] = &[
     ("AddOffsetsToTxn", &["Write transactional id"], ID_DENIED),
     ("AddPartitionsToTxn", &["Write transactional id"], ID_DENIED),
     ("AddRaftVoter", &["Alter cluster"], CLUSTER_DENIED),
+    ("AlterClientQuotas", &["AlterConfigs cluster"], CLUSTER_DENIED),
     ("AlterConfigs", &["AlterConfigs topic"], TOPIC_DENIED),
     ("AlterPartitionReassignments", &["Alter cluster"], CLUSTER_DENIED),
     ("AlterUserScramCredentials", &["Alter cluster"], CLUSTER_DENIED),

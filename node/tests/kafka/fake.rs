@@ -14,6 +14,7 @@ use kraft_model::metadata::{
     Broker, ConfigOp, Endpoint, Image, NewTopic, Partition, Refusal, Request, ResourceKind,
     Response, SecurityProtocol, Topic, TopicCreated, TopicRef, UserChange,
 };
+use kraft_model::quota::{Entity, QuotaChange, QuotaKind, Rate};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
 use kraft_model::{
@@ -26,6 +27,7 @@ use kraft_node::kafka::{
     LogDirInfo, Operation, ProduceItem, Produced, Resource, Waits,
 };
 use kraft_node::peer::{QuorumView, VoterView};
+use kraft_node::quota::{QuotaMetrics, Usage};
 use kraft_node::storage::VoterEndpoint;
 use tokio::sync::{Notify, watch};
 
@@ -39,6 +41,7 @@ pub const LISTENER: &str = "PLAINTEXT";
 #[derive(Clone)]
 pub struct FakeBackend {
     config: Arc<NodeConfig>,
+    usage: Arc<Usage>,
     state: Rc<RefCell<State>>,
     changed: Rc<Notify>,
     /// Whether it can serve clients.
@@ -93,6 +96,7 @@ impl FakeBackend {
         image.features.insert("metadata.version".to_owned(), 25);
         let state = State { image: Arc::new(image), next_producer: 1000, ..State::default() };
         FakeBackend {
+            usage: Arc::new(Usage::new(&config, QuotaMetrics::default())),
             config: Arc::new(config),
             state: Rc::new(RefCell::new(state)),
             changed: Rc::default(),
@@ -143,6 +147,12 @@ impl FakeBackend {
         let set = BTreeMap::from([(key.to_owned(), value.to_owned())]);
         let key = (ResourceKind::Topic, topic.to_owned());
         self.edit(|image| drop(image.configs.insert(key, Arc::new(set))));
+    }
+
+    /// Sets the quota of the entity with this type and name.
+    pub fn set_quota(&self, of: (&str, Option<&str>), kind: QuotaKind, rate: f64) {
+        let entity = Entity::of([of]).expect("a known type");
+        self.edit(|image| image.quotas.set(&entity, kind, Some(Rate::new(rate))));
     }
 
     pub fn edit(&self, change: impl FnOnce(&mut Image)) {
@@ -273,6 +283,14 @@ impl FakeBackend {
                     (key.0, Ok(()))
                 };
                 Response::AlterUsers(asked.changes.into_iter().map(alter).collect())
+            }
+            Request::AlterQuotas { changes, .. } => {
+                for QuotaChange { entity, rates } in &changes {
+                    for &(kind, rate) in rates {
+                        self.edit(|image| image.quotas.set(entity, kind, rate));
+                    }
+                }
+                Response::AlterQuotas(vec![Ok(()); changes.len()])
             }
             Request::UnregisterBroker { .. } => Response::UnregisterBroker(Ok(())),
             _ => Response::NotController { leader: None },
@@ -412,6 +430,10 @@ impl Backend for FakeBackend {
 
     fn is_listed(&self, broker: &Broker) -> bool {
         !broker.fenced || broker.id == RECENTLY_FENCED
+    }
+
+    fn usage(&self) -> &Arc<Usage> {
+        &self.usage
     }
 
     fn cluster_id(&self) -> ClusterId {

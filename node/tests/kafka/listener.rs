@@ -3,8 +3,9 @@
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use kraft_model::quota::QuotaKind;
 use kraft_node::faults::Faults;
 use kraft_node::kafka::{Backend, ConnectionLimits, Connections, Encryption, Listener, PeerStream};
 use kraft_platform::Connection;
@@ -193,5 +194,37 @@ fn a_client_that_was_silent_for_long_makes_room_for_another() {
             assert!(asks_for_versions(&mut idle).await.is_none(), "it had to go");
             assert!(asks_for_versions(&mut busy).await.is_some());
         }
+    });
+}
+
+#[test]
+fn clients_above_the_connection_rate_of_their_address_are_closed_but_peers_are_not() {
+    run(async {
+        let backend = FakeBackend::with_settings(&[("quota.window.num", "1")]);
+        backend.set_quota(("ip", Some("127.0.0.1")), QuotaKind::Connection, 5.0);
+        let (address, mut peers) = listen(Some(backend), Connections::default());
+        let mut served = 0;
+        while asks_for_versions(&mut connect(address).await).await.is_some() {
+            served += 1;
+        }
+        assert!(served >= 5, "{served}");
+        for _ in 0..20 {
+            connect(address).await.write_all(&PREFACE).await.expect("it reads");
+            peers.recv().await.expect("the peer's stream");
+        }
+    });
+}
+
+#[test]
+fn clients_above_the_connection_rate_of_the_broker_wait() {
+    run(async {
+        let settings = [("quota.window.num", "1"), ("max.connection.creation.rate", "10")];
+        let (address, _) =
+            listen(Some(FakeBackend::with_settings(&settings)), Connections::default());
+        let start = Instant::now();
+        for _ in 0..13 {
+            assert!(asks_for_versions(&mut connect(address).await).await.is_some());
+        }
+        assert!(start.elapsed() >= Duration::from_millis(300));
     });
 }

@@ -16,6 +16,7 @@ mod logins;
 mod memory;
 mod metadata;
 mod pipeline;
+mod quotas;
 mod records;
 mod repeats;
 mod samples;

@@ -1,5 +1,6 @@
 //! Every advertised version of every API is supported and gets a response in the same version.
 
+use kraft_model::quota::QuotaKind;
 use proto_kafka::messages::{ApiVersionsRequest, ApiVersionsResponse, ResponseHeader};
 use proto_kafka::protocol::{Decodable, Request};
 use std::future::Future;
@@ -38,6 +39,8 @@ fn every_version_of_every_api_is_answered_in_the_form_of_that_version() {
         for call in calls.0 {
             let backend = FakeBackend::new();
             backend.add_topic(TOPIC, 3);
+            // Old versions have no field for the throttle time.
+            backend.set_quota(("user", None), QuotaKind::Request, 1e-9);
             call(backend).await;
         }
     });

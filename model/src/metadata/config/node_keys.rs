@@ -61,6 +61,13 @@ pub const NODE_KEYS: &[NodeKey] = &[
     unset("super.users", Kind::Text, "The users who may do everything, such as User:admin, separated by semicolons."),
     key("allow.everyone.if.no.acl.found", Kind::Bool, "false", "Whether clients may do everything with a resource that no ACL is about."),
 
+    // Quotas.
+    key("quota.window.num", Kind::Int(1, INT), "11", "After a pause a client can use its quota of this many windows, less one, at once."),
+    key("quota.window.size.seconds", Kind::Int(1, INT), "1", "The length of such a window, and the longest wait that request_percentage causes."),
+    key("controller.quota.window.num", Kind::Int(1, INT), "11", "After a pause a client can use its controller_mutation_rate of this many windows at once."),
+    key("controller.quota.window.size.seconds", Kind::Int(1, INT), "1", "The length of a window of controller_mutation_rate."),
+    live("max.connection.creation.rate", Kind::Int(0, INT), "2147483647", "The most new connections of clients per second. Further ones wait."),
+
     // TLS. Each key can have the prefix listener.name.NAME., and then counts for this listener only.
     unset("ssl.keystore.location", Kind::Text, "The file with the node's key and its certificates, in PEM or PKCS#12, for listeners with SSL or SASL_SSL."),
     unset("ssl.keystore.password", Kind::Secret, "The password of ssl.keystore.location in PKCS#12."),

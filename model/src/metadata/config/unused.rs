@@ -44,11 +44,11 @@ pub(super) const UNUSED: &[Unused] = &[
     Unused { why: "a broker serves clients once it has read the ACLs", names: &["early.start.listeners"] },
     Unused { why: "all listeners have the same value", names: &["listener.name."] },
     Unused { why: "kraft has its own implementation of TLS, and recognises the type of a file", names: &["ssl."] },
-    Unused { why: "there are no quotas yet", names: &[
-        "alter.log.dirs.replication.quota.", "client.quota.", "controller.quota.",
-        "max.connection.creation.rate", "quota.",
-        "replica.alter.log.dirs.io.max.bytes.per.second", "replication.quota.",
+    Unused { why: "replicas do not move between the directories of a broker", names: &[
+        "alter.log.dirs.replication.quota.", "replica.alter.log.dirs.io.max.bytes.per.second",
     ] },
+    Unused { why: "throttled replication is not measured in windows", names: &["replication.quota."] },
+    Unused { why: "'kraft quotas' sets the quotas of clients", names: &["client.quota.", "quota.consumer.default", "quota.producer.default"] },
     Unused { why: "there is no tiered storage", names: &["follower.fetch.last.tiered.offset.enable", "remote.", "rlmm.", "rsm."] },
     Unused { why: "kraft runs no Java classes", names: &[
         "alter.config.policy.class.name", "create.topic.policy.class.name",
@@ -112,7 +112,6 @@ pub const ALTERABLE: &[Alterable] = &[
     alterable("group.streams.assignment.interval.ms", Kind::Int(0, INT)),
     alterable("log.cleaner.io.buffer.load.factor", Kind::Double(f64::MIN, f64::MAX)),
     alterable("log.cleaner.io.buffer.size", Kind::Int(0, INT)),
-    alterable("max.connection.creation.rate", Kind::Int(0, INT)),
     alterable("max.connections.per.ip.overrides", Kind::Text),
     alterable("metric.reporters", Kind::List),
     alterable("num.network.threads", Kind::Int(1, INT)),

@@ -3,7 +3,7 @@
 //! Most operations are pure functions: they read the latest image and return a
 //! [`ControllerResult`](scope::ControllerResult). Each kind has a file: `registration` (B1),
 //! `heartbeat` (B2 to B4), `peers` (dead processes), `topics` with `placement` (P1), `configs`,
-//! `partitions` (P3, P5 to P8), `users`, `acls` (A41). `operations` is the list of them.
+//! `partitions` (P3, P5 to P8), `users`, `quotas`, `acls` (A41). `operations` is the list of them.
 
 mod acls;
 mod active;
@@ -19,6 +19,7 @@ mod partitions;
 mod peers;
 mod permissions;
 mod placement;
+mod quotas;
 mod registration;
 mod scope;
 mod service;

@@ -129,6 +129,9 @@ impl MetadataService {
                 scope.allocate_producer_ids(image, *broker, *epoch)
             }
             Request::AlterUsers(asked) => scope.alter_users(image, asked),
+            Request::AlterQuotas { changes, validate_only } => {
+                scope.alter_quotas(image, changes, *validate_only)
+            }
             Request::CreateAcls { acls } => scope.create_acls(image, acls),
             Request::DeleteAcls { filters } => scope.delete_acls(image, filters),
             Request::OfClient(_) => {

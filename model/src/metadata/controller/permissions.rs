@@ -44,6 +44,7 @@ impl Permissions<'_> {
                     ResourceKind::Broker => self.cluster(AlterConfigs),
                 })
             }
+            Request::AlterQuotas { .. } => self.cluster(AlterConfigs),
             Request::ElectLeaders(_)
             | Request::ReassignPartitions { .. }
             | Request::UnregisterBroker { .. }

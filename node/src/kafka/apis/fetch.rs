@@ -6,10 +6,12 @@
 use std::time::Duration;
 
 use kraft_model::metadata::Topic;
+use kraft_model::quota::QuotaKind;
 use kraft_model::{ErrorCode, NodeId, Offset};
 use proto_kafka::messages::fetch_request::FetchPartition;
 use proto_kafka::messages::fetch_response::FetchableTopicResponse;
 use proto_kafka::messages::{FetchRequest, FetchResponse, TopicName};
+use proto_kafka::protocol::Encodable;
 use uuid::Uuid;
 
 use super::fetched::{Leaders, partition, preferred};
@@ -47,6 +49,9 @@ impl Api for FetchRequest {
         context.waits.end();
         let arrival = context.waits.arrive();
         let turn = context.fetches.clone().lock_owned().await;
+        if context.throttle.is_in_debt(QuotaKind::Fetch) {
+            return throttled(call);
+        }
         let (asked, items) = Asked::of(&call.cluster(), self, call.version < FOLLOWER_VERSION);
         // The request's frame is not needed from here on, however long this waits. What names its partitions, here
         // and then in the answer, is counted until that is sent; without room for it nothing waits.
@@ -59,10 +64,24 @@ impl Api for FetchRequest {
         context.waits.begin(arrival);
         let fetched = call.fetch(items, FetchWish { max_wait, ..asked.wish }).await;
         let held = Held::of_fetch(fetched.memory, turn, waiting, request);
-        let response = asked.answer(&call.cluster(), fetched.items);
+        let mut response = asked.answer(&call.cluster(), fetched.items);
+        if context.throttle.has(QuotaKind::Fetch) {
+            let bytes = response.compute_size(call.version).unwrap_or_default();
+            context.throttle.charge(QuotaKind::Fetch, bytes as f64);
+        }
+        response.throttle_time_ms = context.throttle.settle();
         let frame = encode_records(&response, call.correlation_id, call.version);
         Reply::Encoded(Answer { frame, held })
     }
+}
+
+/// A49: a client above its quota gets no partitions. Clients accept that only together with a throttle time.
+fn throttled(call: &Call) -> Reply<FetchResponse> {
+    let throttle = &call.context.throttle;
+    throttle.charge(QuotaKind::Fetch, 0.0);
+    let response = FetchResponse::default().with_throttle_time_ms(throttle.settle().max(1));
+    let frame = encode_records(&response, call.correlation_id, call.version);
+    Reply::Encoded(Answer { frame, held: Held::default() })
 }
 
 /// Session 0 with epoch 0 asks for a session and gets none; epoch -1 wants none or ends one. Any other request

@@ -18,7 +18,7 @@ use super::wire::{
     string, topic_id, topic_name, wire_id,
 };
 use super::{Api, Call, Granted, Operation, Versions};
-use crate::kafka::call::Cluster;
+use crate::kafka::call::{AboveQuota, Cluster};
 use crate::limits::AUTO_CREATION_ENDS;
 
 /// How long a missing topic's creation may hold the answer up; the client asks again anyway.
@@ -145,8 +145,8 @@ async fn create_missing(
         };
         errors.insert(name.to_owned(), error);
     }
-    let results = call.create_topics(topics, false, AUTO_CREATE_TIME).await.unwrap_or_default();
-    for (name, result) in results {
+    let results = call.create_topics(topics, false, AboveQuota::Accepted, AUTO_CREATE_TIME).await;
+    for (name, result) in results.unwrap_or_default() {
         if let Err(refusal) = result
             && refusal.code != ErrorCode::TopicAlreadyExists
         {

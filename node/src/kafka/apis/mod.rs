@@ -49,7 +49,7 @@ use proto_kafka::messages::*;
 use proto_kafka::protocol::{Decodable, Request};
 
 use super::access::{Granted, Operation, WholeCluster};
-use super::api::{Api, Reply, Versions};
+use super::api::{Api, Reply, Throttled, Versions};
 use super::call::Call;
 use super::schema::Schema;
 use super::shapes;
@@ -87,8 +87,23 @@ pub trait Visitor {
     fn visit<A: Api>(self, request: A) -> Self::Output;
 }
 
+macro_rules! throttled {
+    ($request:ident without_throttle_time) => {
+        impl Throttled for $request {}
+    };
+    ($request:ident) => {
+        impl Throttled for $request {
+            fn set_throttle_time(response: &mut Self::Response, millis: i32) {
+                response.throttle_time_ms = millis;
+            }
+        }
+    };
+}
+
 macro_rules! serve {
-    ($($request:ident,)*) => {
+    ($($request:ident $(: $exception:ident)?,)*) => {
+        $(throttled!($request $($exception)?);)*
+
         /// Every API that is served.
         pub static TABLE: &[Row] = &[$(Row::of::<$request>()),*];
 
@@ -122,7 +137,7 @@ serve! {
     SyncGroupRequest,
     DescribeGroupsRequest,
     ListGroupsRequest,
-    SaslHandshakeRequest,
+    SaslHandshakeRequest: without_throttle_time,
     ApiVersionsRequest,
     CreateTopicsRequest,
     DeleteTopicsRequest,
@@ -132,7 +147,7 @@ serve! {
     AddPartitionsToTxnRequest,
     AddOffsetsToTxnRequest,
     EndTxnRequest,
-    WriteTxnMarkersRequest,
+    WriteTxnMarkersRequest: without_throttle_time,
     TxnOffsetCommitRequest,
     DescribeAclsRequest,
     CreateAclsRequest,
@@ -140,7 +155,7 @@ serve! {
     DescribeConfigsRequest,
     AlterConfigsRequest,
     DescribeLogDirsRequest,
-    SaslAuthenticateRequest,
+    SaslAuthenticateRequest: without_throttle_time,
     CreatePartitionsRequest,
     DeleteGroupsRequest,
     ElectLeadersRequest,
@@ -149,9 +164,10 @@ serve! {
     ListPartitionReassignmentsRequest,
     OffsetDeleteRequest,
     DescribeClientQuotasRequest,
+    AlterClientQuotasRequest,
     DescribeUserScramCredentialsRequest,
     AlterUserScramCredentialsRequest,
-    DescribeQuorumRequest,
+    DescribeQuorumRequest: without_throttle_time,
     DescribeClusterRequest,
     DescribeProducersRequest,
     UnregisterBrokerRequest,

@@ -19,7 +19,7 @@ use proto_kafka::messages::{
 use super::configs::{self, PLAIN_CONFIGURATION};
 use super::wire::{check_topic_name, is_internal, outcome, timeout, topic_id, topic_name, wire_id};
 use super::{Api, Call, Granted, Operation, Versions};
-use crate::kafka::call::no_result;
+use crate::kafka::call::{AboveQuota, no_result};
 
 /// The first version that returns the new topic's partition count, replication factor and configuration (KIP-525).
 const SHAPE_VERSION: i16 = 5;
@@ -52,7 +52,10 @@ impl Api for CreateTopicsRequest {
         }
         let names: Vec<String> = accepted.iter().map(|topic| topic.name.clone()).collect();
         let time = timeout(self.timeout_ms);
-        match call.create_topics(accepted, self.validate_only, time).await {
+        match call
+            .create_topics(accepted, self.validate_only, AboveQuota::RefusedSince(6), time)
+            .await
+        {
             Ok(created) => results.extend(created),
             Err(refusal) => {
                 results.extend(names.into_iter().map(|name| (name, Err(refusal.clone()))));
@@ -174,7 +177,8 @@ impl Api for DeleteTopicsRequest {
             }
         }
         let asked: Vec<TopicRef> = accepted.iter().map(|topic| (**topic).clone()).collect();
-        let results = call.delete_topics(accepted, timeout(self.timeout_ms)).await;
+        let time = timeout(self.timeout_ms);
+        let results = call.delete_topics(accepted, AboveQuota::RefusedSince(5), time).await;
         let results = results.unwrap_or_else(|refusal| {
             asked.into_iter().map(|topic| (topic, Err(refusal.clone()))).collect()
         });
@@ -242,7 +246,10 @@ impl Api for CreatePartitionsRequest {
         }
         let names: Vec<String> = accepted.iter().map(|topic| topic.topic.clone()).collect();
         let time = timeout(self.timeout_ms);
-        match call.create_partitions(accepted, self.validate_only, time).await {
+        match call
+            .create_partitions(accepted, self.validate_only, AboveQuota::RefusedSince(3), time)
+            .await
+        {
             Ok(created) => results.extend(created),
             Err(refusal) => {
                 results.extend(names.into_iter().map(|name| (name, Err(refusal.clone()))));

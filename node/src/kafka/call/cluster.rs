@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kraft_model::access::{Acl, AclFilter};
 use kraft_model::metadata::{Broker, Image, ScramCredential, ScramMechanism, Topic};
+use kraft_model::quota::Quotas;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
 use super::Call;
@@ -84,6 +85,15 @@ impl Cluster<'_> {
     /// The memory that all ACLs take.
     pub fn acl_bytes(&self) -> usize {
         self.image.acls.bytes()
+    }
+
+    pub fn quotas(&self, _: Granted<WholeCluster>) -> &Quotas {
+        &self.image.quotas
+    }
+
+    /// The number of entities with quotas.
+    pub fn quota_count(&self) -> usize {
+        self.image.quotas.len()
     }
 
     /// The version of the client's request.

@@ -13,6 +13,7 @@ use kraft_model::metadata::{
     ReassignPartition, Refusal, Request, ResourceKind, Response, TopicCreated, TopicDeleted,
     TopicRef, UserChange,
 };
+use kraft_model::quota::QuotaChange;
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::{ErrorCode, NodeId, Secret, TopicId, TopicPartition};
 use uuid::Uuid;
@@ -28,7 +29,7 @@ const METADATA_WAIT: Duration = Duration::from_secs(2);
 const CONTROLLER_TIME: Duration = Duration::from_secs(30);
 
 /// A result for each item of a request, or the reason why there are none.
-type Results<T> = Result<Vec<T>, Refusal>;
+pub(super) type Results<T> = Result<Vec<T>, Refusal>;
 
 /// Extracts the type of response that belongs to the request.
 macro_rules! expect_answer {
@@ -83,15 +84,12 @@ impl Call {
         self.context.backend.controller(request, timeout).await
     }
 
-    pub async fn create_topics(
+    pub(super) async fn send_create_topics(
         &self,
         topics: Vec<Granted<NewTopic>>,
         validate_only: bool,
         timeout: Duration,
     ) -> Results<(String, Result<TopicCreated, Refusal>)> {
-        if topics.is_empty() {
-            return Ok(Vec::new());
-        }
         let request = Request::CreateTopics { topics: all(topics), validate_only };
         let response = self.controller(request, timeout).await;
         self.topics_created(response, validate_only).await
@@ -129,14 +127,11 @@ impl Call {
         Ok(results)
     }
 
-    pub async fn delete_topics(
+    pub(super) async fn send_delete_topics(
         &self,
         topics: Vec<Granted<TopicRef>>,
         timeout: Duration,
     ) -> Results<TopicDeleted> {
-        if topics.is_empty() {
-            return Ok(Vec::new());
-        }
         let request = Request::DeleteTopics { topics: all(topics) };
         let results = expect_answer!(self.controller(request, timeout).await, DeleteTopics)?;
         let deleted = || results.iter().filter_map(|(_, result)| Some(result.as_ref().ok()?.0));
@@ -144,15 +139,12 @@ impl Call {
         Ok(results)
     }
 
-    pub async fn create_partitions(
+    pub(super) async fn send_create_partitions(
         &self,
         topics: Vec<Granted<CreatePartitions>>,
         validate_only: bool,
         timeout: Duration,
     ) -> Results<(String, Result<(), Refusal>)> {
-        if topics.is_empty() {
-            return Ok(Vec::new());
-        }
         let topics = all(topics);
         let totals: Vec<_> =
             topics.iter().map(|topic| (topic.topic.clone(), topic.total as usize)).collect();
@@ -234,6 +226,25 @@ impl Call {
             })
         })
         .await;
+        Ok(results)
+    }
+
+    /// The results are in the order of the changes.
+    pub async fn alter_quotas(
+        &self,
+        changes: Granted<Vec<QuotaChange>>,
+        validate_only: bool,
+    ) -> Results<Result<(), Refusal>> {
+        if changes.is_empty() {
+            return Ok(Vec::new());
+        }
+        let request = Request::AlterQuotas { changes: changes.to_vec(), validate_only };
+        let results = expect_answer!(self.controller(request, CONTROLLER_TIME).await, AlterQuotas)?;
+        let made = || changes.iter().zip(&results).filter(|(_, it)| it.is_ok() && !validate_only);
+        let has = |image: &Image, QuotaChange { entity, rates }: &QuotaChange| {
+            rates.iter().all(|&(kind, rate)| image.quotas.get(entity, kind) == rate)
+        };
+        self.wait_for(|image| made().all(|(change, _)| has(image, change))).await;
         Ok(results)
     }
 

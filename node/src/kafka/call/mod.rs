@@ -17,6 +17,7 @@ mod coordinator_topics;
 mod copied;
 mod groups;
 mod logins;
+mod mutations;
 mod partitions;
 mod transactions;
 
@@ -32,6 +33,7 @@ use tokio::sync::Mutex;
 pub use cluster::Cluster;
 pub use controller::no_result;
 pub use coordinator_topics::CoordinatorKind;
+pub use mutations::AboveQuota;
 pub use partitions::FetchWish;
 
 use super::access::{self, Asking, Granted, Operation, Resource, WholeCluster};
@@ -42,6 +44,7 @@ use super::memory::{Memory, RequestMemory};
 use super::waits::Waits;
 use crate::config::NodeConfig;
 use crate::limits::GROUP_ID;
+use crate::quota::Throttle;
 use crate::secure::sasl::Session;
 
 /// Where a connection comes from.
@@ -75,6 +78,7 @@ pub struct Context {
     pub waits: Rc<Waits>,
     /// The connection's.
     pub memory: Memory,
+    pub throttle: Throttle,
 }
 
 impl Context {
@@ -84,7 +88,13 @@ impl Context {
         // An IPv4 client of an IPv6 socket has the address that it has elsewhere.
         let host = origin.address.to_canonical().to_string();
         let client = Client { principal: origin.principal.clone(), host };
-        Context { backend, origin, client, rules, produce_order, fetches, waits, memory }
+        let throttle = Throttle::new(Arc::clone(backend.usage()));
+        Context { backend, origin, client, rules, produce_order, fetches, waits, memory, throttle }
+    }
+
+    /// Finds the quotas for the next request.
+    pub fn select_quotas(&self, client_id: &[u8]) {
+        self.throttle.select(&self.backend.image(), &self.client.principal, client_id);
     }
 }
 

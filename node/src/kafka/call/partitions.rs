@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 
@@ -42,11 +43,12 @@ impl Call {
         if items.is_empty() {
             return Fetched::default();
         }
+        let burst = self.context.throttle.burst(QuotaKind::Fetch);
         let spec = FetchSpec {
             items: items.into_iter().map(Granted::into_inner).collect(),
             max_wait: wish.max_wait,
             min_bytes: wish.min_bytes,
-            max_bytes: wish.max_bytes.min(self.config().fetch_max_bytes),
+            max_bytes: wish.max_bytes.min(self.config().fetch_max_bytes).min(burst),
             memory: Arc::clone(&self.context.memory.answers),
         };
         self.context.backend.fetch(spec, &self.context.waits).await
