@@ -8,8 +8,10 @@
 //! `trace` (recordings of the machines), `faults` (those that an application developer orders).
 
 pub mod actor;
+pub mod audit;
 pub mod config;
 pub mod coordinator;
+pub mod date;
 pub mod faults;
 pub mod held_back;
 pub mod kafka;

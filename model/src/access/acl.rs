@@ -1,5 +1,7 @@
 //! An ACL, and the filters that administrators select ACLs with.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Operation, PatternType, Permission, Principal, ResourceType};
@@ -62,6 +64,15 @@ impl Acl {
     }
 }
 
+/// `ALLOW READ to User:ann from * on LITERAL TOPIC orders`
+impl fmt::Display for Acl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Acl { on, entry: Entry { principal, host, operation, permission } } = self;
+        write!(f, "{} {} to {principal} from {host}", permission.name(), operation.name())?;
+        write!(f, " on {} {} {}", on.pattern.name(), on.resource.name(), on.name)
+    }
+}
+
 impl Pattern {
     /// Whether ACLs with this pattern apply to the resource with this name.
     pub fn covers(&self, name: &str) -> bool {
@@ -96,5 +107,26 @@ impl AclFilter {
             _ => on.name == *name,
         };
         is_type && self.name.as_ref().is_none_or(is_name)
+    }
+}
+
+/// Like an ACL, with `ANY` for the fields that select all values.
+impl fmt::Display for AclFilter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let pattern = match self.pattern {
+            PatternFilter::Any => None,
+            PatternFilter::Match => Some("MATCH"),
+            PatternFilter::Only(pattern) => Some(pattern.name()),
+        };
+        let fields = [
+            ("", self.permission.map(Permission::name)),
+            (" ", self.operation.map(Operation::name)),
+            (" to ", self.principal.as_deref()),
+            (" from ", self.host.as_deref()),
+            (" on ", pattern),
+            (" ", self.resource.map(ResourceType::name)),
+            (" ", self.name.as_deref()),
+        ];
+        fields.iter().try_for_each(|(before, it)| write!(f, "{before}{}", it.unwrap_or("ANY")))
     }
 }

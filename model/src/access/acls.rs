@@ -1,6 +1,7 @@
 //! All ACLs of a cluster, and the decision that follows from them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,37 @@ pub struct AccessPolicy {
     pub super_users: Vec<Principal>,
     /// `allow.everyone.if.no.acl.found`
     pub allow_without_acl: bool,
+}
+
+/// The rule that allows or denies an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verdict<'a> {
+    SuperUser,
+    Acl(&'a Pattern, &'a Entry),
+    /// The resource has no ACL, and such resources are open to all clients.
+    Unprotected,
+    NoMatch,
+}
+
+impl Verdict<'_> {
+    pub fn is_allowed(self) -> bool {
+        match self {
+            Verdict::SuperUser | Verdict::Unprotected => true,
+            Verdict::Acl(_, entry) => entry.permission == Permission::Allow,
+            Verdict::NoMatch => false,
+        }
+    }
+}
+
+impl fmt::Display for Verdict<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Verdict::SuperUser => f.write_str("super.users"),
+            Verdict::Acl(on, entry) => Acl { on: on.clone(), entry: entry.clone() }.fmt(f),
+            Verdict::Unprotected => f.write_str("allow.everyone.if.no.acl.found"),
+            Verdict::NoMatch => f.write_str("no matching ACL"),
+        }
+    }
 }
 
 /// Equal if they contain the same ACLs. Copies share their common parts.
@@ -99,20 +131,33 @@ impl Acls {
         resource: ResourceType,
         name: &str,
     ) -> bool {
+        self.decide(policy, client, operation, resource, name).is_allowed()
+    }
+
+    /// The same as [`Acls::allow`], with the reason.
+    pub fn decide<'a>(
+        &'a self,
+        policy: &AccessPolicy,
+        client: &Client,
+        operation: Operation,
+        resource: ResourceType,
+        name: &'a str,
+    ) -> Verdict<'a> {
         if policy.super_users.contains(&client.principal) {
-            return true;
+            return Verdict::SuperUser;
         }
-        let (mut has_acl, mut is_allowed) = (false, false);
-        for entry in self.about(resource, name) {
-            has_acl = true;
-            if entry.is_about(client, operation) {
-                match entry.permission {
-                    Permission::Deny => return false,
-                    Permission::Allow => is_allowed = true,
-                }
+        let mut acls = self.about(resource, name).peekable();
+        if acls.peek().is_none() && policy.allow_without_acl {
+            return Verdict::Unprotected;
+        }
+        let mut verdict = Verdict::NoMatch;
+        for (on, entry) in acls.filter(|(_, entry)| entry.is_about(client, operation)) {
+            verdict = Verdict::Acl(on, entry);
+            if entry.permission == Permission::Deny {
+                break;
             }
         }
-        is_allowed || (!has_acl && policy.allow_without_acl)
+        verdict
     }
 
     /// A43: whether the client may perform the operation on at least one resource of the type, whether it exists or
@@ -151,7 +196,7 @@ impl Acls {
         &'a self,
         resource: ResourceType,
         name: &'a str,
-    ) -> impl Iterator<Item = &'a Entry> {
+    ) -> impl Iterator<Item = (&'a Pattern, &'a Entry)> {
         let literal = [Some(name), (name != ANY).then_some(ANY)].into_iter().flatten();
         let literal = literal.map(|name| (PatternType::Literal, name));
         let lengths = self.prefixes.range((resource, 0)..=(resource, name.len()));
@@ -159,8 +204,9 @@ impl Acls {
         let prefixed = prefixed.map(|name| (PatternType::Prefixed, name));
         let pattern =
             move |(pattern, name): (_, &str)| Pattern { resource, pattern, name: name.to_owned() };
-        let found = literal.chain(prefixed).map(pattern).filter_map(|on| self.entries.get(&on));
-        found.flat_map(|entries| entries.iter())
+        let found =
+            literal.chain(prefixed).map(pattern).filter_map(|on| self.entries.get_key_value(&on));
+        found.flat_map(|(on, entries)| entries.iter().map(move |entry| (on, entry)))
     }
 }
 

@@ -13,6 +13,6 @@ mod principal;
 mod tests;
 
 pub use acl::{ANY, Acl, AclFilter, Entry, Pattern, PatternFilter};
-pub use acls::{AccessPolicy, Acls, Client};
+pub use acls::{AccessPolicy, Acls, Client, Verdict};
 pub use kinds::{CLUSTER, Operation, PatternType, Permission, ResourceType};
 pub use principal::{NotPrincipal, Principal};

@@ -1,8 +1,9 @@
-//! What clients may do beside the ACLs.
+//! What clients may do beside the ACLs, and the audit log.
 
 use kraft_model::access::{AccessPolicy, Principal};
 
 use super::reader::Reader;
+use crate::audit::AuditConfig;
 
 /// The only authorizer, by Kafka's name.
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -15,6 +16,14 @@ pub(super) fn read(reader: &mut Reader) -> Option<AccessPolicy> {
     }
     let allow_without_acl = reader.flag("allow.everyone.if.no.acl.found");
     Some(AccessPolicy { super_users: super_users(reader), allow_without_acl })
+}
+
+pub(super) fn audit(reader: &Reader) -> Option<AuditConfig> {
+    Some(AuditConfig {
+        dir: reader.text("audit.log.dir")?.into(),
+        all: reader.flag("audit.log.all"),
+        segment_bytes: reader.count("audit.log.segment.bytes") as u64,
+    })
 }
 
 /// Separated by semicolons, because the names of certificates contain commas.

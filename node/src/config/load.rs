@@ -144,6 +144,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         open_files: reader.count("open.files"),
         faults: None,
         trace: trace(reader),
+        audit: access::audit(reader),
         topic_defaults: topic_defaults(reader),
         given: BTreeMap::new(),
     }

@@ -45,6 +45,7 @@ pub use properties::parse_properties;
 pub use source::Sources;
 pub use tls::{ListenerTls, PeerTls};
 
+use crate::audit::AuditConfig;
 use crate::secure::sasl::SaslSettings;
 use crate::trace::TraceConfig;
 
@@ -83,6 +84,8 @@ pub struct NodeConfig {
     pub(crate) rack_aware_reads: bool,
     /// `authorizer.class.name`, `super.users`, `allow.everyone.if.no.acl.found`. `None`: every client may do everything.
     pub access: Option<AccessPolicy>,
+    /// `audit.log.*`, if a broker writes an audit log.
+    pub audit: Option<AuditConfig>,
     /// The address of the metrics and health endpoint (`metrics.listener`), if configured.
     pub(crate) metrics_listener: Option<String>,
 

@@ -151,7 +151,7 @@ fn every_key_of_the_table_is_read() {
     let mut asked = read(BASE);
     // These keys are read only without another key, or together with one.
     asked.extend(read(&["log.dir=/data", "broker.id=1", "trace.dir=/traces"]));
-    asked.extend(read(&[AUTHORIZER]));
+    asked.extend(read(&[AUTHORIZER, "audit.log.dir=/audit"]));
     // Shards read these with their present values (`actor/shard/live.rs`).
     asked.extend(read(&[SSL, "ssl.keystore.key=k", "ssl.keystore.certificate.chain=c"]));
     asked.extend(read(&[SASL, "sasl.enabled.mechanisms=PLAIN"]));

@@ -21,7 +21,7 @@ const OF_CLUSTER: &[Operation] =
     &[Create, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite];
 
 /// The resource of an operation.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Resource<'a> {
     Topic(&'a str),
     Group(&'a str),
@@ -49,16 +49,45 @@ pub trait Authorizer {
     fn allows_any_topic(&self, client: &Client, operation: Operation) -> bool;
 }
 
+/// The answer to an operation that a client has requested by name.
+#[derive(Clone, Copy, Hash, Debug)]
+pub struct Decision<'a> {
+    pub operation: Operation,
+    pub resource: Resource<'a>,
+    /// The resource whose ACLs have decided: the same one, or the cluster.
+    pub by: Resource<'a>,
+    pub is_allowed: bool,
+}
+
+/// Receives the decisions for the audit log.
+pub trait Auditor {
+    fn decided(&self, decision: Decision<'_>);
+}
+
 /// An authorizer and the client of a connection.
 #[derive(Clone, Copy)]
 pub struct Asking<'a> {
     pub authorizer: &'a dyn Authorizer,
     pub client: &'a Client,
+    pub auditor: Option<&'a dyn Auditor>,
 }
 
 impl Asking<'_> {
-    fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
+    /// For filters and alternatives, whose denials are no attempts of the client.
+    pub fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.authorizer.allows(self.client, operation, resource)
+    }
+
+    fn require(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        let is_allowed = self.allows(operation, resource);
+        self.report(Decision { operation, resource, by: resource, is_allowed });
+        is_allowed
+    }
+
+    fn report(&self, decision: Decision<'_>) {
+        if let Some(auditor) = self.auditor {
+            auditor.decided(decision);
+        }
     }
 }
 
@@ -96,10 +125,27 @@ pub fn authorize_topic<'a>(
     operation: Operation,
     name: &'a str,
 ) -> Result<Granted<&'a str>, ErrorCode> {
-    match asking.allows(operation, Resource::Topic(name)) {
+    match asking.require(operation, Resource::Topic(name)) {
         true => Ok(Granted(name)),
         false => Err(ErrorCode::TopicAuthorizationFailed),
     }
+}
+
+/// The operation on the cluster allows it for every topic.
+///
+/// # Errors
+/// TOPIC_AUTHORIZATION_FAILED, whether the topic exists or not.
+pub fn authorize_cluster_or_topic<'a>(
+    asking: Asking<'_>,
+    operation: Operation,
+    name: &'a str,
+) -> Result<Granted<&'a str>, ErrorCode> {
+    let (resource, by) = (Resource::Topic(name), Resource::Cluster);
+    if !asking.allows(operation, by) {
+        return authorize_topic(asking, operation, name);
+    }
+    asking.report(Decision { operation, resource, by, is_allowed: true });
+    Ok(Granted(name))
 }
 
 /// # Errors
@@ -109,7 +155,7 @@ pub fn authorize_group<'a>(
     operation: Operation,
     name: &'a str,
 ) -> Result<Granted<&'a str>, ErrorCode> {
-    match asking.allows(operation, Resource::Group(name)) {
+    match asking.require(operation, Resource::Group(name)) {
         true => Ok(Granted(name)),
         false => Err(ErrorCode::GroupAuthorizationFailed),
     }
@@ -122,7 +168,7 @@ pub fn authorize_transactional_id<'a>(
     operation: Operation,
     id: &'a str,
 ) -> Result<Granted<&'a str>, ErrorCode> {
-    match asking.allows(operation, Resource::TransactionalId(id)) {
+    match asking.require(operation, Resource::TransactionalId(id)) {
         true => Ok(Granted(id)),
         false => Err(ErrorCode::TransactionalIdAuthorizationFailed),
     }
@@ -134,7 +180,7 @@ pub fn authorize_cluster(
     asking: Asking<'_>,
     operation: Operation,
 ) -> Result<Granted<WholeCluster>, ErrorCode> {
-    match asking.allows(operation, Resource::Cluster) {
+    match asking.require(operation, Resource::Cluster) {
         true => Ok(Granted(WholeCluster)),
         false => Err(ErrorCode::ClusterAuthorizationFailed),
     }

@@ -19,6 +19,7 @@ use super::access::Authorizer;
 use super::budget::{Budget, Taken};
 use super::memory::RequestMemory;
 use super::waits::Waits;
+use crate::audit::Audit;
 use crate::config::NodeConfig;
 use crate::peer::QuorumView;
 use crate::quota::Usage;
@@ -58,6 +59,8 @@ pub trait Backend: Authorizer {
 
     /// How much of their quotas the clients have used.
     fn usage(&self) -> &Arc<Usage>;
+
+    fn audit(&self) -> &Audit;
 
     fn cluster_id(&self) -> ClusterId;
 

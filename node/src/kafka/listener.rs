@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use kraft_model::access::Principal;
 use kraft_platform::{Connection, Socket};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
@@ -21,6 +22,7 @@ use super::connections::{ConnectionSlot, Connections};
 use super::effective::Effective;
 use super::encryption::{Encryption, Opened, OpeningError, PeerStream};
 use super::login::log_in;
+use crate::audit::{Event, Subject};
 use crate::faults::Faults;
 use crate::secure::sasl::{Logins, Session};
 
@@ -114,7 +116,9 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             ..self.limits.clone()
         };
         let session = match self.logins.clone() {
-            Some(logins) => Session::new(logins, name.clone(), address.ip()),
+            Some(logins) => {
+                Session::new(logins, name.clone(), address.ip(), backend.audit().clone())
+            }
             None => Session::default(),
         };
         let origin = Origin {
@@ -127,7 +131,12 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
         let mut stream = self.faults.from_client(stream);
         let mut received = BytesMut::from(&first[..]);
         let origin = match self.logins {
-            None => origin,
+            None if origin.principal == Principal::anonymous() => origin,
+            None => {
+                let details = || vec![("mechanism", "SSL".into())];
+                backend.audit().record(Event::Login, origin.subject(), details);
+                origin
+            }
             Some(_) => {
                 let context = Context::new(backend.clone(), origin, limits.memory.of_connection());
                 match log_in(&mut stream, &mut received, &Rc::new(context)).await {
@@ -164,6 +173,16 @@ impl<P> Listener<P> {
     /// Mistakes of an operator are logged at a visible level, but not each time: clients try again.
     fn log_refusal(&self, listener: &str, address: SocketAddr, error: &OpeningError) {
         let cause = std::error::Error::source(error).map(ToString::to_string).unwrap_or_default();
+        if let (Some(backend), OpeningError::Handshake(_) | OpeningError::Nobody(_)) =
+            (&self.backend, error)
+        {
+            let subject =
+                Subject { principal: &Principal::anonymous(), address: address.ip(), listener };
+            let text =
+                if cause.is_empty() { error.to_string() } else { format!("{error}: {cause}") };
+            let details = || vec![("cause", text.into()), ("count", 1.into())];
+            backend.audit().record(Event::LoginFailed, subject, details);
+        }
         let is_usual = matches!(error, OpeningError::Closed(_) | OpeningError::Slow);
         if !is_usual && self.encryption.warned.now() {
             tracing::warn!(listener, %address, %error, cause, "a connection is refused");

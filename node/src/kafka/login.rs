@@ -117,7 +117,7 @@ async fn answer_bare(context: &Rc<Context>, message: &[u8]) -> Result<Bytes, Log
 async fn answer_request(context: &Rc<Context>, mut message: Bytes) -> Result<Bytes, LoginEnd> {
     context.receive(input(&message).ok_or(LoginEnd::NoHeader)?)?;
     let request = ClientRequest::read(&message)?;
-    let client_id = request.client_id(&message);
+    let client_id = request.client_id(&message, false);
     let memory = context.memory.request();
     let call = Call::new(Rc::clone(context), request.header, client_id, memory);
     let asked = request.decode(&mut message, Prepare(call))?;

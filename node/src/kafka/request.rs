@@ -11,6 +11,7 @@ use super::api::Api;
 use super::apis::{self, Row, Visitor};
 use super::call::Header;
 use super::schema::{SchemaError, TEXT, Walk};
+use crate::audit;
 use crate::limits::REQUEST_ITEM_BYTES;
 
 /// A well-formed request that is not decoded yet.
@@ -56,7 +57,7 @@ impl ClientRequest {
         let api = apis::find(key).ok_or(RequestError::UnknownApi(key))?;
         let version = i16::from_be_bytes([v0, v1]);
         let correlation_id = i32::from_be_bytes([c0, c1, c2, c3]);
-        let header = Header { correlation_id, version, is_newer: false };
+        let header = Header { api: api.schema.name, correlation_id, version, is_newer: false };
         if (api.min..=api.max).contains(&version) {
             let walked = ClientRequest { api, header, items: 0, body: 0, rest: 0 }.walk(frame);
             return walked.map_err(|source| RequestError::Shape {
@@ -101,11 +102,16 @@ impl ClientRequest {
         self.api.is_for_controller
     }
 
-    /// The client id. It is empty if the API does not need it, because it may be long, and requests
-    /// may wait for a long time.
-    pub fn client_id(&self, frame: &[u8]) -> String {
-        let id = if self.api.needs_client_id { client_id(frame) } else { &[] };
-        String::from_utf8_lossy(id).into_owned()
+    /// As much of the client id as the API or the audit log needs: it may be long, and requests may wait for a
+    /// long time.
+    pub fn client_id(&self, frame: &[u8], is_audited: bool) -> String {
+        let most = match (self.api.needs_client_id, is_audited) {
+            (true, _) => usize::MAX,
+            (false, true) => audit::TEXT_BYTES,
+            (false, false) => return String::new(),
+        };
+        let id = client_id(frame);
+        String::from_utf8_lossy(&id[..id.len().min(most)]).into_owned()
     }
 
     /// Decodes the body of the request in `frame`, and passes it to the visitor.

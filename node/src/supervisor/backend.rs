@@ -21,6 +21,7 @@ use tokio::time::timeout_at;
 
 use crate::actor::controller_client::ControllerClient;
 use crate::actor::shard::Partitions;
+use crate::audit::Audit;
 use crate::config::NodeConfig;
 use crate::coordinator::{GroupCoordinators, TransactionCoordinators};
 use crate::faults::{Faults, FaultyApi};
@@ -51,6 +52,7 @@ pub struct BrokerBackend {
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub faults: Faults,
+    pub audit: Audit,
     pub usage: Arc<Usage>,
 }
 
@@ -97,6 +99,10 @@ impl Backend for BrokerBackend {
 
     fn usage(&self) -> &Arc<Usage> {
         &self.usage
+    }
+
+    fn audit(&self) -> &Audit {
+        &self.audit
     }
 
     fn cluster_id(&self) -> ClusterId {

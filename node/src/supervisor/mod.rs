@@ -52,6 +52,10 @@ pub enum NodeError {
     Partitions(#[source] crate::actor::shard::StartError),
     #[error("the node's machines cannot be recorded: {0}")]
     Trace(#[from] crate::trace::TraceError),
+    #[error(
+        "the audit log cannot be opened: set audit.log.dir to a directory that the node can write to"
+    )]
+    Audit(#[source] std::io::Error),
     #[error("the runtime cannot be started")]
     Runtime(#[source] std::io::Error),
     #[error(

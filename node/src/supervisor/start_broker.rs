@@ -24,6 +24,7 @@ use super::{NodeError, Stop};
 use crate::actor::controller_client::ControllerClient;
 use crate::actor::lifecycle::Lifecycle;
 use crate::actor::shard::{Dependencies, Partitions, ShardThreads};
+use crate::audit::Audit;
 use crate::config::NodeConfig;
 use crate::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
 use crate::held_back::HeldBack;
@@ -125,6 +126,7 @@ pub async fn start_broker(
         controller: controller.clone(),
         producer_ids: Arc::new(Mutex::new(0..0)),
         faults: links.faults().clone(),
+        audit: Audit::open(config.audit.as_ref(), config.node_id).map_err(NodeError::Audit)?,
         usage: Arc::new(Usage::new(&config, metrics.quotas.clone())),
     };
     let advertised = listeners::advertised(&config, &bound);

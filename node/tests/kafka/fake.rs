@@ -21,6 +21,7 @@ use kraft_model::{
     BrokerEpoch, ClusterId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
     ProducerId, TopicId, TopicPartition, group, transaction,
 };
+use kraft_node::audit::Audit;
 use kraft_node::config::NodeConfig;
 use kraft_node::kafka::{
     Authorizer, Backend, FetchRead, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset,
@@ -41,6 +42,7 @@ pub const LISTENER: &str = "PLAINTEXT";
 #[derive(Clone)]
 pub struct FakeBackend {
     config: Arc<NodeConfig>,
+    audit: Audit,
     usage: Arc<Usage>,
     state: Rc<RefCell<State>>,
     changed: Rc<Notify>,
@@ -96,6 +98,7 @@ impl FakeBackend {
         image.features.insert("metadata.version".to_owned(), 25);
         let state = State { image: Arc::new(image), next_producer: 1000, ..State::default() };
         FakeBackend {
+            audit: Audit::open(config.audit.as_ref(), NODE).expect("a writable directory"),
             usage: Arc::new(Usage::new(&config, QuotaMetrics::default())),
             config: Arc::new(config),
             state: Rc::new(RefCell::new(state)),
@@ -434,6 +437,10 @@ impl Backend for FakeBackend {
 
     fn usage(&self) -> &Arc<Usage> {
         &self.usage
+    }
+
+    fn audit(&self) -> &Audit {
+        &self.audit
     }
 
     fn cluster_id(&self) -> ClusterId {

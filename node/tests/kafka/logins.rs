@@ -28,7 +28,7 @@ const SCRAM: ScramMechanism = ScramMechanism::Sha256;
 const FAILED: i16 = ErrorCode::SaslAuthenticationFailed as i16;
 
 /// A broker with the users ann (SCRAM) and bob (only in the configuration).
-fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
+pub fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
     let salt = b"0123456789abcdef".to_vec();
     let salted = scram::salt_password(SCRAM, &Secret::new("pencil"), &salt, 4096);
     let credential = Arc::new(scram::credential(SCRAM, &salted, salt, 4096));
@@ -58,15 +58,15 @@ fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
     address
 }
 
-struct Client(TcpStream);
+pub struct Client(TcpStream);
 
 impl Client {
-    async fn connect(address: SocketAddr) -> Client {
+    pub async fn connect(address: SocketAddr) -> Client {
         Client(TcpStream::connect(address).await.expect("it accepts"))
     }
 
     /// `None` if the broker closes the connection.
-    async fn call<R: Request>(&mut self, request: &R, version: i16) -> Option<R::Response> {
+    pub async fn call<R: Request>(&mut self, request: &R, version: i16) -> Option<R::Response> {
         let mut frame = self.exchange(&framed(&encoded(request, version, 1))).await?;
         ResponseHeader::decode(&mut frame, R::Response::header_version(version)).ok()?;
         Some(R::Response::decode(&mut frame, version).expect("a response"))
@@ -90,7 +90,7 @@ impl Client {
     }
 
     /// Logs in by SCRAM. Returns the salt, and the error of the last response.
-    async fn scram(&mut self, user: &str, password: &str) -> (String, i16) {
+    pub async fn scram(&mut self, user: &str, password: &str) -> (String, i16) {
         let chosen = self.choose(SCRAM.name()).await.expect("a response");
         assert_eq!(chosen.error_code, 0);
         let password = Secret::new(password);

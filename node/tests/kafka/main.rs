@@ -1,6 +1,7 @@
 //! The client listener with an in-memory broker.
 
 mod access;
+mod audit;
 mod client;
 mod cluster;
 mod configs;

@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::process::Stdio;
 
+use kraft_tests::eventually;
 use kraft_tests::local::Local;
 
 const AUTHORIZER: &str =
@@ -40,4 +41,33 @@ fn a_client_may_do_what_acls_allow_and_nothing_that_they_deny() {
     local.run(&["acls", "remove", "--topic", "closed", "--operation", "write"]);
     let (_, refused) = local.failure(&["acls", "remove"]);
     assert!(refused.contains("this would remove every ACL"), "{refused}");
+}
+
+#[test]
+fn the_audit_log_names_users_changes_and_the_deciding_rules() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let dir = format!("audit.log.dir={}", home.path().display());
+    let local = Local::up(&["--secure", "--combined", "1", "--set", &dir, "--topic", "orders"]);
+    let ann = local.json(&["users", "certificate", "ann"]);
+    local.feed(&["users", "add", "bob"], b"marked-password\n");
+    local.run(&["acls", "deny", "CN=ann", "all", "--topic", "or", "--prefixed"]);
+    let properties = ann["properties"].as_str().expect("a path");
+    local.failure(&["topics", "delete", "orders", "--command-config", properties]);
+    local.run(&["acls", "remove", "--user", "CN=ann"]);
+    let log = eventually("the audit log has the last change", || {
+        let log = std::fs::read_to_string(home.path().join("audit-1.log")).ok()?;
+        log.contains("delete ACLs: ANY ANY to User:CN=ann").then_some(log)
+    });
+    let acl = "DENY ALL to User:CN=ann from * on PREFIXED TOPIC or";
+    for (event, user, part) in [
+        ("login", "ann", "SSL"),
+        ("allowed", "admin", r#""resource":"orders","rule":"super.users""#),
+        ("change", "admin", "set the SCRAM-SHA-512 password of bob"),
+        ("change", "admin", acl),
+        ("denied", "ann", acl),
+    ] {
+        let start = format!(r#""event":"{event}","principal":"User:CN={user}""#);
+        assert!(log.lines().any(|it| it.contains(&start) && it.contains(part)), "{part}: {log}");
+    }
+    assert!(!log.contains("marked-password"));
 }

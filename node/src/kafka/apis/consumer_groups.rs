@@ -24,7 +24,7 @@ use super::repeats::keep_first;
 use super::wire::{
     UNKNOWN_GROUP_BYTES, is_internal, refused, string, topic_id, topic_name, wire_id,
 };
-use super::{Api, Call, Operation, Reply, Versions};
+use super::{Api, Call, Operation, Reply, Resource, Versions};
 use crate::kafka::topic_pattern::TopicPattern;
 
 /// The first version of ConsumerGroupHeartbeat in which clients choose their member ids (KIP-1082).
@@ -97,7 +97,7 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
     let mut beat = call.consumer_heartbeat(group.with(heartbeat)).await?;
     if let Some(Unresolved { pattern, among }) = beat.unresolved.take() {
         let matcher = TopicPattern::new(&pattern)?;
-        let may_see = |topic: &str| call.authorize_topic(Operation::Describe, topic).is_ok();
+        let may_see = |topic: &str| call.may(Operation::Describe, Resource::Topic(topic));
         let found = among.names().filter(|topic| matcher.matches(topic) && !is_internal(topic));
         let found = found.filter(|topic| may_see(topic)).map(str::to_owned).collect();
         // The next heartbeat brings the partitions. If the coordinator fails now, it will ask
@@ -214,7 +214,7 @@ async fn describe(call: &Call, id: &GroupId) -> DescribedGroup {
 fn sees_topics(call: &Call, group: &ConsumerGroupDescription) -> bool {
     let cluster = call.cluster();
     group.members.iter().all(|member| {
-        let is_seen = |name: &String| call.authorize_topic(Operation::Describe, name).is_ok();
+        let is_seen = |name: &String| call.may(Operation::Describe, Resource::Topic(name));
         let assigned = member.assigned.iter().chain(&member.target);
         let is_denied = |id| {
             cluster.topic_by_id(Operation::Describe, id).err()

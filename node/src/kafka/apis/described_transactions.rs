@@ -22,7 +22,7 @@ use proto_kafka::messages::{
 
 use super::repeats::{keep_first, keep_first_partitions};
 use super::wire::{UNKNOWN_GROUP_BYTES, string, topic_name};
-use super::{Api, Call, Granted, Operation, Versions};
+use super::{Api, Call, Granted, Operation, Resource, Versions};
 use crate::clock::now_ms;
 use crate::kafka::topic_pattern::TopicPattern;
 
@@ -90,7 +90,7 @@ impl Api for ListTransactionsRequest {
         for transactions in states {
             let wanted = transactions.iter().filter(|(id, it)| is_wanted(id, it));
             let seen = wanted
-                .filter(|(id, _)| call.authorize_transactional_id(Operation::Describe, id).is_ok());
+                .filter(|(id, _)| call.may(Operation::Describe, Resource::TransactionalId(id)));
             listed.extend(seen.map(|(id, it)| {
                 Listed::default()
                     .with_transactional_id(TransactionalId(string(id)))
@@ -145,7 +145,7 @@ fn topics(call: &Call, transaction: &Transaction) -> Vec<TopicData> {
     for (topic, partition) in &transaction.partitions {
         topics.entry(topic).or_default().push(*partition);
     }
-    topics.retain(|topic, _| call.authorize_topic(Operation::Describe, topic).is_ok());
+    topics.retain(|topic, _| call.may(Operation::Describe, Resource::Topic(topic)));
     let topics = topics.into_iter().map(|(topic, partitions)| {
         TopicData::default().with_topic(topic_name(topic)).with_partitions(partitions)
     });

@@ -48,7 +48,7 @@ use proto_kafka::error::ProtoError;
 use proto_kafka::messages::*;
 use proto_kafka::protocol::{Decodable, Request};
 
-use super::access::{Granted, Operation, WholeCluster};
+use super::access::{Granted, Operation, Resource, WholeCluster};
 use super::api::{Api, Reply, Throttled, Versions};
 use super::call::Call;
 use super::schema::Schema;

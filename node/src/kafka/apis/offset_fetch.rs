@@ -15,7 +15,7 @@ use proto_kafka::protocol::StrBytes;
 
 use super::repeats::{keep_first, keep_first_partitions};
 use super::wire::{NONE, UNKNOWN_GROUP_BYTES, topic_name};
-use super::{Api, Call, Operation, Versions};
+use super::{Api, Call, Operation, Resource, Versions};
 
 /// The first version with an error for the whole group.
 const GROUP_ERROR_VERSION: i16 = 2;
@@ -97,10 +97,11 @@ async fn fetch(
     require_stable: bool,
 ) -> Result<Vec<Topic>, ErrorCode> {
     let granted = call.authorize_group(Operation::Describe, &group.group_id)?;
-    let may_see = |topic: &str| call.authorize_topic(Operation::Describe, topic).is_ok();
+    let may_see = |topic: &str| call.may(Operation::Describe, Resource::Topic(topic));
+    let is_allowed = |topic: &str| call.authorize_topic(Operation::Describe, topic).is_ok();
     let named = group.topics.as_deref();
     let (seen, hidden): (Vec<_>, Vec<_>) =
-        named.unwrap_or_default().iter().partition(|topic| may_see(&topic.name));
+        named.unwrap_or_default().iter().partition(|topic| is_allowed(&topic.name));
     let cluster = call.cluster();
     let seen = seen.iter().map(|topic| TopicToFetch {
         topic: topic.name.to_string(),
@@ -119,13 +120,14 @@ async fn fetch(
     };
     let mut fetched = call.fetch_offsets(granted.with(request)).await?;
     if named.is_none() {
+        fetched.retain(|topic| may_see(&topic.topic));
         fetched.retain_mut(|topic| {
             let present = cluster.topic(Operation::Describe, &topic.topic).map(|it| it.id);
             // The group may still have offsets of a deleted topic. They mean nothing in a new one of that name.
             let is_present =
                 |id: TopicId| id.is_zero() || present.map_or(true, |present| id == present);
             topic.partitions.retain(|it| is_present(it.topic_id));
-            may_see(&topic.topic) && !topic.partitions.is_empty()
+            !topic.partitions.is_empty()
         });
     }
     let offset = |it: FetchedOffset| (it.partition, it.committed);

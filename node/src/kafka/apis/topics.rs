@@ -129,7 +129,7 @@ fn created(
         _ => return answer,
     };
     let answer = answer.with_topic_id(wire_id(created.id));
-    match call.authorize_topic(Operation::DescribeConfigs, &topic.name) {
+    match call.authorize_topic_unasked(Operation::DescribeConfigs, &topic.name) {
         Ok(granted) => answer
             .with_num_partitions(created.partitions)
             .with_replication_factor(created.replication_factor)

@@ -11,16 +11,17 @@ use proto_kafka::messages::write_txn_markers_response::{
 };
 use proto_kafka::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
+use super::{Api, Call, Granted, Operation, Resource, Versions, WholeCluster};
 
 impl Api for WriteTxnMarkersRequest {
     const SERVED: Versions = 1..=1;
 
     /// T19: the response comes when each partition has its result.
     async fn answer(self, call: &Call) -> WriteTxnMarkersResponse {
-        let granted = call
-            .authorize_cluster(Operation::Alter)
-            .or_else(|_| call.authorize_cluster(Operation::ClusterAction));
+        let granted = match call.may(Operation::ClusterAction, Resource::Cluster) {
+            true => call.authorize_cluster(Operation::ClusterAction),
+            false => call.authorize_cluster(Operation::Alter),
+        };
         let markers = self.markers.iter().map(|marker| async move {
             let topics = marker.topics.iter().map(|topic| write(call, granted, marker, topic));
             WritableTxnMarkerResult::default()

@@ -9,7 +9,7 @@ use kraft_model::quota::Quotas;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
 use super::Call;
-use crate::kafka::access::{Granted, Operation, WholeCluster};
+use crate::kafka::access::{Granted, Operation, Resource, WholeCluster};
 use crate::kafka::batches::TopicRules;
 use crate::kafka::effective::Effective;
 
@@ -122,7 +122,7 @@ impl Cluster<'_> {
     pub fn topics(&self) -> impl Iterator<Item = &Topic> {
         let named = self.image.topic_ids.iter();
         let allowed =
-            named.filter(|(name, _)| self.call.authorize_topic(Operation::Describe, name).is_ok());
+            named.filter(|(name, _)| self.call.may(Operation::Describe, Resource::Topic(name)));
         allowed.filter_map(|(_, id)| self.image.topics.get(id).map(AsRef::as_ref))
     }
 

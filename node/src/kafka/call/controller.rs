@@ -73,6 +73,7 @@ fn all<T>(granted: Vec<Granted<T>>) -> Vec<T> {
 impl Call {
     /// Sends a client's request. If the cluster has ACLs, the controller checks them again (A46).
     async fn controller(&self, request: Request, timeout: Duration) -> Response {
+        self.audit_changes(&request);
         let client = &self.context.client;
         let request = match &self.config().access {
             Some(policy) if !policy.super_users.contains(&client.principal) => {
@@ -81,7 +82,11 @@ impl Call {
             }
             _ => request,
         };
-        self.context.backend.controller(request, timeout).await
+        let response = self.context.backend.controller(request, timeout).await;
+        if let Response::Denied(error) = response {
+            self.audit_late_denial(error);
+        }
+        response
     }
 
     pub(super) async fn send_create_topics(

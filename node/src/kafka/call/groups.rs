@@ -14,7 +14,7 @@ use kraft_model::{ErrorCode, NodeId, TopicPartition};
 
 use super::copied::copied_bytes;
 use super::{Call, CoordinatorKind};
-use crate::kafka::access::{Granted, Operation};
+use crate::kafka::access::{Granted, Operation, Resource};
 use crate::limits::{FREE_ANSWER, WAITING_ITEM_BYTES};
 
 /// The result for one item of a request.
@@ -167,7 +167,7 @@ impl Call {
 
     /// The groups that this broker coordinates and the client may describe.
     pub async fn groups(&self) -> Result<Vec<ListedGroup>, ErrorCode> {
-        let sees_all = self.authorize_cluster(Operation::Describe).is_ok();
+        let sees_all = self.may(Operation::Describe, Resource::Cluster);
         let (image, own) = (self.context.backend.image(), self.config().node_id);
         let partitions = offsets_topic(&image).into_iter().flat_map(|topic| {
             let led = topic.partitions.iter().filter(|(_, it)| it.leader == Some(own));
@@ -184,7 +184,7 @@ impl Call {
                 Err(error) => return Err(error),
             }
         }
-        let may_see = |group: &str| self.authorize_group(Operation::Describe, group).is_ok();
+        let may_see = |group: &str| self.may(Operation::Describe, Resource::Group(group));
         groups.retain(|listed| sees_all || may_see(&listed.group));
         Ok(groups)
     }

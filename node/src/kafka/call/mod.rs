@@ -11,6 +11,7 @@
 //! Each method that reads or changes something either asks the authorizer or needs a [`Granted`]
 //! value.
 
+mod audit;
 mod cluster;
 mod controller;
 mod coordinator_topics;
@@ -22,6 +23,7 @@ mod partitions;
 mod transactions;
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -36,7 +38,7 @@ pub use coordinator_topics::CoordinatorKind;
 pub use mutations::AboveQuota;
 pub use partitions::FetchWish;
 
-use super::access::{self, Asking, Granted, Operation, Resource, WholeCluster};
+use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCluster};
 use super::backend::Backend;
 use super::batches::KnownRules;
 use super::budget::{Budget, Taken};
@@ -79,6 +81,7 @@ pub struct Context {
     /// The connection's.
     pub memory: Memory,
     pub throttle: Throttle,
+    is_audited: bool,
 }
 
 impl Context {
@@ -89,7 +92,19 @@ impl Context {
         let host = origin.address.to_canonical().to_string();
         let client = Client { principal: origin.principal.clone(), host };
         let throttle = Throttle::new(Arc::clone(backend.usage()));
-        Context { backend, origin, client, rules, produce_order, fetches, waits, memory, throttle }
+        let is_audited = backend.audit().is_on();
+        Context {
+            backend,
+            origin,
+            client,
+            rules,
+            produce_order,
+            fetches,
+            waits,
+            memory,
+            throttle,
+            is_audited,
+        }
     }
 
     /// Finds the quotas for the next request.
@@ -98,9 +113,10 @@ impl Context {
     }
 }
 
-/// A request's header without its API.
+/// A request's header.
 #[derive(Clone, Copy, Debug)]
 pub struct Header {
+    pub api: &'static str,
     pub correlation_id: i32,
     /// The version in which to answer.
     pub version: i16,
@@ -116,7 +132,10 @@ pub struct Call {
     pub version: i16,
     /// The client requested a version that is newer than ours.
     pub is_newer: bool,
-    /// The client id, if the API needs it.
+    api: &'static str,
+    /// The hashes of the decisions that the audit log has. An API may ask several times.
+    audited: RefCell<Option<HashSet<u64>>>,
+    /// The client id, if the API or the audit log needs it.
     client_id: String,
     /// The request's memory, until the request is no longer needed.
     memory: RefCell<Option<RequestMemory>>,
@@ -131,9 +150,10 @@ impl Call {
         client_id: String,
         memory: RequestMemory,
     ) -> Call {
-        let Header { correlation_id, version, is_newer } = header;
+        let Header { api, correlation_id, version, is_newer } = header;
         let (memory, room) = (RefCell::new(Some(memory)), RefCell::default());
-        Call { context, correlation_id, version, is_newer, client_id, memory, room }
+        let audited = RefCell::default();
+        Call { context, correlation_id, version, is_newer, api, audited, client_id, memory, room }
     }
 
     /// The client id. Only for APIs that set [`super::Api::NEEDS_CLIENT_ID`].
@@ -161,7 +181,14 @@ impl Call {
     }
 
     fn asking(&self) -> Asking<'_> {
-        Asking { authorizer: &*self.context.backend, client: &self.context.client }
+        let auditor = self.context.is_audited.then_some(self as &dyn Auditor);
+        Asking { authorizer: &*self.context.backend, client: &self.context.client, auditor }
+    }
+
+    /// Whether the operation is allowed, without a line in the audit log: for the parts of a response that the
+    /// client has not requested by name.
+    pub fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.asking().allows(operation, resource)
     }
 
     /// # Errors
@@ -172,6 +199,18 @@ impl Call {
         name: &'a str,
     ) -> Result<Granted<&'a str>, ErrorCode> {
         access::authorize_topic(self.asking(), operation, name)
+    }
+
+    /// The same without a line in the audit log, like [`Call::may`].
+    ///
+    /// # Errors
+    /// TOPIC_AUTHORIZATION_FAILED
+    pub fn authorize_topic_unasked<'a>(
+        &self,
+        operation: Operation,
+        name: &'a str,
+    ) -> Result<Granted<&'a str>, ErrorCode> {
+        access::authorize_topic(Asking { auditor: None, ..self.asking() }, operation, name)
     }
 
     /// # Errors
@@ -220,10 +259,7 @@ impl Call {
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED
     pub fn authorize_new_topic<'a>(&self, name: &'a str) -> Result<Granted<&'a str>, ErrorCode> {
-        match self.authorize_cluster(Operation::Create) {
-            Ok(granted) => Ok(granted.with(name)),
-            Err(_) => self.authorize_topic(Operation::Create, name),
-        }
+        access::authorize_cluster_or_topic(self.asking(), Operation::Create, name)
     }
 
     /// The operations that the client may perform on a topic, as a bit field.
@@ -239,9 +275,9 @@ impl Call {
     /// The operations that the client may perform on the cluster, as a bit field. It is empty if
     /// the client may not describe the cluster.
     pub fn cluster_operations(&self) -> i32 {
-        match self.authorize_cluster(Operation::Describe) {
-            Ok(_) => access::authorized_operations(self.asking(), Resource::Cluster),
-            Err(_) => 0,
+        match self.may(Operation::Describe, Resource::Cluster) {
+            true => access::authorized_operations(self.asking(), Resource::Cluster),
+            false => 0,
         }
     }
 

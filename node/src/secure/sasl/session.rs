@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kraft_model::Offset;
+use kraft_model::access::Principal;
 use kraft_model::access::login::{Input, Stage};
 use kraft_model::metadata::{Image, ScramMechanism};
 use kraft_sasl::Mechanism;
@@ -15,6 +16,7 @@ use kraft_sasl::Mechanism;
 use super::exchange::{Exchange, LoginError, Progress};
 use super::passwords::Passwords;
 use super::{FailedLogins, SaslSettings};
+use crate::audit::{Audit, Event, Subject};
 
 /// The state of a connection's logins. The default is that of a listener without SASL.
 #[derive(Debug, Default)]
@@ -35,6 +37,7 @@ struct Sasl {
     logins: Logins,
     listener: Rc<str>,
     address: IpAddr,
+    audit: Audit,
 }
 
 #[derive(Debug, Default)]
@@ -76,8 +79,8 @@ pub struct Answered {
 }
 
 impl Session {
-    pub fn new(logins: Logins, listener: Rc<str>, address: IpAddr) -> Session {
-        let sasl = Some(Sasl { logins, listener, address });
+    pub fn new(logins: Logins, listener: Rc<str>, address: IpAddr, audit: Audit) -> Session {
+        let sasl = Some(Sasl { logins, listener, address, audit });
         Session { sasl, state: RefCell::default() }
     }
 
@@ -172,8 +175,12 @@ impl Session {
             None => Err(LoginError::Changed),
         };
         let result = result.and_then(|(progress, message)| {
-            let session =
-                self.state.borrow_mut().advance(progress, sasl.logins.settings.session)?;
+            let mut state = self.state.borrow_mut();
+            let session = state.advance(progress, sasl.logins.settings.session)?;
+            if let (Stage::LoggedIn, Some(user)) = (state.stage, &state.user) {
+                let details = || vec![("mechanism", state.mechanism.map(Mechanism::name).into())];
+                sasl.audit.record(Event::Login, sasl.subject(&Principal::user(user)), details);
+            }
             Ok(Answered { message, session })
         });
         match result {
@@ -227,12 +234,18 @@ impl State {
 }
 
 impl Sasl {
+    fn subject<'a>(&'a self, principal: &'a Principal) -> Subject<'a> {
+        Subject { principal, address: self.address, listener: &self.listener }
+    }
+
     /// Logs a failed login, and waits before the client gets its answer.
     async fn delay(&self, cause: &dyn fmt::Display) {
         let consequence = self.logins.failures.count(self.address, Instant::now());
         if let Some(failures) = consequence.logged {
             let (listener, address) = (&*self.listener, self.address);
             tracing::warn!(listener, %address, failures, %cause, "a login has failed");
+            let details = || vec![("cause", cause.to_string().into()), ("count", failures.into())];
+            self.audit.record(Event::LoginFailed, self.subject(&Principal::anonymous()), details);
         }
         tokio::time::sleep(consequence.delay).await;
     }

@@ -1,0 +1,109 @@
+//! Lines that wait for the writer, and their limits.
+//!
+//! Each principal has a budget for each event. So a flood of denied requests hides neither the lines of other
+//! principals nor the client's own changes.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use kraft_model::access::Principal;
+
+use super::entry::{Event, omitted};
+
+/// The time after which the budgets begin again.
+const PERIOD: Duration = Duration::from_secs(10);
+/// Budgets in one period. Further principals share one for each event.
+const BUDGETS: usize = 10_000;
+/// The memory for lines while the disk is slow or full.
+const BYTES: usize = 16 * 1024 * 1024;
+
+/// Bytes in a period. Any client can cause denials and logins, and must not push older lines out of the files
+/// within minutes. The other events need a permission, and one request can make 10,000 changes.
+fn budget(event: Event) -> usize {
+    match event {
+        Event::Login | Event::LoginFailed | Event::Denied | Event::Accessed => 64 * 1024,
+        Event::Allowed | Event::Change => 4 * 1024 * 1024,
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Backlog {
+    lines: String,
+    spent: BTreeMap<(Option<Principal>, Event), Spent>,
+    since: Instant,
+}
+
+#[derive(Debug, Default)]
+struct Spent {
+    bytes: usize,
+    omitted: u64,
+}
+
+impl Backlog {
+    pub fn new(now: Instant) -> Backlog {
+        Backlog { lines: String::new(), spent: BTreeMap::new(), since: now }
+    }
+
+    /// Adds the line, or counts it as omitted and returns `false`.
+    pub fn add(
+        &mut self,
+        principal: &Principal,
+        event: Event,
+        line: impl FnOnce() -> String,
+    ) -> bool {
+        let own = (Some(principal.clone()), event);
+        let has_own = self.spent.len() < BUDGETS || self.spent.contains_key(&own);
+        let spent = self.spent.entry(if has_own { own } else { (None, event) }).or_default();
+        if spent.bytes >= budget(event) || self.lines.len() >= BYTES {
+            spent.omitted += 1;
+            return false;
+        }
+        let line = line();
+        spent.bytes += line.len();
+        self.lines += &line;
+        true
+    }
+
+    /// The waiting lines, and at the end of a period the counts of the omitted ones.
+    pub fn take(&mut self, now: Instant) -> String {
+        if now >= self.since + PERIOD {
+            self.since = now;
+            for ((principal, event), spent) in std::mem::take(&mut self.spent) {
+                if spent.omitted > 0 {
+                    self.lines += &omitted(principal.as_ref(), event, spent.omitted);
+                }
+            }
+        }
+        std::mem::take(&mut self.lines)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add(backlog: &mut Backlog, user: &str, event: Event) -> bool {
+        backlog.add(&Principal::user(user), event, || "x".repeat(1024))
+    }
+
+    #[test]
+    fn a_flood_is_counted_and_hides_no_other_lines() {
+        let start = Instant::now();
+        let backlog = &mut Backlog::new(start);
+        assert_eq!((0..100).filter(|_| add(backlog, "eve", Event::Denied)).count(), 64);
+        assert!(add(backlog, "ann", Event::Denied) && add(backlog, "eve", Event::Change));
+        assert_eq!(backlog.take(start).len(), 66 * 1024);
+        let count = backlog.take(start + PERIOD);
+        assert!(count.contains(r#""principal":"User:eve","of":"denied","count":36}"#), "{count}");
+        assert!(add(backlog, "eve", Event::Denied));
+    }
+
+    #[test]
+    fn the_memory_is_limited_without_a_writer() {
+        let backlog = &mut Backlog::new(Instant::now());
+        for line in 0..3 * BUDGETS {
+            add(backlog, &(line / 2).to_string(), Event::Login);
+        }
+        assert_eq!((backlog.lines.len(), backlog.spent.len()), (BYTES, BUDGETS + 1));
+    }
+}
