@@ -1,7 +1,7 @@
 //! How a client logs in by SASL: its keys, and its messages.
 
 use kraft_model::Secret;
-use kraft_sasl::{Jaas, Mechanism, plain, scram};
+use kraft_sasl::{Jaas, Mechanism, oauth, plain, scram};
 use kraft_tls::Invalid;
 use uuid::Uuid;
 
@@ -10,6 +10,7 @@ use uuid::Uuid;
 pub struct Login {
     pub mechanism: Mechanism,
     pub user: String,
+    /// For OAUTHBEARER the token, which also names the user.
     pub password: Secret,
 }
 
@@ -27,6 +28,9 @@ impl Login {
         let mechanism = Mechanism::from_name(&name.trim().to_ascii_uppercase());
         let mechanism =
             mechanism.ok_or_else(|| Invalid::new(MECHANISM, format!("expected one of {known}")))?;
+        if mechanism == Mechanism::OAuthBearer {
+            return Ok(Login { mechanism, user: String::new(), password: token(value)? });
+        }
         if let (Some(user), Some(password)) = (value("sasl.username"), value("sasl.password")) {
             return Ok(Login { mechanism, user, password: Secret::new(password) });
         }
@@ -48,6 +52,7 @@ impl Login {
     pub(crate) fn begin(&self) -> (Step, Secret) {
         match self.mechanism {
             Mechanism::Plain => (Step::Last, plain::message(&self.user, &self.password)),
+            Mechanism::OAuthBearer => (Step::Verdict, oauth::message(&self.password)),
             Mechanism::Scram(mechanism) => {
                 let nonce = Uuid::new_v4().simple().to_string();
                 let password = self.password.clone();
@@ -58,12 +63,24 @@ impl Login {
     }
 }
 
+/// The token in the file that Kafka's key names.
+fn token(value: &dyn Fn(&'static str) -> Option<String>) -> Result<Secret, Invalid> {
+    const URL: &str = "sasl.oauthbearer.token.endpoint.url";
+    let (url, wrong) = (value(URL).unwrap_or_default(), |why: String| Invalid::new(URL, why));
+    let path =
+        oauth::file_path(&url).ok_or_else(|| wrong("expected file:PATH of a token".into()))?;
+    let text = std::fs::read(path).map_err(|why| wrong(format!("cannot read '{path}': {why}")))?;
+    Ok(Secret::new(Secret::new(text).expose().trim_ascii()))
+}
+
 /// What follows the broker's next answer.
 pub(crate) enum Step {
     /// The client proves that it has the password.
     Proof(scram::Client),
     /// The broker proves that it has the user's keys.
     Verify(scram::Proven),
+    /// The broker accepts a token with an empty answer.
+    Verdict,
     Last,
 }
 
@@ -76,7 +93,10 @@ impl Step {
                 Ok(Some((Step::Verify(proven), Secret::new(message))))
             }
             Step::Verify(proven) => proven.verify(answer).map(|()| None),
-            Step::Last => Ok(None),
+            Step::Verdict if !answer.is_empty() => {
+                Ok(Some((Step::Last, Secret::new(oauth::ACKNOWLEDGEMENT))))
+            }
+            Step::Verdict | Step::Last => Ok(None),
         }
     }
 }

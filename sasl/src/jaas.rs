@@ -15,6 +15,10 @@ pub const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLogi
 /// Kafka's class for SCRAM.
 pub const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 
+/// Kafka's class for OAUTHBEARER.
+pub const OAUTH_MODULE: &str =
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+
 /// Why a value cannot be read. It does not contain the value, which has passwords.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{problem}; expected CLASS required NAME=\"VALUE\" ... ;")]

@@ -2,13 +2,15 @@
 //!
 //! * [`scram`]: both sides of a SCRAM login (RFC 5802), and the keys that are derived from a password.
 //! * [`plain`]: the message of a PLAIN login (RFC 4616).
+//! * [`oauth`]: the message of an OAUTHBEARER login (RFC 7628), and the check of its signed token.
 //! * [`Jaas`]: the value of `sasl.jaas.config`.
 
 mod jaas;
+pub mod oauth;
 pub mod plain;
 pub mod scram;
 
-pub use jaas::{Jaas, JaasError, PLAIN_MODULE, SCRAM_MODULE};
+pub use jaas::{Jaas, JaasError, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
 
 use std::fmt;
 
@@ -19,19 +21,22 @@ use kraft_model::metadata::ScramMechanism;
 pub enum Mechanism {
     Plain,
     Scram(ScramMechanism),
+    OAuthBearer,
 }
 
 impl Mechanism {
-    pub const ALL: [Mechanism; 3] = [
+    pub const ALL: [Mechanism; 4] = [
         Mechanism::Plain,
         Mechanism::Scram(ScramMechanism::Sha256),
         Mechanism::Scram(ScramMechanism::Sha512),
+        Mechanism::OAuthBearer,
     ];
 
     pub fn name(self) -> &'static str {
         match self {
             Mechanism::Plain => "PLAIN",
             Mechanism::Scram(scram) => scram.name(),
+            Mechanism::OAuthBearer => "OAUTHBEARER",
         }
     }
 
@@ -44,6 +49,7 @@ impl Mechanism {
         match self {
             Mechanism::Plain => PLAIN_MODULE,
             Mechanism::Scram(_) => SCRAM_MODULE,
+            Mechanism::OAuthBearer => OAUTH_MODULE,
         }
     }
 }

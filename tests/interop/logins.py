@@ -1,4 +1,4 @@
-"""Clients that log in with passwords, and may do only what ACLs allow: a part of secure.py.
+"""Clients that log in with passwords or tokens, and may do only what ACLs allow: a part of secure.py.
 
 `clients/NAME/login.*` are programs that stay open. Each line that they read starts a client: TASK, TOPIC, NAME, and the
 client's properties by their names in librdkafka, with tabs between them. The program writes a line when the client is
@@ -15,12 +15,15 @@ import time
 
 import programs
 from common import KRAFT, run
+from tokens import Provider
 
 NODES = [1, 2, 3]
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 CLIENTS = ["kafka-clients", "confluent-kafka", "aiokafka", "kafkajs"]
+# Their programs take a token in place of the password.
+WITH_TOKENS = ["kafka-clients", "confluent-kafka"]
 # A client that takes longer hangs.
 LIMIT_S = 30
 
@@ -41,6 +44,7 @@ class Cluster:
         listeners = ["SASL_SSL", "SASL_PLAINTEXT", "SHORT", "CONTROLLER"]
         self.ports = {node: {listener: free_port() for listener in listeners} for node in NODES}
         self.nodes = []
+        self.provider = Provider(directory)
 
     def __enter__(self):
         self.make_certificates()
@@ -97,7 +101,10 @@ peer.tls.ca={self.dir}/nodes-ca.pem
 peer.tls.certificate={self.dir}/node-{node}.pem
 peer.tls.key={self.dir}/node-{node}.key
 ssl.keystore.location={self.dir}/listener.pem
-sasl.enabled.mechanisms={",".join(MECHANISMS)}
+sasl.enabled.mechanisms={",".join(MECHANISMS)},OAUTHBEARER
+sasl.oauthbearer.jwks.endpoint.url=file:{self.provider.keys}
+sasl.oauthbearer.expected.issuer=provider
+listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience=kafka
 listener.name.sasl_ssl.plain.sasl.jaas.config={PLAIN} required user_admin="first";
 listener.name.short.connections.max.reauth.ms=2000
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -164,6 +171,12 @@ class Client:
             if time.monotonic() > until:
                 raise SystemExit(f"{self.name}: {what}: {result}, and not: {expected}")
 
+    def use_tokens(self):
+        for expected, claims in [("ok", {"sub": "ann"}), ("topic refused", {"sub": "bob"}),
+                                 ("login refused", {"sub": "ann", "aud": "mail"})]:
+            token = self.cluster.provider.token("RS256", **claims)
+            self.expect(expected, f"token with {claims}", "use", "SASL_SSL", "OAUTHBEARER", "", token)
+
     def run(self):
         began = time.monotonic()
         for listener in ["SASL_SSL", "SASL_PLAINTEXT"]:
@@ -171,6 +184,8 @@ class Client:
                 self.expect("ok", f"{listener}, {mechanism}", "use", listener, mechanism, "ann", "secret")
         for mechanism in ["PLAIN", "SCRAM-SHA-512"]:
             self.expect("login refused", f"wrong password, {mechanism}", "use", "SASL_SSL", mechanism, "ann", "wrong")
+        if self.name in WITH_TOKENS:
+            self.use_tokens()
         self.expect("ok", "logins expire", "stay", "SHORT", "SCRAM-SHA-512", "ann", "secret")
         user = f"{self.name}-user"
         guest = ["use", "SASL_SSL", "SCRAM-SHA-512", user, "secret"]
@@ -183,6 +198,18 @@ class Client:
         self.cluster.kraft("acls", "remove", "--user", user, "--topic", "orders")
         self.expect("topic refused", "permission taken", *guest)
         print(f"  ok: {self.name} logs in, and obeys ACLs ({time.monotonic() - began:.1f} s)\n", end="", flush=True)
+
+
+def own_client_with_token(cluster):
+    token, config = cluster.dir / "token", cluster.dir / "token.properties"
+    config.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+                      f"sasl.oauthbearer.token.endpoint.url=file:{token}\n")
+    access = ["--bootstrap-server", cluster.bootstrap("SASL_PLAINTEXT"), "--command-config", config]
+    for issuer, expected in [("provider", "orders"), ("stranger", "invalid_token")]:
+        token.write_text(cluster.provider.token("ES256", sub="ann", iss=issuer) + "\n")
+        done = subprocess.run([KRAFT, "topics", "list", *access], capture_output=True, text=True, timeout=LIMIT_S)
+        assert expected in done.stdout + done.stderr, done
+    print("  ok: kraft logs in with a token")
 
 
 def with_passwords(directory):
@@ -202,4 +229,5 @@ def with_passwords(directory):
 
         with concurrent.futures.ThreadPoolExecutor(len(CLIENTS)) as pool:
             list(pool.map(run_client, CLIENTS))
+        own_client_with_token(cluster)
 

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kraft_model::Secret;
 use kraft_model::metadata::config::elements;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_sasl::oauth::{self, TokenRules};
 use kraft_sasl::{Jaas, Mechanism};
 
 use super::reader::Reader;
-use crate::secure::sasl::SaslSettings;
+use crate::secure::sasl::{SaslSettings, Tokens};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
+const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
+const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const SESSION: &str = "connections.max.reauth.ms";
 
 /// How clients log in at each listener with SASL_PLAINTEXT or SASL_SSL. Those of controllers accept only
@@ -51,8 +56,42 @@ fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
         }
     }
     let session = reader.of_listener(listener, SESSION).and_then(|text| text.parse().ok());
-    let session = session.filter(|&millis| millis > 0).map(std::time::Duration::from_millis);
-    SaslSettings { mechanisms, plain_users, session }
+    let session = session.filter(|&millis| millis > 0).map(Duration::from_millis);
+    let has_tokens = mechanisms.contains(&Mechanism::OAuthBearer);
+    let tokens = has_tokens.then(|| tokens(reader, listener)).flatten().map(Arc::new);
+    SaslSettings { mechanisms, plain_users, tokens, session }
+}
+
+/// Without keys Kafka accepts unsigned tokens, with which each client can be any user. kraft does not.
+fn tokens(reader: &mut Reader, listener: &str) -> Option<Tokens> {
+    let value = |key| {
+        let own = reader.of_mechanism(listener, Mechanism::OAuthBearer.name(), key);
+        own.or_else(|| reader.of_listener(listener, key))
+    };
+    let skew = value("sasl.oauthbearer.clock.skew.seconds").and_then(|text| text.parse().ok());
+    let rules = TokenRules {
+        audiences: elements(&value(AUDIENCE).unwrap_or_default()).map(str::to_owned).collect(),
+        issuer: value(ISSUER),
+        user_claim: value("sasl.oauthbearer.sub.claim.name").unwrap_or_default(),
+        skew: Duration::from_secs(skew.unwrap_or_default()),
+    };
+    let Some(url) = value(KEYS) else {
+        let why = format!("{listener} accepts only signed tokens: set it to file:PATH");
+        reader.missing(KEYS, &why);
+        return None;
+    };
+    let Some(file) = oauth::file_path(&url) else {
+        let why = "kraft does not download keys: copy them to a file regularly, and set file:PATH";
+        reader.conflict(KEYS, format!("{listener}: {why}"));
+        return None;
+    };
+    if rules.audiences.is_empty() {
+        reader.warn(AUDIENCE, format!("unset: {listener} accepts tokens for other services"));
+    }
+    if rules.issuer.is_none() {
+        reader.warn(ISSUER, format!("unset: {listener} accepts each issuer that uses these keys"));
+    }
+    Some(Tokens::new(file.into(), rules))
 }
 
 /// Kafka's default is GSSAPI, which kraft does not have. So there is none.

@@ -154,7 +154,7 @@ fn every_key_of_the_table_is_read() {
     asked.extend(read(&[AUTHORIZER, "audit.log.dir=/audit"]));
     // Shards read these with their present values (`actor/shard/live.rs`).
     asked.extend(read(&[SSL, "ssl.keystore.key=k", "ssl.keystore.certificate.chain=c"]));
-    asked.extend(read(&[SASL, "sasl.enabled.mechanisms=PLAIN"]));
+    asked.extend(read(&[SASL, "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER"]));
     let live = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
     asked.extend(live);
     let known: BTreeSet<&str> = node_keys().map(|key| key.name).collect();
@@ -386,4 +386,12 @@ fn only_the_standard_authorizer_is_accepted() {
         ["User:admin", "User:CN=ops,OU=dev"]
     );
     assert!(refused(&[AUTHORIZER, "super.users=admin"]).contains("such as User:alice"));
+}
+
+#[test]
+fn tokens_need_keys_in_a_file() {
+    let mechanism = "sasl.enabled.mechanisms=OAUTHBEARER";
+    assert!(refused(&[SASL, mechanism]).contains("only signed tokens"));
+    let keys = "sasl.oauthbearer.jwks.endpoint.url=https://provider.example/keys";
+    assert!(refused(&[SASL, mechanism, keys]).contains("does not download"));
 }

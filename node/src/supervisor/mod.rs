@@ -48,6 +48,8 @@ pub enum NodeError {
     Bind { listener: String, host: String, port: u16, source: std::io::Error, hint: &'static str },
     #[error("{place} cannot encrypt: {source}")]
     Tls { place: String, source: kraft_tls::Invalid },
+    #[error(transparent)]
+    TokenKeys(#[from] crate::secure::sasl::KeysError),
     #[error("the partitions cannot be opened")]
     Partitions(#[source] crate::actor::shard::StartError),
     #[error("the node's machines cannot be recorded: {0}")]

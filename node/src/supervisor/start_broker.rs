@@ -209,6 +209,10 @@ impl Service {
         let failures = FailedLogins::new(self.backend.config.failed_login_delay);
         for Bound { endpoint: at, socket } in bound {
             let settings = self.backend.config.sasl.get(&at.listener).cloned();
+            if let Some(tokens) = settings.as_ref().and_then(|it| it.tokens.clone()) {
+                tokens.load()?;
+                actix_rt::spawn(tokens.follow());
+            }
             let logins = settings.map(|settings| Logins { settings, failures: failures.clone() });
             let encryption = listeners::encryption(&self.backend.config, &at.listener)?;
             if let Some(server) = encryption.server.clone() {

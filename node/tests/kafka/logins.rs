@@ -25,7 +25,7 @@ use crate::fake::{FakeBackend, LISTENER};
 use crate::samples::{Sample, string};
 
 const SCRAM: ScramMechanism = ScramMechanism::Sha256;
-const FAILED: i16 = ErrorCode::SaslAuthenticationFailed as i16;
+pub const FAILED: i16 = ErrorCode::SaslAuthenticationFailed as i16;
 
 /// A broker with the users ann (SCRAM) and bob (only in the configuration).
 pub fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
@@ -39,8 +39,13 @@ pub fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
     let settings = SaslSettings {
         mechanisms: vec![Mechanism::Plain, Mechanism::Scram(SCRAM)],
         plain_users: vec![("bob".to_owned(), Secret::new("rubber"))],
+        tokens: None,
         session,
     };
+    listen_with(backend, settings)
+}
+
+pub fn listen_with(backend: &FakeBackend, settings: SaslSettings) -> SocketAddr {
     let failures = FailedLogins::new(Duration::ZERO);
     let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
     let address = socket.local_addr().expect("a bound socket");
@@ -79,12 +84,12 @@ impl Client {
         Some(answer.into())
     }
 
-    async fn choose(&mut self, mechanism: &str) -> Option<SaslHandshakeResponse> {
+    pub async fn choose(&mut self, mechanism: &str) -> Option<SaslHandshakeResponse> {
         let request = SaslHandshakeRequest::default().with_mechanism(string(mechanism));
         self.call(&request, 1).await
     }
 
-    async fn authenticate(&mut self, message: &[u8]) -> Option<SaslAuthenticateResponse> {
+    pub async fn authenticate(&mut self, message: &[u8]) -> Option<SaslAuthenticateResponse> {
         let message = Bytes::copy_from_slice(message);
         self.call(&SaslAuthenticateRequest::default().with_auth_bytes(message), 2).await
     }
@@ -113,7 +118,7 @@ impl Client {
         self.authenticate(message.expose()).await.expect("a response").error_code
     }
 
-    async fn is_served(&mut self) -> bool {
+    pub async fn is_served(&mut self) -> bool {
         self.call(&ListGroupsRequest::default(), 4).await.is_some()
     }
 }

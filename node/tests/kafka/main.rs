@@ -21,6 +21,7 @@ mod quotas;
 mod records;
 mod repeats;
 mod samples;
+mod tokens;
 mod topics;
 mod users;
 mod versions;

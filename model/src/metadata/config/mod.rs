@@ -103,7 +103,7 @@ pub fn listener_key(name: &str) -> Option<(&str, &str)> {
         ["ssl.", "sasl.", "connections.max.reauth.ms"].iter().any(|of| key.starts_with(of))
     };
     let (listener, key) = dots.into_iter().find(is_key)?;
-    let mut mechanisms = [".plain", ".scram-sha-256", ".scram-sha-512"].iter();
+    let mut mechanisms = [".plain", ".scram-sha-256", ".scram-sha-512", ".oauthbearer"].iter();
     let named = mechanisms.find_map(|mechanism| listener.strip_suffix(mechanism));
     Some((named.unwrap_or(listener), key))
 }

@@ -85,8 +85,13 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("ssl.allow.san.changes", Kind::Bool, "false", "Whether a renewed certificate can lack host names of the earlier one."),
 
     // SASL. Each key can have the prefix listener.name.NAME., and then counts for this listener only.
-    unset("sasl.enabled.mechanisms", Kind::List, "How clients log in at listeners with SASL_PLAINTEXT or SASL_SSL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512."),
+    unset("sasl.enabled.mechanisms", Kind::List, "How clients log in at listeners with SASL_PLAINTEXT or SASL_SSL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER."),
     unset("sasl.jaas.config", Kind::Secret, "Users of PLAIN, in addition to those of the cluster. It needs the prefix listener.name.NAME.plain., with options such as user_alice=\"PASSWORD\"."),
+    unset("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, "The public keys that sign the tokens of OAUTHBEARER, as a JSON Web Key Set: file:PATH."),
+    unset("sasl.oauthbearer.expected.audience", Kind::List, "A token must have one of these in its claim aud."),
+    unset("sasl.oauthbearer.expected.issuer", Kind::Text, "A token must have this in its claim iss."),
+    key("sasl.oauthbearer.sub.claim.name", Kind::Text, "sub", "The claim of a token with the name of its user."),
+    key("sasl.oauthbearer.clock.skew.seconds", Kind::Int(0, INT), "30", "The time for which a token is accepted before its beginning and after its end."),
     key("connections.max.reauth.ms", Kind::Long(0, ANY), "0", "The time after which clients have to log in again on the same connection. 0: never."),
     key("connection.failed.authentication.delay.ms", Kind::Int(0, INT), "100", "The time until a client gets the answer to its failed login. It doubles with each further one from the same address, 32 times at most."),
 

@@ -36,7 +36,8 @@ pub(super) const UNUSED: &[Unused] = &[
     Unused { why: "offsets are stored without compression", names: &["offsets.topic.compression.codec"] },
     Unused { why: "the coordinator answers a transaction's next request as soon as the last one has ended", names: &["add.partitions.to.txn."] },
     Unused { why: "each transactional batch is verified, and timeouts are checked each second", names: &["transaction."] },
-    Unused { why: "clients log in with the users of the cluster, by PLAIN or SCRAM", names: &[
+    Unused { why: "the file with the keys is read every 10 seconds", names: &["sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry."] },
+    Unused { why: "kraft has its own implementation of PLAIN, SCRAM and OAUTHBEARER", names: &[
         "delegation.token.",
         "password.encoder.", "principal.builder.", "sasl.", "security.",
     ] },

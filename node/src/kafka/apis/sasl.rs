@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use kraft_model::ErrorCode;
+use kraft_sasl::Mechanism;
 use proto_kafka::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
@@ -9,8 +10,15 @@ use proto_kafka::messages::{
 use super::wire::string;
 use super::{Api, Call, Versions};
 
-/// For all causes, so that nobody can find out which users exist.
-const FAILED: &str = "Authentication failed: the user name or the password is wrong";
+/// One message for all causes, so that nobody can find out which users exist.
+fn failure(mechanism: Option<Mechanism>) -> &'static str {
+    match mechanism {
+        Some(Mechanism::OAuthBearer) => {
+            "Authentication failed: invalid_token; the broker's log has the reason"
+        }
+        _ => "Authentication failed: the user name or the password is wrong",
+    }
+}
 
 impl Api for SaslHandshakeRequest {
     const SERVED: Versions = 0..=1;
@@ -48,7 +56,7 @@ impl Api for SaslAuthenticateRequest {
             }
             Err(_) => answer
                 .with_error_code(ErrorCode::SaslAuthenticationFailed.code())
-                .with_error_message(Some(string(FAILED))),
+                .with_error_message(Some(string(failure(call.session().mechanism())))),
         }
     }
 }

@@ -1,12 +1,16 @@
 //! The messages of one login, by its mechanism.
 
+use std::time::Duration;
+
 use kraft_model::metadata::ScramMechanism;
 use kraft_sasl::Mechanism;
+use kraft_sasl::oauth::{Bearer, TokenError};
 use kraft_sasl::plain::{self, PlainError};
 use kraft_sasl::scram::{self, ScramError};
 use uuid::Uuid;
 
 use super::passwords::Passwords;
+use super::tokens::Tokens;
 
 /// Why a login fails. Only the log has it: the client gets the same message for all causes, so that it
 /// does not learn whether a user exists.
@@ -16,6 +20,8 @@ pub enum LoginError {
     Plain(#[from] PlainError),
     #[error(transparent)]
     Scram(#[from] ScramError),
+    #[error(transparent)]
+    Token(#[from] TokenError),
     #[error("the password is wrong, or there is no such user")]
     Password,
     #[error("a later login on the same connection is by another mechanism or user")]
@@ -28,6 +34,7 @@ pub enum Exchange {
     Plain,
     ScramName(ScramMechanism),
     ScramProof { user: String, server: scram::Server },
+    Token,
 }
 
 /// The result of a message.
@@ -36,6 +43,8 @@ pub enum Progress {
     Continued(Exchange),
     Accepted {
         user: String,
+        /// The remaining time of a token.
+        valid_for: Option<Duration>,
     },
 }
 
@@ -44,6 +53,7 @@ impl Exchange {
         match mechanism {
             Mechanism::Plain => Exchange::Plain,
             Mechanism::Scram(mechanism) => Exchange::ScramName(mechanism),
+            Mechanism::OAuthBearer => Exchange::Token,
         }
     }
 
@@ -52,12 +62,16 @@ impl Exchange {
         self,
         message: &[u8],
         passwords: Passwords<'_>,
+        tokens: Option<&Tokens>,
     ) -> Result<(Progress, String), LoginError> {
         match self {
             Exchange::Plain => {
                 let (user, password) = plain::read(message)?;
                 match passwords.check_plain(user, password).await {
-                    true => Ok((Progress::Accepted { user: user.to_owned() }, String::new())),
+                    true => Ok((
+                        Progress::Accepted { user: user.to_owned(), valid_for: None },
+                        String::new(),
+                    )),
                     false => Err(LoginError::Password),
                 }
             }
@@ -71,7 +85,11 @@ impl Exchange {
             }
             Exchange::ScramProof { user, server } => {
                 let answer = server.finish(message)?;
-                Ok((Progress::Accepted { user }, answer))
+                Ok((Progress::Accepted { user, valid_for: None }, answer))
+            }
+            Exchange::Token => {
+                let Bearer { user, valid_for } = tokens.ok_or(TokenError::Key)?.verify(message)?;
+                Ok((Progress::Accepted { user, valid_for: Some(valid_for) }, String::new()))
             }
         }
     }

@@ -3,6 +3,7 @@
 //! ```text
 //! kafka/login.rs ──▶ Session ──▶ Exchange ──▶ Passwords ──▶ the users in the metadata, or in the
 //!  (requests)        (stage)     (mechanism)                configuration
+//!                                   └───────▶ Tokens ──▶ the keys of an identity provider
 //! ```
 //!
 //! After the login the connection keeps its [`Session`]: a client can log in again, and must do so if
@@ -12,7 +13,9 @@ mod exchange;
 mod failures;
 mod passwords;
 mod session;
+mod tokens;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_model::Secret;
@@ -20,6 +23,7 @@ use kraft_sasl::Mechanism;
 
 pub use failures::FailedLogins;
 pub use session::{Answered, Logins, Session, SessionError};
+pub use tokens::{KeysError, Tokens};
 
 /// How clients log in at one listener.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +32,8 @@ pub struct SaslSettings {
     pub mechanisms: Vec<Mechanism>,
     /// The users in the `sasl.jaas.config` for PLAIN.
     pub plain_users: Vec<(String, Secret)>,
+    /// `sasl.oauthbearer.*`, if the mechanism is enabled.
+    pub tokens: Option<Arc<Tokens>>,
     /// `connections.max.reauth.ms`, unless it is 0.
     pub session: Option<Duration>,
 }

@@ -11,7 +11,7 @@ use kraft_model::Offset;
 use kraft_model::access::Principal;
 use kraft_model::access::login::{Input, Stage};
 use kraft_model::metadata::{Image, ScramMechanism};
-use kraft_sasl::Mechanism;
+use kraft_sasl::{Mechanism, oauth};
 
 use super::exchange::{Exchange, LoginError, Progress};
 use super::passwords::Passwords;
@@ -46,6 +46,8 @@ struct State {
     /// The mechanism of the login in progress, or else of the last one.
     mechanism: Option<Mechanism>,
     exchange: Option<Exchange>,
+    /// The client's token is rejected. The login fails with its next message (RFC 7628).
+    is_rejected: bool,
     user: Option<String>,
     /// When the client has to log in again.
     ends: Option<Instant>,
@@ -64,7 +66,9 @@ pub enum SessionError {
     Failed,
     #[error("the client wants a mechanism that is not in sasl.enabled.mechanisms")]
     Mechanism,
-    #[error("the client did not log in again in time (connections.max.reauth.ms)")]
+    #[error(
+        "the client did not log in again before the end of its token or of connections.max.reauth.ms"
+    )]
     Expired,
     #[error("the client's user was removed")]
     Removed,
@@ -86,6 +90,11 @@ impl Session {
 
     pub fn stage(&self) -> Stage {
         self.state.borrow().stage
+    }
+
+    /// The mechanism of the latest login.
+    pub fn mechanism(&self) -> Option<Mechanism> {
+        self.state.borrow().mechanism
     }
 
     /// The user who has logged in.
@@ -168,10 +177,15 @@ impl Session {
         image: &Image,
     ) -> Result<Answered, SessionError> {
         let Some(sasl) = &self.sasl else { return Err(SessionError::Order) };
+        if self.state.borrow().is_rejected {
+            self.state.borrow_mut().over = Some(SessionError::Failed);
+            return Err(SessionError::Failed);
+        }
+        let tokens = sasl.logins.settings.tokens.as_deref();
         let exchange = self.state.borrow_mut().exchange.take();
         let passwords = Passwords { image, plain_users: &sasl.logins.settings.plain_users };
         let result = match exchange {
-            Some(exchange) => exchange.next(message, passwords).await,
+            Some(exchange) => exchange.next(message, passwords, tokens).await,
             None => Err(LoginError::Changed),
         };
         let result = result.and_then(|(progress, message)| {
@@ -185,6 +199,11 @@ impl Session {
         });
         match result {
             Ok(answered) => Ok(answered),
+            Err(LoginError::Token(cause)) => {
+                self.state.borrow_mut().is_rejected = true;
+                sasl.delay(&cause).await;
+                Ok(Answered { message: oauth::REJECTION.to_owned(), session: Duration::ZERO })
+            }
             Err(cause) => {
                 self.state.borrow_mut().over = Some(SessionError::Failed);
                 sasl.delay(&cause).await;
@@ -205,11 +224,12 @@ impl State {
                 self.exchange = Some(exchange);
                 (Input::Continued, None)
             }
-            Progress::Accepted { user } => {
+            Progress::Accepted { user, valid_for } => {
                 if self.user.as_ref().is_some_and(|earlier| *earlier != user) {
                     return Err(LoginError::Changed);
                 }
                 self.user = Some(user);
+                let session = session.into_iter().chain(valid_for).min();
                 self.ends = session.map(|session| Instant::now() + session);
                 (Input::Accepted, session)
             }
@@ -225,6 +245,7 @@ impl State {
         let has = |mechanism: ScramMechanism| image.users.contains_key(&(user.clone(), mechanism));
         match mechanism {
             Mechanism::Scram(mechanism) => !has(mechanism),
+            Mechanism::OAuthBearer => false,
             Mechanism::Plain => {
                 !settings.plain_users.iter().any(|(name, _)| name == user)
                     && !ScramMechanism::ALL.into_iter().any(has)

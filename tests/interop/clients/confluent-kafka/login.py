@@ -59,10 +59,18 @@ def stay(properties, topic, name):
     assert max(connects) <= 2, f"{connects} connections"
 
 
+def config(words):
+    properties = dict(word.split("=", 1) for word in words)
+    if properties["sasl.mechanism"] == "OAUTHBEARER":
+        token = properties.pop("sasl.password")
+        properties["oauth_cb"] = lambda _: (token, time.time() + 3600)
+    return properties
+
+
 for line in sys.stdin:
     task, topic, name, *properties = line.rstrip("\n").split("\t")
     try:
-        {"use": use, "stay": stay}[task](dict(it.split("=", 1) for it in properties), topic, name)
+        {"use": use, "stay": stay}[task](config(properties), topic, name)
         print("ok", flush=True)
     except KafkaException as failure:
         print(REFUSED.get(failure.args[0].code(), failure), flush=True)

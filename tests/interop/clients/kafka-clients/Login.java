@@ -1,3 +1,5 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -52,16 +54,33 @@ class Login {
         }
     }
 
-    static Map<String, Object> config(String[] words) {
+    static void usePassword(Map<String, Object> config) {
+        String module = config.get("sasl.mechanism").equals("PLAIN") ? "plain.Plain" : "scram.Scram";
+        config.put("sasl.jaas.config", String.format(
+            "org.apache.kafka.common.security.%sLoginModule required username=\"%s\" password=\"%s\";",
+            module, config.remove("sasl.username"), config.remove("sasl.password")));
+    }
+
+    static void useToken(Map<String, Object> config) throws Exception {
+        Path directory = Path.of((String) config.get("ssl.ca.location")).getParent();
+        Path file = Files.createTempFile(directory, "token", "");
+        String url = "file:" + Files.writeString(file, (String) config.remove("sasl.password"));
+        String classes = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLogin";
+        System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", url);
+        System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.files", file.toString());
+        config.put("sasl.oauthbearer.token.endpoint.url", url);
+        config.put("sasl.jaas.config", classes + "Module required;");
+        config.put("sasl.login.callback.handler.class", classes + "CallbackHandler");
+    }
+
+    static Map<String, Object> config(String[] words) throws Exception {
         Map<String, Object> config = new HashMap<>();
         for (int word = 3; word < words.length; word++) {
             String[] parts = words[word].split("=", 2);
             config.put(parts[0], parts[1]);
         }
-        String module = config.get("sasl.mechanism").equals("PLAIN") ? "plain.Plain" : "scram.Scram";
-        config.put("sasl.jaas.config", String.format(
-            "org.apache.kafka.common.security.%sLoginModule required username=\"%s\" password=\"%s\";",
-            module, config.remove("sasl.username"), config.remove("sasl.password")));
+        if (config.get("sasl.mechanism").equals("OAUTHBEARER")) useToken(config);
+        else usePassword(config);
         config.put("ssl.truststore.type", "PEM");
         config.put("ssl.truststore.location", config.remove("ssl.ca.location"));
         return config;

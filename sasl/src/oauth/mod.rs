@@ -1,0 +1,67 @@
+//! OAUTHBEARER (RFC 7628, KIP-255, KIP-768): a client logs in with a JSON Web Token that an identity provider has
+//! signed.
+//!
+//! ```text
+//!  client ── n,,^Aauth=Bearer TOKEN^A^A ──▶ broker: the signature by a KeySet, then the claims by TokenRules
+//!         ◀── nothing, or REJECTION, which the client acknowledges before it gets the error
+//! ```
+
+mod claims;
+mod keys;
+mod message;
+#[cfg(test)]
+mod tests;
+
+pub use claims::{Bearer, TokenRules};
+pub use keys::KeySet;
+pub use message::{ACKNOWLEDGEMENT, REJECTION, message};
+
+/// Why a login fails. It contains no part of the token.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum TokenError {
+    #[error("the message does not have the form of OAUTHBEARER")]
+    Message,
+    #[error("the token is not a signed JSON Web Token")]
+    Form,
+    #[error("no key of sasl.oauthbearer.jwks.endpoint.url has the token's id and algorithm")]
+    Key,
+    #[error("the token's signature is wrong")]
+    Signature,
+    #[error("the token lacks exp or iat, or one of its times is no number")]
+    Times,
+    #[error("the token has expired")]
+    Expired,
+    #[error("the token is not valid yet: compare the clocks")]
+    Early,
+    #[error("the token is not for sasl.oauthbearer.expected.audience")]
+    Audience,
+    #[error("the token is not from sasl.oauthbearer.expected.issuer")]
+    Issuer,
+    #[error("the token has no valid user name in the claim sasl.oauthbearer.sub.claim.name")]
+    User,
+    #[error("the client asks to act as another user")]
+    OtherUser,
+}
+
+/// Checks a client's message. `now` is in seconds since the Unix epoch.
+///
+/// # Errors
+/// The first check that fails.
+pub fn verify(
+    message: &[u8],
+    keys: &KeySet,
+    rules: &TokenRules,
+    now: f64,
+) -> Result<Bearer, TokenError> {
+    let (acts_as, token) = message::read(message).ok_or(TokenError::Message)?;
+    let bearer = rules.check(&keys.verify(token)?, now)?;
+    match acts_as.is_none_or(|user| user == bearer.user) {
+        true => Ok(bearer),
+        false => Err(TokenError::OtherUser),
+    }
+}
+
+/// The path in `file:PATH` or `file://PATH`, as Kafka's keys name the files of keys and tokens.
+pub fn file_path(url: &str) -> Option<&str> {
+    url.strip_prefix("file://").or_else(|| url.strip_prefix("file:"))
+}
