@@ -20,7 +20,6 @@ USERS = ["admin", *range(40)]
 # Each with the reason.
 KNOWN = {
     "delete missing topic": "kraft does not tell who may not delete it that it is missing",
-    "delete topic | ALL [CLUSTER]": "in Kafka this permission is for all topics, but only here",
 }
 
 

@@ -98,3 +98,19 @@ fn the_controller_refuses_what_an_acl_has_denied_since_the_broker_looked() {
     let nested = Response::Denied(ErrorCode::ClusterAuthorizationFailed);
     assert_eq!(cluster.ask(asked(own)), nested, "no client sends this");
 }
+
+#[test]
+fn a_permission_on_the_cluster_allows_deleting_topics() {
+    let mut cluster = Cluster::with_topic(1);
+    let all = acl(ResourceType::Cluster, CLUSTER, Operation::All, Permission::Allow);
+    assert_eq!(create(&mut cluster, &[all]), [Ok(())]);
+    let client = Client { principal: Principal::user("ann"), host: "10.0.0.1".to_owned() };
+    let topics = cluster.image().topics.keys().copied().map(TopicRef::Id).collect();
+    let request = Request::DeleteTopics { topics };
+    cluster.ask(Request::OfClient(Box::new(OfClient {
+        client,
+        allow_without_acl: false,
+        request,
+    })));
+    assert!(cluster.image().topics.is_empty());
+}

@@ -1,8 +1,8 @@
 //! Requests of every API in each supported version. Most are generated from their API's schema. If
 //! a test needs certain values, there is a separate sample.
 
-use bytes::{BufMut, BytesMut};
-use kraft_node::kafka::{Api, Field, FieldKind, TABLE, Visitor, decode};
+use bytes::{BufMut, Bytes, BytesMut};
+use kraft_node::kafka::{Api, Field, FieldKind, Row, TABLE, Visitor, decode};
 use proto_kafka::messages::*;
 use proto_kafka::protocol::{Request, StrBytes};
 
@@ -28,10 +28,7 @@ pub trait Visit {
 pub fn every_version(visit: &mut impl Visit) {
     for api in TABLE {
         for version in api.min..=api.max {
-            let flexible = version >= api.schema.flexible_from;
-            let mut filling = Filling { version, flexible, out: BytesMut::new() };
-            filling.fields(api.schema.fields);
-            let mut body = filling.out.freeze();
+            let mut body = filled(api, version);
             let made = decode(api.key, version, &mut body, Made(visit, version));
             made.unwrap_or_else(|error| panic!("{} {version}: {error}", api.schema.name));
             assert!(body.is_empty(), "{} {version} leaves {body:?}", api.schema.name);
@@ -44,6 +41,14 @@ pub fn every_version(visit: &mut impl Visit) {
     samples::<ElectLeadersRequest>(visit);
     samples::<FindCoordinatorRequest>(visit);
     samples::<JoinGroupRequest>(visit);
+}
+
+/// The body of a request that is generated from its schema.
+pub fn filled(api: &Row, version: i16) -> Bytes {
+    let flexible = version >= api.schema.flexible_from;
+    let mut filling = Filling { version, flexible, out: BytesMut::new() };
+    filling.fields(api.schema.fields);
+    filling.out.freeze()
 }
 
 fn samples<R: Sample>(visit: &mut impl Visit) {

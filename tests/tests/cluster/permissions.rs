@@ -31,6 +31,8 @@ fn a_client_may_do_what_acls_allow_and_nothing_that_they_deny() {
 
     local.run(&["acls", "allow", "ANONYMOUS", "read", "write", "--topic", "clo", "--prefixed"]);
     assert!(may_write(&local, "closed"));
+    // Without any ACL for the cluster, all clients have DELETE on it, and so on every topic.
+    local.run(&["acls", "allow", "ANONYMOUS", "alter", "--whole-cluster"]);
     let (_, refused) = local.failure(&["topics", "delete", "closed"]);
     assert!(refused.contains("TOPIC_AUTHORIZATION_FAILED"), "{refused}");
     let listed = local.json(&["acls", "list", "--topic", "closed"]);

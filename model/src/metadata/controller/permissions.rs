@@ -32,9 +32,10 @@ impl Permissions<'_> {
             Request::CreateTopics { topics: new, .. } => topics(
                 self.cluster(Create).is_ok() || new.iter().all(|it| self.topic(Create, &it.name)),
             ),
-            Request::DeleteTopics { topics: gone } => {
-                topics(gone.iter().all(|topic| self.topic(Delete, self.name(topic))))
-            }
+            Request::DeleteTopics { topics: gone } => topics(
+                self.cluster(Delete).is_ok()
+                    || gone.iter().all(|topic| self.topic(Delete, self.name(topic))),
+            ),
             Request::CreatePartitions { topics: grown, .. } => {
                 topics(grown.iter().all(|it| self.topic(Alter, &it.topic)))
             }

@@ -163,15 +163,12 @@ impl Api for DeleteTopicsRequest {
         let mut names = HashMap::new();
         for topic in topics {
             match deletion(call, &topic) {
-                Ok(granted) => accepted.push(granted.with(match topic {
-                    TopicRef::Name(name) => match call.cluster().topic(Operation::Delete, &name) {
-                        Ok(found) if !names.contains_key(&found.id) => {
-                            names.insert(found.id, name);
-                            TopicRef::Id(found.id)
-                        }
-                        _ => TopicRef::Name(name),
-                    },
-                    TopicRef::Id(id) => TopicRef::Id(id),
+                Ok(granted) => accepted.push(granted.with(match (topic, *granted) {
+                    (TopicRef::Name(name), Some(id)) if !names.contains_key(&id) => {
+                        names.insert(id, name);
+                        TopicRef::Id(id)
+                    }
+                    (topic, _) => topic,
                 })),
                 Err(refusal) => responses.push(deleted(topic, Err(refusal))),
             }
@@ -206,11 +203,8 @@ fn of_name(refusal: Refusal) -> Refusal {
 
 /// The controller checks its own `delete.topic.enable`. If controllers and brokers are configured differently, one
 /// `false` is enough, because a deletion cannot be undone.
-fn deletion(call: &Call, topic: &TopicRef) -> Result<Granted<()>, Refusal> {
-    let granted = match topic {
-        TopicRef::Name(name) => call.authorize_topic(Operation::Delete, name)?.with(()),
-        TopicRef::Id(id) => call.cluster().topic_by_id(Operation::Delete, *id)?.with(()),
-    };
+fn deletion(call: &Call, topic: &TopicRef) -> Result<Granted<Option<TopicId>>, Refusal> {
+    let granted = call.cluster().topic_to_delete(topic)?;
     match call.config().delete_topics {
         true => Ok(granted),
         false => Err(Refusal::new(ErrorCode::TopicDeletionDisabled, "Topic deletion is disabled.")),

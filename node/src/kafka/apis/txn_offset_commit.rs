@@ -66,9 +66,12 @@ fn check(
     request: &TxnOffsetCommitRequest,
 ) -> (Vec<Vec<Outcome>>, Vec<OffsetToCommit>) {
     let cluster = call.cluster();
+    // As in Kafka, these errors come before those of topics.
+    let id = call.authorize_transactional_id(Operation::Write, &request.transactional_id);
+    let group = id.and_then(|_| call.authorize_group(Operation::Read, &request.group_id));
     let (mut offsets, mut seen) = (Vec::new(), HashSet::new());
     let checked = request.topics.iter().map(|topic| {
-        let found = cluster.topic(Operation::Read, &topic.name);
+        let found = group.and_then(|_| cluster.topic(Operation::Read, &topic.name));
         let partitions = topic.partitions.iter().map(|partition| {
             let topic = found?;
             topic.partition(partition.partition_index)?;

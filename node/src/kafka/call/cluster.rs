@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kraft_model::access::{Acl, AclFilter};
-use kraft_model::metadata::{Broker, Image, ScramCredential, ScramMechanism, Topic};
+use kraft_model::metadata::{Broker, Image, ScramCredential, ScramMechanism, Topic, TopicRef};
 use kraft_model::quota::Quotas;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
 use super::Call;
-use crate::kafka::access::{Granted, Operation, Resource, WholeCluster};
+use crate::kafka::access::{
+    Granted, Operation, Resource, WholeCluster, authorize_cluster_or_topic,
+};
 use crate::kafka::batches::TopicRules;
 use crate::kafka::effective::Effective;
 
@@ -59,6 +61,19 @@ impl Cluster<'_> {
     ) -> Result<Granted<&Topic>, ErrorCode> {
         let topic = self.image.topics.get(&id).ok_or(ErrorCode::UnknownTopicId)?;
         Ok(self.call.authorize_topic(operation, &topic.name)?.with(topic))
+    }
+
+    /// A42: deleting a topic needs DELETE on the cluster, or on the topic. Returns its id, if this broker has it.
+    ///
+    /// # Errors
+    /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_ID
+    pub fn topic_to_delete(&self, topic: &TopicRef) -> Result<Granted<Option<TopicId>>, ErrorCode> {
+        let name = match topic {
+            TopicRef::Name(name) => name.as_str(),
+            TopicRef::Id(id) => &self.image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?.name,
+        };
+        let granted = authorize_cluster_or_topic(self.call.asking(), Operation::Delete, name)?;
+        Ok(granted.with(self.by_name(name).map(|topic| topic.id)))
     }
 
     /// The topic of a Fetch or Produce request, which has its name or its id, depending on the
