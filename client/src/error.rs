@@ -40,6 +40,8 @@ pub enum ClientError {
     NoLeader { topic: String, partition: i32 },
     #[error("records of {topic}-{partition} cannot be read: {error}")]
     Records { topic: String, partition: i32, error: RecordError },
+    #[error("a broker delays this client, which is above its quota ('kraft quotas list')")]
+    Throttled,
     #[error("some records were not acknowledged in {timeout_ms} ms; the last error: {last}")]
     Delivery { timeout_ms: u128, last: String },
 }

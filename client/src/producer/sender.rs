@@ -67,6 +67,9 @@ pub async fn run(buffer: Arc<Buffer>, client: Client, topic: String) {
             () = tokio::time::sleep_until(deadline.into()) => {}
             Some(done) = tasks.join_next() => match done {
                 Ok(Finished::Produced { group, result }) => {
+                    if matches!(&result, Ok(Some(response)) if response.throttle_time_ms > 0) {
+                        last_error = Some(ClientError::Throttled);
+                    }
                     match handle_response(&buffer, &client, &topic, group, result) {
                         Ok(()) => {}
                         Err(Failed::Retriable(error)) => last_error = Some(error),
