@@ -3,22 +3,42 @@
 use std::io::{Error, ErrorKind};
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use kraft_platform::Connection;
+use tokio::time::timeout;
 
 use super::names::look_up;
 
-/// Connects to one of the host's addresses, which are tried in order.
+/// A silent address delays the next one only so long (RFC 8305).
+const HEAD_START: Duration = Duration::from_millis(250);
+
+/// Looks the host up, and connects to the first of its addresses that responds.
 ///
 /// # Errors
 /// `ConnectionRefused` only if *every* address refused: an address that does not respond says
 /// nothing about the process.
 pub async fn connect(host: &str, port: u16) -> std::io::Result<Connection> {
+    match look_up(host, port).await?[..] {
+        [only] => kraft_platform::connect(only).await,
+        ref all => first_success(all.iter().copied().map(kraft_platform::connect)).await,
+    }
+}
+
+/// Begins each attempt when an earlier one fails, or after [`HEAD_START`]. Earlier ones continue.
+async fn first_success<T>(
+    mut attempts: impl Iterator<Item = impl Future<Output = std::io::Result<T>>>,
+) -> std::io::Result<T> {
+    let mut running = FuturesUnordered::new();
     let mut failed: Option<Error> = None;
-    for address in look_up(host, port).await? {
-        match kraft_platform::connect(address).await {
-            Ok(stream) => return Ok(stream),
-            Err(error) if is_refusal(&error) && failed.is_some() => {}
-            Err(error) => failed = Some(error),
+    loop {
+        running.extend(attempts.next());
+        match timeout(HEAD_START, running.next()).await {
+            Ok(Some(Ok(stream))) => return Ok(stream),
+            Ok(Some(Err(error))) if is_refusal(&error) && failed.is_some() => {}
+            Ok(Some(Err(error))) => failed = Some(error),
+            Ok(None) => break,
+            Err(_) => {}
         }
     }
     Err(failed.unwrap_or_else(|| Error::new(ErrorKind::NotFound, "the host has no address")))
@@ -58,6 +78,17 @@ impl Backoff {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_silent_address_does_not_hide_the_next_one() {
+        let attempts = ["silent", "refuses", "accepts"].map(async |address| match address {
+            "silent" => std::future::pending().await,
+            "refuses" => Err(ErrorKind::ConnectionRefused.into()),
+            _ => Ok(address),
+        });
+        let first = timeout(40 * HEAD_START, first_success(attempts.into_iter())).await;
+        assert_eq!(first.expect("it ends").expect("one accepts"), "accepts");
+    }
 
     #[test]
     fn pauses_grow_up_to_a_limit_and_vary() {
