@@ -12,7 +12,7 @@
 //! in this way take part in elections. A node that connects to this one and claims to be a
 //! controller does not.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
@@ -46,6 +46,8 @@ pub struct VoterDiscovery {
     /// For each node with a link: whether it claims to be a controller, and the endpoint that it
     /// reports.
     peers: HashMap<NodeId, (bool, Endpoint)>,
+    /// The bootstrap servers whose responses are outstanding.
+    asked: BTreeSet<Endpoint>,
     /// A round of requests is in progress or scheduled.
     is_running: bool,
     rounds: u32,
@@ -172,10 +174,19 @@ impl QuorumActor {
             // A lost request is repeated in the next round.
             let _ = self.links.send(up.peer, peer::Message::DescribeQuorum { id: DISCOVERY_ID });
         }
-        for (host, port) in self.config.bootstrap_servers.clone() {
+        for server in self.config.bootstrap_servers.clone() {
+            // Each request costs a TLS handshake. Repeating it would slow down the election for which
+            // this node waits.
+            let mut controllers = self.discovery.controllers.iter();
+            let is_linked = controllers.any(|(id, at)| *at == server && self.is_up(*id));
+            if is_linked || !self.discovery.asked.insert(server.clone()) {
+                continue;
+            }
+            let (host, port) = server.clone();
             let credentials = self.links.local().credentials.clone();
             let ask = async move { peer::identify((&host, port), credentials.as_ref()).await };
-            context.spawn(actix::fut::wrap_future::<_, Self>(ask).map(|answer, actor, _| {
+            context.spawn(actix::fut::wrap_future::<_, Self>(ask).map(move |answer, actor, _| {
+                actor.discovery.asked.remove(&server);
                 match answer {
                     Ok(hello) => actor.on_bootstrap_server(&hello),
                     Err(error) => debug!(%error, "a bootstrap server does not answer"),
