@@ -12,6 +12,7 @@ pub mod config;
 pub mod coordinator;
 pub mod faults;
 pub mod held_back;
+pub mod hosts;
 pub mod kafka;
 pub mod lag;
 pub mod limits;

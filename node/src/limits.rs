@@ -262,7 +262,11 @@ pub const METRICS_OFFSETS: usize = 100_000;
 /// clusters have none.
 pub const METRICS_TRANSACTIONS: usize = 1_000;
 
-/// How long a scrape waits for the high watermarks of other brokers.
+/// The pause between two checks for `/settled`. Each sends a request to the controller and looks at all
+/// partitions, and probes need no login.
+pub const SETTLED_PAUSE: Duration = Duration::from_millis(100);
+
+/// How long a scrape or a probe waits for another node.
 pub const METRICS_PEER_TIME: Duration = Duration::from_secs(1);
 
 /// Scrapes within this time get the same committed offsets. Prometheus scrapes every 15 s or less

@@ -1,5 +1,5 @@
-//! The node's metrics, and the endpoint that serves them: `/metrics` in Prometheus' text format and
-//! `/health` for probes.
+//! The node's metrics, and the endpoint that serves them: `/metrics` in Prometheus' text format, and
+//! the probes `/live`, `/ready` and `/settled`.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
@@ -27,6 +27,7 @@ use tracing::{debug, warn};
 use crate::actor::shard;
 use crate::config::Roles;
 use crate::held_back::HeldBack;
+use crate::hosts::settled::{Settled, Unsettled};
 use crate::lag::GroupLags;
 use crate::limits::{METRICS_CONNECTIONS, METRICS_TIME};
 
@@ -57,6 +58,7 @@ pub struct Metrics {
     partitions: OnceLock<Arc<shard::Metrics>>,
     lags: OnceLock<GroupLags>,
     held_back: OnceLock<Arc<HeldBack>>,
+    settled: OnceLock<Settled>,
 }
 
 impl Metrics {
@@ -96,6 +98,21 @@ impl Metrics {
         let controller = !self.is_controller.load(Ordering::Relaxed)
             || self.controller_knows_leader.load(Ordering::Relaxed);
         broker && controller
+    }
+
+    /// Adds the check behind `/settled`.
+    pub fn of_cluster(&self, settled: Settled) {
+        // Set once, at start.
+        let _ = self.settled.set(settled);
+    }
+
+    fn ready(&self) -> Result<(), Unsettled> {
+        if self.is_healthy() { Ok(()) } else { Err(Unsettled::NotReady) }
+    }
+
+    async fn settled(&self) -> Result<(), Unsettled> {
+        self.ready()?;
+        self.settled.get().ok_or(Unsettled::NotReady)?.ask().await
     }
 
     /// Sets when the certificate of a listener expires.
@@ -169,8 +186,9 @@ impl Metrics {
         registry
     }
 
-    fn text(&self) -> String {
-        let mut text = self.held_back.get().map(|it| it.text()).unwrap_or_default();
+    fn text(&self, shows_names: bool) -> String {
+        let held_back = self.held_back.get().filter(|_| shows_names);
+        let mut text = held_back.map(|it| it.text()).unwrap_or_default();
         // Writing into a string does not fail.
         let _ = encode(&mut text, &self.registry());
         text
@@ -225,7 +243,10 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Serves the endpoint until the task is dropped. If there are more connections than
 /// [`METRICS_CONNECTIONS`], the oldest are closed: a probe gets its response at once, even if
 /// others never complete their request.
-pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>) {
+///
+/// There is no login. So other hosts get the metrics with names of topics, groups and transactions only
+/// with `allow_plaintext`.
+pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>, allow_plaintext: bool) {
     let mut open: VecDeque<JoinHandle<()>> = VecDeque::new();
     loop {
         let (stream, peer) = match listener.accept().await {
@@ -242,7 +263,8 @@ pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>) {
         {
             oldest.abort();
         }
-        let answer = answer(stream, metrics.clone());
+        let shows_names = allow_plaintext || peer.ip().to_canonical().is_loopback();
+        let answer = answer(stream, metrics.clone(), shows_names);
         open.push_back(actix_rt::spawn(async move {
             match timeout(METRICS_TIME, answer).await {
                 Ok(Ok(())) => {}
@@ -256,10 +278,10 @@ pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>) {
 }
 
 /// Handles one request, then closes the connection.
-async fn answer(stream: TcpStream, metrics: Arc<Metrics>) -> hyper::Result<()> {
+async fn answer(stream: TcpStream, metrics: Arc<Metrics>, shows_names: bool) -> hyper::Result<()> {
     let answer = service_fn(move |request| {
         let metrics = Arc::clone(&metrics);
-        async move { Ok::<_, Infallible>(respond(&request, &metrics).await) }
+        async move { Ok::<_, Infallible>(respond(&request, &metrics, shows_names).await) }
     });
     hyper::server::conn::http1::Builder::new()
         .keep_alive(false)
@@ -271,19 +293,27 @@ async fn answer(stream: TcpStream, metrics: Arc<Metrics>) -> hyper::Result<()> {
 async fn respond(
     request: &Request<Incoming>,
     metrics: &Metrics,
+    shows_names: bool,
 ) -> Response<impl Body<Data = Bytes, Error = Infallible> + use<>> {
     // Responses at the same time share this part, which can be large.
     let mut shared = Bytes::new();
     let (status, content_type, body) = match request.uri().path() {
         "/metrics" => {
-            if let Some(lags) = metrics.lags.get() {
+            if let Some(lags) = metrics.lags.get().filter(|_| shows_names) {
                 shared = lags.text().await;
             }
-            (StatusCode::OK, TEXT, metrics.text())
+            (StatusCode::OK, TEXT, metrics.text(shows_names))
         }
-        "/health" if metrics.is_healthy() => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
-        "/health" => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", "not serving\n".to_owned()),
-        _ => (StatusCode::NOT_FOUND, "text/plain", "try /metrics or /health\n".to_owned()),
+        // This runs on the main thread, and the watchdog ends a process in which another one hangs.
+        // Other nodes must not count, or a lost quorum would restart them all.
+        "/live" => probed(Ok(())),
+        "/ready" | "/health" => probed(metrics.ready()),
+        "/settled" => probed(metrics.settled().await),
+        _ => (
+            StatusCode::NOT_FOUND,
+            "text/plain",
+            "try /metrics, /live, /ready or /settled\n".to_owned(),
+        ),
     };
     let parts = [shared, Bytes::from(body)].into_iter().filter(|part| !part.is_empty());
     let frames = parts.map(|part| Ok(Frame::data(part)));
@@ -293,6 +323,13 @@ async fn respond(
         .headers_mut()
         .insert(CONTENT_TYPE, hyper::header::HeaderValue::from_static(content_type));
     response
+}
+
+fn probed(verdict: Result<(), Unsettled>) -> (StatusCode, &'static str, String) {
+    match verdict {
+        Ok(()) => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
+        Err(why) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{why}\n")),
+    }
 }
 
 #[cfg(test)]
@@ -310,7 +347,7 @@ mod tests {
     async fn probe_among_many() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("it is bound");
-        actix_rt::spawn(serve(listener, Arc::default()));
+        actix_rt::spawn(serve(listener, Arc::default(), false));
         let mut greedy = Vec::new();
         for _ in 0..3 * METRICS_CONNECTIONS {
             let mut stream = TcpStream::connect(address).await.expect("it listens");

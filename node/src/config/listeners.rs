@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
 
-use super::Roles;
 use super::endpoint::{self, Listener};
 use super::reader::Reader;
 use super::sasl;
 use super::tls::{self, ListenerTls, PeerTls};
+use super::{Roles, Voter};
 use crate::secure::sasl::SaslSettings;
 
 /// Why a listener that other hosts can reach is refused.
-pub(super) const EXPOSED: &str = "other hosts could reach this without encryption; bind a loopback address (127.0.0.1, [::1], \
+const EXPOSED: &str = "other hosts could reach this without encryption; bind a loopback address (127.0.0.1, [::1], \
      localhost), or set allow.plaintext=true";
 
 /// The listeners of a node with these roles.
@@ -46,6 +46,25 @@ pub(super) fn read(reader: &mut Reader, roles: Roles) -> Listeners {
     let advertised = advertised(reader, &bound, &controllers, &protocols);
     let inter_broker = inter_broker(reader, roles, &advertised, &controllers);
     Listeners { bound, advertised, inter_broker, controllers, tls, sasl, peer_tls }
+}
+
+impl Listeners {
+    /// Refuses a loopback address where other nodes connect, if the controllers are on several hosts: each
+    /// of them would reach itself. The voters of a static quorum have their addresses in the configuration.
+    pub fn check_hosts(&self, reader: &mut Reader, voters: &[Voter], servers: &[(String, u16)]) {
+        let hosts = voters.iter().map(|it| &it.host).chain(servers.iter().map(|(host, _)| host));
+        let remote: BTreeSet<_> = hosts.filter(|host| !endpoint::is_loopback(host)).collect();
+        for Endpoint { listener, host, .. } in &self.advertised {
+            let is_for_nodes = *listener == self.inter_broker
+                || voters.is_empty() && self.controllers.first() == Some(listener);
+            if remote.len() > 1 && is_for_nodes && endpoint::is_loopback(host) {
+                let why = format!(
+                    "{listener}: nodes on other hosts cannot connect to '{host}'; give this host's name"
+                );
+                reader.conflict("advertised.listeners", why);
+            }
+        }
+    }
 }
 
 fn upper(names: Vec<String>) -> Vec<String> {

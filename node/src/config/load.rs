@@ -63,6 +63,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     let voters = voters(reader, node_id, roles);
     let bootstrap_servers = bootstrap_servers(reader, &voters);
     let listeners = listeners::read(reader, roles);
+    listeners.check_hosts(reader, &voters, &bootstrap_servers);
     let access = access::read(reader);
     let has_peer_tls = listeners.peer_tls.is_some();
     tls::check_peers(reader, &listeners.bound, has_peer_tls, access.is_some());
@@ -253,12 +254,8 @@ fn rack_aware_reads(reader: &mut Reader) -> bool {
 fn metrics_listener(reader: &mut Reader) -> Option<String> {
     const KEY: &str = "metrics.listener";
     let text = reader.text(KEY)?;
-    match endpoint::host_port(&text) {
-        None => reader.conflict(KEY, format!("expected {}", endpoint::ADDRESS_FORM)),
-        Some((host, _)) if !endpoint::is_loopback(&host) && !reader.flag("allow.plaintext") => {
-            reader.conflict(KEY, listeners::EXPOSED);
-        }
-        Some(_) => {}
+    if endpoint::host_port(&text).is_none() {
+        reader.conflict(KEY, format!("expected {}", endpoint::ADDRESS_FORM));
     }
     Some(text)
 }

@@ -239,7 +239,7 @@ fn a_file_that_cannot_be_read_is_named_with_the_cause() {
 fn listeners_stay_on_loopback_unless_plaintext_is_allowed() {
     let open = "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://localhost:9093";
     assert!(refused(&[open]).contains("allow.plaintext=true"));
-    assert!(refused(&["metrics.listener=10.1.2.3:8080"]).contains("allow.plaintext=true"));
+    loaded(&["metrics.listener=10.1.2.3:8080"]).expect("probes come from other hosts");
     let (config, warnings) = loaded(&[open, "allow.plaintext=true"]).expect("allowed");
     assert_eq!(config.listeners[0].host, "0.0.0.0");
     assert_eq!(config.advertised_listeners[0].host, "localhost");

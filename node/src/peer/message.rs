@@ -165,6 +165,14 @@ pub struct QuorumView {
     pub observers: Vec<VoterView>,
 }
 
+impl QuorumView {
+    /// The leader's wall clock when it made this view. `None` if another node has made it.
+    pub fn leader_time_ms(&self) -> Option<i64> {
+        let leader = self.voters.iter().find(|voter| Some(voter.id) == self.leader)?;
+        Some(leader.last_fetch_ms).filter(|time| *time >= 0)
+    }
+}
+
 /// A replica of the metadata log. Times are in milliseconds since the Unix epoch, -1 if unknown.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct VoterView {

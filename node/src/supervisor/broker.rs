@@ -16,6 +16,7 @@ use crate::actor::lifecycle::{self, Lifecycle, Report};
 use crate::actor::post;
 use crate::actor::shard::Partitions;
 use crate::config::NodeConfig;
+use crate::hosts::racks;
 use crate::kafka::effective::Effective;
 use crate::kafka::{Connections, RecentlyFenced};
 use crate::metrics::Metrics;
@@ -96,6 +97,7 @@ impl BrokerSupervisor {
         // Brokers that were fenced before this one served clients do not count.
         if fenced == Some(false) {
             self.recently_fenced.compare(&self.image.borrow(), &image, Instant::now());
+            racks::compare(self.config.node_id, &self.image.borrow(), &image);
         }
         let effective = Effective { image: &image, config: &self.config };
         let most = |name| effective.broker_value(name).parse().unwrap_or(usize::MAX);

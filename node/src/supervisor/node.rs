@@ -31,6 +31,8 @@ use crate::actor::shard::ShardThreads;
 use crate::config::NodeConfig;
 use crate::descriptors::Descriptors;
 use crate::faults::Faults;
+use crate::hosts::clocks;
+use crate::hosts::settled::Settled;
 use crate::kafka::Connections;
 use crate::limits::LINK_EVENTS;
 use crate::metrics::{self, Metrics, OnReady};
@@ -118,6 +120,9 @@ impl NodeSupervisor {
         let requests = ControllerRequests::new(config.node_id, links.clone()).start();
         let (leader, leader_seen) = watch::channel(None);
         let (images, image_seen) = watch::channel(Arc::default());
+        let client = ControllerClient::new(requests.clone());
+        metrics.of_cluster(Settled::start(config.clone(), client.clone(), image_seen.clone()));
+        actix_rt::spawn(clocks::compare(client.clone()));
 
         let broker_address = BrokerAddress::default();
         let listener = QuorumListener {
@@ -168,7 +173,7 @@ impl NodeSupervisor {
                     shards,
                     bound: for_clients,
                     links,
-                    controller: ControllerClient::new(requests),
+                    controller: client,
                     metrics,
                     stop: stop.clone(),
                 };
@@ -236,7 +241,7 @@ async fn serve_metrics(config: &NodeConfig, metrics: &Arc<Metrics>) -> Result<()
             hint: "",
         }
     })?;
-    actix_rt::spawn(metrics::serve(listener, metrics.clone()));
+    actix_rt::spawn(metrics::serve(listener, metrics.clone(), config.allow_plaintext));
     Ok(())
 }
 

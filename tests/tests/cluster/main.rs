@@ -14,6 +14,7 @@ mod logins;
 mod lost_logs;
 mod ordered_faults;
 mod permissions;
+mod probes;
 mod quorum;
 mod refusals;
 mod restarts;
