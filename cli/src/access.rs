@@ -4,7 +4,7 @@
 use std::fmt;
 use std::path::Path;
 
-use kraft_client::{ClientOptions, Security};
+use kraft_client::{ClientOptions, Login, Security};
 use kraft_node::config::{PeerTls, parse_properties};
 use kraft_node::peer::Credentials;
 
@@ -42,6 +42,11 @@ impl Access {
             security: Security::read(&|key| value(key)).map_err(wrong)?,
             credentials: files.as_ref().map(Credentials::load).transpose().map_err(wrong)?,
         })
+    }
+
+    /// The user and the password, if the client logs in.
+    pub fn login(&self) -> Option<&Login> {
+        self.security.login.as_deref()
     }
 
     /// The options of a client for these brokers.

@@ -3,9 +3,9 @@
 
     tests/interop/secure.py
 
-Kafka's console tools and librdkafka connect with the files of `kraft up --secure`, in TLS 1.2 and 1.3. Then a node has a
-key that Java's keytool has made. Then four clients log in (logins.py). Needs Java, Maven, Node.js and OpenSSL, and
-installs the clients.
+Kafka's tools and librdkafka connect with the files of `kraft up --secure`: by certificates in TLS 1.2 and 1.3, and by SCRAM.
+Then a node has a key that Java's keytool has made. Then four clients log in (logins.py). Needs Java, Maven, Node.js and
+OpenSSL, and installs the clients.
 """
 
 import json
@@ -35,10 +35,14 @@ consumer.close()
 """
 
 
+def java(main, *arguments, **options):
+    command = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{programs.java_libraries()}/*"]
+    return run(*command, main, *arguments, **options).decode()
+
+
 def tool(name, *arguments, **options):
     """One of Kafka's command-line tools."""
-    java = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{programs.java_libraries()}/*"]
-    return run(*java, f"org.apache.kafka.tools.{name}", *arguments, **options).decode()
+    return java(f"org.apache.kafka.tools.{name}", *arguments, **options)
 
 
 def with_certificates(directory):
@@ -60,6 +64,26 @@ def with_certificates(directory):
     _, [python, *_] = programs.python("confluent-kafka")
     run(python, "-c", LIBRDKAFKA, files / "librdkafka.conf")
     print("  ok: librdkafka")
+
+
+def with_first_users(directory):
+    """The users of the same cluster who have passwords."""
+    files = directory / "secure"
+    server = json.loads(run(KRAFT, "up", "--detach", "-o", "json", "--dir", directory))["login_bootstrap"][0]
+    admin, app = (["--bootstrap-server", server, "--command-config", files / f"{user}.properties"] for user in ["admin", "app"])
+    tool("AclCommand", *admin, "--add", "--allow-principal", "User:ann", "--producer", "--topic", "orders")
+    acls = tool("AclCommand", *admin, "--list")
+    assert "User:ann" in acls and acls.count("User:app") == 3, acls
+    users = ["kafka.admin.ConfigCommand", *admin, "--entity-type", "users"]
+    java(*users, "--alter", "--entity-name", "ann", "--add-config", "SCRAM-SHA-512=[password=secret]")
+    described = java(*users, "--describe")
+    assert all(f"'{user}' are SCRAM-SHA-512" in described for user in ["admin", "ann", "app"]), described
+    tool("ConsoleProducer", *app, "--topic", "logins", input=b"one\n")
+    read = ["--topic", "logins", "--from-beginning", "--max-messages", "1", "--timeout-ms", "20000"]
+    assert tool("consumer.ConsoleConsumer", *app, *read).split() == ["one"]
+    _, [python, *_] = programs.python("confluent-kafka")
+    run(python, "-c", LIBRDKAFKA, files / "app.conf")
+    print("  ok: kafka-acls, kafka-configs, the console tools and librdkafka, with passwords")
 
 
 def with_keytool(directory):
@@ -107,6 +131,7 @@ def main():
         cluster = directory / "cluster"
         try:
             with_certificates(cluster)
+            with_first_users(cluster)
         finally:
             subprocess.run([str(KRAFT), "down", "--force", "--dir", str(cluster)], check=False)
         with_keytool(directory)

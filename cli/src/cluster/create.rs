@@ -9,7 +9,7 @@ use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};
 use super::ports::{self, Ports};
-use super::secure;
+use super::{logins, secure};
 use crate::ids::random_id;
 use crate::node::configuration;
 use crate::report::{Context, Failure};
@@ -58,8 +58,13 @@ pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
         cluster.open_to(host, &ports);
     }
     cluster.secure = secure;
+    for node in cluster.nodes.iter_mut().filter(|_| secure) {
+        if let Some(port) = node.broker_port {
+            node.login_port = ports.take(ports::login_base(port), 1, false)?.pop();
+        }
+    }
     let make = |node| make_node(&dir, &cluster, node, settings);
-    let certificates = if secure { make_certificates(&dir, &cluster) } else { Ok(()) };
+    let certificates = if secure { make_credentials(&dir, &cluster) } else { Ok(()) };
     let made = certificates.and_then(|()| cluster.nodes.iter().try_for_each(make));
     if let Err(failure) = made {
         // The directory was empty. The next attempt must find it so.
@@ -76,14 +81,15 @@ pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
     Ok(cluster)
 }
 
-/// For the names by which clients reach this machine.
-fn make_certificates(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+/// Passwords, and certificates for the names by which clients reach this machine.
+fn make_credentials(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     let nodes: Vec<i32> = cluster.nodes.iter().map(|node| node.id).collect();
     let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let mut hosts = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
     hosts.extend(cluster.host.clone());
     hosts.extend(Some(machine).filter(|name| !name.is_empty() && !hosts.contains(name)));
-    secure::create(dir, &cluster.cluster_id, &nodes, &hosts, &cluster.bootstrap().join(","))
+    secure::create(dir, &cluster.cluster_id, &nodes, &hosts, &cluster.bootstrap().join(","))?;
+    logins::save_profiles(dir, cluster)
 }
 
 fn numbered(ports: impl Iterator<Item = (Option<u16>, Option<u16>)>) -> Vec<Node> {
@@ -93,6 +99,7 @@ fn numbered(ports: impl Iterator<Item = (Option<u16>, Option<u16>)>) -> Vec<Node
         controller_port,
         broker_port,
         host_port: None,
+        login_port: None,
     };
     (1..).zip(ports).map(node).collect()
 }
@@ -158,7 +165,8 @@ fn make_node(
     storage::format(&data, &identity, &voters, None)?;
     let path = node.config(dir);
     let properties = properties(dir, cluster, node, settings);
-    std::fs::write(&path, properties).doing(|| format!("cannot write {}", path.display()))?;
+    // The settings may contain passwords.
+    secure::save(&path, properties.as_bytes())?;
     // Otherwise the node would refuse an invalid setting at its start, and at each later one.
     configuration(&path, &[]).map(drop)
 }
@@ -173,7 +181,7 @@ fn properties(dir: &Path, cluster: &Cluster, node: &Node, settings: &[(String, S
         ("controller.quorum.bootstrap.servers", cluster.controllers().join(",")),
         ("controller.listener.names", "CONTROLLER".to_owned()),
         ("listeners", cluster.listeners(node)),
-        ("listener.security.protocol.map", format!("CONTROLLER:{protocol},{protocol}:{protocol}")),
+        ("listener.security.protocol.map", cluster.protocols(node)),
         ("log.dirs", node.data(dir).display().to_string()),
         ("default.replication.factor", replication.to_string()),
         ("offsets.topic.replication.factor", replication.to_string()),
@@ -189,11 +197,6 @@ fn properties(dir: &Path, cluster: &Cluster, node: &Node, settings: &[(String, S
     }
     if let Some(advertised) = cluster.advertised(node) {
         keys.push(("advertised.listeners".to_owned(), advertised));
-        for (key, protocols) in &mut keys {
-            if key == "listener.security.protocol.map" {
-                *protocols += &format!(",HOST:{protocol}");
-            }
-        }
         if !cluster.secure {
             // The listener accepts connections from other machines, which --host asks for.
             keys.push(("allow.plaintext".to_owned(), "true".to_owned()));

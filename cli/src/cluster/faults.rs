@@ -119,6 +119,7 @@ mod tests {
             controller_port: None,
             broker_port: Some(1),
             host_port: None,
+            login_port: None,
         };
         let cluster = Cluster::new(String::new(), (1..=4).map(node).collect());
         let mut orders = Orders::default();

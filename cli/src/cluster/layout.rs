@@ -57,6 +57,9 @@ pub struct Node {
     /// For clients in containers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_port: Option<u16>,
+    /// For clients with passwords, in a cluster that encrypts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login_port: Option<u16>,
 }
 
 impl Cluster {
@@ -150,6 +153,18 @@ impl Cluster {
         ports.map(|port| format!("127.0.0.1:{port}")).collect()
     }
 
+    /// Every broker's address for clients with passwords.
+    pub fn login_bootstrap(&self) -> Vec<String> {
+        let ports = self.nodes.iter().filter_map(|node| node.login_port);
+        ports.map(|port| format!("127.0.0.1:{port}")).collect()
+    }
+
+    /// The options of a client with its own properties, for the listeners that fit them.
+    pub fn options_with(&self, access: &Access) -> ClientOptions {
+        let logins = access.login().map(|_| self.login_bootstrap()).filter(|all| !all.is_empty());
+        access.options(logins.unwrap_or_else(|| self.bootstrap()))
+    }
+
     /// The options of a client for all brokers.
     pub fn client_options(&self) -> ClientOptions {
         self.access.options(self.bootstrap())
@@ -172,10 +187,11 @@ impl Cluster {
     pub fn advertised(&self, node: &Node) -> Option<String> {
         let (host, port, own) = (self.host.as_ref()?, node.host_port?, node.broker_port?);
         let protocol = self.protocol();
-        Some(format!("{protocol}://127.0.0.1:{own},HOST://{host}:{port}"))
+        let logins = node.login_listener().map(|it| format!(",{it}")).unwrap_or_default();
+        Some(format!("{protocol}://127.0.0.1:{own},HOST://{host}:{port}{logins}"))
     }
 
-    /// The protocol of all listeners, and the name of those for this machine.
+    /// The protocol of all listeners without logins, and the name of those for this machine.
     pub fn protocol(&self) -> &'static str {
         if self.secure { "SSL" } else { "PLAINTEXT" }
     }
@@ -186,7 +202,19 @@ impl Cluster {
         let broker = node.broker_port.map(|port| format!("{protocol}://127.0.0.1:{port}"));
         let controller = node.controller_port.map(|port| format!("CONTROLLER://127.0.0.1:{port}"));
         let host = node.host_port.map(|port| format!("HOST://0.0.0.0:{port}"));
-        broker.into_iter().chain(host).chain(controller).collect::<Vec<_>>().join(",")
+        [broker, host, node.login_listener(), controller]
+            .into_iter()
+            .flatten()
+            .collect::<Vec<_>>()
+            .join(",")
+    }
+
+    /// `listener.security.protocol.map` of a node.
+    pub fn protocols(&self, node: &Node) -> String {
+        let protocol = self.protocol();
+        let host = node.host_port.map(|_| format!(",HOST:{protocol}")).unwrap_or_default();
+        let logins = node.login_port.map_or("", |_| ",SASL_SSL:SASL_SSL");
+        format!("CONTROLLER:{protocol},{protocol}:{protocol}{host}{logins}")
     }
 
     /// Every controller's address.
@@ -220,6 +248,10 @@ impl Node {
             (Some(_), None) => "controller",
             _ => "broker",
         }
+    }
+
+    fn login_listener(&self) -> Option<String> {
+        self.login_port.map(|port| format!("SASL_SSL://127.0.0.1:{port}"))
     }
 
     pub fn dir(&self, cluster: &Path) -> PathBuf {

@@ -12,6 +12,8 @@ pub const DEFAULT_BROKER: u16 = 9_092;
 const CONTROLLER_ABOVE: u16 = 10_000;
 /// The distance between the ports for this machine and for containers.
 const HOST_ABOVE: u16 = 20_000;
+/// The distance between the ports for clients with certificates and with passwords.
+const LOGIN_ABOVE: u16 = 100;
 /// The range for `--port 0`. It is below Linux's ephemeral range, because an outgoing connection
 /// could take a port from that range before the node binds it.
 const SEARCH: std::ops::Range<u16> = 10_000..32_000;
@@ -67,6 +69,11 @@ impl Ports {
 /// The first port for clients in containers, beside brokers from `broker` on.
 pub fn host_base(broker: u16) -> u16 {
     broker.checked_add(HOST_ABOVE).unwrap_or(SEARCH.start)
+}
+
+/// The first port for clients with passwords, beside brokers from `broker` on.
+pub fn login_base(broker: u16) -> u16 {
+    broker.checked_add(LOGIN_ABOVE).unwrap_or(SEARCH.start)
 }
 
 /// The first controller's port beside brokers from `broker` on.

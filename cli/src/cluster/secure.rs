@@ -5,6 +5,7 @@
 //! clients-ca.pem ──issues──▶ node-N.pem (listeners), client.pem ◀── client.properties, librdkafka.conf
 //!                           └▶ NAME.pem ◀── NAME.properties, NAME.conf: clients that need permissions
 //! nodes-ca.pem   ──issues──▶ node-N-peer.pem (links between nodes), tool.pem ◀── kraft.properties
+//! admin.properties, admin.conf, app.properties, app.conf: users with passwords (`logins.rs`)
 //! ```
 
 use std::fs::{DirBuilder, OpenOptions};
@@ -20,6 +21,10 @@ use crate::report::{Context, Failure};
 const DIR: &str = "secure";
 /// The name in the certificate of the authority for clients.
 pub(super) const FOR_CLIENTS: &str = "kraft clients";
+/// The super user who logs in with a password.
+pub(super) const ADMIN: &str = "admin";
+/// The user for applications.
+pub(super) const APP: &str = "app";
 
 pub fn dir(cluster: &Path) -> PathBuf {
     cluster.join(DIR)
@@ -113,11 +118,12 @@ pub fn settings(cluster: &Path, node: i32, has_clients: bool) -> Vec<(&'static s
         ("ssl.keystore.location", at(format!("node-{node}.pem"))),
         ("ssl.truststore.location", at("clients-ca.pem".to_owned())),
         ("ssl.client.auth", "required".to_owned()),
+        ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN".to_owned()),
     ];
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let of_all = [
         ("authorizer.class.name", authorizer.to_owned()),
-        ("super.users", "User:CN=admin".to_owned()),
+        ("super.users", format!("User:CN=admin;User:{ADMIN}")),
     ];
     let of_nodes = [
         ("peer.tls.ca", at("nodes-ca.pem".to_owned())),
@@ -133,12 +139,12 @@ fn whole(issued: &Issued) -> Vec<u8> {
 }
 
 /// In Java's properties a backslash begins an escape.
-fn escaped(properties: &str) -> String {
+pub(super) fn escaped(properties: &str) -> String {
     properties.replace('\\', "\\\\")
 }
 
 /// Only this user may read the file.
-fn save(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub(super) fn save(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let mut options = OpenOptions::new();
     let file = options.write(true).create_new(true).mode(0o600).open(path);
     let written = file.and_then(|mut file| file.write_all(bytes));

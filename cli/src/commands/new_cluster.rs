@@ -1,10 +1,13 @@
 //! The arguments of `kraft up` and `kraft run` for a new cluster.
 
+use std::path::Path;
+
 use kraft_client::{Client, NewTopic};
 
 use super::key_value;
 use crate::admin::topics;
-use crate::cluster::{Cluster, Shape};
+use crate::cluster::{Cluster, Shape, add_first_users};
+use crate::output::notice;
 use crate::report::Failure;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -23,7 +26,8 @@ pub struct NewClusterArgs {
         value_parser = clap::value_parser!(u8).range(1..=7)
     )]
     combined: Option<u8>,
-    /// Encrypt all connections. The certificates and the properties for clients are in DIR/secure
+    /// Encrypt all connections, and accept only clients with a certificate or a password. Their
+    /// properties are in DIR/secure
     #[arg(long)]
     pub secure: bool,
     /// A key of every node's configuration; may be repeated
@@ -48,7 +52,12 @@ impl NewClusterArgs {
         }
     }
 
-    pub async fn create_topics(&self, cluster: &Cluster) -> Result<(), Failure> {
+    /// Adds the first users and the topics to a cluster that is ready.
+    pub async fn populate(&self, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+        // --set may have replaced the authorizer or the super users. The cluster works without these users.
+        if let Err(failure) = add_first_users(dir, cluster).await {
+            notice(&failure.to_string());
+        }
         if self.topic.is_empty() {
             return Ok(());
         }

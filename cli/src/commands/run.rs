@@ -69,7 +69,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let shape = args.new.shape().unwrap_or(Shape::Combined(3));
         let cluster =
             Ephemeral::start(&program, shape, &args.new.set, args.new.secure, args.keep).await?;
-        args.new.create_topics(&cluster.cluster).await?;
+        args.new.populate(&cluster.dir, &cluster.cluster).await?;
         let bootstrap = cluster.cluster.bootstrap().join(",");
         let mut command = to_run(&args.command)?;
         REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));

@@ -96,7 +96,7 @@ impl Target {
             true => {
                 let cluster = self.dir.cluster_with_brokers()?;
                 let options = match &self.command_config {
-                    Some(_) => self.access()?.options(cluster.bootstrap()),
+                    Some(_) => cluster.options_with(&self.access()?),
                     None => cluster.client_options(),
                 };
                 (options, DEFAULT_TIMEOUT)

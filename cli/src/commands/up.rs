@@ -30,7 +30,8 @@ const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
 /// end are restarted. Ctrl-C stops the cluster cleanly (brokers first), a second Ctrl-C kills it.
 ///
 /// JSON, with --detach or --ephemeral, in one line: {dir, cluster_id, page, bootstrap: [HOST:PORT],
-/// controllers: [HOST:PORT], nodes: [{id, roles}]}, and host_bootstrap: [HOST:PORT] with --host.
+/// controllers: [HOST:PORT], nodes: [{id, roles}]}, host_bootstrap: [HOST:PORT] with --host, and
+/// login_bootstrap: [HOST:PORT] with --secure.
 #[derive(Debug, clap::Args)]
 pub struct UpArgs {
     #[command(flatten)]
@@ -94,6 +95,9 @@ struct Started {
     /// For clients in containers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     host_bootstrap: Vec<String>,
+    /// For clients with passwords.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    login_bootstrap: Vec<String>,
     controllers: Vec<String>,
     nodes: Vec<StartedNode>,
 }
@@ -116,6 +120,7 @@ impl Started {
             page: SupervisorState::load(dir).ok().and_then(|state| state.page()),
             bootstrap: cluster.bootstrap(),
             host_bootstrap: cluster.host_bootstrap(),
+            login_bootstrap: cluster.login_bootstrap(),
             controllers: cluster.controllers(),
             nodes: cluster.nodes.iter().map(node).collect(),
         }
@@ -162,7 +167,7 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
             "its nodes keep the settings with which they were started: 'kraft down' comes before --set",
         );
     }
-    args.new.create_topics(cluster).await?;
+    args.new.populate(dir, cluster).await?;
     args.output.first_line(&Started::of(dir, cluster), |started| {
         format!("{text}: bootstrap server {}", started.bootstrap.join(","))
     })
@@ -257,7 +262,7 @@ async fn foreground(
     let supervised = cluster::supervise(cluster, &options, &mut watcher);
     let shown = async {
         if wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
-            args.new.create_topics(cluster).await?;
+            args.new.populate(&options.dir, cluster).await?;
             display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
         } else {
             output::notice(
@@ -297,20 +302,8 @@ fn ready_message(dir: &Path, cluster: &Cluster, began: Instant, page: Option<u16
         hosts => format!("\nin containers: {what} {}", hosts.join(",")),
     };
     let ready = duration(began.elapsed());
-    let (page, files) = (page.unwrap_or_default(), secure_message(dir, cluster));
+    let (page, files) = (page.unwrap_or_default(), cluster::how_to_connect(dir, cluster));
     format!("ready after {ready}: {what} {}{in_containers}{files}{page}", addresses.join(","))
-}
-
-/// How clients of a cluster connect that encrypts.
-fn secure_message(dir: &Path, cluster: &Cluster) -> String {
-    if !cluster.secure {
-        return String::new();
-    }
-    format!(
-        "\nclients need a certificate; these files have it:\n  Java: --command-config {}\n  librdkafka: kcat -F {} -L",
-        cluster::client_properties(dir).display(),
-        cluster::librdkafka_conf(dir).display()
-    )
 }
 
 async fn detach(
@@ -324,7 +317,7 @@ async fn detach(
     ready.map_err(|failure| {
         failure.next("it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'")
     })?;
-    args.new.create_topics(cluster).await?;
+    args.new.populate(&options.dir, cluster).await?;
     let page = SupervisorState::load(&options.dir)?.page;
     args.output.first_line(&Started::of(&options.dir, cluster), |_| {
         format!(
@@ -357,7 +350,7 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     let shape = args.new.shape().unwrap_or(DEFAULT_SHAPE);
     let running =
         Ephemeral::start(&this_binary()?, shape, &args.new.set, args.new.secure, false).await?;
-    args.new.create_topics(&running.cluster).await?;
+    args.new.populate(&running.dir, &running.cluster).await?;
     let started = Started::of(&running.dir, &running.cluster);
     args.output.first_line(&started, |_| {
         format!(

@@ -68,6 +68,21 @@ fn a_secure_cluster_works_with_every_command_and_refuses_strangers() {
     assert!(refusal.contains("may do everything"), "{refusal}");
 }
 
+#[test]
+fn a_secure_cluster_begins_with_two_users_and_a_removed_one_does_not_return() {
+    let local = Local::up(&["--secure", "--combined", "1"]);
+    let (admin, app) = (".kraft/secure/admin.properties", ".kraft/secure/app.properties");
+    local.run(&["topics", "create", "orders", "--command-config", app]);
+    local.feed(&["produce", "orders", "--command-config", app], b"one\n");
+    let (_, refusal) = local.failure(&["users", "remove", "admin", "--command-config", app]);
+    assert!(refusal.contains("CLUSTER_AUTHORIZATION_FAILED"), "{refusal}");
+
+    local.run(&["users", "remove", "app", "--command-config", admin]);
+    local.run(&["up", "--detach"]);
+    let (_, refusal) = local.failure(&["topics", "list", "--command-config", app]);
+    assert!(refusal.contains("cannot log in"), "{refusal}");
+}
+
 /// Who has no certificate of a node or a tool gets no answer from a controller.
 #[test]
 fn controllers_of_a_secure_cluster_answer_only_with_certificates() {
