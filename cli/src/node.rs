@@ -3,7 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_node::config::{ConfigErrors, Directories, NodeConfig, Sources, Warning};
+use kraft_node::config::{
+    ConfigErrors, Directories, NodeConfig, Sources, Warning, is_secret, variable_of_key,
+};
 use kraft_node::storage;
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 
@@ -54,6 +56,13 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     log::start(args.log.as_deref());
     for warning in warnings {
         tracing::warn!("{warning}");
+    }
+    let keys = args.set.iter().filter_map(|setting| Some(setting.split_once('=')?.0.trim()));
+    for key in keys.filter(|key| is_secret(key)) {
+        let variable = variable_of_key(key);
+        tracing::warn!(
+            "--set {key}: every user of this machine can read the value; use the file or {variable}"
+        );
     }
     let on_ready = Box::new(move || ready::announce(in_container));
     kraft_node::supervisor::run(config, on_ready).map_err(|failure| {

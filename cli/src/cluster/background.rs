@@ -49,9 +49,7 @@ impl Background {
         if !options.restart {
             command.arg("--no-restart");
         }
-        for setting in &options.set {
-            command.arg("--set").arg(setting);
-        }
+        options.pass_settings(&mut command);
         if let Some(port) = options.page {
             command.arg("--ui-port").arg(port.to_string());
         }

@@ -6,6 +6,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use kraft_node::config::{is_secret, variable_of_key};
+
 use super::layout::Node;
 use crate::report::{Context, Failure};
 
@@ -25,6 +27,18 @@ pub struct Options {
     pub page: Option<u16>,
 }
 
+impl Options {
+    /// Secrets go into the environment, because every user of the machine can read a command line.
+    pub(super) fn pass_settings(&self, command: &mut Command) {
+        for setting in &self.set {
+            match setting.split_once('=').map(|(key, value)| (key.trim(), value)) {
+                Some((key, value)) if is_secret(key) => command.env(variable_of_key(key), value),
+                _ => command.arg("--set").arg(setting),
+            };
+        }
+    }
+}
+
 /// Where the nodes look for the faults of `kraft cut` and its like.
 pub fn faults_dir(cluster: &Path) -> PathBuf {
     cluster.join("faults")
@@ -40,9 +54,7 @@ pub fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
     command.arg("node").arg("--config").arg(node.config(&options.dir));
     command.arg("--supervisor").arg(std::process::id().to_string());
     command.arg("--log").arg(&path).arg("--faults").arg(faults_dir(&options.dir));
-    for setting in &options.set {
-        command.arg("--set").arg(setting);
-    }
+    options.pass_settings(&mut command);
     command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
     command.spawn().doing(failed)
 }

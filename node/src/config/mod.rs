@@ -20,6 +20,7 @@ mod load;
 mod properties;
 mod reader;
 mod sasl;
+mod secrets;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -41,7 +42,9 @@ pub use coordinators::CoordinatorTopicConfig;
 pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
 pub use properties::parse_properties;
-pub use source::Sources;
+pub(crate) use secrets::HIDDEN;
+pub use secrets::is_secret;
+pub use source::{Sources, variable_of_key};
 pub use tls::{ListenerTls, PeerTls};
 
 use crate::secure::sasl::SaslSettings;

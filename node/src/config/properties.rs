@@ -50,7 +50,7 @@ fn property(line: usize, content: &str) -> Result<Property, (usize, String)> {
     let unescaped = |text: &str| unescape(text).map_err(|problem| (line, problem));
     let (key, value) = (unescaped(&content[..end])?, unescaped(value)?);
     if key.is_empty() {
-        return Err((line, format!("'{content}' has no key; expected key=value")));
+        return Err((line, "this line has no key; expected key=value".to_owned()));
     }
     Ok(Property { line, key, value })
 }

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_model::metadata::config::{
-    Kind, NodeKey, did_you_mean, elements, listener_key, nearest, node_key, node_keys, parse_bool,
-    unused,
+    NodeKey, did_you_mean, elements, listener_key, nearest, node_key, node_keys, parse_bool, unused,
 };
 
 use super::error::{ConfigError, Warning};
+use super::secrets::{HIDDEN, is_secret};
 
 /// A value and its source.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -207,14 +207,6 @@ impl Reader {
     }
 }
 
-/// What appears instead of a secret.
-const HIDDEN: &str = "[hidden]";
-
-fn is_secret(key: &str) -> bool {
-    let key = listener_key(key).map_or(key, |(_, key)| key);
-    node_key(key).is_some_and(|key| key.kind == Kind::Secret)
-}
-
 /// Why the key has no effect, or `None` if it has one.
 fn judge(key: &str, Given { value, origin }: &Given) -> Result<Option<&'static str>, ConfigError> {
     let general = listener_key(key).map_or(key, |(_, key)| key);
@@ -222,6 +214,12 @@ fn judge(key: &str, Given { value, origin }: &Given) -> Result<Option<&'static s
     let Some(known) = node_key(general) else {
         return match unused::why(general) {
             Some(why) => Ok(Some(why)),
+            // The "key" may be a line of a private key, in Base64.
+            None if !key.contains('.') && matches!(value.as_str(), "" | "=") => {
+                let problem =
+                    "expected key=value; a value continues in the next line only after a backslash";
+                Err(ConfigError::Syntax { origin, problem: problem.to_owned() })
+            }
             None => {
                 let nearest = nearest(&key, node_keys().map(|key| key.name));
                 Err(ConfigError::Unknown { key, origin, nearest })
@@ -229,7 +227,8 @@ fn judge(key: &str, Given { value, origin }: &Given) -> Result<Option<&'static s
         };
     };
     if let Err(expected) = known.kind.check(value) {
-        return Err(ConfigError::Invalid { key, value: value.clone(), origin, expected });
+        let value = if is_secret(&key) { HIDDEN.to_owned() } else { value.clone() };
+        return Err(ConfigError::Invalid { key, value, origin, expected });
     }
     // If the value is the default, there is no need for a warning.
     Ok(known.unused.filter(|_| known.default != Some(value)))

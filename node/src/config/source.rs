@@ -132,7 +132,7 @@ fn file_layer(path: &Path, warnings: &mut Vec<Warning>) -> Result<Layer, ConfigE
     if path.extension().is_some_and(|e| toml.file_extensions().iter().any(|&known| e == known)) {
         let table = toml.parse(Some(&name), &text).map_err(|error| ConfigError::Syntax {
             origin: name.clone(),
-            problem: error.to_string(),
+            problem: without_excerpt(&error.to_string()),
         })?;
         return Ok(flat(Value::new(Some(&name), table), ""));
     }
@@ -150,6 +150,13 @@ fn file_layer(path: &Path, warnings: &mut Vec<Warning>) -> Result<Layer, ConfigE
         }
     }
     Ok(layer)
+}
+
+/// A TOML error without the lines that quote the file (`3 | key = ...`), because they may contain a secret.
+fn without_excerpt(error: &str) -> String {
+    let is_margin = |letter: char| letter.is_ascii_digit() || letter == ' ';
+    let own = error.lines().filter(|line| !line.trim_start_matches(is_margin).starts_with('|'));
+    own.collect::<Vec<_>>().join(": ")
 }
 
 /// Flattens nested tables into dotted keys, and lists into Kafka's comma-separated form.
@@ -208,6 +215,12 @@ fn is_service_link(name: &str, value: &str) -> bool {
         || name.contains("_SERVICE_PORT")
         || (name.ends_with("_PORT") && is_address)
         || name.split_once("_PORT_").is_some_and(is_port)
+}
+
+/// The environment variable that sets this key.
+pub fn variable_of_key(key: &str) -> String {
+    let name = key.replace('_', "__").replace('-', "___").replace('.', "_");
+    format!("KRAFT_{}", name.to_ascii_uppercase())
 }
 
 fn key_of_variable(name: &str) -> String {

@@ -20,6 +20,7 @@ mod refusals;
 mod restarts;
 mod restore;
 mod run;
+mod secrets;
 mod secure;
 mod seed_flow;
 mod snapshots;

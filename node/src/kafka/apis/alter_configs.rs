@@ -12,6 +12,7 @@ use proto_kafka::messages::{
 use super::configs::{BROKER, TOPIC, unknown_resource, warn_without_effect};
 use super::wire::{check_topic_name, outcome};
 use super::{Api, Call, Granted, Operation, Versions};
+use crate::config::{HIDDEN, is_secret};
 use crate::kafka::call::no_result;
 
 impl Api for IncrementalAlterConfigsRequest {
@@ -87,6 +88,8 @@ fn operation(
     value: Option<&str>,
 ) -> Result<(String, ConfigOp), Refusal> {
     let invalid = |message| Refusal::new(ErrorCode::InvalidRequest, message);
+    // The controller refuses to change a secret, but the request would be in its trace.
+    let value = value.map(|value| if is_secret(name) { HIDDEN } else { value });
     let value = || value.map(str::to_owned).ok_or_else(|| invalid(format!("{name} has no value")));
     let op = match operation {
         SET => ConfigOp::Set(value()?),
