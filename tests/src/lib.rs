@@ -13,6 +13,7 @@ pub mod node;
 pub mod producer;
 pub mod proxy;
 pub mod quorum;
+pub mod tunnel;
 pub mod usage;
 pub mod wait;
 pub mod wire;

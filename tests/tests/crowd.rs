@@ -1,6 +1,11 @@
 //! Thousands of greedy clients of one broker must not block the others, among them one that only
 //! produces. `KRAFT_TEST_SECONDS` sets the duration.
 
+#[path = "crowd/attacks.rs"]
+mod attacks;
+#[path = "crowd/intruder.rs"]
+mod intruder;
+
 use std::fs;
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
@@ -28,6 +33,9 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 /// The size of the log that the greedy clients fetch, in MiB.
 const PRELOADED: usize = 24;
+
+/// One attack at a time, because the machine has to run all clients.
+static ALONE: Mutex<()> = Mutex::new(());
 
 fn seconds() -> Duration {
     let given = std::env::var("KRAFT_TEST_SECONDS").ok().and_then(|text| text.parse().ok());
@@ -86,32 +94,41 @@ impl Scene {
         Load::paced("t", brokers, producer, PAUSE)
     }
 
-    /// The memory of the attacked process according to `/proc`, in MiB.
-    fn memory(&self, field: &str) -> u64 {
-        let pid = self.cluster.node(self.leader).pid().expect("it runs");
-        let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
-        let line = status.lines().find_map(|line| line.strip_prefix(field)).expect("a field");
-        let kib: u64 = line.trim_matches([':', '\t', ' ', 'k', 'B']).parse().expect("a number");
-        kib / 1024
-    }
-
-    /// How long the attacked process has run, and how long its threads have waited for a processor,
-    /// in ns.
-    fn processor_time(&self) -> [f64; 2] {
-        let pid = self.cluster.node(self.leader).pid().expect("it runs");
-        let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("it runs").flatten();
-        let times = threads.filter_map(|thread| {
-            let text = fs::read_to_string(thread.path().join("schedstat")).ok()?;
-            let mut fields = text.split_whitespace().filter_map(|field| field.parse::<f64>().ok());
-            Some([fields.next()?, fields.next()?])
-        });
-        times.fold([0.0, 0.0], |sum, time| [sum[0] + time[0], sum[1] + time[1]])
+    fn pid(&self) -> u32 {
+        self.cluster.node(self.leader).pid().expect("it runs")
     }
 
     fn descriptors(&self) -> usize {
-        let pid = self.cluster.node(self.leader).pid().expect("it runs");
+        let pid = self.pid();
         fs::read_dir(format!("/proc/{pid}/fd")).expect("it runs").count()
     }
+}
+
+/// The memory of the attacked process according to `/proc`, in MiB.
+fn memory(pid: u32, field: &str) -> u64 {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
+    let line = status.lines().find_map(|line| line.strip_prefix(field)).expect("a field");
+    let kib: u64 = line.trim_matches([':', '\t', ' ', 'k', 'B']).parse().expect("a number");
+    kib / 1024
+}
+
+/// How long the attacked process has run, and how long its threads have waited for a processor,
+/// in ns.
+fn processor_time(pid: u32) -> [f64; 2] {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("it runs").flatten();
+    let times = threads.filter_map(|thread| {
+        let text = fs::read_to_string(thread.path().join("schedstat")).ok()?;
+        let mut fields = text.split_whitespace().filter_map(|field| field.parse::<f64>().ok());
+        Some([fields.next()?, fields.next()?])
+    });
+    times.fold([0.0, 0.0], |sum, time| [sum[0] + time[0], sum[1] + time[1]])
+}
+
+/// The limit for a record's latency. Delays by other processes of the machine are not the broker's fault.
+fn allowed(pid: u32, time_before: [f64; 2]) -> Duration {
+    let time = processor_time(pid);
+    let [ran, waited] = [time[0] - time_before[0], time[1] - time_before[1]];
+    SLOWEST.mul_f64(1.0 + waited / ran)
 }
 
 /// Fills the disk of a broker that is not attacked, which then stops.
@@ -126,12 +143,10 @@ fn lose_a_follower(scene: &mut Scene) -> i32 {
 
 /// Attacks one broker with many clients, and checks the effect on others.
 fn withstands_a_crowd(limits: Limits, fills_a_disk: bool) {
-    // One attack at a time, because the machine has to run all clients.
-    static ALONE: Mutex<()> = Mutex::new(());
     let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
     let mut scene = Scene::new(limits);
     let (before, open_before) = (scene.partition(), scene.descriptors());
-    let time_before = scene.processor_time();
+    let time_before = processor_time(scene.pid());
     let load = scene.load();
     load.wait_for_more(10);
     let mut to_leader = Connection::open(scene.attacked()).expect("it listens");
@@ -144,15 +159,12 @@ fn withstands_a_crowd(limits: Limits, fills_a_disk: bool) {
         assert_eq!(scene.partition(), during, "the ISR changes");
         std::thread::sleep(Duration::from_millis(200));
     }
-    // Delays by other processes of the machine are not the broker's fault.
-    let time = scene.processor_time();
-    let [ran, waited] = [time[0] - time_before[0], time[1] - time_before[1]];
-    let allowed = SLOWEST.mul_f64(1.0 + waited / ran);
+    let allowed = allowed(scene.pid(), time_before);
     let (connected, turned_away) = crowd.counts();
     let open = scene.descriptors();
     drop(crowd);
     let gone = Instant::now();
-    let memory = scene.memory("VmHWM");
+    let most = memory(scene.pid(), "VmHWM");
 
     if let Some(lost) = lost {
         scene.cluster.node_mut(lost).start();
@@ -167,13 +179,13 @@ fn withstands_a_crowd(limits: Limits, fills_a_disk: bool) {
     let acked = load.finish();
     let slowest = slowest(&acked);
     println!(
-        "slowest acks=all {slowest:?} of {} (allowed {allowed:?}); memory {memory} MiB at most (allowed {MEMORY_MIB}), \
+        "slowest acks=all {slowest:?} of {} (allowed {allowed:?}); memory {most} MiB at most (allowed {MEMORY_MIB}), \
          {} after; {connected} connections, {open} descriptors at once, {turned_away} turned away; recovered in {recovered:?}",
         acked.len(),
-        scene.memory("VmRSS"),
+        memory(scene.pid(), "VmRSS"),
     );
     assert!(slowest < allowed, "a record took {slowest:?}");
-    assert!(memory < MEMORY_MIB, "the broker took {memory} MiB");
+    assert!(most < MEMORY_MIB, "the broker took {most} MiB");
     assert!(recovered < RECOVERY, "it took {recovered:?} until all was as before");
     assert_eq!(scene.partition().leader_epoch, before.leader_epoch, "it has remained the leader");
     let brokers: Vec<SocketAddr> = scene.others.iter().copied().chain([scene.attacked()]).collect();

@@ -1,0 +1,79 @@
+//! Gives clients that send raw bytes a login: a port on loopback whose connections continue to a `SASL_SSL`
+//! listener, after the TLS handshake and a login by PLAIN.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+
+use kraft_client::Security;
+use proto_kafka::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::oneshot;
+
+use crate::wire;
+
+/// Dropping it closes all its connections.
+#[derive(Debug)]
+pub struct Tunnel {
+    pub address: SocketAddr,
+    _open: oneshot::Sender<()>,
+}
+
+#[derive(Clone)]
+struct Route {
+    target: SocketAddr,
+    security: Security,
+    login: String,
+}
+
+impl Tunnel {
+    /// `authority` has issued the certificate of the listener at `target`.
+    pub fn open(target: SocketAddr, authority: &Path, user: &str, password: &str) -> Tunnel {
+        let security = Security::read(&|key| match key {
+            "security.protocol" => Some("SSL".to_owned()),
+            "ssl.truststore.location" => Some(authority.display().to_string()),
+            _ => None,
+        });
+        let security = security.expect("a certificate");
+        let route = Route { target, security, login: format!("\0{user}\0{password}") };
+        let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+        let address = listener.local_addr().expect("it is bound");
+        let (_open, closed) = oneshot::channel();
+        std::thread::spawn(move || serve(listener, &route, closed).expect("the tunnel accepts"));
+        Tunnel { address, _open }
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn serve(
+    listener: std::net::TcpListener,
+    route: &Route,
+    mut closed: oneshot::Receiver<()>,
+) -> io::Result<()> {
+    listener.set_nonblocking(true)?;
+    let listener = TcpListener::from_std(listener)?;
+    loop {
+        tokio::select! {
+            accepted = listener.accept() => tokio::spawn(forward(accepted?.0, route.clone())),
+            _ = &mut closed => return Ok(()),
+        };
+    }
+}
+
+/// After a failed login the broker closes the connection, which the client notices.
+async fn forward(mut client: TcpStream, route: Route) -> io::Result<()> {
+    let broker = TcpStream::connect(route.target).await?;
+    client.set_nodelay(true).and(broker.set_nodelay(true))?;
+    let tls = route.security.tls.expect("the protocol is SSL");
+    let (mut broker, _) = tls.secure("localhost", broker.into()).await?;
+    let handshake = SaslHandshakeRequest::default().with_mechanism("PLAIN".into());
+    let login = SaslAuthenticateRequest::default().with_auth_bytes(route.login.into());
+    for request in [wire::frame(1, 0, &handshake)?, wire::frame(1, 0, &login)?] {
+        broker.write_all(&request).await?;
+        broker.flush().await?;
+        let length = broker.read_u32().await?;
+        broker.read_exact(&mut vec![0; length as usize]).await?;
+    }
+    copy_bidirectional(&mut client, &mut broker).await.map(drop)
+}
