@@ -1,12 +1,12 @@
 # Three nodes, each controller and broker: kubectl apply --filename dist/kubernetes.yaml
-# Clients in the same namespace use kraft:9092.
+# Clients in the same namespace use kraft:9092. docs/hosts.md explains the choices. This file has not been run on Kubernetes.
 apiVersion: v1
 kind: Service
 metadata:
   name: kraft
 spec:
   clusterIP: None
-  # The nodes find each other before they are ready.
+  # The nodes find each other before they are ready, and clients reach them while a replica is missing.
   publishNotReadyAddresses: true
   selector:
     app: kraft
@@ -35,10 +35,8 @@ spec:
   replicas: 3
   # All at once, because the first needs a majority to become ready.
   podManagementPolicy: Parallel
-  # A node is ready as soon as it serves clients, and its replicas are in sync later. Delete the pods one by one, each when
-  # `kraft topics describe --under-replicated` shows no partitions.
   updateStrategy:
-    type: OnDelete
+    type: RollingUpdate
   selector:
     matchLabels:
       app: kraft
@@ -47,7 +45,15 @@ spec:
       labels:
         app: kraft
     spec:
-      terminationGracePeriodSeconds: 60
+      # More than controlled.shutdown.timeout.ms.
+      terminationGracePeriodSeconds: 330
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: kraft
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -88,11 +94,24 @@ spec:
               value: "2"
             - name: KAFKA_METRICS_LISTENER
               value: 0.0.0.0:9404
-          readinessProbe:
+          startupProbe:
             httpGet:
-              path: /health
+              path: /live
               port: 9404
             periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet:
+              path: /live
+              port: 9404
+            timeoutSeconds: 10
+          # Updates and the disruption budget wait for this. With /ready they would outrun the replication.
+          readinessProbe:
+            httpGet:
+              path: /settled
+              port: 9404
+            periodSeconds: 2
+            timeoutSeconds: 5
           volumeMounts:
             - name: data
               mountPath: /var/lib/kafka/data

@@ -66,3 +66,19 @@ fn every_source_file_that_the_documents_name_exists() {
     assert!(found > 50, "the documents name {found} files");
     assert!(missing.is_empty(), "files that do not exist:\n{}", missing.join("\n"));
 }
+
+#[test]
+fn every_promise_of_the_threat_model_names_tests_that_exist() {
+    let page = fs::read_to_string(root().join("SECURITY.md")).expect("it exists");
+    let table = page.lines().skip_while(|line| !line.ends_with("| promise | test |")).skip(2);
+    let rows: Vec<&str> = table.take_while(|line| line.starts_with('|')).collect();
+    assert!(rows.len() > 10, "the table has {} rows", rows.len());
+    let sources = files(".", &["rs"]);
+    let cells = rows.iter().filter_map(|row| row.rsplit('|').nth(1));
+    for name in cells.flat_map(|cell| cell.split(',')).map(|name| name.trim_matches([' ', '`'])) {
+        let function = format!("fn {name}(");
+        let exists =
+            root().join(name).is_file() || sources.iter().any(|(_, text)| text.contains(&function));
+        assert!(exists, "there is no test '{name}'");
+    }
+}
