@@ -77,7 +77,10 @@ class Load:
         self.thread.join()
         until("all records are acknowledged", lambda: self.producer.flush(0.1) == 0)
         assert not self.errors, self.errors[0]
-        self.compare("the acknowledgements", self.acknowledged)
+        # If a request times out and the next one succeeds, librdkafka acknowledges the first without an offset. Such
+        # records must be at their places in the log all the same.
+        known = [[(number if offset is None else offset, number) for offset, number in it] for it in self.acknowledged]
+        self.compare("the acknowledgements", known)
         self.read_all("the consumer's records", self.reader)
 
     def verify(self, profile):
