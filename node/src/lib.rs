@@ -14,6 +14,7 @@ pub mod coordinator;
 pub mod date;
 pub mod faults;
 pub mod held_back;
+pub mod hosts;
 pub mod kafka;
 pub mod lag;
 pub mod limits;
