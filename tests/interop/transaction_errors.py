@@ -365,13 +365,6 @@ DELIBERATE = {
         and kraft == "TOPIC_EXCEPTION",
 }
 
-# Known defects of kraft, which are not mended yet.
-DEFECTS = {
-    "kraft asks the coordinator about a batch whose epoch is too low for the partition":
-        lambda case, kraft, kafka: case.request == "produce" and "other-transactional-id" in case.faults
-        and (kraft, kafka) == ("INVALID_PRODUCER_ID_MAPPING", "INVALID_PRODUCER_EPOCH"),
-}
-
 
 def main():
     # Java compiles less, because its brokers run for half a minute.
@@ -380,21 +373,20 @@ def main():
     systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1"]), ApacheKafka(nodes=1, settings=SETTINGS)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(run, systems, [chosen] * 2))
-    reasons = DELIBERATE | DEFECTS
     known = collections.Counter()
     for case, *answers in zip(chosen, *results):
         kraft, kafka = map(str, answers)
         if kraft != kafka:
-            reason = next((it for it, applies in reasons.items() if applies(case, kraft, kafka)), None)
+            reason = next((it for it, applies in DELIBERATE.items() if applies(case, kraft, kafka)), None)
             known[reason] += 1
             if not reason:
                 print(f"{case}: Apache Kafka {kafka}, kraft {kraft}")
     unknown = known.pop(None, 0)
-    for reason in reasons:
-        print(f"{known[reason]} {'defects' if reason in DEFECTS else 'deliberate differences'}: {reason}")
+    for reason in DELIBERATE:
+        print(f"{known[reason]} deliberate differences: {reason}")
     print(f"{len(chosen)} cases, {unknown} other differences")
     # A reason without a case is out of date.
-    raise SystemExit(unknown > 0 or not sys.argv[1:] and len(known) < len(reasons))
+    raise SystemExit(unknown > 0 or not sys.argv[1:] and len(known) < len(DELIBERATE))
 
 
 if __name__ == "__main__":

@@ -52,8 +52,8 @@ pub struct ProducedBatch {
 /// What a leader knows of a producer before a batch of a transaction is appended.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct ProducerStanding {
-    /// The epoch of its open transaction.
-    pub open: Option<ProducerEpoch>,
+    /// Whether the batch would open a transaction. Otherwise it continues one, or its epoch is fenced (I4).
+    pub opens: bool,
     /// T26: the end of what the producer and the transaction coordinator have written about its
     /// transactions.
     pub end: Offset,
@@ -119,9 +119,12 @@ impl Producers {
         self.by_id.get(&id)
     }
 
-    pub fn standing(&self, id: ProducerId) -> ProducerStanding {
-        let open = self.get(id).filter(|known| known.transaction.is_some());
-        ProducerStanding { open: open.map(|known| known.epoch), end: self.end_of(id) }
+    /// For a batch of a transaction in this epoch.
+    pub fn standing(&self, id: ProducerId, epoch: ProducerEpoch) -> ProducerStanding {
+        let opens = self.get(id).is_none_or(|known| {
+            epoch > known.epoch || epoch == known.epoch && known.transaction.is_none()
+        });
+        ProducerStanding { opens, end: self.end_of(id) }
     }
 
     pub fn len(&self) -> usize {
@@ -291,6 +294,10 @@ pub(super) mod tests {
         assert_eq!(producers.replay(&at(1, transactional)), None);
         assert_eq!(producers.replay(&at(2, transactional)), None);
         assert_eq!(producers.first_open(), Some(Offset(1)));
+        let opens = |producers: &Producers| {
+            [0, 1].map(|epoch| producers.standing(ProducerId(7), ProducerEpoch(epoch)).opens)
+        };
+        assert_eq!(opens(&producers), [false, true]);
         let marker = Marker { commits: true, coordinator_epoch: 3 };
         let end = ProducerBatch { kind: BatchKind::Marker(marker), ..batch(1, -1, -1) };
         let ended = EndedTransaction {
@@ -301,6 +308,7 @@ pub(super) mod tests {
         };
         assert_eq!(producers.replay(&at(3, end)), Some(ended));
         assert_eq!(producers.replay(&at(4, end)), None, "a second marker ends nothing");
+        assert_eq!(opens(&producers), [false, true], "the first epoch is fenced");
         assert_eq!(producers.first_open(), None);
     }
 

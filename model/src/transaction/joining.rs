@@ -109,8 +109,7 @@ impl Joining {
         if *self.producer.get_or_insert(producer) != producer {
             return Err(ErrorCode::InvalidProducerIdMapping);
         }
-        // The batch continues a transaction.
-        if standing.open == Some(producer.epoch) {
+        if !standing.opens {
             return Ok(());
         }
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;

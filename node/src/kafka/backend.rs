@@ -10,8 +10,7 @@ use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
 use kraft_model::{
-    ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, ProducerId, TopicPartition, group,
-    transaction,
+    ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition, group, transaction,
 };
 use tokio::sync::OwnedMutexGuard;
 
@@ -140,7 +139,7 @@ pub trait Backend: Authorizer {
     fn producer(
         &self,
         partition: TopicPartition,
-        producer: ProducerId,
+        producer: Producer,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>>;
 
     /// Ends a producer's transaction in a partition that this broker leads. Returns when the marker is

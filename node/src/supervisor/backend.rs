@@ -13,8 +13,8 @@ use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
 use kraft_model::{
-    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, ProducerId, TopicPartition,
-    group, transaction,
+    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition, group,
+    transaction,
 };
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout_at;
@@ -214,7 +214,7 @@ impl Backend for BrokerBackend {
     fn producer(
         &self,
         partition: TopicPartition,
-        producer: ProducerId,
+        producer: Producer,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
         Box::pin(self.partitions.producer(partition, producer))
     }

@@ -17,8 +17,8 @@ use kraft_model::metadata::{
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
 use kraft_model::{
-    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
-    ProducerId, TopicId, TopicPartition, group, transaction,
+    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset, TopicId,
+    TopicPartition, group, transaction,
 };
 use kraft_node::config::NodeConfig;
 use kraft_node::kafka::{
@@ -593,10 +593,10 @@ impl Backend for FakeBackend {
     fn producer(
         &self,
         _: TopicPartition,
-        _: ProducerId,
+        _: transaction::Producer,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
         self.reach("producer");
-        Box::pin(async { Ok(ProducerStanding { open: None, end: Offset(0) }) })
+        Box::pin(async { Ok(ProducerStanding { opens: true, end: Offset(0) }) })
     }
 
     fn write_marker(

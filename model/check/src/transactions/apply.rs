@@ -194,7 +194,7 @@ impl Turn<'_> {
         if has(place.waits, number) {
             return None;
         }
-        match place.leader.standing() {
+        match place.leader.standing(written.epoch) {
             Some(standing) => self.join(number, partition, standing),
             None => self.append(number, partition, Origin::Client),
         }
@@ -304,7 +304,7 @@ impl Turn<'_> {
                 Answer::Join(number, end) => {
                     self.state.partitions[usize::from(partition)].waits &= !(1 << number);
                     // The client repeats the request if the partition asks for another one now.
-                    let _ = self.join(number, partition, ProducerStanding { open: None, end });
+                    let _ = self.join(number, partition, ProducerStanding { opens: true, end });
                 }
                 Answer::Violation => self.state.broken = Some(Broken::Replica),
             }

@@ -54,9 +54,9 @@ impl Partition {
 
 impl Leader {
     /// What the leader knows of the producer. `None` if only its answer to a record shows this.
-    pub fn standing(&self) -> Option<ProducerStanding> {
+    pub fn standing(&self, epoch: u8) -> Option<ProducerStanding> {
         match self {
-            Leader::Records(it) => Some(it.standing()),
+            Leader::Records(it) => Some(it.standing(epoch)),
             Leader::Offsets(_) => None,
         }
     }

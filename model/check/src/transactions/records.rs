@@ -14,7 +14,7 @@ use kraft_model::transaction::Outcome;
 use kraft_model::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, TopicPartition};
 
 use super::answer::{Answer, Found, Written};
-use super::bounds::{PRODUCER, TRANSACTIONS};
+use super::bounds::{PRODUCER, TRANSACTIONS, producer};
 use crate::Mutated;
 
 /// The leader has this number, whichever broker it is.
@@ -45,8 +45,8 @@ impl Records {
         records
     }
 
-    pub fn standing(&self) -> ProducerStanding {
-        self.replica.producers().standing(PRODUCER)
+    pub fn standing(&self, epoch: u8) -> ProducerStanding {
+        self.replica.producers().standing(PRODUCER, producer(epoch).epoch)
     }
 
     pub fn end(&self) -> Offset {

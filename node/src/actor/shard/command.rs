@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use kraft_model::metadata::{IsrProposal, Response};
 use kraft_model::replica::{Acks, FetchOutcome, FetchPosition, ProducerEntry, ProducerStanding};
+use kraft_model::transaction::Producer;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, ProducerId, TopicPartition};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
@@ -30,7 +31,7 @@ pub(crate) enum Command {
     /// All producers that the partition's leader knows.
     Producers(Question<(), Vec<ProducerEntry>>),
     /// What the partition's leader knows of a producer.
-    Producer(Question<ProducerId, ProducerStanding>),
+    Producer(Question<Producer, ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
     /// The partitions that this broker leads and where a transaction is open.
     Unstable(oneshot::Sender<Vec<Unstable>>),

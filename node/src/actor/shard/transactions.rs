@@ -3,7 +3,7 @@
 use kraft_model::metadata::Endpoint;
 use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionVersion};
-use kraft_model::{ErrorCode, NodeId, ProducerId, TopicPartition};
+use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::Shard;
@@ -58,7 +58,7 @@ impl Partitions {
     pub async fn producer(
         &self,
         id: TopicPartition,
-        producer: ProducerId,
+        producer: Producer,
     ) -> Result<ProducerStanding, ErrorCode> {
         self.ask(id, producer, Command::Producer).await
     }
@@ -119,9 +119,10 @@ impl Shard {
         let _ = question.answer.send(known);
     }
 
-    pub(super) fn producer(&self, question: Question<ProducerId, ProducerStanding>) {
+    pub(super) fn producer(&self, question: Question<Producer, ProducerStanding>) {
         let led = self.led(question.id, None);
-        let standing = led.map(|slot| slot.replica.producers().standing(question.asked));
+        let Producer { id, epoch } = question.asked;
+        let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));
         // The client may no longer wait.
         let _ = question.answer.send(standing);
     }
