@@ -88,7 +88,7 @@ impl HeldBack {
             let known = self.transactions.committed().await.unwrap_or_default();
             let open = known.iter().flat_map(|state| long_open(state, now)).collect();
             let mut seen = self.seen();
-            for Open { id, partitions, .. } in seen.replace_open(now, open) {
+            for Open { id, partitions, .. } in seen.replace_open(open) {
                 tracing::warn!(
                     transactional_id = ?id, partitions = partitions.join(" "),
                     "a transaction has been open for more than {} s; consumers with isolation.level=read_committed wait \
@@ -139,11 +139,10 @@ const LAG: &str = "kraft_last_stable_offset_lag";
 
 impl Seen {
     /// Returns the transactions that the last look has not found. The oldest ones count if there are too many.
-    fn replace_open(&mut self, now: i64, mut open: Vec<Open>) -> Vec<Open> {
+    fn replace_open(&mut self, mut open: Vec<Open>) -> Vec<Open> {
         open.sort_by(|one, other| (one.since, &one.id).cmp(&(other.since, &other.id)));
         open.truncate(METRICS_TRANSACTIONS);
         let before = std::mem::replace(&mut self.open, open);
-        self.now = now;
         let is_new =
             |it: &&Open| !before.iter().any(|old| old.id == it.id && old.since == it.since);
         self.open.iter().filter(is_new).cloned().collect()
@@ -209,14 +208,15 @@ mod tests {
     #[test]
     fn each_long_transaction_is_reported_once() {
         let (mut seen, first, second) = (Seen::default(), open("a\"b", 0), open("a\"b", 70_000));
-        assert_eq!(seen.replace_open(40_000, vec![first.clone()]), std::slice::from_ref(&first));
-        assert_eq!(seen.replace_open(50_000, vec![first]), []);
+        assert_eq!(seen.replace_open(vec![first.clone()]), std::slice::from_ref(&first));
+        assert_eq!(seen.replace_open(vec![first]), []);
+        seen.replace_stuck(50_000, Vec::new(), 60_000);
         let text = seen.text(|_| None);
         assert!(
             text.contains("\nkraft_transaction_open_seconds{transactional_id=\"a\\\"b\"} 50\n"),
             "{text}"
         );
-        assert_eq!(seen.replace_open(110_000, vec![second.clone()]), [second]);
+        assert_eq!(seen.replace_open(vec![second.clone()]), [second]);
     }
 
     #[test]
