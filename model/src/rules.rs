@@ -320,4 +320,12 @@ bugs! {
     StaleMarkerCounts = "stale-marker-counts",
     /// T17: a transaction is complete when all its partitions have their markers.
     CompleteEarly = "complete-early",
+    /// T19: a marker by hand is refused while a coordinator has to end the transaction.
+    AbortKnownTransaction = "abort-known-transaction",
+    /// T19: a marker by hand is refused if the producer has written since the coordinators were asked.
+    LateRepair = "late-repair",
+    /// T34: only a commit of transaction version 2 shows the outcome of all records of an epoch.
+    GuessLostCommit = "guess-lost-commit",
+    /// I1: a refused batch does not change the producer state.
+    StateBeforeAppend = "state-before-append",
 }

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A partition's leader does not know the transactional id, and the coordinator may be another broker. So each reports
-//! what it knows.
+//! what it knows. The leader also asks the coordinators whether the partition has lost a commit marker (T34).
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use kraft_model::TopicPartition;
 use kraft_model::metadata::Image;
+use kraft_model::replica::ProducerEntry;
 use kraft_model::transaction::{Phase, TRANSACTIONS_TOPIC, TransactionState};
 use tokio::sync::watch;
 
@@ -83,6 +84,8 @@ impl HeldBack {
                 continue;
             }
             let unstable = self.partitions.unstable().await;
+            let unmoved = self.seen().unmoved(&unstable);
+            self.transactions.repeat_lost_commits(&unmoved).await;
             let now = now_ms();
             // While a coordinator loads, its transactions are missing until the next look.
             let known = self.transactions.committed().await.unwrap_or_default();
@@ -101,7 +104,7 @@ impl HeldBack {
                 let name = self.name(stuck.at.partition);
                 tracing::warn!(
                     partition = name.map(|(topic, index)| format!("{topic}/{index}")),
-                    offset = %stuck.at.last_stable, producer = ?stuck.at.producer,
+                    offset = %stuck.at.last_stable, producer = stuck.at.producer.map(|it| it.id.0),
                     "a transaction is open for longer than any timeout; 'kraft transactions find-hanging' shows \
                      whether it has to be aborted by hand"
                 );
@@ -138,6 +141,15 @@ const OPEN: &str = "kraft_transaction_open_seconds";
 const LAG: &str = "kraft_last_stable_offset_lag";
 
 impl Seen {
+    /// The open transactions in which nothing was written since the last look.
+    fn unmoved(&self, unstable: &[Unstable]) -> Vec<(TopicPartition, ProducerEntry)> {
+        let unmoved = unstable.iter().filter_map(|at| {
+            let (before, now) = (self.stuck.get(&at.partition)?.at.producer?, at.producer?);
+            (before.end == now.end).then_some((at.partition, now))
+        });
+        unmoved.collect()
+    }
+
     /// Returns the transactions that the last look has not found. The oldest ones count if there are too many.
     fn replace_open(&mut self, mut open: Vec<Open>) -> Vec<Open> {
         open.sort_by(|one, other| (one.since, &one.id).cmp(&(other.since, &other.id)));
@@ -188,7 +200,7 @@ impl Seen {
 
 #[cfg(test)]
 mod tests {
-    use kraft_model::{Offset, ProducerId};
+    use kraft_model::Offset;
 
     use super::*;
 
@@ -197,7 +209,7 @@ mod tests {
             partition: TopicPartition { partition, ..Default::default() },
             last_stable: Offset(last_stable),
             high_watermark: Offset(50),
-            producer: Some(ProducerId(7)),
+            producer: None,
         }
     }
 

@@ -31,7 +31,7 @@ from compare import ApacheKafka, Kraft, running
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from transactions import until
+from transaction_cluster import until
 from wire import Connection, array, batch, text
 
 TOPIC, CLASSIC_GROUP, CONSUMER_GROUP = "errors", "classic", "consumer"

@@ -61,8 +61,8 @@ impl Service for GroupService {
             Request::CommitInTransaction(commit) => {
                 self.commit_in_transaction(active, commit, step)
             }
-            Request::EndTransaction { producer, marker, version } => {
-                Response::EndTransaction(self.end_transaction(producer, marker, version, step))
+            Request::EndTransaction { producer, marker, origin } => {
+                Response::EndTransaction(self.end_transaction(producer, marker, origin, step))
             }
             Request::FetchOffsets(fetch) => {
                 Response::FetchOffsets(offsets::fetch(step.latest(), &fetch))

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::replica::Marker;
+use crate::replica::{Marker, Origin};
 use crate::transaction::{Producer, TransactionVersion};
 use crate::{ErrorCode, LeaderEpoch, Offset, TopicId};
 
@@ -44,7 +44,7 @@ pub enum Request {
     EndTransaction {
         producer: Producer,
         marker: Marker,
-        version: TransactionVersion,
+        origin: Origin,
     },
     /// Lists all groups of this coordinator.
     ListGroups,

@@ -1,7 +1,7 @@
 //! Offsets that consumers commit as a part of a producer's transaction.
 
-use crate::replica::Marker;
-use crate::transaction::{Producer, TransactionVersion};
+use crate::replica::{Marker, Origin};
+use crate::transaction::Producer;
 use crate::{ErrorCode, Rules};
 
 use super::active::Active;
@@ -53,11 +53,11 @@ impl GroupService {
         &self,
         producer: Producer,
         marker: Marker,
-        version: TransactionVersion,
+        origin: Origin,
         step: &mut Step<'_, R>,
     ) -> Result<(), ErrorCode> {
         let producers = &step.latest().transactions().producers;
-        producers.check_end(step.rules(), producer.id, producer.epoch, marker, version)?;
+        producers.check_end(step.rules(), producer.id, producer.epoch, marker, origin)?;
         step.append(vec![Record::Ended { producer, marker }]);
         Ok(())
     }

@@ -175,6 +175,11 @@ pub enum Origin {
     Coordinator(LeaderEpoch),
     /// The transaction coordinator, with a marker (T24).
     Marker(TransactionVersion),
+    /// A marker for a hanging transaction (T19, T34). Before the transaction coordinators were asked, the
+    /// producer's last batch or marker here ended at `since`.
+    Repair {
+        since: Offset,
+    },
 }
 
 /// When a produce request is acknowledged.

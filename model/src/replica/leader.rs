@@ -65,14 +65,15 @@ impl<R: Rules> Replica<R> {
         }
         let producer = L::headers(&batch).next().and_then(|header| header.producer);
         let log_start = log.start();
-        if let Some(producer) = &producer
-            && let SequenceCheck::Duplicate(original) =
-                self.producers.check(self.rules, origin, producer)?
-        {
+        let (base, epoch) = (log.end(), self.leader_epoch());
+        let checked = producer.map(|it| self.producers.check(self.rules, origin, &it)).transpose();
+        if checked.is_err() && self.rules.injects(Bug::StateBeforeAppend) {
+            self.producers.replay(&BatchHeader { base, end: base.plus(1), epoch, producer });
+        }
+        if let Some(SequenceCheck::Duplicate(original)) = checked? {
             let appended = Appended { base: original.base, log_start, duplicate: true };
             return Ok(Written { appended, end: original.end });
         }
-        let (base, epoch) = (log.end(), self.leader_epoch());
         log.append_as_leader(epoch, batch);
         let end = log.end();
         let ended = self.producers.replay_and_look(&BatchHeader { base, end, epoch, producer });

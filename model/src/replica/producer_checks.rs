@@ -39,6 +39,13 @@ impl Producers {
             (Origin::Marker(version), BatchKind::Marker(marker)) => {
                 self.check_marker(rules, batch, marker, version).map(|()| Next)
             }
+            (Origin::Repair { since }, BatchKind::Marker(marker)) => {
+                // T19: the new records belong to a transaction that a coordinator knows.
+                if since != self.end_of(batch.id) && !rules.injects(Bug::LateRepair) {
+                    return Err(ErrorCode::ConcurrentTransactions);
+                }
+                self.check_marker(rules, batch, marker, TransactionVersion::One).map(|()| Next)
+            }
             (Origin::Client | Origin::Joined { .. }, BatchKind::Plain) => {
                 self.check_sequence(rules, batch, None)
             }
@@ -46,7 +53,9 @@ impl Producers {
             (Origin::Joined { since, version }, BatchKind::Transactional) => {
                 self.check_sequence(rules, batch, Some((since, version)))
             }
-            (Origin::Marker(_), _) | (_, BatchKind::Marker(_)) => Err(ErrorCode::InvalidRecord),
+            (Origin::Marker(_) | Origin::Repair { .. }, _) | (_, BatchKind::Marker(_)) => {
+                Err(ErrorCode::InvalidRecord)
+            }
         }
     }
 
@@ -174,10 +183,10 @@ impl Producers {
         id: ProducerId,
         epoch: ProducerEpoch,
         marker: Marker,
-        version: TransactionVersion,
+        origin: Origin,
     ) -> Result<(), ErrorCode> {
         let batch = without_sequence(id, epoch, BatchKind::Marker(marker));
-        self.check_marker(rules, &batch, marker, version)
+        self.check(rules, origin, &batch).map(drop)
     }
 
     /// T26: the end of what the producer and the transaction coordinator have written here about its

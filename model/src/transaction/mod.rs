@@ -30,6 +30,7 @@ mod config;
 mod deadlines;
 mod end;
 mod event;
+pub mod hanging;
 mod init;
 mod join;
 mod joining;

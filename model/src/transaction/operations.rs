@@ -5,11 +5,11 @@ use crate::{Bug, Epoch, ErrorCode, Rules};
 
 use super::active::Active;
 use super::event::{Action, Notice, Timer};
-use super::join;
 use super::record::Record;
 use super::request::{Request, Response};
 use super::service::{Step, TransactionService};
 use super::state::TransactionState;
+use super::{hanging, join};
 
 impl Service for TransactionService {
     type State = TransactionState;
@@ -89,6 +89,15 @@ impl TransactionService {
             Request::Describe { id } => {
                 let transaction = step.latest().get(&id).cloned();
                 Response::Describe(transaction.ok_or(ErrorCode::TransactionalIdNotFound))
+            }
+            Request::WillEnd { producer, partition } => Response::WillEnd(hanging::will_end(
+                step.rules(),
+                step.latest(),
+                producer,
+                &partition,
+            )),
+            Request::Committed(open) => {
+                Response::Committed(hanging::committed(step.rules(), step.latest(), &open))
             }
         };
         step.reply(id, response);

@@ -36,7 +36,7 @@ pub struct Transaction {
 }
 
 /// A producer id with its epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Producer {
     pub id: ProducerId,
     pub epoch: ProducerEpoch,

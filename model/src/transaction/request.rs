@@ -1,5 +1,7 @@
 //! Requests to the coordinator of a transactional id, and its responses.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{ErrorCode, ProducerId};
@@ -20,6 +22,13 @@ pub enum Request {
     Describe {
         id: String,
     },
+    /// Whether this coordinator still has to end a transaction of the producer in the partition (T19).
+    WillEnd {
+        producer: ProducerId,
+        partition: (String, i32),
+    },
+    /// Which of these producers have committed the transaction of their epoch (T34).
+    Committed(BTreeSet<Producer>),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -67,4 +76,6 @@ pub enum Response {
     NeedsProducerId,
     /// This broker does not coordinate the transactional id, or no longer does.
     NotCoordinator,
+    WillEnd(bool),
+    Committed(Vec<Producer>),
 }

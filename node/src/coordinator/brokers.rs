@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_model::metadata::Image;
-use kraft_model::transaction::{TRANSACTIONS_TOPIC, partition_of};
+use kraft_model::replica::{Marker, Origin};
+use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC, partition_of};
 use kraft_model::{ErrorCode, NodeId, TopicPartition, group};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -14,7 +15,7 @@ use crate::actor::shard::Partitions;
 use crate::peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
 
 /// How long another broker may take to answer. It answers a marker when that is committed.
-const QUESTION_TIME: Duration = Duration::from_secs(5);
+pub const QUESTION_TIME: Duration = Duration::from_secs(5);
 
 /// How long a question waits for a link. There is none before the first question to a broker. A client that gets an
 /// error instead waits longer before it tries again.
@@ -45,12 +46,19 @@ impl Brokers {
         Some((TopicPartition { topic: topic.id, partition }, leader))
     }
 
-    /// The number of partitions of `__transaction_state` that this broker leads.
-    pub fn coordinated(&self) -> usize {
+    /// All partitions of `__transaction_state`, with their leaders.
+    pub fn places(&self) -> Vec<(TopicPartition, Option<NodeId>)> {
         let image = self.images.borrow();
-        let topic = image.topic_named(TRANSACTIONS_TOPIC);
-        let partitions = topic.into_iter().flat_map(|topic| topic.partitions.values());
-        partitions.filter(|partition| partition.leader == Some(self.me)).count()
+        let Some(topic) = image.topic_named(TRANSACTIONS_TOPIC) else { return Vec::new() };
+        let partitions = topic.partitions.iter();
+        partitions
+            .map(|(&partition, it)| (TopicPartition { topic: topic.id, partition }, it.leader))
+            .collect()
+    }
+
+    /// The number of those that this broker leads.
+    pub fn coordinated(&self) -> usize {
+        self.places().iter().filter(|(_, leader)| *leader == Some(self.me)).count()
     }
 
     /// `None` if the broker does not answer in time. It may get the question twice.
@@ -75,22 +83,37 @@ impl Brokers {
 
     /// Writes markers into partitions that this broker leads.
     pub async fn write(&self, orders: &[MarkerOrder]) -> Vec<Result<(), ErrorCode>> {
-        futures_util::future::join_all(orders.iter().map(|order| self.write_one(order))).await
+        let written = orders.iter().map(|&MarkerOrder { producer, marker, version, partition }| {
+            self.write_one(partition, producer, marker, Origin::Marker(version))
+        });
+        futures_util::future::join_all(written).await
     }
 
     /// A partition whose marker cannot be committed does not delay those of other transactions.
-    pub async fn write_one(&self, order: &MarkerOrder) -> Result<(), ErrorCode> {
-        let written = timeout(MARKER_TIME, self.write_marker(order)).await;
+    pub async fn write_one(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        marker: Marker,
+        origin: Origin,
+    ) -> Result<(), ErrorCode> {
+        let written =
+            timeout(MARKER_TIME, self.write_marker(partition, producer, marker, origin)).await;
         written.unwrap_or(Err(ErrorCode::RequestTimedOut))
     }
 
-    async fn write_marker(&self, order: &MarkerOrder) -> Result<(), ErrorCode> {
-        let &MarkerOrder { producer, marker, version, partition } = order;
+    async fn write_marker(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        marker: Marker,
+        origin: Origin,
+    ) -> Result<(), ErrorCode> {
         let groups = self.images.borrow().topic_ids.get(group::OFFSETS_TOPIC).copied();
         if groups != Some(partition.topic) {
-            return self.partitions.write_marker(partition, producer, marker, version).await;
+            return self.partitions.write_marker(partition, producer, marker, origin).await;
         }
-        let end = group::Request::EndTransaction { producer, marker, version };
+        let end = group::Request::EndTransaction { producer, marker, origin };
         match self.groups.ask(partition, end).await? {
             group::Response::EndTransaction(ended) => ended,
             _ => Err(ErrorCode::NotLeaderOrFollower),

@@ -11,6 +11,7 @@
 
 mod brokers;
 mod groups;
+mod hanging;
 mod kind;
 mod log;
 mod markers;

@@ -4,24 +4,23 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use kraft_model::transaction::{
-    Producer, Request, Response, TransactionConfig, TransactionService, TransactionState,
-    TransactionVersion, check_partitions,
+    Request, Response, TransactionConfig, TransactionService, TransactionState, check_partitions,
 };
-use kraft_model::{ErrorCode, Shipped, TopicPartition, replica};
+use kraft_model::{ErrorCode, NodeId, Shipped, TopicPartition};
 use tokio::sync::mpsc;
 
 use super::brokers::Brokers;
 use super::markers::MarkerWriter;
 use super::transaction_kind::Transactions;
 use super::{Coordinators, GroupCoordinators, Surroundings};
-use crate::peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
+use crate::peer::{TransactionAnswer, TransactionQuestion};
 use crate::trace::TraceError;
 
 /// Sends requests to the coordinators of transactions, here and on other brokers.
 #[derive(Clone)]
 pub struct TransactionCoordinators {
     all: Coordinators<Transactions>,
-    brokers: Brokers,
+    pub(super) brokers: Brokers,
 }
 
 impl TransactionCoordinators {
@@ -88,6 +87,15 @@ impl TransactionCoordinators {
     /// As [`TransactionCoordinators::ask`], and COORDINATOR_NOT_AVAILABLE if the broker does not answer.
     pub async fn ask_anywhere(&self, id: &str, request: Request) -> Result<Response, ErrorCode> {
         let (partition, leader) = self.brokers.place(id).ok_or(ErrorCode::NotCoordinator)?;
+        self.ask_leader(partition, leader, request).await
+    }
+
+    pub(super) async fn ask_leader(
+        &self,
+        partition: TopicPartition,
+        leader: Option<NodeId>,
+        request: Request,
+    ) -> Result<Response, ErrorCode> {
         if leader == Some(self.brokers.me) {
             return self.ask_partition(partition, request).await;
         }
@@ -110,17 +118,6 @@ impl TransactionCoordinators {
             true => Err(ErrorCode::CoordinatorLoadInProgress),
             false => Ok(known),
         }
-    }
-
-    /// T19: ends a producer's transaction in a partition that this broker leads, as an administrator asks for it.
-    pub async fn write_marker(
-        &self,
-        partition: TopicPartition,
-        producer: Producer,
-        marker: replica::Marker,
-    ) -> Result<(), ErrorCode> {
-        let version = TransactionVersion::One;
-        self.brokers.write_one(&MarkerOrder { producer, marker, version, partition }).await
     }
 
     /// Answers another broker.

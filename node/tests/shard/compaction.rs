@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use kraft_model::replica::{Acks, Origin};
+use kraft_model::transaction::TransactionVersion;
 use kraft_model::{NodeId, Offset};
 use kraft_node::actor::shard::Partitions;
 use kraft_node::kafka::{ProduceItem, ProduceOrder};
@@ -30,8 +32,12 @@ async fn write(broker: &Partitions, key: usize, value: Option<&str>) {
     let mut builder = BatchBuilder::new(0);
     builder.append(1_000, Some(key.to_string().as_bytes()), value.map(str::as_bytes));
     let batch = builder.seal(Codec::None, Identity::NONE).expect("memory takes every write").bytes;
+    append(broker, batch, Origin::Client).await;
+}
+
+async fn append(broker: &Partitions, batch: Bytes, origin: Origin) {
     let turn = ProduceOrder::new(Arc::new(tokio::sync::Mutex::new(())).lock_owned().await, None);
-    let items = vec![ProduceItem { partition: id(0), batch, origin: Origin::Client }];
+    let items = vec![ProduceItem { partition: id(0), batch, origin }];
     let results = broker.append(items, Acks::All, Duration::from_secs(10), turn).await;
     assert!(results.iter().all(Result::is_ok), "{results:?}");
 }
@@ -134,5 +140,34 @@ fn a_deleted_key_leaves_no_trace_once_all_replicas_are_compacted() {
             .await;
         }
         assert!(!table(&leader).await.0.contains_key("7"), "nor is the old value there");
+    });
+}
+
+#[test]
+fn a_record_of_an_open_transaction_replaces_no_committed_one() {
+    run(async {
+        let cluster = Cluster::start(1, &COMPACTED[1..]).await;
+        cluster.create_topic(1, &[1]);
+        let leader = cluster.broker(1);
+        write(&leader, 7, Some("committed")).await;
+        // A segment has ten of these records.
+        for number in 0..15 {
+            put(&leader, 0, number).await;
+        }
+        let mut builder = BatchBuilder::new(0);
+        builder.append(1_000, Some(b"7"), Some(b"open"));
+        let producer = Identity { producer_id: 1, producer_epoch: 0, base_sequence: 0 };
+        let joined = Origin::Joined { since: Offset(0), version: TransactionVersion::Two };
+        append(&leader, builder.seal_transactional(producer).bytes, joined).await;
+        for number in 15..45 {
+            put(&leader, 0, number).await;
+        }
+        let before = size(&leader).await;
+        cluster.configure("cleanup.policy", "compact");
+        eventually("the log is compacted", async || size(&leader).await < before).await;
+        let read = fetch(&leader, 0, 0, Duration::ZERO).await.expect("it leads");
+        let first = read.records.into_iter().flat_map(BatchIter::new).next();
+        let first = first.expect("a batch").expect("a whole one").header;
+        assert_eq!((first.base, first.record_count), (Offset(0), 1));
     });
 }

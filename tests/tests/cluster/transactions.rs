@@ -12,6 +12,7 @@ use proto_kafka::messages::{
 };
 use proto_kafka::protocol::StrBytes;
 
+const CONCURRENT_TRANSACTIONS: i16 = 51;
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 
@@ -110,11 +111,11 @@ fn kafkas_tool_prints_transactions_in_kafkas_columns() {
 }
 
 #[test]
-fn markers_by_hand_need_a_partition_and_a_fitting_epoch() {
+fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
     use proto_kafka::messages::write_txn_markers_request::{
         WritableTxnMarker, WritableTxnMarkerTopic,
     };
-    let (_local, mut connection) = with_topic();
+    let (local, mut connection) = with_topic();
     let producer = open(&mut connection, "writer");
     let mut write = |epoch, partitions: Vec<i32>| -> Vec<i16> {
         let topic = WritableTxnMarkerTopic::default()
@@ -128,6 +129,8 @@ fn markers_by_hand_need_a_partition_and_a_fitting_epoch() {
         let response = connection.call(1, &request).expect("a response");
         response.markers[0].topics[0].partitions.iter().map(|it| it.error_code).collect()
     };
+    assert_eq!(write(producer.epoch, vec![0]), [CONCURRENT_TRANSACTIONS], "it has a coordinator");
+    local.run(&["topics", "delete", "__transaction_state"]);
     assert_eq!(write(producer.epoch + 1, vec![0, 9]), [0, UNKNOWN_TOPIC_OR_PARTITION]);
     assert_eq!(write(producer.epoch, vec![0]), [INVALID_PRODUCER_EPOCH], "it is fenced");
 }

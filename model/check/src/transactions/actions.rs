@@ -57,6 +57,10 @@ pub enum Action {
         partition: u8,
         stays: bool,
     },
+    /// An administrator sends an abort marker to the first partition, whose leader asks the coordinator.
+    AskByHand,
+    /// The leader appends that marker.
+    MarkByHand,
     /// The other replica fetches all records of the partition, which commits them.
     Replicate {
         partition: u8,
@@ -117,6 +121,11 @@ impl TransactionModel {
             if state.left.elections > 0 {
                 all.extend((0..=uncommitted).map(|kept| Action::Elect { partition, kept }));
             }
+        }
+        if state.by_hand.is_some() {
+            all.push(Action::MarkByHand);
+        } else if state.left.by_hand > 0 {
+            all.push(Action::AskByHand);
         }
         self.list_coordinator(state, all);
     }

@@ -4,7 +4,7 @@ use crate::shared::Shared;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::replica::{Origin, ProducerStanding};
 use kraft_model::transaction::{
-    Add, End, Event, Init, Notice, Outcome, Request, TransactionVersion,
+    Add, End, Event, Init, Notice, Outcome, Request, TransactionVersion, hanging,
 };
 use kraft_model::{Epoch, Offset};
 
@@ -35,6 +35,7 @@ impl TransactionModel {
             clients: Default::default(),
             transactions: Default::default(),
             markers: Shared::new(Vec::new()),
+            by_hand: None,
             knows_all: !self.is_new,
             open: 0,
             sure: None,
@@ -100,6 +101,8 @@ impl Turn<'_> {
             Action::Mark { marker, partition, stays } => {
                 return self.mark(marker, partition, stays);
             }
+            Action::AskByHand => return self.ask_by_hand(),
+            Action::MarkByHand => return self.mark_by_hand(),
             Action::Replicate { partition } => {
                 let leader = &mut self.state.partitions[usize::from(partition)].leader;
                 let effects = leader.change(|leader| leader.replicate());
@@ -263,6 +266,24 @@ impl Turn<'_> {
         };
         let request = MARKERS * (1 + sent.log_end.0 as u64) + u64::from(sent.coordinator);
         self.send(partition, record, request, Origin::Marker(sent.version))
+    }
+
+    fn ask_by_hand(&mut self) -> Option<()> {
+        if hanging::will_end(self.model.rules, self.state.machine.committed(), PRODUCER, &name(0)) {
+            return None;
+        }
+        let epoch = self.state.clients[0].epoch;
+        self.state.left.by_hand -= 1;
+        self.state.by_hand = Some((epoch, self.state.partitions[0].leader.standing(epoch)?.end));
+        Some(())
+    }
+
+    fn mark_by_hand(&mut self) -> Option<()> {
+        let (producer_epoch, since) = self.state.by_hand.take()?;
+        let (produced, kind) = (Some((PRODUCER.0 as u8, 0)), SmallKind::Abort);
+        let record = SmallRecord { produced, producer_epoch, kind, ..SmallRecord::default() };
+        // No coordinator waits for a marker with this request id.
+        self.send(0, record, MARKERS, Origin::Repair { since })
     }
 
     fn send(

@@ -32,6 +32,8 @@ pub struct Budget {
     pub repeats: u8,
     /// Partitions that get another leader.
     pub elections: u8,
+    /// Markers of an administrator.
+    pub by_hand: u8,
 }
 
 pub fn producer(epoch: u8) -> Producer {

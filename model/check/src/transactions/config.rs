@@ -41,8 +41,15 @@ pub struct TransactionModel {
     pub reaches: &'static [Witness],
 }
 
-pub(super) const NOTHING: Budget =
-    Budget { timeouts: 0, failovers: 0, recoveries: 0, hurries: 0, repeats: 0, elections: 0 };
+pub(super) const NOTHING: Budget = Budget {
+    timeouts: 0,
+    failovers: 0,
+    recoveries: 0,
+    hurries: 0,
+    repeats: 0,
+    elections: 0,
+    by_hand: 0,
+};
 
 /// One producer without faults.
 pub(super) const CALM: TransactionModel = TransactionModel {
@@ -133,6 +140,15 @@ pub const OLDER_ELECTIONS: TransactionModel = TransactionModel {
     ..OLDER
 };
 
+/// An administrator aborts a transaction of such a client by hand.
+pub const BY_HAND: TransactionModel = TransactionModel {
+    name: "transactions-by-hand",
+    lag: 0,
+    left: Budget { by_hand: 1, timeouts: 1, ..NOTHING },
+    reaches: &[Witness::Committed, Witness::TimedOut],
+    ..OLDER
+};
+
 /// The coordinator's broker learns of a partition after clients have begun to write to it.
 pub const NEW: TransactionModel = TransactionModel {
     name: "transactions-new-partition",
@@ -180,6 +196,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(OFFSETS, Tier::Quick),
         configuration!(OLDER, Tier::Quick),
         configuration!(OLDER_ELECTIONS, Tier::Quick),
+        configuration!(BY_HAND, Tier::Quick),
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(LONG, Tier::Full),
         configuration!(WIDE, Tier::Full),
@@ -214,7 +231,11 @@ pub fn mutations() -> Vec<Mutation> {
         killed!(MarkerEpochEqual, REPEATS),
         killed!(NoCoordinatorEpoch, OLDER),
         killed!(MarkerNeedsState, CALM),
+        killed!(StateBeforeAppend, CALM),
         killed!(LateAnswerJoins, OLDER),
         killed!(StaleMarkerCounts, OLDER),
+        killed!(AbortKnownTransaction, BY_HAND),
+        killed!(LateRepair, BY_HAND),
+        killed!(GuessLostCommit, BY_HAND),
     ]
 }

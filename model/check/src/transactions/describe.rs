@@ -28,6 +28,7 @@ impl Checked for TransactionModel {
             (left.hurries, "partitions that do not wait"),
             (left.repeats, "repeated messages"),
             (left.elections, "elections"),
+            (left.by_hand, "markers by hand"),
         ];
         for (count, what) in counters.into_iter().filter(|(count, _)| *count > 0) {
             let _ = write!(text, ", {count} {what}");
@@ -121,6 +122,8 @@ fn sentence(state: &State, action: Action) -> String {
             let again = if stays { ", and will arrive again" } else { "" };
             format!("a marker arrives at partition {partition}{again}: {outcome}, epoch {epoch}")
         }
+        Action::AskByHand => "an administrator sends an abort marker to partition 0".to_owned(),
+        Action::MarkByHand => "partition 0 handles the marker of the administrator".to_owned(),
         Action::Replicate { partition } => format!("partition {partition} commits its records"),
         Action::Elect { partition, kept } => {
             format!(

@@ -1,10 +1,10 @@
 //! The invariants of the model, and the conditions that some state must meet.
 
-use kraft_model::transaction::{self, Outcome};
+use kraft_model::transaction::{self, Outcome, hanging};
 
 use super::actions::has;
 use super::answer::Written;
-use super::bounds::{ID, PARTITIONS, partitions};
+use super::bounds::{ID, PARTITIONS, partitions, producer};
 use super::config::{TransactionModel, Witness};
 use super::state::{Broken, Client, Phase, State, Transaction};
 
@@ -24,6 +24,7 @@ pub const CLOSED: &str = "an open transaction is known to the coordinator";
 pub const MARKED: &str = "the coordinator writes the markers of a decided transaction";
 pub const FENCED: &str = "a replaced producer commits nothing";
 pub const OUTDATED: &str = "a replaced producer changes nothing";
+pub const REPEATED: &str = "a commit is repeated only for committed records";
 pub const UNIQUE: &str = "no two producers get the same epoch";
 
 /// Every invariant with its rule.
@@ -86,6 +87,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
         |_, state| state.clients[0].epochs & state.clients[1].epochs == 0,
         "T7, T8: each owner has epochs of its own",
     ),
+    (REPEATED, confirms_only_commits, "T34: the outcome of a lost marker is not guessed"),
 ];
 
 /// The name of a condition, and whether a state meets it.
@@ -163,4 +165,18 @@ fn is_ending(_: &TransactionModel, state: &State) -> bool {
     let latest = state.machine.latest().get(ID);
     let is_decided = latest.is_some_and(|it| matches!(it.phase, transaction::Phase::Prepare(_)));
     is_decided == state.machine.is_ending(ID)
+}
+
+/// An unclean election can lose the marker of any transaction with records, at any time.
+fn confirms_only_commits(model: &TransactionModel, state: &State) -> bool {
+    state.transactions.iter().zip(state.written()).all(|(it, written)| {
+        it.decided == Some(Outcome::Commit)
+            || written == [Written::Nothing; PARTITIONS]
+            || hanging::committed(
+                model.rules,
+                state.machine.committed(),
+                &[producer(it.epoch)].into(),
+            )
+            .is_empty()
+    })
 }

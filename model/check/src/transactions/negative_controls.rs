@@ -1,11 +1,11 @@
 //! Tests that each invariant of the transactions model can fail: see [`crate::negative_control`].
 
 use super::config::{
-    CALM, ELECTIONS, FAILOVER, FAILOVERS, OFFSETS, OWNERS, RECOVERY, TransactionModel,
+    BY_HAND, CALM, ELECTIONS, FAILOVER, FAILOVERS, OFFSETS, OWNERS, RECOVERY, TransactionModel,
 };
 use super::invariants::{
-    ANSWERED, ATOMIC, CLOSED, DECIDED, FENCED, JOINED, KEPT, KNOWN, MARKED, OUTDATED, OWN, SOUND,
-    STABLE, UNIQUE,
+    ANSWERED, ATOMIC, CLOSED, DECIDED, FENCED, JOINED, KEPT, KNOWN, MARKED, OUTDATED, OWN,
+    REPEATED, SOUND, STABLE, UNIQUE,
 };
 use super::state::Broken;
 use crate::Mutated;
@@ -99,6 +99,11 @@ const OWNERS_FAILOVER: TransactionModel = TransactionModel { clients: 2, ..FAILO
 #[test]
 fn an_epoch_with_two_owners_is_detected() {
     assert_detects(with_bug(Bug::ReplyBeforeCommit, OWNERS_FAILOVER), UNIQUE);
+}
+
+#[test]
+fn a_commit_that_is_repeated_for_aborted_records_is_detected() {
+    assert_detects(with_bug(Bug::GuessLostCommit, BY_HAND), REPEATED);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use kraft_model::group::{
 };
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::replica::{Marker, Origin};
-use kraft_model::transaction::{Outcome, TransactionVersion};
+use kraft_model::transaction::Outcome;
 use kraft_model::{Epoch, Offset, TopicId};
 
 use super::answer::{Answer, Found, Written};
@@ -46,10 +46,6 @@ impl Offsets {
     pub fn append(&mut self, id: u64, record: SmallRecord, origin: Origin) -> Vec<Answer> {
         let producer = producer(record.producer_epoch);
         let marker = |commits| Marker { commits, coordinator_epoch: record.value.into() };
-        let version = match origin {
-            Origin::Marker(version) | Origin::Joined { version, .. } => version,
-            _ => TransactionVersion::Two,
-        };
         let request = match record.kind {
             SmallKind::Plain | SmallKind::Transactional => {
                 let joined = match origin {
@@ -61,7 +57,7 @@ impl Offsets {
             }
             end => {
                 let marker = marker(end == SmallKind::Commit);
-                Request::EndTransaction { producer, marker, version }
+                Request::EndTransaction { producer, marker, origin }
             }
         };
         let mut answers = self.step(Event::Request { id, request, entropy: 0 });

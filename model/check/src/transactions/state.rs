@@ -22,6 +22,9 @@ pub struct State {
     pub transactions: [Transaction; TRANSACTIONS],
     /// The markers that have not arrived everywhere. Each can arrive at any time.
     pub markers: Shared<Vec<Sent>>,
+    /// An administrator's marker for the first partition, which the coordinator has allowed: its epoch, and the
+    /// end of the producer's last record or marker at that time.
+    pub by_hand: Option<(u8, Offset)>,
     /// Whether the coordinator's broker knows the second partition.
     pub knows_all: bool,
     /// Requests without a response, as bits by their ids.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::group::CommitInTransaction;
-use crate::replica::Marker;
+use crate::replica::{Marker, Origin};
 use crate::transaction::{Producer, TransactionVersion};
 use crate::{ProducerEpoch, ProducerId};
 
@@ -28,8 +28,8 @@ impl Broker {
     fn end(&mut self, Producer { id, epoch }: Producer, commits: bool) -> Result<(), ErrorCode> {
         let producer = Producer { id, epoch: ProducerEpoch(epoch.0 + 1) };
         let marker = Marker { commits, coordinator_epoch: 0 };
-        let version = TransactionVersion::Two;
-        match self.ask(Request::EndTransaction { producer, marker, version }) {
+        let origin = Origin::Marker(TransactionVersion::Two);
+        match self.ask(Request::EndTransaction { producer, marker, origin }) {
             Response::EndTransaction(ended) => ended,
             other => panic!("{other:?}"),
         }

@@ -52,3 +52,19 @@ fn a_truncated_marker_leaves_its_transaction_open() {
     assert_eq!(follower.replica.producers().first_open(), Some(Offset(0)));
     assert_eq!(follower.replica.last_stable(), Offset(0));
 }
+
+#[test]
+fn a_producer_stays_fenced_without_its_records_until_its_last_marker_is_old() {
+    let mut leader = Bench::leader();
+    let check = |now| Event::ProducersChecked { now, expiration: 10 };
+    leader.transactional(SmallKind::Transactional, 0, JOINED);
+    leader.step(check(0));
+    leader.transactional(SmallKind::Abort, 0, MARKER);
+    leader.all_fetch();
+    leader.step(Event::StartMoved(Offset(2)));
+    leader.step(check(10));
+    let late = leader.transactional(SmallKind::Transactional, 0, JOINED);
+    assert_eq!(replies(&late), [(0, Err(ErrorCode::InvalidProducerEpoch))]);
+    leader.step(check(20));
+    assert!(leader.replica.producers().is_empty());
+}

@@ -3,6 +3,7 @@
 mod bounds;
 mod epochs;
 mod failover;
+mod hanging;
 mod joining;
 mod life;
 mod owners;

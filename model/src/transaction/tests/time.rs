@@ -47,3 +47,14 @@ fn a_transactional_id_expires_when_it_is_not_used() {
     assert_eq!(broker.add(next, 0), Err(ErrorCode::InvalidProducerIdMapping));
     assert_eq!(broker.init(Some(next)), Ok(producer(1_002, 0)));
 }
+
+/// KAFKA-5415
+#[test]
+fn a_transaction_is_committed_although_the_clock_goes_back() {
+    let mut broker = Broker::new();
+    broker.set_clock(1_000);
+    let owner = broker.init(None).expect("a producer");
+    broker.set_clock(0);
+    broker.transact(owner, Outcome::Commit);
+    assert_eq!(broker.state().phase, Phase::Complete(Outcome::Commit));
+}

@@ -5,7 +5,7 @@ use std::time::Instant;
 use kraft_model::metadata::{IsrProposal, Response};
 use kraft_model::replica::{Acks, FetchOutcome, FetchPosition, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, ProducerId, TopicPartition};
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::consume::FetchPart;
@@ -101,7 +101,7 @@ pub struct Unstable {
     pub last_stable: Offset,
     pub high_watermark: Offset,
     /// The producer whose transaction is the oldest there. `None` if only its marker is not committed yet.
-    pub producer: Option<ProducerId>,
+    pub producer: Option<ProducerEntry>,
 }
 
 /// The result of one log's flush.

@@ -2,7 +2,7 @@
 
 use kraft_model::metadata::Endpoint;
 use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
-use kraft_model::transaction::{Producer, TransactionVersion};
+use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::sync::oneshot;
 
@@ -87,10 +87,10 @@ impl Partitions {
         id: TopicPartition,
         producer: Producer,
         marker: Marker,
-        version: TransactionVersion,
+        origin: Origin,
     ) -> Result<(), ErrorCode> {
         let batch = kraft_records::marker_batch(producer.id, producer.epoch, marker, now_ms());
-        self.append_from(id, Origin::Marker(version), batch).await.map(drop)
+        self.append_from(id, origin, batch).await.map(drop)
     }
 }
 
@@ -105,7 +105,7 @@ impl Shard {
                 partition,
                 last_stable,
                 high_watermark,
-                producer: open.find(|it| it.transaction == Some(last_stable)).map(|it| it.id),
+                producer: open.find(|it| it.transaction == Some(last_stable)).copied(),
             })
         });
         // The broker may stop.

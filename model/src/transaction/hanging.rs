@@ -1,0 +1,41 @@
+//! Transactions that are open in a partition, and that no coordinator may have to end any more (T19, T34).
+//!
+//! A partition knows only the producer id, so its leader asks the coordinators of all transactional ids.
+
+use std::collections::BTreeSet;
+
+use crate::{Bug, ProducerId, Rules};
+
+use super::record::{Outcome, Phase, Producer, Transaction, TransactionVersion};
+use super::state::TransactionState;
+
+/// T19: whether the coordinator still has to send a marker of this producer to the partition.
+pub fn will_end(
+    rules: impl Rules,
+    state: &TransactionState,
+    producer: ProducerId,
+    partition: &(String, i32),
+) -> bool {
+    state.iter().any(|(_, it)| it.producer.id == producer && it.partitions.contains(partition))
+        && !rules.injects(Bug::AbortKnownTransaction)
+}
+
+/// T34: those of the `open` producers whose records in that epoch are all committed.
+pub fn committed(
+    rules: impl Rules,
+    state: &TransactionState,
+    open: &BTreeSet<Producer>,
+) -> Vec<Producer> {
+    let committed = state.iter().filter_map(|(_, last)| committed_epoch(rules, last));
+    committed.filter(|producer| open.contains(producer)).collect()
+}
+
+/// In version one an epoch has many transactions, and the coordinator knows only the last outcome. An abort
+/// proves nothing either: a timeout has the same record in both versions.
+fn committed_epoch(rules: impl Rules, last: &Transaction) -> Option<Producer> {
+    match last.version {
+        _ if last.phase != Phase::Complete(Outcome::Commit) => None,
+        TransactionVersion::One => rules.injects(Bug::GuessLostCommit).then_some(last.producer),
+        TransactionVersion::Two => last.before(),
+    }
+}

@@ -1,0 +1,241 @@
+"""A cluster of kraft or of Apache Kafka whose nodes a test stops and starts, and a producer that sends single requests."""
+
+import concurrent.futures
+import pathlib
+import signal
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
+
+from compare import free_ports
+from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from common import run
+from wire import Connection, array, batch, text
+
+PRODUCE, FIND_COORDINATOR = (0, 12), (10, 4)
+INIT_PRODUCER_ID, END_TXN, DESCRIBE_TRANSACTIONS = (22, 4), (26, 5), (65, 0)
+# The coordinator is starting or has moved, the last transaction is not complete, or the partition has no leader yet.
+RETRIABLE = {3, 5, 6, 14, 15, 16, 19, 51}
+LIMIT_S = 60
+BROKERS, CONTROLLER = [1, 2, 3], 4
+# Checks that take place every ten minutes or every ten seconds are made each second. A broker that is paused for some
+# seconds does not look for another controller.
+SETTINGS = """
+controller.quorum.fetch.timeout.ms=30000
+transaction.state.log.num.partitions=1
+producer.id.expiration.check.interval.ms=1000
+log.cleaner.backoff.ms=200
+log.retention.check.interval.ms=1000
+transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
+"""
+
+
+def until(condition, seconds=LIMIT_S):
+    """Waits for the condition. The value is what it returned last."""
+    end = time.monotonic() + seconds
+    while not (found := condition()) and time.monotonic() < end:
+        time.sleep(0.02)
+    return found
+
+
+class System:
+    """A cluster of one of the systems. `storage` and `node` are its commands that format and start a node."""
+
+    def __init__(self, name, storage, node):
+        self.name, self.storage, self.node = name, storage, node
+        self.processes = {}
+
+    def __enter__(self):
+        self.temporary = tempfile.TemporaryDirectory(prefix="kraft-transactions-")
+        self.dir = pathlib.Path(self.temporary.name)
+        return self
+
+    def run(self, sequences):
+        """Starts the cluster. Returns for each sequence whether it has broken its promise."""
+        ports = dict(zip([*BROKERS, CONTROLLER], free_ports(4)))
+        self.addresses = {node: f"127.0.0.1:{port}" for node, port in ports.items()}
+        self.bootstrap = ",".join(self.addresses[broker] for broker in BROKERS)
+        for node, address in self.addresses.items():
+            role, listener = ("controller", "CONTROLLER") if node == CONTROLLER else ("broker", "PLAINTEXT")
+            self.config(node).write_text(
+                f"process.roles={role}\nnode.id={node}\nlisteners={listener}://{address}\n"
+                f"controller.listener.names=CONTROLLER\nlog.dirs={self.dir}/{node}\n"
+                f"controller.quorum.voters={CONTROLLER}@{self.addresses[CONTROLLER]}\n{SETTINGS}")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(self.format, self.addresses))
+        for node in self.addresses:
+            self.start(node)
+        self.admin = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
+        assert until(lambda: len(self.coordinator()) == len(BROKERS)), f"{self.name} does not start"
+        return [sequence(self) for sequence in sequences]
+
+    def __exit__(self, failure, *_):
+        if failure:
+            for log in sorted(self.dir.glob("*.log")):
+                sys.stderr.write(f"---- {log}\n" + log.read_text(errors="replace")[-4000:])
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+        self.temporary.cleanup()
+
+    def config(self, node):
+        return self.dir / f"{node}.properties"
+
+    def format(self, node):
+        run(*self.storage, "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", self.config(node))
+
+    def start(self, node):
+        """Starts the node, as soon as its last process has ended."""
+        if node in self.processes:
+            self.processes[node].wait(LIMIT_S)
+        with (self.dir / f"{node}.log").open("a") as log:
+            command = [str(part) for part in [*self.node, self.config(node)]]
+            self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def signal(self, node, number):
+        self.processes[node].send_signal(number)
+
+    def stop(self, node):
+        self.signal(node, signal.SIGTERM)
+        self.processes[node].wait(LIMIT_S)
+
+    def call(self, broker, api, body):
+        """The response, or None if the broker does not answer."""
+        try:
+            return Connection(self.addresses[broker]).call(api, body)
+        except (OSError, struct.error):
+            return None
+
+    def create(self, topic, replicas, config=None):
+        """A topic with these replicas of its partitions."""
+        new = NewTopic(topic, len(replicas), replica_assignment=replicas, config=config or {})
+        self.admin.create_topics([new])[topic].result()
+
+    def coordinator(self):
+        """The broker that coordinates all transactions, and the next ones in their order, if they are in sync."""
+        # The first request creates the topic.
+        self.call(BROKERS[0], FIND_COORDINATOR, b"\1" + array([text("any")]))
+        try:
+            topic = self.admin.list_topics(timeout=5).topics.get("__transaction_state")
+        except KafkaException:  # librdkafka has asked a broker that ended, and does not ask another one
+            return []
+        partition = topic and topic.partitions.get(0)
+        if not partition:
+            return []
+        return [partition.leader, *(it for it in partition.replicas if it in partition.isrs and it != partition.leader)]
+
+    def await_isr(self, topic, brokers):
+        """Waits until these brokers are in sync for the topic's first partition, and one of them leads it."""
+        def is_reached():
+            admin = AdminClient({"bootstrap.servers": self.addresses[brokers[0]], "log_level": 0})
+            try:
+                partition = admin.list_topics(timeout=1).topics[topic].partitions[0]
+            except (KafkaException, KeyError):
+                return False
+            return sorted(partition.isrs) == brokers and partition.leader in brokers
+        assert until(is_reached), f"{self.name}: the ISR of {topic} is not {brokers}"
+
+    def stored(self, broker, partition):
+        """The bytes of a log."""
+        try:
+            return b"".join(file.read_bytes() for file in (self.dir / f"{broker}" / partition).glob("*.log"))
+        except FileNotFoundError:  # compaction has replaced a segment
+            return self.stored(broker, partition)
+
+    def size(self, broker, partition):
+        return sum(file.stat().st_size for file in (self.dir / f"{broker}" / partition).glob("*.log"))
+
+    def read(self, topic, partitions):
+        """The numbers of records that a committed reader gets from each partition."""
+        return [len(records) for records in self.records(topic, partitions)]
+
+    def records(self, topic, partitions):
+        """The keys and values that a committed reader gets from each partition."""
+        reader = Consumer({"bootstrap.servers": self.bootstrap, "group.id": "judge", "log_level": 0,
+                           "isolation.level": "read_committed", "enable.partition.eof": True})
+        reader.assign([TopicPartition(topic, partition, 0) for partition in range(partitions)])
+        found, finished, end = [[] for _ in range(partitions)], set(), time.monotonic() + LIMIT_S
+        while len(finished) < partitions:
+            assert time.monotonic() < end, f"{self.name}: the partitions {finished} of {topic} have an end, no others"
+            for message in reader.consume(100, 0.1):
+                if not message.error():
+                    found[message.partition()].append((message.key(), message.value()))
+                elif message.error().code() == message.error()._PARTITION_EOF:
+                    finished.add(message.partition())
+        reader.close()
+        return found
+
+
+class Producer:
+    """A producer as the brokers see it: an id and an epoch."""
+
+    def __init__(self, system, transactional_id=None, timeout_ms=LIMIT_S * 1000):
+        self.system, self.transactional_id, self.timeout_ms = system, transactional_id, timeout_ms
+        self.id, self.epoch = -1, -1
+        error = self.init()
+        assert not error, f"{system.name}: InitProducerId: error {error}"
+
+    def ask(self, api, body):
+        """The error and the rest of a coordinator's response."""
+        def answer():
+            for broker in BROKERS:
+                found = self.system.call(broker, api, body)
+                if found:
+                    found.number("i")
+                    error = found.number("h")
+                    if error not in RETRIABLE:
+                        return error, found
+            return None
+        found = until(answer)
+        assert found, f"{self.system.name}: no broker answers {api}"
+        return found
+
+    def init(self):
+        """Asks for a new epoch, as a client does that is new or wants to recover."""
+        error, answer = self.ask(INIT_PRODUCER_ID, text(self.transactional_id) +
+                                 struct.pack(">iqh", self.timeout_ms, self.id, self.epoch))
+        if not error:
+            self.id, self.epoch = answer.number("q"), answer.number("h")
+        return error
+
+    def produce(self, broker, topic, partition=0, sequence=0, timestamp=None, acks=-1):
+        """Writes one record. Returns the error, and the offset."""
+        timestamp = int(time.time() * 1000) if timestamp is None else timestamp
+        records = batch(self.id, self.epoch, sequence, timestamp, self.transactional_id is not None)
+        partition = struct.pack(">i", partition) + array([bytes([byte]) for byte in records]) + b"\0"
+        body = (text(self.transactional_id) + struct.pack(">hi", acks, 5_000) +
+                array([text(topic) + array([partition]) + b"\0"]))
+
+        def answer():
+            found = self.system.call(broker, PRODUCE, body)
+            if not found:
+                return None
+            found.varint(), found.text(), found.varint(), found.number("i")
+            error, offset = found.number("h"), found.number("q")
+            return None if error in RETRIABLE else (error, offset)
+        found = until(answer)
+        assert found, f"{self.system.name}: broker {broker} does not accept a record"
+        return found
+
+    def end_request(self):
+        return text(self.transactional_id) + struct.pack(">qh?", self.id, self.epoch, True)
+
+    def commit(self):
+        return self.ask(END_TXN, self.end_request())[0]
+
+    def state(self):
+        """The state of the transaction, by its coordinator."""
+        for broker in BROKERS:
+            answer = self.system.call(broker, DESCRIBE_TRANSACTIONS, array([text(self.transactional_id)]))
+            if answer:
+                answer.number("i"), answer.varint()
+                if answer.number("h") == 0:
+                    answer.text()
+                    return answer.text().decode()
+        return None
