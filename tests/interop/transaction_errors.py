@@ -40,6 +40,8 @@ FIND_COORDINATOR, DESCRIBE_TRANSACTIONS, JOIN_GROUP, SYNC_GROUP, HEARTBEAT = (10
 # the transaction is complete (T2).
 RETRIABLE = {14, 15, 16, 19, 51}
 MEMBER_ID_REQUIRED = 79
+# The member of the consumer group sends only one heartbeat, and a run on a busy machine takes minutes.
+SESSION = ["group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"]
 # As in kraft: one partition for all groups, no waiting for more members, and timeouts that are checked each second.
 SETTINGS = ["offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1",
             "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
@@ -370,7 +372,8 @@ def main():
     # Java compiles less, because its brokers run for half a minute.
     os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
     chosen = [case for case in cases() if all(word in str(case) for word in sys.argv[1:])]
-    systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1"]), ApacheKafka(nodes=1, settings=SETTINGS)]
+    systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1", *SESSION]),
+               ApacheKafka(nodes=1, settings=SETTINGS + SESSION)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(run, systems, [chosen] * 2))
     known = collections.Counter()
