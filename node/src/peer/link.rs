@@ -1,5 +1,6 @@
 //! A link while it is up: sends and receives frames until one side closes it.
 
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -7,6 +8,7 @@ use std::time::Duration;
 use futures_util::{SinkExt, StreamExt};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
+use tokio::time::{Instant, Sleep, sleep};
 
 use super::event::{Cause, LinkError, Timing};
 use super::frame::{FrameError, Outgoing};
@@ -115,18 +117,19 @@ where
     F: Future<Output = bool>,
 {
     let mut arrived = 0;
+    let mut timer = pin!(sleep(silence));
     loop {
-        let frame = match tokio::time::timeout(silence, reader.next()).await {
-            Ok(Some(Ok(frame))) => frame,
-            Ok(Some(Err(error))) => return failure(error),
-            Ok(None) => return Cause::Closed,
+        let frame = match within(timer.as_mut(), silence, reader.next()).await {
+            Some(Some(Ok(frame))) => frame,
+            Some(Some(Err(error))) => return failure(error),
+            Some(None) => return Cause::Closed,
             // A large frame on a slow connection does not count as silence while more of it
             // arrives.
-            Err(_) if reader.read_buffer().len() != arrived => {
+            None if reader.read_buffer().len() != arrived => {
                 arrived = reader.read_buffer().len();
                 continue;
             }
-            Err(_) => return Cause::Silent,
+            None => return Cause::Silent,
         };
         match wire::message(&frame) {
             Ok(Message::Ping) => {
@@ -153,15 +156,16 @@ async fn write<W: tokio::io::AsyncWrite + Unpin>(
     ping: Duration,
 ) -> Cause {
     writer.set_backpressure_boundary(COALESCED_BYTES);
+    let mut timer = pin!(sleep(ping));
     loop {
-        let frame = match tokio::time::timeout(ping, queued.frames.recv()).await {
-            Ok(Some(frame)) => queued.taken(frame),
-            Ok(None) => {
+        let frame = match within(timer.as_mut(), ping, queued.frames.recv()).await {
+            Some(Some(frame)) => queued.taken(frame),
+            Some(None) => {
                 // The frames that were queued before have been written.
                 let _ = writer.get_mut().shutdown().await;
                 return Cause::Released;
             }
-            Err(_) => match wire::frame(Message::Ping) {
+            None => match wire::frame(Message::Ping) {
                 Ok(frame) => frame,
                 Err(error) => return failure(error),
             },
@@ -178,6 +182,20 @@ async fn write<W: tokio::io::AsyncWrite + Unpin>(
         if let Err(error) = SinkExt::<Outgoing>::flush(&mut writer).await {
             return failure(error);
         }
+    }
+}
+
+/// A timeout with one timer for all frames: moving a timer to a later time takes no lock, unlike setting one.
+async fn within<F: Future>(
+    mut timer: Pin<&mut Sleep>,
+    time: Duration,
+    work: F,
+) -> Option<F::Output> {
+    timer.as_mut().reset(Instant::now() + time);
+    tokio::select! {
+        biased;
+        done = work => Some(done),
+        () = timer => None,
     }
 }
 

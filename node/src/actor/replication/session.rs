@@ -65,6 +65,8 @@ struct Watch {
     is_ready: bool,
     /// In [`Sessions::later`].
     is_later: bool,
+    /// Records have carried the watermarks since then, so more records will probably follow.
+    is_busy: bool,
     /// The watermarks that were sent last, and the present ones.
     sent: (Offset, Offset),
     due: (Offset, Offset),
@@ -195,6 +197,7 @@ impl Sessions {
         if let FetchOutcome::Records { records, high_watermark, log_start } = &outcome {
             watch.sent = (*high_watermark, *log_start);
             watch.due = watch.sent;
+            watch.is_busy = watch.is_later;
             watch.bytes = records.as_ref().map_or(0, |records| records.bytes.len());
         }
         session.outstanding += watch.bytes;
@@ -238,11 +241,16 @@ impl Sessions {
         true
     }
 
-    /// Queues the delayed watermarks that were not sent with records in the meantime.
-    pub fn flush_watermarks(&mut self) {
+    /// Queues the delayed watermarks that were not sent with records in the meantime. Those of busy
+    /// partitions wait for the next call; returns whether there are any.
+    pub fn flush_watermarks(&mut self) -> bool {
         for (key, id) in std::mem::take(&mut self.later) {
             let Some(session) = self.by_key.get_mut(&key) else { continue };
             let Some(watch) = session.partitions.get_mut(&id) else { continue };
+            if std::mem::take(&mut watch.is_busy) {
+                self.later.push((key, id));
+                continue;
+            }
             watch.is_later = false;
             if watch.spent || watch.due == watch.sent {
                 continue;
@@ -253,6 +261,7 @@ impl Sessions {
             session.queued.push(FetchedPartition { id, position: watch.position, outcome });
             self.activate(key);
         }
+        !self.later.is_empty()
     }
 
     /// The queued responses, by follower.
@@ -322,6 +331,7 @@ impl Watch {
             spent: false,
             is_ready: false,
             is_later: false,
+            is_busy: false,
             sent: NOTHING,
             due: NOTHING,
             bytes: 0,

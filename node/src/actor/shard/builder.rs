@@ -96,6 +96,7 @@ impl ShardBuilder {
             maintenance: Maintenance::new(now, config),
             cleaner: Cleaner::new(Arc::clone(&self.cleaners)),
             watermarks_moved: Default::default(),
+            tails: Default::default(),
             watermarks_at: None,
             silence_at: now,
             silence_reported: HashMap::new(),

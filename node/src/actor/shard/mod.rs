@@ -117,6 +117,7 @@ struct Shard {
     maintenance: Maintenance,
     cleaner: Cleaner,
     watermarks_moved: BTreeSet<TopicPartition>,
+    tails: replicate::Tails,
     watermarks_at: Option<Instant>,
     silence_at: Instant,
     silence_reported: HashMap<NodeId, Instant>,

@@ -1,9 +1,10 @@
 //! Replication: the leader's side and the follower's side of a shard.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use kraft_model::replica::{Event, FetchOutcome, FetchPosition, Fetched};
-use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
+use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 
 use super::Shard;
 use super::command::{Command, Read};
@@ -14,9 +15,22 @@ use crate::peer::{FetchedPartition, Message};
 use crate::storage::ReadPlan;
 use kraft_records::Records;
 
-/// How long a follower with all records waits for a new high watermark. Records contain it too, so
-/// under load it needs few messages of its own.
+/// How long a follower with all records waits for a new high watermark; up to twice as long when a
+/// partition stops being busy. Records contain it too, so under load it needs no messages of its own.
 const WATERMARK_DELAY: Duration = Duration::from_millis(5);
+
+/// The reads at the ends of logs in this turn. Followers that are in sync need the same records.
+pub(super) type Tails = BTreeMap<Tail, Result<Records, ErrorCode>>;
+
+/// Determines the result of a read, because a leader does not truncate its log within an epoch.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Tail {
+    id: TopicPartition,
+    epoch: LeaderEpoch,
+    from: Offset,
+    end: Offset,
+    room: usize,
+}
 
 impl Shard {
     /// Handles positions from a follower.
@@ -73,15 +87,21 @@ impl Shard {
                 return self.sessions.respond(follower, id, position, FetchOutcome::Refused(error));
             }
         };
-        let read = move |plan: ReadPlan| read(plan, high_watermark, log_start);
+        let outcome = move |read: Result<Records, ErrorCode>| match read {
+            Ok(records) => {
+                FetchOutcome::Records { records: Some(records), high_watermark, log_start }
+            }
+            Err(error) => FetchOutcome::Refused(error),
+        };
         if plan.is_tail() {
-            let outcome = read(plan);
+            let tail = Tail { id, epoch: slot.replica.leader_epoch(), from, end, room };
+            let outcome = outcome(self.tails.entry(tail).or_insert_with(|| read(plan)).clone());
             self.send_to_follower(follower, id, position, outcome);
         } else {
             self.sessions.reading(follower, id, room);
             let handle = self.handle.clone();
             drop(kraft_platform::spawn_blocking(move || {
-                let outcome = read(plan);
+                let outcome = outcome(read(plan));
                 handle.deliver(Command::Read { follower, id, position, outcome });
             }));
         }
@@ -155,12 +175,13 @@ impl Shard {
     /// Handles waiting fetches again, and sends the responses of this turn.
     pub(super) fn send_answers(&mut self) {
         if self.watermarks_at.is_some_and(|at| at <= self.now) {
-            self.watermarks_at = None;
-            self.sessions.flush_watermarks();
+            self.watermarks_at =
+                self.sessions.flush_watermarks().then(|| self.now + WATERMARK_DELAY);
         }
         while let Some((id, fetch)) = self.sessions.next_ready() {
             self.step(id, Event::Fetch(fetch));
         }
+        self.tails.clear();
         self.write_trace();
         for (peer, answer) in self.sessions.take_answers() {
             add(&self.metrics.peer_messages, 1);
@@ -221,23 +242,17 @@ impl Shard {
 }
 
 /// Reads records for a follower, on a thread that may wait for the disk.
-fn read(plan: ReadPlan, high_watermark: Offset, log_start: Offset) -> Read {
-    let bytes = match plan.run() {
-        Ok(bytes) => bytes,
-        Err(error) => {
-            tracing::warn!(%error, "a read for a follower failed");
-            return FetchOutcome::Refused(ErrorCode::KafkaStorageError);
-        }
-    };
+fn read(plan: ReadPlan) -> Result<Records, ErrorCode> {
+    let bytes = plan.run().map_err(|error| {
+        tracing::warn!(%error, "a read for a follower failed");
+        ErrorCode::KafkaStorageError
+    })?;
     if bytes.is_empty() {
         // The records were truncated in the meantime. The follower fetches again.
-        return FetchOutcome::Refused(ErrorCode::OffsetNotAvailable);
+        return Err(ErrorCode::OffsetNotAvailable);
     }
-    match Records::parse_unverified(bytes) {
-        Ok(records) => FetchOutcome::Records { records: Some(records), high_watermark, log_start },
-        Err(error) => {
-            tracing::error!(%error, "a log contains data that is not a record batch");
-            FetchOutcome::Refused(ErrorCode::KafkaStorageError)
-        }
-    }
+    Records::parse_unverified(bytes).map_err(|error| {
+        tracing::error!(%error, "a log contains data that is not a record batch");
+        ErrorCode::KafkaStorageError
+    })
 }

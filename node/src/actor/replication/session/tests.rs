@@ -115,3 +115,15 @@ fn a_forgotten_partition_makes_room_for_the_next_one() {
     sessions.open(&request(1, vec![id(0)]));
     assert_eq!(sessions.next_ready().map(|(id, _)| id), Some(id(1)));
 }
+
+#[test]
+fn watermarks_of_a_busy_partition_are_sent_alone_only_after_its_last_records() {
+    let mut sessions = session();
+    sessions.queue_watermark(FOLLOWER, id(0), Offset(1), Offset::ZERO);
+    sessions.respond(FOLLOWER, id(0), at(0), records(Some(batch(0, 1, &[b"a"]))));
+    assert_eq!(queued(&mut sessions), 1);
+    sessions.move_position(KEY, PartitionFetch { id: id(0), position: at(2) });
+    sessions.queue_watermark(FOLLOWER, id(0), Offset(2), Offset::ZERO);
+    assert_eq!((sessions.flush_watermarks(), queued(&mut sessions)), (true, 0));
+    assert_eq!((sessions.flush_watermarks(), queued(&mut sessions)), (false, 1));
+}
