@@ -4,33 +4,37 @@
     tests/bench/transactions.py [--runs 5] [--seconds 5]
 
 Each run starts a fresh cluster of three nodes that are controller and broker at once, and counts the transactions of 10
-records each that librdkafka commits in a second, one after the other: by one producer, and by 8 at the same time.
+records each that a producer commits in a second, one after the other: with all records in one partition, with records in
+three partitions, and the latter with 8 producers at the same time. The clients are librdkafka (transaction version 1)
+and franz-go (version 2).
 
 Prints one JSON object with every run, the medians, and the median of the runs' ratios (kraft / Kafka).
 
-Needs the Python package confluent-kafka, and a release build: cargo build --release -p kraft
+Needs the Python package confluent-kafka, Go, and a release build: cargo build --release -p kraft
 Environment: as compare.py.
 """
 
 import argparse
-import multiprocessing
+import concurrent.futures
 import time
 
-from compare import ApacheKafka, Kraft, alternate, create, running
+from compare import CACHE, ROOT, ApacheKafka, Kraft, alternate, create, out, running
 from confluent_kafka import Producer
 
 RECORDS = 10
-PRODUCERS = 8
+# The number of producers, and of the partitions in each transaction.
+LOADS = {"1_partition": (1, 1), "3_partitions": (1, 3), "8_producers": (8, 3)}
+COMMITTER = CACHE / "franz-go-committer"
 
 
-def commit(bootstrap, number, seconds, committed):
-    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": f"producer-{number}", "linger.ms": 0})
+def librdkafka(bootstrap, name, partitions, seconds):
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "linger.ms": 0})
     producer.init_transactions(60)
 
     def transaction():
         producer.begin_transaction()
         for record in range(RECORDS):
-            producer.produce("t", b"x" * 100, key=str(record))
+            producer.produce("t", b"x" * 100, partition=record % partitions)
         producer.commit_transaction(60)
 
     transaction()
@@ -38,29 +42,26 @@ def commit(bootstrap, number, seconds, committed):
     while time.monotonic() < end:
         transaction()
         count += 1
-    committed.put(count)
+    return count
 
 
-def transactions_per_s(bootstrap, producers, seconds):
-    committed = multiprocessing.Queue()
-    processes = [multiprocessing.Process(target=commit, args=(bootstrap, number, seconds, committed))
-                 for number in range(producers)]
-    for process in processes:
-        process.start()
-    total = sum(committed.get(timeout=180) for _ in processes)
-    for process in processes:
-        process.join()
-    return round(total / seconds)
+def franz_go(bootstrap, name, partitions, seconds):
+    return int(out(COMMITTER, bootstrap, "t", name, RECORDS, partitions, seconds))
+
+
+def transactions_per_s(client, bootstrap, producers, partitions, seconds):
+    with concurrent.futures.ProcessPoolExecutor(producers) as pool:
+        counts = [pool.submit(client, bootstrap, f"producer-{number}", partitions, seconds)
+                  for number in range(producers)]
+        return round(sum(count.result() for count in counts) / seconds)
 
 
 def measure(system, seconds):
     with running(system):
         create(system.bootstrap, "t")
-        transactions_per_s(system.bootstrap, 1, seconds)
-        return {
-            "transactions_per_s": transactions_per_s(system.bootstrap, 1, seconds),
-            f"transactions_per_s_{PRODUCERS}_producers": transactions_per_s(system.bootstrap, PRODUCERS, seconds),
-        }
+        transactions_per_s(franz_go, system.bootstrap, *LOADS["8_producers"], seconds)  # warms up
+        return {f"{client.__name__}_{name}": transactions_per_s(client, system.bootstrap, *load, seconds)
+                for client in (librdkafka, franz_go) for name, load in LOADS.items()}
 
 
 def main():
@@ -68,6 +69,7 @@ def main():
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=5)
     options = parser.parse_args()
+    out("go", "build", "-o", COMMITTER, "./committer", cwd=ROOT / "tests/interop/readers/franz-go")
     systems = [Kraft("page-cache"), ApacheKafka("page-cache")]
     alternate(systems, options.runs, lambda system: measure(system, options.seconds))
 
