@@ -31,7 +31,7 @@ from compare import ApacheKafka, Kraft, running
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from transactions import until
+from transaction_cluster import until
 from wire import Connection, array, batch, text
 
 TOPIC, CLASSIC_GROUP, CONSUMER_GROUP = "errors", "classic", "consumer"
@@ -40,6 +40,8 @@ FIND_COORDINATOR, DESCRIBE_TRANSACTIONS, JOIN_GROUP, SYNC_GROUP, HEARTBEAT = (10
 # the transaction is complete (T2).
 RETRIABLE = {14, 15, 16, 19, 51}
 MEMBER_ID_REQUIRED = 79
+# The member of the consumer group sends only one heartbeat, and a run on a busy machine takes minutes.
+SESSION = ["group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"]
 # As in kraft: one partition for all groups, no waiting for more members, and timeouts that are checked each second.
 SETTINGS = ["offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1",
             "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
@@ -365,36 +367,29 @@ DELIBERATE = {
         and kraft == "TOPIC_EXCEPTION",
 }
 
-# Known defects of kraft, which are not mended yet.
-DEFECTS = {
-    "kraft asks the coordinator about a batch whose epoch is too low for the partition":
-        lambda case, kraft, kafka: case.request == "produce" and "other-transactional-id" in case.faults
-        and (kraft, kafka) == ("INVALID_PRODUCER_ID_MAPPING", "INVALID_PRODUCER_EPOCH"),
-}
-
 
 def main():
     # Java compiles less, because its brokers run for half a minute.
     os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
     chosen = [case for case in cases() if all(word in str(case) for word in sys.argv[1:])]
-    systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1"]), ApacheKafka(nodes=1, settings=SETTINGS)]
+    systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1", *SESSION]),
+               ApacheKafka(nodes=1, settings=SETTINGS + SESSION)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(run, systems, [chosen] * 2))
-    reasons = DELIBERATE | DEFECTS
     known = collections.Counter()
     for case, *answers in zip(chosen, *results):
         kraft, kafka = map(str, answers)
         if kraft != kafka:
-            reason = next((it for it, applies in reasons.items() if applies(case, kraft, kafka)), None)
+            reason = next((it for it, applies in DELIBERATE.items() if applies(case, kraft, kafka)), None)
             known[reason] += 1
             if not reason:
                 print(f"{case}: Apache Kafka {kafka}, kraft {kraft}")
     unknown = known.pop(None, 0)
-    for reason in reasons:
-        print(f"{known[reason]} {'defects' if reason in DEFECTS else 'deliberate differences'}: {reason}")
+    for reason in DELIBERATE:
+        print(f"{known[reason]} deliberate differences: {reason}")
     print(f"{len(chosen)} cases, {unknown} other differences")
     # A reason without a case is out of date.
-    raise SystemExit(unknown > 0 or not sys.argv[1:] and len(known) < len(reasons))
+    raise SystemExit(unknown > 0 or not sys.argv[1:] and len(known) < len(DELIBERATE))
 
 
 if __name__ == "__main__":

@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use kraft_model::metadata::{IsrProposal, Response};
 use kraft_model::replica::{Acks, FetchOutcome, FetchPosition, ProducerEntry, ProducerStanding};
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, ProducerId, TopicPartition};
+use kraft_model::transaction::Producer;
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::consume::FetchPart;
@@ -30,7 +31,7 @@ pub(crate) enum Command {
     /// All producers that the partition's leader knows.
     Producers(Question<(), Vec<ProducerEntry>>),
     /// What the partition's leader knows of a producer.
-    Producer(Question<ProducerId, ProducerStanding>),
+    Producer(Question<Producer, ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
     /// The partitions that this broker leads and where a transaction is open.
     Unstable(oneshot::Sender<Vec<Unstable>>),
@@ -100,7 +101,7 @@ pub struct Unstable {
     pub last_stable: Offset,
     pub high_watermark: Offset,
     /// The producer whose transaction is the oldest there. `None` if only its marker is not committed yet.
-    pub producer: Option<ProducerId>,
+    pub producer: Option<ProducerEntry>,
 }
 
 /// The result of one log's flush.

@@ -2,8 +2,8 @@
 
 use kraft_model::metadata::Endpoint;
 use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
-use kraft_model::transaction::{Producer, TransactionVersion};
-use kraft_model::{ErrorCode, NodeId, ProducerId, TopicPartition};
+use kraft_model::transaction::Producer;
+use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::Shard;
@@ -58,7 +58,7 @@ impl Partitions {
     pub async fn producer(
         &self,
         id: TopicPartition,
-        producer: ProducerId,
+        producer: Producer,
     ) -> Result<ProducerStanding, ErrorCode> {
         self.ask(id, producer, Command::Producer).await
     }
@@ -87,10 +87,10 @@ impl Partitions {
         id: TopicPartition,
         producer: Producer,
         marker: Marker,
-        version: TransactionVersion,
+        origin: Origin,
     ) -> Result<(), ErrorCode> {
         let batch = kraft_records::marker_batch(producer.id, producer.epoch, marker, now_ms());
-        self.append_from(id, Origin::Marker(version), batch).await.map(drop)
+        self.append_from(id, origin, batch).await.map(drop)
     }
 }
 
@@ -105,7 +105,7 @@ impl Shard {
                 partition,
                 last_stable,
                 high_watermark,
-                producer: open.find(|it| it.transaction == Some(last_stable)).map(|it| it.id),
+                producer: open.find(|it| it.transaction == Some(last_stable)).copied(),
             })
         });
         // The broker may stop.
@@ -119,9 +119,10 @@ impl Shard {
         let _ = question.answer.send(known);
     }
 
-    pub(super) fn producer(&self, question: Question<ProducerId, ProducerStanding>) {
+    pub(super) fn producer(&self, question: Question<Producer, ProducerStanding>) {
         let led = self.led(question.id, None);
-        let standing = led.map(|slot| slot.replica.producers().standing(question.asked));
+        let Producer { id, epoch } = question.asked;
+        let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));
         // The client may no longer wait.
         let _ = question.answer.send(standing);
     }
