@@ -86,7 +86,7 @@ fn tokens(reader: &mut Reader, listener: &str) -> Option<Tokens> {
         return None;
     };
     if rules.audiences.is_empty() {
-        reader.warn(AUDIENCE, format!("unset: {listener} accepts tokens for other services"));
+        reader.warn(AUDIENCE, format!("unset: {listener} refuses all tokens with the claim aud"));
     }
     if rules.issuer.is_none() {
         reader.warn(ISSUER, format!("unset: {listener} accepts each issuer that uses these keys"));

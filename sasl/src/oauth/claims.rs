@@ -14,7 +14,7 @@ const LONGEST: f64 = 365.0 * 24.0 * 3600.0;
 /// `sasl.oauthbearer.*`
 #[derive(Clone, Debug)]
 pub struct TokenRules {
-    /// A token must be for one of these, unless there are none.
+    /// A token must be for one of these. If there are none, it must have no audience.
     pub audiences: Vec<String>,
     pub issuer: Option<String>,
     /// The claim with the user's name.
@@ -37,6 +37,9 @@ impl TokenRules {
             Value::Array(several) => several,
             one => std::slice::from_ref(one),
         };
+        if self.audiences.is_empty() && !claims["aud"].is_null() {
+            return Err(TokenError::UnsetAudience);
+        }
         let is_expected = |audience: &Value| self.audiences.iter().any(|it| audience == it);
         if !self.audiences.is_empty() && !audiences.iter().any(is_expected) {
             return Err(TokenError::Audience);

@@ -35,6 +35,8 @@ pub enum TokenError {
     Early,
     #[error("the token is not for sasl.oauthbearer.expected.audience")]
     Audience,
+    #[error("the token has an audience: set sasl.oauthbearer.expected.audience on the broker")]
+    UnsetAudience,
     #[error("the token is not from sasl.oauthbearer.expected.issuer")]
     Issuer,
     #[error("the token has no valid user name in the claim sasl.oauthbearer.sub.claim.name")]

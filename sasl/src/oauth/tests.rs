@@ -122,3 +122,11 @@ fn a_message_can_have_extensions_but_no_other_user() {
         assert_eq!(verify(message.as_bytes(), &keys, &rules(), NOW).err(), error, "{form}");
     }
 }
+
+#[test]
+fn without_an_expected_audience_a_token_must_have_none() {
+    let (rules, mut claims) = (TokenRules { audiences: Vec::new(), ..rules() }, claims());
+    assert_eq!(rules.check(&claims, NOW), Err(TokenError::UnsetAudience));
+    claims["aud"].take();
+    assert!(rules.check(&claims, NOW).is_ok());
+}

@@ -88,7 +88,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     unset("sasl.enabled.mechanisms", Kind::List, "How clients log in at listeners with SASL_PLAINTEXT or SASL_SSL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER."),
     unset("sasl.jaas.config", Kind::Secret, "Users of PLAIN, in addition to those of the cluster. It needs the prefix listener.name.NAME.plain., with options such as user_alice=\"PASSWORD\"."),
     unset("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, "The public keys that sign the tokens of OAUTHBEARER, as a JSON Web Key Set: file:PATH."),
-    unset("sasl.oauthbearer.expected.audience", Kind::List, "A token must have one of these in its claim aud."),
+    unset("sasl.oauthbearer.expected.audience", Kind::List, "A token must have one of these in its claim aud. If unset, tokens with that claim are refused."),
     unset("sasl.oauthbearer.expected.issuer", Kind::Text, "A token must have this in its claim iss."),
     key("sasl.oauthbearer.sub.claim.name", Kind::Text, "sub", "The claim of a token with the name of its user."),
     key("sasl.oauthbearer.clock.skew.seconds", Kind::Int(0, INT), "30", "The time for which a token is accepted before its beginning and after its end."),
