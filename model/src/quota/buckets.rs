@@ -86,9 +86,13 @@ impl Buckets {
         let used = (bucket.full_at - now).max(0.0) * (bucket.rate / rate).min(1.0);
         let (burst, longest) =
             (self.windows.burst(limit.kind), self.windows.longest_wait(limit.kind));
-        let used = (used + amount / rate).clamp(0.0, burst + longest);
+        // The bound applies to each amount, not to the sum: a refund must not return more than its charge took.
+        let most = burst + longest;
+        let used = (used + (amount / rate).clamp(-most, most)).max(0.0);
+        // The time of requests is never refunded.
+        let used = if limit.kind == QuotaKind::Request { used.min(most) } else { used };
         *bucket = Bucket { full_at: now + used, rate };
-        (used - burst).max(0.0)
+        (used - burst).max(0.0).min(longest)
     }
 
     /// Takes `amount` only if the bucket has it.

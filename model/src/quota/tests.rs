@@ -122,3 +122,10 @@ fn a_strict_filter_selects_no_entities_with_other_parts() {
     assert_eq!(selected(Some(Name::Default), false), [false, true, false, false]);
     assert_eq!(selected(Some(Name::new(Some("ann"))), false), [true, false, true, false]);
 }
+
+#[test]
+fn the_refund_of_a_huge_amount_leaves_the_earlier_debt() {
+    let (mut buckets, limit) = (buckets(), limit(Mutation, "ann", 1.0));
+    let waits = [111.0, 1e9, -1e9].map(|amount| buckets.take(&limit, 0.0, amount).round());
+    assert_eq!(waits, [100.0, 2_147_484.0, 100.0]);
+}

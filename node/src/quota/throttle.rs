@@ -10,7 +10,7 @@ use kraft_model::Offset;
 use kraft_model::access::Principal;
 use kraft_model::metadata::Image;
 use kraft_model::quota::{Limit, QuotaKind};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::Usage;
 
@@ -65,7 +65,20 @@ impl Throttle {
 
     /// Whether the client is above its quota, on this connection or on others.
     pub fn is_in_debt(&self, kind: QuotaKind) -> bool {
-        self.limit(kind).is_some_and(|limit| !self.usage.take(&limit, 0.0).is_zero())
+        self.debt(kind).is_some()
+    }
+
+    /// The time until the client is within its quota again.
+    fn debt(&self, kind: QuotaKind) -> Option<Duration> {
+        self.limit(kind).map(|limit| self.usage.take(&limit, 0.0)).filter(|it| !it.is_zero())
+    }
+
+    /// Waits until the client has no debt, unless that takes longer than `most`.
+    pub async fn wait_out(&self, kind: QuotaKind, mut most: Duration) {
+        while let Some(debt) = self.debt(kind).filter(|&debt| debt <= most) {
+            most -= debt;
+            sleep(debt).await;
+        }
     }
 
     /// Counts an amount without a pause. A negative one is a refund.

@@ -14,6 +14,7 @@ use crate::samples::{TOPIC, name, string};
 
 const EACH_USER: (&str, Option<&str>) = ("user", None);
 const EXCEEDED: i16 = ErrorCode::ThrottlingQuotaExceeded as i16;
+const TIMED_OUT: i16 = ErrorCode::RequestTimedOut as i16;
 const INVALID: i16 = ErrorCode::InvalidRequest as i16;
 
 fn write(bytes: usize, acks: i16) -> ProduceRequest {
@@ -100,20 +101,22 @@ fn topics_above_the_mutation_quota_are_refused_if_the_client_knows_the_error() {
         let exists = ErrorCode::TopicAlreadyExists.code();
         assert_eq!(create(&backend, &[TOPIC], 6).await, (vec![exists], false), "it is refunded");
         assert_eq!(create(&backend, &["a", "b"], 6).await, (vec![0, EXCEEDED], true));
-        assert_eq!(create(&backend, &["b"], 5).await, (vec![0], true));
+        assert_eq!(create(&backend, &["b"], 5).await, (vec![TIMED_OUT], true));
+        let missing = metadata_request::MetadataRequestTopic::default().with_name(Some(name("b")));
+        let automatic = MetadataRequest::default().with_topics(Some(vec![missing]));
+        let answer = Client::connect(&backend).call(&automatic, 12).await;
+        assert_eq!(answer.topics[0].error_code, ErrorCode::LeaderNotAvailable.code());
         let more = create_partitions_request::CreatePartitionsTopic::default();
         let more = vec![more.with_name(name("a")).with_count(30)];
         let grow = CreatePartitionsRequest::default().with_topics(more);
         let delete = DeleteTopicsRequest::default().with_topic_names(vec![name("a")]);
-        // The debt is 40, then 50, then 80 partitions, less the burst.
-        for (older, error, seconds) in [(0, EXCEEDED, [389, 389]), (1, 0, [489, 789])] {
+        // The debt stays at 20 partitions, less the burst.
+        for (older, error) in [(0, EXCEEDED), (1, TIMED_OUT)] {
             let grown = Client::connect(&backend).call(&grow, 3 - older).await;
             let deleted = Client::connect(&backend).call(&delete, 5 - older).await;
             assert_eq!([grown.results[0].error_code, deleted.responses[0].error_code], [error; 2]);
-            for (millis, most) in
-                [grown.throttle_time_ms, deleted.throttle_time_ms].iter().zip(seconds)
-            {
-                assert!((most - 20..=most).contains(&(millis / 1000)), "{millis}");
+            for millis in [grown.throttle_time_ms, deleted.throttle_time_ms] {
+                assert!((169..=189).contains(&(millis / 1000)), "{millis}");
             }
         }
     });
@@ -150,5 +153,56 @@ fn quotas_are_altered_and_described_with_one_notation_of_an_address() {
         assert_eq!((found.len(), found[0].values[0].value), (1, 5.0));
         assert_eq!(found[0].entity[0].entity_name, Some(string("::1")));
         assert_eq!(client.call(&filter("user", None), 1).await.error_code, INVALID);
+    });
+}
+
+#[test]
+fn an_old_request_waits_out_the_debt_of_another_connection() {
+    run(async {
+        let backend = FakeBackend::with_settings(&[("controller.quota.window.num", "1")]);
+        backend.set_quota(EACH_USER, QuotaKind::Mutation, 16.0);
+        let start = Instant::now();
+        for topic in ["a", "b"] {
+            assert_eq!(create(&backend, &[topic], 5).await.0, [0]);
+        }
+        assert!(start.elapsed() >= Duration::from_millis(250));
+    });
+}
+
+#[test]
+fn added_and_deleted_partitions_count() {
+    run(async {
+        let (backend, _, mut client) = one_topic();
+        backend.set_quota(EACH_USER, QuotaKind::Mutation, 10.0);
+        let more = create_partitions_request::CreatePartitionsTopic::default();
+        let more = vec![more.with_name(name(TOPIC)).with_count(110)];
+        let grow = CreatePartitionsRequest::default().with_topics(more);
+        assert_eq!(client.call(&grow, 2).await.throttle_time_ms, 0);
+        let delete = DeleteTopicsRequest::default().with_topic_names(vec![name(TOPIC)]);
+        assert!((1..=10_901).contains(&client.call(&delete, 4).await.throttle_time_ms));
+    });
+}
+
+#[test]
+fn waiting_fetches_share_one_burst() {
+    run(async {
+        let (backend, _, mut producer) = one_topic();
+        backend.set_quota(EACH_USER, QuotaKind::Fetch, 100.0);
+        let request = fetch(TOPIC, 0, 0).with_min_bytes(1).with_max_wait_ms(3_600_000);
+        let mut waiting = Vec::new();
+        for _ in 0..3 {
+            let mut client = Client::connect(&backend);
+            backend.fetch_bytes.set(0);
+            waiting.push((client.send(&request, 12).await, client));
+            while backend.fetch_bytes.get() == 0 {
+                tokio::task::yield_now().await;
+            }
+        }
+        producer.call(&write(10_000, 1), 9).await;
+        let mut served = 0;
+        for (id, mut client) in waiting {
+            served += client.receive::<FetchRequest>(id, 12).await.responses.len();
+        }
+        assert_eq!(served, 1);
     });
 }

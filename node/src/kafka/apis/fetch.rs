@@ -63,6 +63,10 @@ impl Api for FetchRequest {
         let max_wait = if waits { asked.wish.max_wait } else { Duration::ZERO };
         context.waits.begin(arrival);
         let fetched = call.fetch(items, FetchWish { max_wait, ..asked.wish }).await;
+        // The client's other connections may have used the quota during the wait.
+        if context.throttle.is_in_debt(QuotaKind::Fetch) {
+            return throttled(call);
+        }
         let held = Held::of_fetch(fetched.memory, turn, waiting, request);
         let mut response = asked.answer(&call.cluster(), fetched.items);
         if context.throttle.has(QuotaKind::Fetch) {

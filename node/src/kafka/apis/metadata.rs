@@ -145,10 +145,11 @@ async fn create_missing(
         };
         errors.insert(name.to_owned(), error);
     }
-    let results = call.create_topics(topics, false, AboveQuota::Accepted, AUTO_CREATE_TIME).await;
+    let results = call.create_topics(topics, false, AboveQuota::Refused, AUTO_CREATE_TIME).await;
     for (name, result) in results.unwrap_or_default() {
         if let Err(refusal) = result
             && refusal.code != ErrorCode::TopicAlreadyExists
+            && refusal.code != ErrorCode::ThrottlingQuotaExceeded
         {
             errors.insert(name, refusal.code);
         }

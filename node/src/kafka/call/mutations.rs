@@ -18,10 +18,11 @@ use crate::kafka::access::Granted;
 /// The treatment of a topic whose client is above its quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AboveQuota {
-    /// In requests of this version and later ones the topic gets THROTTLING_QUOTA_EXCEEDED.
+    /// In requests of this version and later ones the topic gets THROTTLING_QUOTA_EXCEEDED. Older requests
+    /// wait until the debt is paid, or get REQUEST_TIMED_OUT.
     RefusedSince(i16),
-    /// The change is made, and the connection pauses afterwards.
-    Accepted,
+    /// The topic gets THROTTLING_QUOTA_EXCEEDED in all versions.
+    Refused,
 }
 
 impl Call {
@@ -37,7 +38,7 @@ impl Call {
             (new.name.clone(), assigned.or(new.partitions).unwrap_or(self.config().num_partitions))
         };
         let send = |topics| self.send_create_topics(topics, validate_only, timeout);
-        self.within_quota(topics, above, cost, send).await
+        self.within_quota(topics, above, timeout, cost, send).await
     }
 
     pub async fn delete_topics(
@@ -48,7 +49,7 @@ impl Call {
     ) -> Results<TopicDeleted> {
         let cost = |topic: &TopicRef| (topic.clone(), self.partition_count(topic));
         let send = |topics| self.send_delete_topics(topics, timeout);
-        self.within_quota(topics, above, cost, send).await
+        self.within_quota(topics, above, timeout, cost, send).await
     }
 
     pub async fn create_partitions(
@@ -63,7 +64,7 @@ impl Call {
             (grown.topic.clone(), grown.total.saturating_sub(present))
         };
         let send = |topics| self.send_create_partitions(topics, validate_only, timeout);
-        self.within_quota(topics, above, cost, send).await
+        self.within_quota(topics, above, timeout, cost, send).await
     }
 
     fn partition_count(&self, topic: &TopicRef) -> i32 {
@@ -82,6 +83,7 @@ impl Call {
         &self,
         mut topics: Vec<Granted<T>>,
         above: AboveQuota,
+        timeout: Duration,
         cost: impl Fn(&T) -> (K, i32),
         send: impl AsyncFnOnce(Vec<Granted<T>>) -> Results<(K, Result<R, Refusal>)>,
     ) -> Results<(K, Result<R, Refusal>)> {
@@ -89,12 +91,15 @@ impl Call {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
-        let refuses = matches!(above, AboveQuota::RefusedSince(first) if self.version >= first);
+        let is_old = matches!(above, AboveQuota::RefusedSince(first) if self.version < first);
+        if is_old {
+            self.wait_for_quota(timeout).await?;
+        }
         let (mut counted, mut refused) = (HashMap::<K, f64>::new(), Vec::new());
         topics.retain(|topic| {
             let (key, partitions) = cost(topic);
-            if refuses && throttle.is_in_debt(Mutation) {
-                refused.push((key, Err(exceeded())));
+            if !is_old && throttle.is_in_debt(Mutation) {
+                refused.push((key, Err(exceeded(ErrorCode::ThrottlingQuotaExceeded))));
                 return false;
             }
             let partitions = f64::from(partitions.clamp(0, MAX_PARTITIONS_PER_TOPIC));
@@ -102,19 +107,43 @@ impl Call {
             *counted.entry(key).or_default() += partitions;
             true
         });
-        let mut results = if topics.is_empty() { Vec::new() } else { send(topics).await? };
-        let failed = results.iter().filter(|(_, result)| result.is_err());
-        throttle.count(Mutation, -failed.filter_map(|(key, _)| counted.remove(key)).sum::<f64>());
-        if !refuses || !refused.is_empty() {
+        let results = if topics.is_empty() { Ok(Vec::new()) } else { send(topics).await };
+        let refund = |partitions: f64| throttle.count(Mutation, -partitions);
+        match results.as_ref().map_err(|refusal| refusal.code) {
+            Ok(results) => {
+                let failed = results.iter().filter(|(_, result)| result.is_err());
+                failed.filter_map(|(key, _)| counted.remove(key)).for_each(refund);
+            }
+            Err(ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed) => {
+                counted.into_values().for_each(refund)
+            }
+            // The controller may have made the changes, for instance after a timeout.
+            Err(_) => {}
+        }
+        if is_old || !refused.is_empty() {
             throttle.charge(Mutation, 0.0);
         }
-        results.append(&mut refused);
-        Ok(results)
+        Ok(results?.into_iter().chain(refused).collect())
+    }
+
+    /// A pause after the request is not enough: the client could avoid it with a new connection.
+    async fn wait_for_quota(&self, timeout: Duration) -> Result<(), Refusal> {
+        let throttle = &self.context.throttle;
+        tokio::select! {
+            biased;
+            () = throttle.wait_out(Mutation, timeout) => {}
+            () = self.context.waits.interrupted() => {}
+        }
+        if throttle.is_in_debt(Mutation) {
+            throttle.charge(Mutation, 0.0);
+            return Err(exceeded(ErrorCode::RequestTimedOut));
+        }
+        Ok(())
     }
 }
 
-fn exceeded() -> Refusal {
+fn exceeded(code: ErrorCode) -> Refusal {
     let message =
         "The client is above its controller_mutation_rate: try again after the throttle time";
-    Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message)
+    Refusal::new(code, message)
 }
