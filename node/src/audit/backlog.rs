@@ -22,7 +22,7 @@ const BYTES: usize = 16 * 1024 * 1024;
 fn budget(event: Event) -> usize {
     match event {
         Event::Login | Event::LoginFailed | Event::Denied | Event::Accessed => 64 * 1024,
-        Event::Allowed | Event::Change => 4 * 1024 * 1024,
+        Event::Allowed | Event::AllowedDeletion | Event::Change => 4 * 1024 * 1024,
     }
 }
 
@@ -84,6 +84,13 @@ mod tests {
 
     fn add(backlog: &mut Backlog, user: &str, event: Event) -> bool {
         backlog.add(&Principal::user(user), event, || "x".repeat(1024))
+    }
+
+    #[test]
+    fn other_allowed_operations_hide_no_deletion() {
+        let backlog = &mut Backlog::new(Instant::now());
+        while add(backlog, "eve", Event::Allowed) {}
+        assert!(add(backlog, "eve", Event::AllowedDeletion));
     }
 
     #[test]

@@ -10,6 +10,8 @@ use crate::date::iso;
 
 /// Longer texts are cut, because clients choose most of them.
 pub const TEXT_BYTES: usize = 1024;
+/// The client id is in each line of a request, and JSON needs six bytes for a control character.
+const CLIENT_ID_BYTES: usize = 64;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Event {
@@ -18,6 +20,8 @@ pub enum Event {
     Denied,
     /// An operation that creates, alters or deletes is allowed.
     Allowed,
+    /// The same for the deletion of a topic, which has its own budget.
+    AllowedDeletion,
     /// An operation that reads, writes or describes is allowed.
     Accessed,
     /// A change of ACLs, users or quotas goes to the controller.
@@ -30,7 +34,7 @@ impl Event {
             Event::Login => "login",
             Event::LoginFailed => "login_failed",
             Event::Denied => "denied",
-            Event::Allowed => "allowed",
+            Event::Allowed | Event::AllowedDeletion => "allowed",
             Event::Accessed => "accessed",
             Event::Change => "change",
         }
@@ -65,16 +69,27 @@ pub(super) fn omitted(principal: Option<&Principal>, event: Event, count: u64) -
 }
 
 fn object(event: &str, fields: Details) -> String {
-    let fields = fields.into_iter().map(|(name, value)| format!(r#","{name}":{}"#, cut(value)));
+    let fields =
+        fields.into_iter().map(|(name, value)| format!(r#","{name}":{}"#, cut(name, value)));
     let (time, fields) = (iso(now_ms()), fields.collect::<String>());
     format!(r#"{{"time":"{time}","event":"{event}"{fields}}}"#) + "\n"
 }
 
-fn cut(mut value: Value) -> Value {
+fn cut(field: &str, mut value: Value) -> Value {
+    let most = if field == "client_id" { CLIENT_ID_BYTES } else { TEXT_BYTES };
     if let Value::String(text) = &mut value
-        && let Some(end) = (TEXT_BYTES..text.len()).find(|&at| text.is_char_boundary(at))
+        && let Some(end) = (most..text.len()).find(|&at| text.is_char_boundary(at))
     {
         text.replace_range(end.., "...");
     }
     value
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_client_id_cannot_make_a_line_long() {
+        let fields = vec![("client_id", "\x01".repeat(1024).into())];
+        assert!(super::object("allowed", fields).len() < 500);
+    }
 }

@@ -23,6 +23,7 @@ pub use entry::{Details, Event, Subject, TEXT_BYTES};
 use self::backlog::Backlog;
 use self::file::AuditFile;
 use crate::rarely::Rarely;
+use crate::secure::sasl::FailedLogins;
 
 /// How often an idle writer looks for counts of omitted lines, and repeats a failed write.
 const LOOK: Duration = Duration::from_secs(1);
@@ -45,6 +46,7 @@ struct Log {
     /// Wakes the writer, which ends with the last sender.
     wake: SyncSender<()>,
     all: bool,
+    handshakes: FailedLogins,
 }
 
 impl Audit {
@@ -56,7 +58,8 @@ impl Audit {
         let file = AuditFile::open(path, config.segment_bytes)?;
         let backlog = Arc::new(Mutex::new(Backlog::new(Instant::now())));
         let (wake, woken) = sync_channel(1);
-        let log = Log { backlog: Arc::clone(&backlog), wake, all: config.all };
+        let handshakes = FailedLogins::new(Duration::ZERO);
+        let log = Log { backlog: Arc::clone(&backlog), wake, all: config.all, handshakes };
         kraft_platform::spawn_thread("audit", move || write(file, &backlog, &woken))?;
         Ok(Audit(Some(log)))
     }
@@ -67,6 +70,16 @@ impl Audit {
 
     pub fn wants(&self, event: Event) -> bool {
         self.0.as_ref().is_some_and(|log| log.all || event != Event::Accessed)
+    }
+
+    /// Failed TLS handshakes of an address share one line a second, because all addresses have one budget.
+    pub fn record_failed_handshake(&self, subject: Subject<'_>, cause: &str, now: Instant) {
+        if let Some(log) = &self.0
+            && let Some(count) = log.handshakes.count(subject.address, now).logged
+        {
+            let details = || vec![("cause", cause.into()), ("count", count.into())];
+            self.record(Event::LoginFailed, subject, details);
+        }
     }
 
     /// Adds a line. `details` is called only if the line is written.

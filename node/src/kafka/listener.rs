@@ -180,8 +180,7 @@ impl<P> Listener<P> {
                 Subject { principal: &Principal::anonymous(), address: address.ip(), listener };
             let text =
                 if cause.is_empty() { error.to_string() } else { format!("{error}: {cause}") };
-            let details = || vec![("cause", text.into()), ("count", 1.into())];
-            backend.audit().record(Event::LoginFailed, subject, details);
+            backend.audit().record_failed_handshake(subject, &text, Instant::now().into_std());
         }
         let is_usual = matches!(error, OpeningError::Closed(_) | OpeningError::Slow);
         if !is_usual && self.encryption.warned.now() {

@@ -1,8 +1,10 @@
 //! The audit log has each login, denial and change once, and nothing that clients have not requested.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use kraft_node::kafka::{Operation, Resource};
+use kraft_model::access::Principal;
+use kraft_node::audit::Subject;
+use kraft_node::kafka::{Backend, Operation, Resource};
 use proto_kafka::messages::*;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -78,5 +80,18 @@ fn logins_are_logged_and_on_request_all_operations() {
             ["accessed", "User:ann", "127.0.0.1", ""],
         ];
         expect(&home, ["event", "principal", "address", "mechanism"], &expected).await;
+    });
+}
+
+#[test]
+fn failed_handshakes_of_one_address_hide_no_others() {
+    run(async {
+        let (backend, home) = audited("false");
+        let (principal, now) = (&Principal::anonymous(), Instant::now());
+        for host in std::iter::repeat_n(1, 1000).chain([2]) {
+            let subject = Subject { principal, address: [10, 0, 0, host].into(), listener: "SSL" };
+            backend.audit().record_failed_handshake(subject, "no certificate", now);
+        }
+        expect(&home, ["address"], &[["10.0.0.1"], ["10.0.0.2"]]).await;
     });
 }

@@ -27,6 +27,8 @@ impl Auditor for Call {
         use Operation::{Alter, AlterConfigs, ClusterAction, Create, Delete};
         let event = match decision.operation {
             _ if !decision.is_allowed => Event::Denied,
+            // Not DeleteRecords, which a client can repeat without an effect.
+            Delete if self.api == "DeleteTopics" => Event::AllowedDeletion,
             Create | Delete | Alter | AlterConfigs | ClusterAction => Event::Allowed,
             _ => Event::Accessed,
         };
