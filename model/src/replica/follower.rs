@@ -4,7 +4,9 @@ use crate::log::Extent;
 use crate::{Bug, EpochEnd, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::{FetchState, Follower, Role};
-use super::{DataLog, Effect, Effects, FetchOutcome, FetchPosition, Fetched, Replica, Timer};
+use super::{
+    DataLog, Effect, Effects, FetchOutcome, FetchPosition, Fetched, Producers, Replica, Timer,
+};
 
 impl<R: Rules> Replica<R> {
     /// Fetches from the log's end on. With `log.flush` all records must be flushed first, because
@@ -81,11 +83,7 @@ impl<R: Rules> Replica<R> {
                     return self.pause(fx);
                 }
                 // The log's visible start stays where it was, or moves to the leader's.
-                let had_records = log.end() > own_start;
-                log.restart_at(records.base());
-                if had_records {
-                    self.reload_producers(log);
-                }
+                self.restart_log(log, records.base());
             }
             let headers = L::headers(&records);
             let ended: Vec<_> =
@@ -130,6 +128,14 @@ impl<R: Rules> Replica<R> {
         fx.push(Effect::Truncated(log.end()));
     }
 
+    /// I1: the producer state goes with the records. Some of them may never have been committed, and the markers of
+    /// open transactions may be among the records that this log skips.
+    fn restart_log<L: DataLog>(&mut self, log: &mut L, start: Offset) {
+        log.restart_at(start);
+        self.producers = Producers::default();
+        self.ending.clear();
+    }
+
     /// I1: the producer state must not contain batches that were truncated.
     fn reload_producers<L: DataLog>(&mut self, log: &L) {
         if self.producers.reach_beyond(log.end()) && !self.rules.injects(Bug::KeepProducerState) {
@@ -138,7 +144,7 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// F1: if the follower's log ends before the leader's begins, it restarts at the leader's
+    /// F1: if the follower's log has no record from the leader's start on, it restarts at the leader's
     /// start. If it is longer than the leader's and the epochs do not show where they diverge, it
     /// is truncated to the leader's end.
     fn on_out_of_range<L: DataLog>(
@@ -154,13 +160,9 @@ impl<R: Rules> Replica<R> {
         }
         if end > leader_end && leader_end >= log.start() {
             self.truncate(log, leader_end, fx);
-        } else if end < leader_start || end > leader_end {
-            log.restart_at(leader_start);
+        } else if (end <= leader_start && log.start() < leader_start) || end > leader_end {
+            self.restart_log(log, leader_start);
             self.high_watermark = leader_start;
-            self.reload_producers(log);
-            // Their markers may be among the records that this log skips.
-            self.producers.forget_transactions();
-            self.ending.clear();
             fx.push(Effect::Truncated(leader_start));
         } else {
             return self.pause(fx);

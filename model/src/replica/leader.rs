@@ -159,15 +159,22 @@ impl<R: Rules> Replica<R> {
         if follower.fetched && fetch.broker_epoch < follower.broker_epoch {
             return refused(ErrorCode::StaleBrokerEpoch);
         }
+        let out_of_range =
+            Some(FetchOutcome::OutOfRange { log_start: log.start(), end: log.end() });
         if position.last_epoch != LeaderEpoch::UNKNOWN && !self.rules.injects(Bug::IgnoreDivergence)
         {
             let divergence = log.end_of_epoch(position.last_epoch.0);
             if divergence.epoch < position.last_epoch.0 || divergence.end < position.offset {
                 return Some(FetchOutcome::Diverging(divergence));
             }
+            // The follower's last epoch is deleted here, so the logs cannot be compared. Those of the ISR were
+            // compared before the high watermark, and with it the start, could move.
+            if divergence.end == log.start() && !self.committed_isr().contains(&fetch.follower) {
+                return out_of_range;
+            }
         }
         if position.offset < log.start() || position.offset > log.end() {
-            return Some(FetchOutcome::OutOfRange { log_start: log.start(), end: log.end() });
+            return out_of_range;
         }
         None
     }

@@ -195,12 +195,6 @@ impl Producers {
         Some((ended, self.first_open().unwrap_or(header.end)))
     }
 
-    /// The log has lost all records of the open transactions.
-    pub(super) fn forget_transactions(&mut self) {
-        self.open.clear();
-        self.by_id.values_mut().for_each(|entry| entry.transaction = None);
-    }
-
     /// Forgets producers that have been idle for `expiration` milliseconds, unless they have an open
     /// transaction. They are then unknown producers.
     pub fn expire(&mut self, now: i64, expiration: i64) {

@@ -109,6 +109,20 @@ fn truncating_the_log_truncates_the_producer_state() {
     );
 }
 
+/// Otherwise it could later lead, and acknowledge the repetition of a batch that was never committed.
+#[test]
+fn a_restarted_log_has_no_producer_state() {
+    let mut follower = Bench::new(1);
+    follower.log.append_as_leader(LeaderEpoch(0), SmallBatch::new(0, Some((7, 0))));
+    let state = follower.log.producers_at(Offset(1));
+    follower.replica =
+        Replica::new(Shipped, TopicPartition::default(), NodeId(1), Offset(0), state);
+    let asked = fetch_position(&follower.sees(view(0, 1, 1, &[0]))).expect("it fetches");
+    follower
+        .step(answered(asked, FetchOutcome::OutOfRange { log_start: Offset(1), end: Offset(2) }));
+    assert_eq!(follower.replica.producers().entries().count(), 0);
+}
+
 #[test]
 fn truncating_records_without_a_producer_keeps_the_producer_state() {
     // The producer's record is deleted already, so the log no longer contains the state.
@@ -172,6 +186,26 @@ fn a_follower_whose_log_ends_before_the_leaders_starts_restarts_there() {
     assert_eq!((follower.log.start(), follower.log.end()), (Offset(4), Offset(4)));
     assert_eq!(follower.high_watermark(), 4);
     assert_eq!(fetch_position(&fx).map(|position| position.offset), Some(Offset(4)));
+}
+
+/// F1: the second record of the follower was never committed, and the leader has deleted the one that replaced it.
+#[test]
+fn a_follower_discards_records_that_its_leader_cannot_compare() {
+    let response = |own: &[u8], leaders: &[u8], isr: &[i32]| {
+        let (mut leader, mut follower) =
+            (Bench::new(0).holding(leaders), Bench::new(1).holding(own));
+        leader.log.advance_start(Offset(2));
+        leader.replica.high_watermark = Offset(2);
+        leader.sees(view(0, 2, 2, isr));
+        let position = fetch_position(&follower.sees(view(0, 2, 2, isr))).expect("it fetches");
+        let fetch = Fetch { follower: NodeId(1), broker_epoch: broker_epoch(1), position };
+        outcome(&leader.step(Event::Fetch(fetch)))
+    };
+    let restart = FetchOutcome::OutOfRange { log_start: Offset(2), end: Offset(3) };
+    assert_eq!(response(&[1, 1], &[1, 2, 2], &[0, 2]), restart);
+    let is_accepted = |outcome| matches!(outcome, FetchOutcome::Records { .. });
+    assert!(is_accepted(response(&[1, 2], &[1, 2, 2], &[0, 2])), "the leader has its epoch");
+    assert!(is_accepted(response(&[1, 1], &[1, 1, 2], &[0, 1])), "it is in the ISR");
 }
 
 #[test]
@@ -262,7 +296,9 @@ fn an_out_of_range_follower_truncates_restarts_or_retries() {
     assert_eq!(result(2, (0, 1)), (0, 0, Some(0)), "the log starts above the leader's end");
     assert_eq!(result(0, (4, 6)), (4, 4, Some(4)), "the leader's log starts later");
     assert_eq!(result(3, (0, 2)), (0, 0, Some(0)), "nothing to truncate");
-    for within in [(0, 3), (3, 5), (1, 4)] {
+    assert_eq!(result(0, (3, 5)), (3, 3, Some(3)), "the leader has deleted all these records");
+    assert_eq!(result(3, (3, 5)), (3, 3, None), "the log is empty already");
+    for within in [(0, 3), (2, 5), (1, 4)] {
         assert_eq!(result(0, within), (0, 3, None), "the position is in range");
     }
 }
