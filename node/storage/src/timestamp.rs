@@ -76,14 +76,54 @@ impl TimestampPlan {
         match self.query {
             Query::AtOrAfter(timestamp) => self.first_from(timestamp),
             Query::MaxTimestamp => {
-                let mut largest: Option<i64> = None;
-                for segment in &self.segments {
-                    let here = segment.largest(&self.home)?.map(|largest| largest.timestamp);
-                    largest = largest.max(here);
+                // Only if the latest record is deleted, the batches after the start must be read.
+                let whole =
+                    |segment: &Segment| Ok(segment.largest(&self.home)?.map(|it| it.timestamp));
+                match self.latest(whole)? {
+                    None => self.latest(|segment| match segment.base < self.start {
+                        true => self.largest_after_start(segment),
+                        false => whole(segment),
+                    }),
+                    found => Ok(found),
                 }
-                largest.map_or(Ok(None), |timestamp| self.first_from(timestamp))
             }
         }
+    }
+
+    /// The first record with the largest of the segments' timestamps.
+    fn latest(
+        &self,
+        largest_of: impl Fn(&Segment) -> io::Result<Option<i64>>,
+    ) -> io::Result<Option<TimestampHit>> {
+        let mut largest = None;
+        for segment in &self.segments {
+            largest = largest.max(largest_of(segment)?);
+        }
+        largest.map_or(Ok(None), |timestamp| self.first_from(timestamp))
+    }
+
+    /// The largest timestamp of the segment's records that are not deleted.
+    fn largest_after_start(&self, segment: &Segment) -> io::Result<Option<i64>> {
+        let log = self.home.open(FileKind::Log, segment.base)?;
+        let from = locate(&log, segment.size, segment.floor(&self.home, self.start), self.start)?;
+        let (mut largest, mut cut) = (None, None);
+        HeaderWalk::new(&log, segment.size).visit(from, |position, batch| {
+            if batch.base < self.start && !batch.has_append_time() {
+                cut = Some((position, *batch));
+            } else if batch.record_count > 0 {
+                largest = largest.max(Some(batch.max_timestamp));
+            }
+            ControlFlow::Continue(())
+        })?;
+        if let Some((position, batch)) = cut {
+            let note = |timestamp| {
+                largest = largest.max(Some(timestamp));
+                false
+            };
+            let bytes = log.read_at(position, batch.size)?;
+            self.first_record(&batch, &bytes, note).map_err(io::Error::other)?;
+        }
+        Ok(largest)
     }
 
     fn first_from(&self, timestamp: i64) -> io::Result<Option<TimestampHit>> {
@@ -163,7 +203,7 @@ impl TimestampPlan {
             return Ok(hit(first, batch.max_timestamp));
         }
         let bytes = log.read_at(position, batch.size)?;
-        match self.first_record(batch, &bytes, timestamp) {
+        match self.first_record(batch, &bytes, |time| time >= timestamp) {
             Ok(found) => Ok(found.and_then(|(offset, timestamp)| hit(offset, timestamp))),
             // Earlier versions accepted batches that cannot be decompressed. The result is then the
             // beginning of the batch.
@@ -171,17 +211,18 @@ impl TimestampPlan {
         }
     }
 
+    /// Offset and timestamp of the first record that is not deleted and has a wanted timestamp.
     fn first_record(
         &self,
         batch: &RecordBatch,
         bytes: &[u8],
-        timestamp: i64,
+        mut is_wanted: impl FnMut(i64) -> bool,
     ) -> Result<Option<(Offset, i64)>, RecordError> {
         let _turn = INFLATING.lock().unwrap_or_else(PoisonError::into_inner);
         let mut scratch = Vec::new();
         let mut reader = RecordReader::new(*batch, bytes, MAX_INFLATED, &mut scratch)?;
         while let Some(record) = reader.next()? {
-            if record.timestamp_ms >= timestamp && record.offset >= self.start {
+            if record.offset >= self.start && is_wanted(record.timestamp_ms) {
                 return Ok(Some((record.offset, record.timestamp_ms)));
             }
         }

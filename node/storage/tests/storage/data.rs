@@ -273,6 +273,22 @@ fn a_timestamp_is_found_in_every_segment_even_with_a_damaged_index() {
 }
 
 #[test]
+fn the_latest_record_is_not_a_deleted_one() {
+    let home = Home::new(small());
+    let mut log = home.create();
+    let mut builder = BatchBuilder::new(1_000);
+    [900, 100, 300, 150].into_iter().for_each(|time| builder.append(time, None, Some(b"v")));
+    let sealed = builder.seal(Codec::None, Identity::NONE).unwrap();
+    append(&mut log, 1, Records::parse(sealed.bytes).unwrap());
+    append(&mut log, 1, batch(1, 20, 200));
+    for (start, latest) in [(0, Some(0)), (1, Some(2)), (3, Some(4)), (4, Some(4)), (5, None)] {
+        log.advance_start(Offset(start));
+        let found = log.largest_timestamp().run().unwrap();
+        assert_eq!(found.map(|hit| hit.offset.0), latest, "from {start} on");
+    }
+}
+
+#[test]
 fn a_timestamp_is_found_inside_a_batch_with_every_codec() {
     for codec in Codec::ALL {
         let home = Home::new(small());
