@@ -15,6 +15,7 @@ use super::log::SegmentedLog;
 use super::log_path::LogPath;
 use super::producers::{self, SnapshotSource};
 use crate::fs::{self, File};
+use crate::limits::FLUSH_SEGMENTS;
 
 /// The size of an active segment from which writing a producer snapshot at a stop is worth an
 /// fsync.
@@ -56,6 +57,11 @@ impl FlushJob {
     /// The offset up to which the log is flushed after this job.
     pub fn end(&self) -> Offset {
         self.end
+    }
+
+    /// The number of files that stay open until this job is run.
+    pub fn open_files(&self) -> usize {
+        self.files.len()
     }
 
     /// Flushes. Waits for the disk.
@@ -136,10 +142,17 @@ impl SegmentedLog {
         self.flush_job_to(self.end())
     }
 
-    /// A job that flushes the sealed segments, if any are not flushed yet. Call this after appends,
-    /// so that the next start has to scan one segment and not many.
+    /// A job that flushes the oldest sealed segments that are not flushed yet. Call this after appends,
+    /// until there is no job, so that the next start has to scan one segment and not many.
     pub fn sealed_flush_job(&mut self) -> Option<FlushJob> {
-        self.has_unflushed_segments().then(|| self.flush_job_to(self.active.base))
+        let end = self.end_of_backlog_job().unwrap_or(self.active.base);
+        self.has_unflushed_segments().then(|| self.flush_job_to(end))
+    }
+
+    /// The end of the next job, if the unflushed segments are too many for one.
+    pub(super) fn end_of_backlog_job(&self) -> Option<Offset> {
+        let second = self.sealed.partition_point(|segment| segment.base <= self.flushed);
+        self.sealed.get(second + FLUSH_SEGMENTS - 1).map(|segment| segment.base)
     }
 
     pub(super) fn has_unflushed_segments(&self) -> bool {
@@ -159,7 +172,8 @@ impl SegmentedLog {
             .collect();
         let mut sealed_ends: Vec<Offset> = Vec::new();
         let ends = self.sealed.iter().skip(1).map(|s| s.base).chain([self.active.base]);
-        for (segment, segment_end) in self.sealed.iter().zip(ends) {
+        let below = ends.clone().take_while(|segment_end| *segment_end <= end).count();
+        for (segment, segment_end) in self.sealed.iter().zip(ends).take(below) {
             if segment_end > self.flushed || segment.is_unsynced {
                 files.extend(self.handles(segment.base, &FileKind::ALL));
                 sealed_ends.push(segment_end);
@@ -171,7 +185,7 @@ impl SegmentedLog {
                 files.extend(self.handles(self.active.base, &[FileKind::Aborted]));
             }
         }
-        self.sealed.iter_mut().for_each(|segment| segment.is_unsynced = false);
+        self.sealed.iter_mut().take(below).for_each(|segment| segment.is_unsynced = false);
         let producers =
             sealed_ends.into_iter().map(|at| (at, SnapshotSource::below(self, at))).collect();
         let epochs = std::mem::take(&mut self.epochs_changed)

@@ -11,3 +11,7 @@ pub const DESCRIPTORS_FOR_FILES: usize = 64;
 /// What compaction reads and writes at once. The pause after it is as long as the work: with a
 /// megabyte, producers and consumers wait for a few milliseconds at most.
 pub const CLEANER_READ: usize = 1024 * 1024;
+
+/// The full segments of a log that one background flush opens. With `segment.ms=1` a log gets thousands between two
+/// flushes, and each has up to four files.
+pub const FLUSH_SEGMENTS: usize = 8;

@@ -174,7 +174,17 @@ impl PartitionLog {
         self.log.flush_job()
     }
 
-    /// A job that flushes sealed segments, if any are not flushed yet. Call this after appends even
+    /// Whether [`PartitionLog::flush_job`] would open too many files. Flush the sealed segments first then.
+    pub fn has_flush_backlog(&self) -> bool {
+        self.log.end_of_backlog_job().is_some()
+    }
+
+    /// Whether [`PartitionLog::sealed_flush_job`] has work.
+    pub fn has_unflushed_segments(&self) -> bool {
+        self.log.has_unflushed_segments()
+    }
+
+    /// A job that flushes the oldest sealed segments that are not flushed yet. Call this after appends even
     /// without `log.flush`: it limits how much the next start must scan after a crash.
     pub fn sealed_flush_job(&mut self) -> Option<FlushJob> {
         if self.log.has_unflushed_segments() {

@@ -10,7 +10,7 @@ use super::Shard;
 use super::dependencies::DiskFailure;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
-use crate::storage::{Mark, PartitionLog};
+use crate::storage::{Mark, PartitionLog, StorageError};
 
 #[cfg(test)]
 mod tests;
@@ -65,7 +65,7 @@ impl Shard {
             marks.push(slot.mark(id));
             // Full segments are flushed in the background, so that only one of them must be read
             // after a crash.
-            self.flushes.want_sealed(id, || slot.log.sealed_flush_job());
+            self.flushes.want_full_segments(id, &slot.log);
         }
         let disks = std::sync::Arc::clone(&self.disks);
         let broker = std::sync::Arc::clone(&self.outside.broker);
@@ -110,8 +110,7 @@ impl Shard {
         let found = std::mem::take(&mut self.found);
         let flushes = std::mem::take(&mut self.flushes);
         let disks = std::sync::Arc::clone(&self.disks);
-        drop(kraft_platform::spawn_blocking(move || {
-            let mut is_whole = flushes.end();
+        let close_all = move |mut is_whole: bool| {
             let mut marks = Vec::with_capacity(slots.len() + found.len());
             for (id, mut slot) in slots {
                 let is_closed = !slot.is_offline && close(id, &mut slot.log);
@@ -129,6 +128,10 @@ impl Shard {
                 Ok(()) => tracing::error!("not every log is on disk: this stop is not clean"),
                 Err(error) => tracing::error!(%error, "cannot write the checkpoints"),
             }
+        };
+        drop(tokio::spawn(async move {
+            let is_whole = flushes.end().await;
+            drop(kraft_platform::spawn_blocking(move || close_all(is_whole)));
         }));
     }
 }
@@ -139,14 +142,16 @@ fn close(id: TopicPartition, log: &mut PartitionLog) -> bool {
     if log.failure().is_some() {
         return false;
     }
-    match log.close_job().run() {
-        Ok(flushed) => {
-            log.flushed_up_to(flushed);
-            true
-        }
-        Err(error) => {
-            tracing::error!(?id, %error, "cannot flush a log");
-            false
-        }
+    let flushed = flush_all(log);
+    flushed.inspect_err(|error| tracing::error!(?id, %error, "cannot flush a log")).is_ok()
+}
+
+/// In several jobs, because each keeps its files open.
+fn flush_all(log: &mut PartitionLog) -> Result<(), StorageError> {
+    while let Some(job) = log.sealed_flush_job() {
+        log.flushed_up_to(job.run()?);
     }
+    let flushed = log.close_job().run()?;
+    log.flushed_up_to(flushed);
+    Ok(())
 }

@@ -8,7 +8,7 @@ use super::super::hosted::Settings;
 use super::super::publish::ShardDelta;
 use super::super::testing::{ID, batch, create, shard};
 use super::*;
-use crate::storage::{LogConfig, OpenFiles, PartitionLog};
+use crate::storage::LogConfig;
 
 #[tokio::test]
 async fn a_flush_of_an_earlier_log_does_not_count_for_the_present_one() {
@@ -96,27 +96,29 @@ fn each_log_is_flushed_even_if_the_first_ones_are_wanted_again_at_once() {
     let id = |partition| TopicPartition { partition, ..ID };
     let mut flushes = Flushes::default();
     (0..5).for_each(|partition| flushes.want(id(partition)));
-    let mut groups = Vec::new();
-    for _ in 0..4 {
-        let group = flushes.next_group(2);
-        group.iter().for_each(|id| flushes.want(*id));
-        groups.push(group.iter().map(|id| id.partition).collect::<Vec<_>>());
+    let mut turns = Vec::new();
+    for _ in 0..7 {
+        let (id, _) = flushes.next_turn().expect("all logs are wanted");
+        flushes.want(id);
+        turns.push(id.partition);
     }
-    assert_eq!(groups, [[0, 1], [2, 3], [4, 0], [1, 2]]);
+    assert_eq!(turns, [0, 1, 2, 3, 4, 0, 1]);
 }
 
-#[test]
-fn a_waiting_flush_job_is_not_replaced() {
-    let dir = tempfile::tempdir().expect("a temporary directory");
-    let config = LogConfig { segment_bytes: 1, ..LogConfig::default() };
-    let (id, home, files) = (TopicPartition::default(), dir.path().join("t-0"), OpenFiles::new(8));
-    let mut log = PartitionLog::create(&home, id.topic, config, files, false, || Ok(()))
-        .expect("it is created");
-    let mut flushes = Flushes::default();
-    flushes.want_sealed(id, || log.sealed_flush_job());
-    assert!(flushes.is_empty(), "nothing is sealed yet");
-    (0..2).for_each(|base| log.append(batch(base, 1, &[b"a"])));
-    flushes.want_sealed(id, || log.sealed_flush_job());
-    assert_eq!(flushes.sealed.len(), 1);
-    flushes.want_sealed(id, || panic!("the waiting job contains work that is not repeated"));
+#[tokio::test]
+async fn many_full_segments_are_flushed_in_several_groups() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let (mut shard, mut commands) = shard(home.path());
+    let log = &mut create(&mut shard).log;
+    log.set_config(LogConfig { segment_bytes: 1, ..LogConfig::default() });
+    (0..20).for_each(|base| log.append(batch(base, 1, &[b"a"])));
+    shard.flushes.want(ID);
+    for flushed in [8, 16, 20] {
+        shard.start_flush();
+        let over = commands.recv().await.map(|envelope| envelope.command);
+        let Some(Command::Flushed { group, named }) = over else { panic!("a flush was under way") };
+        shard.flushed(group, named);
+        assert_eq!(shard.slots[&ID].log.flushed().0, flushed);
+    }
+    assert!(shard.flushes.is_empty());
 }
