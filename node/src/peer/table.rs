@@ -49,12 +49,14 @@ impl Up {
 
 impl Table {
     /// Returns a receiver if the peer is new and has to be dialled, or `None` if it already is. If
-    /// its endpoint has changed, its link is dialled again.
+    /// its endpoint has changed, its link is dialled again. A node with both roles has two endpoints, and
+    /// a link to either serves both.
     pub fn want(&mut self, peer: NodeId, endpoint: Endpoint) -> Option<watch::Receiver<Endpoint>> {
         if self.closed {
             return None;
         }
         if let Some(wanted) = self.wanted.get(&peer) {
+            let is_still_there = self.known.endpoints(peer).any(|known| *known == *wanted.borrow());
             let moved = wanted.send_if_modified(|current| {
                 let moved = *current != endpoint;
                 *current = endpoint;
@@ -62,6 +64,8 @@ impl Table {
             });
             if moved {
                 self.sent.remove(&peer);
+            }
+            if moved && !is_still_there {
                 self.links.retain(|_, up| up.hello.node != peer || !up.dialled);
             }
             return None;

@@ -119,6 +119,17 @@ async fn a_peer_that_answers_as_another_incarnation_has_restarted() {
 }
 
 #[tokio::test]
+async fn a_link_stays_if_the_other_endpoint_of_its_node_is_wanted() {
+    let (left, mut right) = pair().await;
+    let (_unanswered, as_broker) = bind().await;
+    left.links.know_controllers([(NodeId(2), right.endpoint())].into());
+    left.links.know_brokers([(NodeId(2), as_broker.clone())].into());
+    left.links.ensure(NodeId(2), as_broker);
+    left.links.send(NodeId(2), Message::DescribeQuorum { id: 9 }).expect("the link is up");
+    assert!(matches!(right.next().await, LinkEvent::Received { .. }));
+}
+
+#[tokio::test]
 async fn a_paused_peer_is_silent_and_not_gone() {
     let mut left = start(1, anybody(), quick()).await;
     let (listener, endpoint) = bind().await;

@@ -215,7 +215,9 @@ impl QuorumActor {
             if self.is_up(voter.id) && self.is_controller(voter.id) {
                 self.run(Work::Quorum(Event::Connected(voter.id), None), context);
             } else if let Some(endpoint) = reachable_endpoint(&self.config, &voter.endpoints) {
-                info!(voter = %voter.id, host = %endpoint.0, port = endpoint.1, "found a voter");
+                if self.discovery.controllers.get(&voter.id) != Some(&endpoint) {
+                    info!(voter = %voter.id, host = %endpoint.0, port = endpoint.1, "found a voter");
+                }
                 self.add_controller(voter.id, endpoint);
             }
         }
