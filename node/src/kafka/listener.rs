@@ -195,10 +195,11 @@ impl<P> Listener<P> {
 fn log_end(listener: &str, address: SocketAddr, error: &ConnectionError) {
     let cause = std::error::Error::source(error).map(ToString::to_string).unwrap_or_default();
     match error {
+        ConnectionError::Send(SendError::Answer(AnswerError::Encode(_))) => {
+            tracing::error!(listener, %address, %error, cause, "a response is malformed: please report this bug");
+        }
         ConnectionError::Request(_)
-        | ConnectionError::Send(SendError::Answer(
-            AnswerError::Encode(_) | AnswerError::TooLong(_),
-        )) => {
+        | ConnectionError::Send(SendError::Answer(AnswerError::TooLong(_))) => {
             tracing::warn!(listener, %address, %error, cause, "the client's connection is closed");
         }
         _ => {

@@ -8,6 +8,10 @@
 
 use crate::limits::REQUEST_ITEMS;
 
+/// The bytes of a string. The flexible encoding could carry more, but responses of older versions and the records of
+/// coordinators cannot repeat such a string. Kafka has the same limit.
+pub const LONGEST_STRING: usize = i16::MAX as usize;
+
 /// The body of a request: its fields in order, and the first version with the flexible encoding
 /// (compact lengths, tagged fields).
 #[derive(Clone, Copy, Debug)]
@@ -145,7 +149,10 @@ impl<'a> Walk<'a> {
             FieldKind::Fixed(size) => self.skip(size),
             FieldKind::Text => {
                 let length = if self.flexible { self.compact()? } else { self.i16()? };
-                self.skip(length.unwrap_or(0))
+                match length.unwrap_or(0) {
+                    length @ ..=LONGEST_STRING => self.skip(length),
+                    length => Err(SchemaError::Length(length as i64)),
+                }
             }
             FieldKind::Bytes => {
                 let length = self.length()?;
@@ -287,6 +294,14 @@ mod tests {
         let mut many = Vec::from((REQUEST_ITEMS as u32 + 1).to_be_bytes());
         many.resize(4 + 6 * (REQUEST_ITEMS + 1), 0);
         assert_eq!(walk(&many, 1, false), Err(SchemaError::Items));
+    }
+
+    #[test]
+    fn a_string_that_older_versions_cannot_repeat_is_refused() {
+        let body = |varint: &[u8], length| [&[2], varint, &vec![b'x'; length], &[1, 0, 0]].concat();
+        assert_eq!(walk(&body(&[0x80, 0x80, 2], 32_767), 1, true), Ok(1));
+        let longer = body(&[0x81, 0x80, 2], 32_768);
+        assert_eq!(walk(&longer, 1, true), Err(SchemaError::Length(32_768)));
     }
 
     #[test]

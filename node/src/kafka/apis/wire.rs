@@ -10,6 +10,7 @@ use proto_kafka::messages::{BrokerId, ProducerId, TopicName};
 use proto_kafka::protocol::StrBytes;
 use uuid::Uuid;
 
+use crate::kafka::schema::LONGEST_STRING;
 use crate::limits::LONGEST_WAIT;
 
 /// "No error" on the wire.
@@ -28,8 +29,10 @@ pub const PARTITION_BYTES: usize = 300;
 /// this is enough for a few hundred groups or offsets, and `Call` takes the rest when they have responded.
 pub const UNKNOWN_GROUP_BYTES: usize = 64 * 1024;
 
+/// Shortens a text that the protocol cannot carry, such as a message that quotes a very long name.
 pub fn string(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
+    let end = (0..=text.len().min(LONGEST_STRING)).rfind(|end| text.is_char_boundary(*end));
+    StrBytes::from_string(text[..end.unwrap_or(0)].to_owned())
 }
 
 pub fn topic_name(name: &str) -> TopicName {
