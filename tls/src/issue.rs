@@ -1,11 +1,11 @@
-//! Makes certificates for local clusters. Keys are ECDSA P-256, which take a fraction of a millisecond.
+//! Makes certificates for local clusters. Keys have rcgen's default algorithm, ECDSA P-384.
 
 use std::time::{Duration, SystemTime};
 
 use rcgen::string::Ia5String;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType,
+    KeyUsagePurpose, SanType,
 };
 
 use crate::Secret;
@@ -36,7 +36,7 @@ impl Authority {
     /// # Errors
     /// If this computer has no random numbers.
     pub fn new(name: &str) -> Result<Authority> {
-        let (params, key) = (params_of_authority(name), new_key()?);
+        let (params, key) = (params_of_authority(name), KeyPair::generate()?);
         let certificate = params.self_signed(&key)?.pem();
         Ok(Authority { issuer: Issuer::new(params, key), certificate })
     }
@@ -70,15 +70,10 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        let key = new_key()?;
+        let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &self.issuer)?.pem();
         Ok(Issued { certificate, key: Secret::new(key.serialize_pem()) })
     }
-}
-
-/// rcgen's default is P-384, which is much slower, and a cluster starts with thirty handshakes.
-fn new_key() -> Result<KeyPair> {
-    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
 fn params_of_authority(name: &str) -> CertificateParams {

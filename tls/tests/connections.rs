@@ -243,11 +243,3 @@ fn an_error_names_the_key_and_the_solution() {
     assert!(error(&auth).starts_with("ssl.truststore.location: is missing"));
     assert!(Path::new(&server).exists());
 }
-
-#[test]
-fn the_keys_of_local_clusters_are_p256() {
-    /// The identifier of the curve in a key's Base64.
-    const P256: &str = "CCqGSM49AwEH";
-    let pem = std::fs::read_to_string(Files::new().path("server.pem")).expect("it was written");
-    assert!(pem.contains(P256));
-}
