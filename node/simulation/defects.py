@@ -4,17 +4,17 @@
 usage: defects.py [--only NAME,NAME] [--minutes 10] [--built DIR] [--crashes]
 
 Each defects/NAME.patch brings one defect back if the variable KRAFT_DEFECT has its name, so one build has all of them.
-The crash explorer is asked first. If it finds nothing, the simulator runs seeds until one fails that succeeds without the
-defect, but not with --crashes. Prints for each: name, defect, seed, seconds, first line of the failure.
+The crash explorer is asked first, if it runs the patched code. If it finds nothing, the simulator runs seeds until one fails that succeeds without the
+defect, but not with --crashes. Prints the rows of docs/defects.md.
+Read each reason: a defect also changes the timing of a run, which can uncover another defect.
+--minutes are those of two idle cores: the script counts processor time, so other work on the machine changes little.
 Builds what is in git's index: "git add" your changes first. --built: a directory of cargo that has such a build already.
 """
 import argparse
 import itertools
 import os
-import re
 import shutil
 import subprocess
-import time
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 
@@ -22,8 +22,10 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 # Three times as many clusters as with the profile for tests.
 PROFILE = "simulation"
-# The others leave something out of the code themselves.
-CRASHES = ["--skip", "each_"]
+# The crash tests, by the beginnings of their names. The others leave something out of the code themselves.
+CRASHES = ["faults::a_broker", "faults::files", "no_crash_breaks", "faults::jobs", "faults::a_f", "no_crash_during"]
+# The code that they run.
+STORAGE = ["node/storage/", "node/src/supervisor/identity"]
 
 
 def build(target):
@@ -34,11 +36,11 @@ def build(target):
         copy.rename(before)
     subprocess.run(["git", "checkout-index", "-a", f"--prefix={copy}/"], cwd=ROOT, check=True)
     for patch in sorted((HERE / "defects").glob("*.patch")):
-        subprocess.run(["patch", "-p1", "-s", "-i", patch], cwd=copy, check=True)
+        subprocess.run(["patch", "-p1", "-s", "--fuzz=0", "--no-backup-if-mismatch", "-i", patch], cwd=copy, check=True)
     keep_times(copy, before)
     environment = os.environ | {"CARGO_TARGET_DIR": str(target)}
     # The program is built with the tests of its package.
-    command = ["cargo", "test", "--no-run", "--test", "crash", "--workspace", "--profile", PROFILE]
+    command = ["cargo", "test", "--no-run", "--test", "crash", "-p", "kraft-simulation", "--profile", PROFILE]
     subprocess.run(command, cwd=copy, env=environment, check=True)
 
 
@@ -57,9 +59,15 @@ def run(program, defect, *args):
     return done.returncode == 0, done.stdout
 
 
+def clock():
+    """The seconds that two cores need for all programs that have ended."""
+    times = os.times()
+    return (times.children_user + times.children_system) / 2
+
+
 def simulate(program, defect, seconds):
     """The first seed that fails because of the defect, and its output."""
-    end, seeds = time.time() + seconds, itertools.count()
+    end, seeds = clock() + seconds, itertools.count()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         begin = lambda: (lambda seed: pool.submit(lambda: (seed, run(program, defect, "--seed", str(seed)))))(next(seeds))
         running = {begin() for _ in range(os.cpu_count())}
@@ -69,29 +77,31 @@ def simulate(program, defect, seconds):
                 if not succeeds and run(program, "", "--seed", str(seed))[0]:
                     again = run(program, defect, "--seed", str(seed))[1]
                     return seed, output, again == output
-                if time.time() < end:
+                if clock() < end:
                     running.add(begin())
     return next(seeds), None, None
 
 
 def first_line(output):
-    lines = [line.strip() for line in output.decode(errors="replace").splitlines()]
-    # The crash explorer names the crash, and the simulator ends with the broken promise.
-    found = next((line for line in lines if re.match(r".*: (Kill|PowerFailure)", line)), lines[-1])
+    lines = [line.strip() for line in output.decode(errors="replace").splitlines() if line.strip()]
+    # A crash test ends with a panic, and the simulator ends with the broken promise.
+    panics = [after for line, after in zip(lines, lines[1:]) if " panicked at " in line]
+    found = panics[-1] if lines[-1].startswith("test result") else lines[-1]
     return found[:160].replace("|", "\\|")
 
 
 def judge(patch, simulation, crash, seconds):
-    name, what = patch.stem, patch.read_text().splitlines()[0].lstrip("# ")
-    began = time.time()
-    succeeds, output = run(crash, name, *CRASHES)
-    if not succeeds:
-        return f"| `{name}` | {what} | crash explorer | {time.time() - began:.0f} | {first_line(output)} |"
+    """The judge that finds the defect, and its reason."""
+    name = patch.stem
+    if any(f"+++ b/{path}" in patch.read_text() for path in STORAGE):
+        for tests in CRASHES:
+            succeeds, output = run(crash, name, tests)
+            if not succeeds:
+                return "crash explorer", first_line(output)
     seed, output, repeats = simulate(simulation, name, seconds) if seconds else (0, None, None)
-    if output is not None:
-        how = f"seed {seed}" + ("" if repeats else ", which does not repeat")
-        return f"| `{name}` | {what} | {how} | {time.time() - began:.0f} | {first_line(output)} |"
-    return f"| `{name}` | {what} | not found | {seconds:.0f} | {seed} seeds |"
+    if output is None:
+        return "not found", f"{seed} seeds"
+    return f"simulator, seed {seed}" + ("" if repeats else ", which does not repeat"), first_line(output)
 
 
 def main():
@@ -105,12 +115,17 @@ def main():
     if not options.built:
         build(target)
     crash = max((target / PROFILE / "deps").glob("crash-*[0-9a-f]"), key=lambda path: path.stat().st_mtime)
+    succeeds, output = run(crash, "", *CRASHES)
+    if not succeeds:
+        raise SystemExit(f"the crash tests fail without a defect:\n{output.decode(errors='replace')}")
     patches = [patch for patch in sorted((HERE / "defects").glob("*.patch")) if not patch.stem.startswith("0-")]
     seconds = 0 if options.crashes else options.minutes * 60
     wanted = [name for name in options.only.split(",") if name]
     for patch in patches:
         if not wanted or patch.stem in wanted:
-            print(judge(patch, target / PROFILE / "kraft-simulation", crash, seconds), flush=True)
+            began, what = clock(), patch.read_text().splitlines()[0].lstrip("# ")
+            found_by, reason = judge(patch, target / PROFILE / "kraft-simulation", crash, seconds)
+            print(f"| {what} `{patch.stem}` | {found_by} | {clock() - began:.0f} | {reason} |", flush=True)
 
 
 if __name__ == "__main__":

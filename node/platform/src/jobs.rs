@@ -11,10 +11,12 @@ use super::{is_replaced, replaced};
 pub fn spawn_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    match replaced(|platform| platform.begin_job()) {
+    match replaced(|platform| platform.job_delay()) {
         None => spawn_on_thread(work),
-        Some(begins) => tokio::spawn(async move {
-            let _job = begins.await;
+        Some(delay) => tokio::spawn(async move {
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
             work()
         }),
     }

@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 pub use connection::{Connection, Stream, connect, connect_to};
 pub use jobs::{spawn_blocking, spawn_thread};
@@ -26,8 +27,8 @@ pub trait Platform {
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Connection>>;
     /// Port 0 means that the platform chooses one.
     fn bind(&self, at: SocketAddr) -> io::Result<Arc<dyn Incoming>>;
-    /// Waits until some slow work may run. The work ends when the result is dropped.
-    fn begin_job(&self) -> Boxed<Box<dyn Send>>;
+    /// The time after which the next slow work runs.
+    fn job_delay(&self) -> Duration;
 }
 
 thread_local! {

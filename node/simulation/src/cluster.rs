@@ -1,16 +1,16 @@
 //! A cluster, the time of its faults, and its end.
 
 mod injection;
+mod progress;
 mod quiet;
+mod resources;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
 use fastrand::Rng;
-use kraft_model::NodeId;
 use kraft_node::actor::witness;
 
 use crate::disk::State;
@@ -25,10 +25,8 @@ use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
 
 const STEP: Duration = Duration::from_millis(1);
-/// In some runs the clients continue for this long after the faults.
-const CALM: Duration = Duration::from_secs(20);
-/// At the end of that time, no write may have waited longer than this.
-const PATIENCE: Duration = Duration::from_secs(8);
+/// The host of all clients.
+const CLIENTS: u8 = 100;
 
 /// The broken promise.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,17 +41,6 @@ impl std::fmt::Display for Failure {
 /// How often each thing has happened in a run.
 pub type Counts = BTreeMap<&'static str, u64>;
 
-/// The files that wait for their deletion.
-fn leftovers(disk: &State) -> BTreeSet<PathBuf> {
-    let is_left = |path: &PathBuf| {
-        let name = path.to_string_lossy();
-        // Logs without a partition are kept as they are.
-        let is_kept = name.contains("-stray");
-        !is_kept && [".deleted", "-delete", ".part"].iter().any(|end| name.ends_with(end))
-    };
-    disk.paths().into_iter().filter(is_left).collect()
-}
-
 struct Cluster {
     random: Rng,
     shape: Shape,
@@ -61,11 +48,14 @@ struct Cluster {
     counts: BTreeMap<Fault, u64>,
     network: Network,
     nodes: Vec<Node>,
-    clients: Process,
+    /// Until the end of the workload.
+    clients: Option<Process>,
     workload: Workload,
     judge: Rc<Judge>,
     /// Whether a log was deleted. Its broker has a reason to log errors.
     has_lost_log: bool,
+    /// The faults and the writes end after so many steps.
+    steps: Option<u64>,
 }
 
 impl Cluster {
@@ -76,14 +66,17 @@ impl Cluster {
         let mut random = Rng::with_seed(setup.random());
         tracing::info!(?shape, ?faults);
         let network = Network::new(random.fork());
-        let judge = Rc::new(Judge::new(shape.fetch_timeout));
-        let workload = Shared::new(Rc::clone(&judge));
+        if shape.is_crowded {
+            network.slow_down(address(*shape.brokers.start()));
+        }
+        let judge = Rc::new(Judge::new(shape.fetch_timeout, shape.flushes));
+        let workload = Shared::new(Rc::clone(&judge), shape.slowness);
         witness::show_to(Some(judge.clone()));
         let nodes = (1..=shape.nodes()).map(|id| Node::new(id, &shape, judge.clone())).collect();
         let brokers = shape.brokers.clone().map(|id| SocketAddr::new(address(id), 9092)).collect();
-        let work = workload::run(brokers, shape.is_dynamic, setup.clone(), Rc::clone(&workload));
-        let clients = Process::start(&network, address(100), State::new(), 0, work);
-        let clients = clients.expect("a runtime can be built");
+        let work = workload::run(brokers, shape.clone(), setup.clone(), Rc::clone(&workload));
+        let clients = Process::start(&network, address(CLIENTS), State::new(), 0, work);
+        let clients = Some(clients.expect("a runtime can be built"));
         let (counts, has_lost_log) = (BTreeMap::new(), false);
         Cluster {
             random,
@@ -96,6 +89,7 @@ impl Cluster {
             workload,
             judge,
             has_lost_log,
+            steps: setup.steps,
         }
     }
 
@@ -108,7 +102,10 @@ impl Cluster {
                 let run = node.run(&self.network);
                 run.map_err(|error| Failure(format!("node {id} has ended: {error}")))?;
             }
-            self.clients.run();
+            self.clients.iter_mut().for_each(Process::run);
+            if clock::elapsed().as_millis().is_multiple_of(16) {
+                self.judge_descriptors()?;
+            }
             self.judge_disks().map_err(Failure)?;
             let voter = self.judge.take_voter();
             if let Some(voter) = voter.filter(|_| self.faults.ambushes(&mut self.random)) {
@@ -127,6 +124,23 @@ impl Cluster {
         Ok(())
     }
 
+    /// Runs until `obstacle` finds nothing. If it still does after this time, the promise is broken.
+    fn wait_until(
+        &mut self,
+        promise: &str,
+        patience: Duration,
+        mut obstacle: impl FnMut(&mut Cluster) -> Option<String>,
+    ) -> Result<(), Failure> {
+        let end = clock::elapsed() + patience;
+        while let Some(found) = obstacle(self) {
+            if clock::elapsed() >= end {
+                return Err(Failure(format!("{promise}: {found}")));
+            }
+            self.run_for(Duration::from_millis(100))?;
+        }
+        Ok(())
+    }
+
     /// What has just been flushed survives a power failure.
     fn judge_disks(&mut self) -> Result<(), String> {
         for (id, is_first) in self.judge.take_flushed() {
@@ -136,7 +150,7 @@ impl Cluster {
                 let left = power::fail(&node.disk(), &mut self.random);
                 let found = power::open(left, node.config());
                 let found = found.map_err(|error| format!("{error} (node {id})"))?;
-                self.judge.would_find(id, &found, self.shape.flushes);
+                self.judge.would_find(id, &found);
             }
         }
         Ok(())
@@ -150,8 +164,12 @@ impl Cluster {
     fn suffer(&mut self) -> Result<(), Failure> {
         for _ in 0..self.faults.count {
             self.fault();
-            let pause = self.random.u64(0..=self.faults.pause);
-            self.run_for(Duration::from_millis(pause))?;
+            for _ in 0..self.random.u64(0..=self.faults.pause) {
+                if self.steps.is_some_and(|most| self.judge.steps() >= most) {
+                    return Ok(());
+                }
+                self.run_for(STEP)?;
+            }
             if self.faults.heals(&mut self.random) {
                 self.network.heal();
             }
@@ -166,86 +184,26 @@ impl Cluster {
         self.network.heal();
         self.network.end_slow_disks();
         self.nodes.iter().for_each(Node::mend_disk);
-        self.run_for(Duration::from_secs(2))?;
-        match self.random.u8(..8) {
-            0 | 5 => {
-                // A follower that must read all partitions from a slow disk needs some time for it.
-                if self.random.bool() && self.shape.longest_lag > Duration::from_secs(2) {
-                    self.nodes.iter().for_each(|node| self.network.slow_down(node.address));
-                }
-                self.run_for(CALM)?;
-                self.find_waiting_writer(PATIENCE, "without a fault")?;
-                self.network.end_slow_disks();
-            }
-            1 | 2 => self.silence_follower()?,
-            3 | 4 => self.keep_single_link()?,
-            _ => {}
+        match self.steps {
+            Some(steps) => self.complete_steps(steps)?,
+            None => self.try_progress()?,
         }
         self.workload.borrow_mut().is_over = true;
-        let restarts = if self.random.bool() { self.random.usize(1..20) } else { 0 };
+        let restarts =
+            if self.random.bool() && self.steps.is_none() { self.random.usize(1..20) } else { 0 };
         for tenth in 0..600 {
             self.run_for(Duration::from_millis(100))?;
             if tenth < restarts && self.random.u8(..4) == 0 {
                 self.restart_idle_node();
             }
             if self.workload.borrow().is_judged {
-                self.wait_for_deletions()?;
+                self.end_clients()?;
                 self.wait_for_compaction()?;
+                self.wait_for_deletions()?;
                 return self.compare_replicas();
             }
         }
         Err(Failure("the cluster recovers when the faults end: after 60 s clients wait".to_owned()))
-    }
-
-    /// L1: writes wait for a follower that does not fetch only until it has left the ISR.
-    fn silence_follower(&mut self) -> Result<(), Failure> {
-        for _ in 0..200 {
-            if self.judge.is_whole() {
-                break;
-            }
-            self.run_for(Duration::from_millis(100))?;
-        }
-        // Both of them reach the leader of the quorum, which therefore has no reason to fence them.
-        let leader = self.judge.leader();
-        let is_other = |id: &u8| leader != Some(NodeId((*id).into()));
-        let mut others: Vec<u8> = self.shape.brokers.clone().filter(is_other).collect();
-        self.random.shuffle(&mut others);
-        let [one, other, ..] = others[..] else { return Ok(()) };
-        tracing::info!(one, other, "do not fetch from each other");
-        self.network.cut(address(one), address(other));
-        self.network.cut(address(other), address(one));
-        let patience = 3 * self.shape.longest_lag + Duration::from_secs(3);
-        self.run_for(patience + Duration::from_millis(500))?;
-        self.find_waiting_writer(patience, "while one follower is silent")?;
-        self.network.heal();
-        Ok(())
-    }
-
-    fn find_waiting_writer(&self, patience: Duration, when: &str) -> Result<(), Failure> {
-        let (now, workload) = (clock::elapsed(), self.workload.borrow());
-        match workload.waiting.iter().find(|(_, since)| now - **since > patience) {
-            Some((partition, since)) => Err(Failure(format!(
-                "a write is acknowledged in time {when}: partition {partition} waits since {since:?}"
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    /// What is not needed any more is deleted, also after crashes.
-    fn wait_for_deletions(&mut self) -> Result<(), Failure> {
-        let all = self.nodes.iter().map(|node| leftovers(&node.disk()));
-        let mut left: Vec<BTreeSet<PathBuf>> = all.collect();
-        for _ in 0..60 {
-            if left.iter().all(BTreeSet::is_empty) {
-                return Ok(());
-            }
-            self.run_for(Duration::from_millis(250))?;
-            for (node, left) in self.nodes.iter().zip(&mut left) {
-                let now = leftovers(&node.disk());
-                left.retain(|path| now.contains(path));
-            }
-        }
-        Err(Failure(format!("these files stay for ever: {left:?}")))
     }
 
     fn compare_replicas(&self) -> Result<(), Failure> {
@@ -255,7 +213,7 @@ impl Cluster {
             replicas::compare(&disks, &format!("{TOPIC}-{partition}")).map_err(Failure)?;
         }
         let history = &self.workload.borrow().history;
-        match (0..PARTITIONS).find(|partition| !history.has_acknowledged(*partition)) {
+        match (0..PARTITIONS).find(|partition| history.acknowledged_in(*partition) == 0) {
             Some(partition) => Err(Failure(format!("partition {partition} has accepted nothing"))),
             None => Ok(()),
         }

@@ -37,6 +37,8 @@ faults! {
     BadDisk = "failed fsyncs",
     LostLog = "lost logs",
     SlowDisk = "slow disks",
+    /// A disk completes no flush for a while.
+    StalledDisk = "stalled disks",
     /// Nothing passes between two nodes.
     Cut = "cuts",
     /// Nothing passes in one direction.

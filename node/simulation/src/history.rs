@@ -43,8 +43,8 @@ impl History {
         self.acknowledged.extend(values);
     }
 
-    pub fn has_acknowledged(&self, partition: i32) -> bool {
-        self.acknowledged.iter().any(|value| self.sent.get(value) == Some(&partition))
+    pub fn acknowledged_in(&self, partition: i32) -> usize {
+        self.acknowledged.iter().filter(|value| self.sent.get(value) == Some(&partition)).count()
     }
 
     pub fn acknowledged(&self) -> usize {

@@ -17,7 +17,7 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 
-use clusters::{on_threads, start};
+use clusters::{arguments, on_threads, start};
 use swarm::Swarm;
 use totals::Totals;
 
@@ -36,6 +36,9 @@ struct Args {
     /// At most so many faults.
     #[arg(long, requires = "seed")]
     faults: Option<usize>,
+    /// End the faults and the writes of a cluster after so many steps of its state machines.
+    #[arg(long)]
+    steps: Option<u64>,
     /// Leave out these clients and kinds of faults.
     #[arg(long, requires = "seed", value_delimiter = ',')]
     without: Vec<String>,
@@ -57,10 +60,9 @@ struct Args {
 }
 
 impl Args {
-    fn setup(&self) -> Option<Setup> {
+    fn setup(&self, seed: u64) -> Setup {
         let without = self.without.iter().cloned().collect();
-        let (luck, faults) = (self.luck, self.faults);
-        self.seed.map(|seed| Setup { seed, luck, faults, without })
+        Setup { seed, luck: self.luck, faults: self.faults, steps: self.steps, without }
     }
 }
 
@@ -98,7 +100,7 @@ fn main() -> ExitCode {
         eprintln!("a run has no part '{part}', only: {}", kraft_simulation::parts().join(", "));
         return ExitCode::FAILURE;
     }
-    match (args.setup(), &bugs[..]) {
+    match (args.seed.map(|seed| args.setup(seed)), &bugs[..]) {
         (Some(setup), [] | [_]) if args.shrink => shrink::run(setup, bugs.first().copied()),
         (Some(setup), [] | [_]) => one(setup, bugs.first().copied()),
         (None, [] | [_]) if args.report.is_none() => many(&args, bugs.first().copied()),
@@ -137,9 +139,10 @@ fn many(args: &Args, bug: Option<Bug>) -> ExitCode {
             if is_last || end.is_some_and(|end| Instant::now() >= end) {
                 return;
             }
-            let run = start(&Setup::of(seed), bug);
-            totals.add(seed, &run);
-            swarm.note(seed, &build, &run);
+            let setup = args.setup(seed);
+            let (run, options) = (start(&setup, bug), arguments(&setup, bug).join(" "));
+            totals.add(&options, &run);
+            swarm.note(&options, &build, &run);
         }
     });
     println!("{totals}");

@@ -3,7 +3,7 @@
 mod pipe;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::future::{pending, poll_fn};
+use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use kraft_platform::{Boxed, Connection, Incoming, Platform};
-use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use crate::clock;
@@ -34,6 +33,8 @@ struct State {
     silent: BTreeSet<IpAddr>,
     /// Computers with slow disks.
     slow: BTreeSet<IpAddr>,
+    /// Disks that complete nothing before this time.
+    stalled: BTreeMap<IpAddr, Duration>,
     /// The open ends of connections, and the computers that have them.
     ends: BTreeMap<u64, (IpAddr, Pipes)>,
     next_end: u64,
@@ -55,6 +56,7 @@ impl Network {
             blocked: BTreeSet::new(),
             silent: BTreeSet::new(),
             slow: BTreeSet::new(),
+            stalled: BTreeMap::new(),
             ends: BTreeMap::new(),
             next_end: 0,
             orphans: Vec::new(),
@@ -69,7 +71,7 @@ impl Network {
 
     /// The computer at this address, as its processes see it.
     pub fn computer(&self, address: IpAddr) -> Computer {
-        Computer { network: self.clone(), address, jobs: Arc::new(Semaphore::new(1)) }
+        Computer { network: self.clone(), address }
     }
 
     /// Cuts one direction.
@@ -89,6 +91,21 @@ impl Network {
     /// The computer's disk is slow from now on.
     pub fn slow_down(&self, address: IpAddr) {
         self.lock().slow.insert(address);
+    }
+
+    /// The computer's disk completes no job before this time.
+    pub fn stall(&self, address: IpAddr, until: Duration) {
+        self.lock().stalled.insert(address, until);
+    }
+
+    /// The connections for which the process on this computer has a descriptor: all, or those with `other`.
+    pub fn sockets(&self, address: IpAddr, other: Option<IpAddr>) -> usize {
+        let state = self.lock();
+        let own = state.ends.values().filter(|(owner, _)| *owner == address);
+        let open = own.filter(|(_, pipes)| other.is_none_or(|other| pipes.lead_to(other))).count();
+        let listeners = state.listeners.iter().filter(|(at, _)| at.ip() == address);
+        let backlogs = listeners.filter_map(|(_, backlog)| backlog.upgrade());
+        open.saturating_sub(backlogs.map(|backlog| backlog.waiting(other)).sum())
     }
 
     /// The connections between these computers break, and what is on its way gets lost.
@@ -232,8 +249,6 @@ impl State {
 pub struct Computer {
     network: Network,
     address: IpAddr,
-    /// Slow work runs in its order.
-    jobs: Arc<Semaphore>,
 }
 
 impl Computer {
@@ -280,24 +295,15 @@ impl Platform for Computer {
         Ok(backlog)
     }
 
-    fn begin_job(&self) -> Boxed<Box<dyn Send>> {
-        let (jobs, network) = (Arc::clone(&self.jobs), self.network.clone());
-        let address = self.address;
-        Box::pin(async move {
-            let Ok(turn) = jobs.acquire_owned().await else { return pending().await };
-            let time = {
-                let mut state = network.lock();
-                let is_long = state.slow.contains(&address) || state.random.u8(..) < 8;
-                let most = if is_long { 100 } else { 2 };
-                let time = Duration::from_millis(state.random.u64(0..=most));
-                state.expect(address, time);
-                time
-            };
-            if !time.is_zero() {
-                sleep(time).await;
-            }
-            Box::new(turn) as Box<dyn Send>
-        })
+    /// Each job has a thread of its own, so it may overtake earlier ones.
+    fn job_delay(&self) -> Duration {
+        let mut state = self.network.lock();
+        let is_long = state.slow.contains(&self.address) || state.random.u8(..) < 8;
+        let time = Duration::from_millis(state.random.u64(0..=if is_long { 100 } else { 2 }));
+        let resumes = state.stalled.get(&self.address).copied().unwrap_or_default();
+        let time = time + resumes.saturating_sub(clock::elapsed());
+        state.expect(self.address, time);
+        time
     }
 }
 
@@ -315,6 +321,12 @@ struct Waiting {
 }
 
 impl Backlog {
+    /// The number of connections: all, or those from this computer.
+    fn waiting(&self, from: Option<IpAddr>) -> usize {
+        let connections = &self.state.lock().unwrap().connections;
+        connections.iter().filter(|(_, peer)| from.is_none_or(|from| peer.ip() == from)).count()
+    }
+
     /// Nobody will accept these connections.
     fn refuse(&self) {
         let refused = std::mem::take(&mut self.state.lock().unwrap().connections);

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::net::IpAddr;
 use std::path::Path;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_model::NodeId;
@@ -24,6 +23,9 @@ use crate::shape::{HOME, Shape, address};
 /// The time in which an operator mends a disk.
 const DISK_REPLACED: Duration = Duration::from_millis(500);
 
+/// The limit of a process's file descriptors. It is low, so that small clusters can reach it.
+pub const DESCRIPTORS: usize = 512;
+
 /// How a node's process has ended.
 type Ended = Rc<RefCell<Option<Result<(), NodeError>>>>;
 
@@ -32,7 +34,7 @@ pub struct Node {
     pub address: IpAddr,
     /// Names the node in the log.
     span: tracing::Span,
-    config: Arc<NodeConfig>,
+    config: NodeConfig,
     judge: Rc<Judge>,
     /// While no process runs.
     disk: State,
@@ -57,7 +59,7 @@ impl Node {
     pub fn new(id: u8, shape: &Shape, judge: Rc<Judge>) -> Node {
         let (disk, address) = (Disk::insert(State::new()), address(id));
         shape.format(id).expect("the disk is empty");
-        let (config, disk) = (Arc::new(shape.config(id)), disk.state());
+        let (config, disk) = (shape.config(id), disk.state());
         let (running, starts_at, had_faulty_disk) = (None, Duration::ZERO, false);
         let span = tracing::error_span!("node", id);
         Node { id, address, span, config, judge, disk, running, starts_at, had_faulty_disk }
@@ -102,9 +104,9 @@ impl Node {
         network.wake(self.address);
         let (stop, stops) = unbounded_channel();
         let ended = Ended::default();
-        let (config, result) = (Arc::clone(&self.config), Rc::clone(&ended));
+        let (config, result) = (self.config.clone(), Rc::clone(&ended));
         let main = async move {
-            let (descriptors, threads) = (Descriptors::of(10_000), Threads::default());
+            let (descriptors, threads) = (Descriptors::of(DESCRIPTORS), Threads::default());
             let end = live(config, descriptors, threads, Box::new(|| ()), stops).await;
             *result.borrow_mut() = Some(end);
         };
@@ -236,6 +238,10 @@ impl Node {
             running.resumes_at = resumes_at;
             self.judge.paused(NodeId(self.id.into()), resumes_at);
         }
+    }
+
+    pub fn open_files(&self) -> usize {
+        self.running.as_ref().map_or(0, |running| running.process.device().open_files())
     }
 
     pub fn config(&self) -> &NodeConfig {

@@ -19,7 +19,7 @@ use crate::network::{Computer, Network};
 const LONGEST_STEP: Duration = Duration::from_millis(10);
 
 /// Without news a process only has timers, and gets a turn after this time.
-const IDLE: Duration = Duration::from_millis(5);
+const IDLE: Duration = Duration::from_millis(10);
 
 /// The threads of a process exchange messages for this long after news from outside.
 const BUSY: Duration = Duration::from_millis(3);

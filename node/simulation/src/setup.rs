@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-/// A run. Without a `--shrink` it has nothing but a seed.
+/// A run. Most have nothing but a seed.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Setup {
     pub seed: u64,
@@ -10,6 +10,8 @@ pub struct Setup {
     pub luck: u64,
     /// At most so many faults.
     pub faults: Option<usize>,
+    /// The faults and the writes end after so many steps of the machines. Then the cluster is healed and judged.
+    pub steps: Option<u64>,
     /// Parts that do not happen, by their names.
     pub without: BTreeSet<String>,
 }

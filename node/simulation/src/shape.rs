@@ -34,6 +34,10 @@ pub struct Shape {
     pub fetch_timeout: Duration,
     /// `replica.lag.time.max.ms`
     pub longest_lag: Duration,
+    /// Many busy logs compete for few open files, and at first one broker has a slow disk.
+    pub is_crowded: bool,
+    /// The writers rest this many times as long as in the busiest clusters.
+    pub slowness: u64,
     /// More lines of the configuration.
     limits: Vec<String>,
 }
@@ -52,8 +56,22 @@ impl Shape {
         let flushes = random.u8(..3) == 0;
         let fetch_timeout = Duration::from_millis(random.u64(300..2_000));
         let longest_lag = Duration::from_millis(random.u64(500..3_000));
-        let limits = [times(random, fetch_timeout, longest_lag), limits(random)].concat();
-        Shape { controllers, brokers, is_dynamic, flushes, fetch_timeout, longest_lag, limits }
+        let is_crowded = random.u8(..6) == 0 && setup.has("crowded topic");
+        let limits =
+            [times(random, fetch_timeout, longest_lag), limits(random, is_crowded)].concat();
+        // A quiet cluster would need a long time for its steps.
+        let slowness = random.choice([1, 3, 10]).filter(|_| setup.steps.is_none()).unwrap_or(1);
+        Shape {
+            controllers,
+            brokers,
+            is_dynamic,
+            flushes,
+            fetch_timeout,
+            longest_lag,
+            is_crowded,
+            slowness,
+            limits,
+        }
     }
 
     pub fn config(&self, id: u8) -> NodeConfig {
@@ -140,7 +158,7 @@ fn times(random: &mut Rng, fetch_timeout: Duration, longest_lag: Duration) -> Ve
 }
 
 /// Segments, snapshots, checkpoints and deletions that come every few hundred records.
-fn limits(random: &mut Rng) -> Vec<String> {
+fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
     let mut limits = Vec::new();
     let mut set = |key: &str, value: u64| limits.push(line(key, value));
     set("num.io.threads", random.u64(1..=3));
@@ -148,12 +166,12 @@ fn limits(random: &mut Rng) -> Vec<String> {
     set("log.index.interval.bytes", random.choice([0, 200, 4_096]).unwrap_or(0));
     set("log.retention.check.interval.ms", random.u64(100..3_000));
     set("log.cleaner.backoff.ms", random.u64(50..1_000));
-    set("replica.high.watermark.checkpoint.interval.ms", random.u64(50..3_000));
+    set("replica.high.watermark.checkpoint.interval.ms", random.u64(50..100) << random.u8(..7));
     set("metadata.log.max.record.bytes.between.snapshots", random.u64(500..50_000));
     set("offsets.topic.num.partitions", random.u64(1..=4));
     set("transaction.state.log.num.partitions", random.u64(1..=2));
     set("default.replication.factor", 3);
-    if random.u8(..3) == 0 {
+    if random.u8(..4) == 0 || is_crowded {
         set("open.files", random.u64(16..24));
     }
     if random.u8(..4) == 0 {

@@ -38,12 +38,12 @@ impl Swarm {
     }
 
     /// Keeps the result of a cluster, if it has failed.
-    pub fn note(&self, seed: u64, build: &str, run: &Output) {
+    pub fn note(&self, options: &str, build: &str, run: &Output) {
         let Some(path) = self.keep.as_deref().filter(|_| !run.status.success()) else { return };
         // If the program itself has crashed, the reason is in its errors.
         let outputs = [&run.stdout, &run.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         let reason = outputs.iter().flat_map(|text| text.lines()).next().unwrap_or_default();
-        if let Err(error) = append(path, &format!("--seed {seed}\tbuild {build}\t{reason}\n")) {
+        if let Err(error) = append(path, &format!("{options}\tbuild {build}\t{reason}\n")) {
             eprintln!("{}: {error}", path.display());
         }
     }

@@ -54,7 +54,8 @@ impl Totals {
         self.lock().failures > 0
     }
 
-    pub fn add(&self, seed: u64, run: &Output) {
+    /// `options` repeat the run.
+    pub fn add(&self, options: &str, run: &Output) {
         let (text, mut state) = (String::from_utf8_lossy(&run.stdout), self.lock());
         state.clusters += 1;
         if run.status.success() {
@@ -64,7 +65,7 @@ impl Totals {
         } else {
             state.failures += 1;
             let panic = String::from_utf8_lossy(&run.stderr);
-            println!("--seed {seed}: {}{}", text.trim_end(), panic.trim_end());
+            println!("{options}: {}{}", text.trim_end(), panic.trim_end());
         }
         let is_due = state.shown.elapsed() > Duration::from_secs(10);
         if is_due {

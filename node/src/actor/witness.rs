@@ -49,6 +49,9 @@ pub trait Witness {
     fn groups_event(&self, partition: TopicPartition, event: &group::Event);
 
     fn groups(&self, partition: TopicPartition, coordinator: &GroupCoordinator);
+
+    /// A broker begins to serve its listeners. `memory` returns the bytes that its clients have reserved.
+    fn listens(&self, broker: NodeId, memory: Box<dyn Fn() -> usize>);
 }
 
 thread_local! {

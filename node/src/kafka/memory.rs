@@ -67,6 +67,12 @@ impl Memory {
         budgets.into_iter().any(|budget| budget.is_short())
     }
 
+    /// The bytes that are reserved now.
+    pub fn taken(&self) -> usize {
+        let budgets = [&self.requests, &self.answers, &self.waiting, &self.last, &self.controller];
+        budgets.into_iter().map(|budget| budget.all() - budget.free()).sum()
+    }
+
     /// For a request of which nothing has arrived yet.
     pub fn request(&self) -> RequestMemory {
         RequestMemory { own: self.requests.nothing(), last: None, controller: None }

@@ -25,9 +25,8 @@ use crate::storage::ensure_free_space;
 const BLOCKING_THREADS: usize = 8;
 
 /// Runs a node until it stops. Remaining tasks end with the process.
-pub fn run(mut config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
+pub fn run(config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
     let descriptors = Descriptors::claim();
-    config.open_files = config.open_files.min(descriptors.logs);
     watchdog::guard(move |threads| {
         let system = System::with_tokio_rt(|| {
             tokio::runtime::Builder::new_current_thread()
@@ -38,7 +37,7 @@ pub fn run(mut config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
         });
         system.block_on(async {
             let orders = follow_signals().map_err(NodeError::Runtime)?;
-            live(Arc::new(config), descriptors, threads, on_ready, orders).await
+            live(config, descriptors, threads, on_ready, orders).await
         })
     })
 }
@@ -46,12 +45,14 @@ pub fn run(mut config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
 /// Runs a node on this thread's actix system until it stops. The first order to stop lets it move
 /// its leaderships first, the second one ends it at once.
 pub async fn live(
-    config: Arc<NodeConfig>,
+    mut config: NodeConfig,
     descriptors: Descriptors,
     threads: Threads,
     on_ready: OnReady,
     mut orders_to_stop: UnboundedReceiver<()>,
 ) -> Result<(), NodeError> {
+    config.open_files = config.open_files.min(descriptors.logs);
+    let config = Arc::new(config);
     let identity = take_directories(&config)?;
     let (stop, mut stops) = mpsc::unbounded_channel();
     let (node, broker) = tokio::select! {

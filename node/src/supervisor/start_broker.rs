@@ -24,6 +24,7 @@ use super::{NodeError, Stop};
 use crate::actor::controller_client::ControllerClient;
 use crate::actor::lifecycle::Lifecycle;
 use crate::actor::shard::{Dependencies, Partitions, ShardThreads};
+use crate::actor::witness;
 use crate::audit::Audit;
 use crate::config::NodeConfig;
 use crate::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
@@ -206,6 +207,10 @@ impl Service {
     fn serve(self, bound: Vec<Bound>, workers: &[Worker]) -> Result<(), NodeError> {
         // All listeners and threads share one budget for the memory of requests.
         let limits = ConnectionLimits::of(&self.backend.config);
+        witness::with(|witness| {
+            let memory = limits.memory.clone();
+            witness.listens(self.backend.config.node_id, Box::new(move || memory.taken()));
+        });
         let failures = FailedLogins::new(self.backend.config.failed_login_delay);
         for Bound { endpoint: at, socket } in bound {
             let settings = self.backend.config.sasl.get(&at.listener).cloned();

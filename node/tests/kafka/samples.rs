@@ -1,8 +1,8 @@
 //! Requests of every API in each supported version. Most are generated from their API's schema. If
 //! a test needs certain values, there is a separate sample.
 
-use bytes::{BufMut, Bytes, BytesMut};
-use kraft_node::kafka::{Api, Field, FieldKind, Row, TABLE, Visitor, decode};
+use bytes::Bytes;
+use kraft_node::kafka::{Api, Row, TABLE, Values, Visitor, decode};
 use proto_kafka::messages::*;
 use proto_kafka::protocol::{Request, StrBytes};
 
@@ -45,10 +45,7 @@ pub fn every_version(visit: &mut impl Visit) {
 
 /// The body of a request that is generated from its schema.
 pub fn filled(api: &Row, version: i16) -> Bytes {
-    let flexible = version >= api.schema.flexible_from;
-    let mut filling = Filling { version, flexible, out: BytesMut::new() };
-    filling.fields(api.schema.fields);
-    filling.out.freeze()
+    api.schema.generate(version, &mut Filling)
 }
 
 fn samples<R: Sample>(visit: &mut impl Visit) {
@@ -68,56 +65,23 @@ impl<V: Visit> Visitor for Made<'_, V> {
 
 /// A body without missing parts: each array has one element, each text is [`TOPIC`], and each
 /// number is 2, which is the resource type of topics and the number of an existing partition.
-struct Filling {
-    version: i16,
-    flexible: bool,
-    out: BytesMut,
-}
+struct Filling;
 
-impl Filling {
-    fn fields(&mut self, fields: &[Field]) {
-        let version = self.version;
-        fields.iter().filter(|it| it.is_in(version)).for_each(|it| self.value(it.kind));
-        if self.flexible {
-            // No tagged fields.
-            self.out.put_u8(0);
-        }
+impl Values for Filling {
+    fn number(&mut self, _: usize) -> i128 {
+        2
     }
 
-    fn value(&mut self, kind: FieldKind) {
-        match kind {
-            FieldKind::Fixed(size) => {
-                self.out.put_bytes(0, size - 1);
-                self.out.put_u8(2);
-            }
-            FieldKind::Text if !self.flexible => {
-                self.out.put_i16(TOPIC.len() as i16);
-                self.out.put_slice(TOPIC.as_bytes());
-            }
-            FieldKind::Text | FieldKind::Bytes => {
-                self.length(TOPIC.len());
-                self.out.put_slice(TOPIC.as_bytes());
-            }
-            FieldKind::Values(of) => {
-                self.length(1);
-                self.value(of.kind);
-            }
-            FieldKind::Structs(fields) => {
-                self.length(1);
-                self.fields(fields);
-            }
-            FieldKind::Optional(fields) => {
-                self.out.put_u8(1);
-                self.fields(fields);
-            }
-        }
+    fn text(&mut self) -> Option<String> {
+        Some(TOPIC.to_owned())
     }
 
-    fn length(&mut self, length: usize) {
-        match self.flexible {
-            true => self.out.put_u8(length as u8 + 1),
-            false => self.out.put_i32(length as i32),
-        }
+    fn bytes(&mut self) -> Option<Bytes> {
+        Some(Bytes::from(TOPIC))
+    }
+
+    fn count(&mut self) -> Option<usize> {
+        Some(1)
     }
 }
 

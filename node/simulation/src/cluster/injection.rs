@@ -12,7 +12,7 @@ use crate::shape::address;
 
 impl Cluster {
     /// The time at which a process starts again.
-    fn later(&mut self) -> Duration {
+    pub(super) fn later(&mut self) -> Duration {
         clock::elapsed() + Duration::from_millis(self.random.u64(0..=self.faults.downtime))
     }
 
@@ -93,6 +93,7 @@ impl Cluster {
                 self.has_lost_log |= lost.expect("the disk works otherwise");
             }
             Fault::SlowDisk => network.slow_down(here),
+            Fault::StalledDisk => network.stall(here, back),
             Fault::Cut if here != other => {
                 network.cut(here, other);
                 network.cut(other, here);

@@ -72,6 +72,10 @@ impl Content {
         self.sizes = vec![(0, self.bytes.len())];
     }
 
+    pub fn is_synced(&self) -> bool {
+        self.blocks.is_empty() && self.sizes.len() == 1
+    }
+
     /// The disk returns something else than was written to it.
     pub fn rot(&mut self, part: Range<usize>, is_erased: bool) {
         match is_erased {

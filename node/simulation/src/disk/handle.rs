@@ -5,16 +5,29 @@ use std::panic::Location;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use kraft_storage::fs::{self, OpenFile, Status};
+use kraft_storage::fs::{OpenFile, Status};
 
 use super::content::Content;
 use super::state::Inode;
 use super::{Disk, Missing};
 
 pub struct Handle {
-    pub disk: Disk,
-    pub inode: Inode,
-    pub path: PathBuf,
+    disk: Disk,
+    inode: Inode,
+    path: PathBuf,
+}
+
+impl Handle {
+    pub fn open(disk: &Disk, inode: Inode, path: PathBuf) -> Handle {
+        disk.lock().open_files += 1;
+        Handle { disk: disk.clone(), inode, path }
+    }
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        self.disk.lock().open_files -= 1;
+    }
 }
 
 impl std::fmt::Debug for Handle {
@@ -82,8 +95,9 @@ impl OpenFile for Handle {
     fn sync(&self, place: &'static Location<'static>) -> io::Result<()> {
         let _operation = self.disk.operate();
         let is_recorded = self.disk.lock().moments.is_some();
+        let is_dir = self.disk.lock().state.is_dir(self.inode);
         if is_recorded {
-            let kind = if fs::is_dir(&self.path) { "the directory" } else { "the file" };
+            let kind = if is_dir { "the directory" } else { "the file" };
             let site = format!("{}, {kind}", source(place));
             let mut inner = self.disk.lock();
             let is_missing = matches!(&inner.missing, Missing::Sync(missing) if *missing == site);
@@ -92,12 +106,12 @@ impl OpenFile for Handle {
                 return Ok(());
             }
         }
-        if !fs::is_dir(&self.path) {
+        if !is_dir {
             self.disk.take_sync(self.inode)?;
         }
         let shown = || format!("an fsync of {}", self.path.display());
         self.disk.change(shown, |state| {
-            if state.is_dir(self.inode) {
+            if is_dir {
                 state.sync_names(self.inode);
                 return Ok(());
             }

@@ -70,6 +70,7 @@ struct Inner {
     /// What is left of the file whose fsync has failed: the kernel has dropped the rest.
     dropped: Option<(Inode, Content)>,
     pause: Option<Pause>,
+    open_files: usize,
 }
 
 #[derive(Clone)]
@@ -90,6 +91,7 @@ impl Disk {
             has_failed: false,
             dropped: None,
             pause: None,
+            open_files: 0,
         };
         let disk = Disk(Arc::new(Mutex::new(inner)));
         fs::replace(Some(Rc::new(disk.clone())));
@@ -102,6 +104,10 @@ impl Disk {
 
     pub fn state(&self) -> State {
         self.lock().state.clone()
+    }
+
+    pub fn open_files(&self) -> usize {
+        self.lock().open_files
     }
 
     /// The disk has changed while processes use it.
@@ -242,13 +248,12 @@ impl FileSystem for Disk {
                 inode
             }
         };
-        let handle = Handle { disk: self.clone(), inode, path: path.to_owned() };
-        Ok(File::Other(Box::new(handle)))
+        Ok(File::Other(Box::new(Handle::open(self, inode, path.to_owned()))))
     }
 
     fn status(&self, path: &Path) -> io::Result<Status> {
         let inode = self.lock().state.find(path)?;
-        Handle { disk: self.clone(), inode, path: PathBuf::new() }.status()
+        Handle::open(self, inode, PathBuf::new()).status()
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {

@@ -167,8 +167,12 @@ impl State {
         let (mut names, last) = (self.synced.clone(), pick(self.time as usize + 1) as u64);
         let written = self.journal.iter().take_while(|(time, _)| *time <= last);
         written.for_each(|(_, change)| apply(&mut names, change));
-        let survivors =
-            self.files.iter().map(|(id, file)| (*id, Arc::new(file.survivor(last, pick))));
+        let inodes = reachable(&names);
+        names.retain(|dir, _| inodes.contains(dir));
+        let survivors = inodes.iter().filter_map(|id| match self.files.get(id)? {
+            file if file.is_synced() => Some((*id, Arc::clone(file))),
+            file => Some((*id, Arc::new(file.survivor(last, pick)))),
+        });
         let (files, journal) = (survivors.collect(), Vec::new());
         let (synced, next, boots) = (names.clone(), self.next, self.boots);
         State { files, names, synced, journal, next, boots, time: 0 }.boot()
@@ -191,6 +195,16 @@ impl State {
         }
         paths
     }
+}
+
+/// The directories and files that have a path.
+fn reachable(names: &Names) -> BTreeSet<Inode> {
+    let (mut found, mut next) = (Vec::new(), vec![ROOT]);
+    while let Some(inode) = next.pop() {
+        found.push(inode);
+        next.extend(names.get(&inode).into_iter().flat_map(|entries| entries.values()));
+    }
+    found.into_iter().collect()
 }
 
 fn apply(names: &mut Names, change: &Change) {

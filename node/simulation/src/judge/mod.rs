@@ -14,6 +14,7 @@ mod metadata;
 mod quorum;
 mod readers;
 mod replicas;
+mod turns;
 mod verdict;
 mod voters;
 mod votes;
@@ -23,6 +24,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_model::group::{self, GroupCoordinator};
+use kraft_model::log::Log;
 use kraft_model::metadata::{Controller, Image, Record};
 use kraft_model::raft::{self, Message, Quorum, RaftLog};
 use kraft_model::replica::{self, Replica};
@@ -42,6 +44,7 @@ use quorum::Elections;
 pub use readers::Reader;
 use readers::Readers;
 use replicas::Replicas;
+use turns::Turns;
 use verdict::{Verdict, Violation};
 
 pub use durable::Found;
@@ -50,6 +53,8 @@ pub use layout::Layout;
 pub struct Judge {
     /// The longest time for which a leader of the quorum leads without a majority.
     patience: Duration,
+    /// Whether acknowledgements wait for the disk.
+    flushes: bool,
     state: RefCell<State>,
 }
 
@@ -65,6 +70,9 @@ struct State {
     replicas: Replicas,
     groups: Groups,
     readers: Readers,
+    turns: Turns,
+    /// Returns the bytes that the clients of each broker have reserved.
+    memory: BTreeMap<NodeId, Box<dyn Fn() -> usize>>,
     broken: Option<Violation>,
     steps: u64,
     /// The node that has just voted for another one.
@@ -73,11 +81,11 @@ struct State {
 
 impl Judge {
     /// `fetch_timeout`: that of the quorum.
-    pub fn new(fetch_timeout: Duration) -> Judge {
+    pub fn new(fetch_timeout: Duration, flushes: bool) -> Judge {
         // Q9: half of the voters may have fetched just after the leader's timer began, and its next timer is as
         // long. Each takes one and a half times the fetch timeout.
         let patience = 3 * fetch_timeout + Duration::from_millis(500);
-        Judge { patience, state: RefCell::default() }
+        Judge { patience, flushes, state: RefCell::default() }
     }
 
     /// The first broken promise. Some are broken when nothing happens for a while.
@@ -89,6 +97,11 @@ impl Judge {
     /// The steps of all state machines.
     pub fn steps(&self) -> u64 {
         self.state.borrow().steps
+    }
+
+    /// The bytes that the clients of this broker have reserved.
+    pub fn reserved_memory(&self, broker: NodeId) -> usize {
+        self.state.borrow().memory.get(&broker).map_or(0, |taken| taken())
     }
 
     /// The leader of the quorum, as far as it has one.
@@ -154,6 +167,8 @@ impl Judge {
         state.metadata.ended(node);
         state.data.ended(node);
         state.replicas.ended(node);
+        state.turns.ended(node);
+        state.memory.remove(&node);
     }
 
     /// The process of this node is paused until then.
@@ -177,9 +192,9 @@ impl Judge {
         self.state.borrow_mut().durable.take_news()
     }
 
-    /// A process of this node would find these logs after a power failure. `flushes`: whether acknowledgements
-    /// wait for the disk.
-    pub fn would_find(&self, node: NodeId, found: &Found, flushes: bool) {
+    /// A process of this node would find these logs after a power failure.
+    pub fn would_find(&self, node: NodeId, found: &Found) {
+        let flushes = self.flushes;
         self.judge(|state| state.durable.judge(&state.metadata, &state.data, node, found, flushes));
     }
 
@@ -259,6 +274,7 @@ impl Witness for Judge {
         log: &PartitionLog,
         event: &replica::Event<Records>,
     ) {
+        self.judge(|state| state.turns.before_step(place, log.end(), event));
         self.judge(|state| match state.replicas.handles(place, replica, log, event) {
             Some(accepted) => state.metadata.accepted(&accepted),
             None => Ok(()),
@@ -273,6 +289,9 @@ impl Witness for Judge {
     ) {
         self.judge_step(|state| {
             state.replicas.judge(&state.metadata, place, replica, log)?;
+            if self.flushes {
+                state.turns.after_step(place, log.end());
+            }
             state.durable.note(&state.metadata, place, replica, log);
             state.data.judge(&state.metadata, place, replica, log)
         });
@@ -284,5 +303,9 @@ impl Witness for Judge {
 
     fn groups(&self, partition: TopicPartition, coordinator: &GroupCoordinator) {
         self.judge_step(|state| state.groups.judge(partition, coordinator));
+    }
+
+    fn listens(&self, broker: NodeId, memory: Box<dyn Fn() -> usize>) {
+        self.state.borrow_mut().memory.insert(broker, memory);
     }
 }

@@ -1,12 +1,10 @@
 //! A compacted topic: the last value of each key.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use kraft_client::{Client, ClientError, NewTopic, Producer};
-use tokio::time::sleep;
 
-use super::{TABLE as TOPIC, Workload, consumer, create, insist, producer};
+use super::{TABLE as TOPIC, Workload, consumer, create, insist, producer, rest, tiny_segments};
 
 const KEYS: u8 = 5;
 
@@ -21,14 +19,15 @@ struct Writes {
 
 pub async fn run(client: Client, shared: Workload) {
     let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")];
-    let configs = configs.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec();
+    let configs = configs.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    let configs = configs.into_iter().chain(tiny_segments()).collect();
     let topic = NewTopic { partitions: Some(1), configs, ..NewTopic::named(TOPIC) };
     create(&client, &topic, &shared).await;
     let mut keys = BTreeMap::<u8, Writes>::new();
     while !shared.borrow().is_over {
         let Ok(producer) = producer::open(&client, TOPIC, 0).await else { continue };
         while write(&producer, &mut keys).await.is_ok() && !shared.borrow().is_over {
-            sleep(Duration::from_millis(fastrand::u64(0..100))).await;
+            rest(&shared, 100).await;
         }
     }
     let found = insist(async || consumer::last_values(&client, TOPIC).await).await;

@@ -5,17 +5,22 @@ use std::time::Duration;
 use kraft_client::{Client, NewTopic};
 use tokio::time::sleep;
 
-use super::{Workload, create, producer, start};
+use super::{Workload, create, producer, start, tiny_segments};
 use crate::clock;
 use crate::history::History;
 
 const TOPIC: &str = "crowd";
 /// Distinguishes its partitions from those of the main topic.
 const NUMBERS: i32 = 100;
+/// Afterwards the writers slow down, because their records take long to simulate.
+const RUSH: Duration = Duration::from_secs(4);
 
 pub async fn run(client: Client, shared: Workload) {
-    let partitions = fastrand::i32(5..12);
-    let topic = NewTopic { partitions: Some(partitions), ..NewTopic::named(TOPIC) };
+    let partitions = fastrand::i32(8..18);
+    // Retention keeps the number of files small.
+    let retention = ("retention.ms".to_owned(), "4000".to_owned());
+    let configs = [retention].into_iter().chain(tiny_segments()).collect();
+    let topic = NewTopic { partitions: Some(partitions), configs, ..NewTopic::named(TOPIC) };
     create(&client, &topic, &shared).await;
     for partition in 0..partitions {
         start(&shared, write(client.clone(), partition, shared.clone()));
@@ -38,7 +43,8 @@ async fn write(client: Client, partition: i32, shared: Workload) {
                 break;
             }
             shared.borrow_mut().waiting.remove(&(NUMBERS + partition));
-            sleep(Duration::from_millis(fastrand::u64(0..100))).await;
+            let longest_rest = if clock::elapsed() < RUSH { 40 } else { 1_000 };
+            sleep(Duration::from_millis(fastrand::u64(0..longest_rest))).await;
             shared.borrow_mut().waiting.insert(NUMBERS + partition, clock::elapsed());
         }
     }

@@ -29,11 +29,15 @@ pub async fn run(broker: String, shared: Workload) {
                 let what = format!("{broker} answers {count} times about one topic");
                 shared.borrow_mut().history.breaks(what);
             }
-            let knows = !found.brokers.is_empty()
-                && found.topics.iter().all(|it| it.partitions.len() == PARTITIONS as usize);
+            let knows = found.topics.iter().all(|it| it.partitions.len() == PARTITIONS as usize);
             if has_known && !knows {
                 let what = format!("{broker} has forgotten the topic: {found:?}");
                 shared.borrow_mut().history.breaks(what);
+            }
+            // Fenced brokers are not listed, and all of them may be fenced.
+            let mut partitions = found.topics.iter().flat_map(|topic| &topic.partitions);
+            if found.brokers.is_empty() && partitions.any(|partition| partition.leader_id.0 >= 0) {
+                shared.borrow_mut().history.breaks(format!("{broker} lists no broker: {found:?}"));
             }
             has_known |= knows;
             if fastrand::u8(..8) == 0 {

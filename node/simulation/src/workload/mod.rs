@@ -4,6 +4,8 @@ mod compacted_topic;
 mod consumer;
 mod crowded_topic;
 mod disconnects;
+mod flood;
+mod generated;
 mod groups;
 mod list_offsets;
 mod metadata;
@@ -28,6 +30,7 @@ use tokio::time::sleep;
 use crate::history::History;
 use crate::judge::Judge;
 use crate::setup::Setup;
+use crate::shape::Shape;
 
 pub const TOPIC: &str = "orders";
 pub const PARTITIONS: i32 = 3;
@@ -36,7 +39,7 @@ pub const PARTITIONS: i32 = 3;
 pub const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub const CLIENTS: [&str; 9] = [
+pub const CLIENTS: [&str; 12] = [
     "recreated topic",
     "compacted topic",
     "shortened topic",
@@ -46,11 +49,16 @@ pub const CLIENTS: [&str; 9] = [
     "voters",
     "groups",
     "disconnects",
+    "generated requests",
+    "flood",
+    "transactions",
 ];
 
 /// What the clients share with the judge.
 pub struct Shared {
     judge: Rc<Judge>,
+    /// A factor for the rests of writers.
+    slowness: u64,
     pub history: History,
     /// No new records.
     pub is_over: bool,
@@ -65,9 +73,10 @@ pub struct Shared {
 pub type Workload = Rc<RefCell<Shared>>;
 
 impl Shared {
-    pub fn new(judge: Rc<Judge>) -> Workload {
+    pub fn new(judge: Rc<Judge>, slowness: u64) -> Workload {
         Rc::new(RefCell::new(Shared {
             judge,
+            slowness,
             history: History::default(),
             is_over: false,
             waiting: BTreeMap::new(),
@@ -85,6 +94,17 @@ fn start(shared: &Workload, client: impl Future<Output = ()> + 'static) {
         client.await;
         shared.borrow_mut().running -= 1;
     });
+}
+
+/// A writer rests, in the busiest clusters for up to `most_ms`.
+async fn rest(shared: &Workload, most_ms: u64) {
+    let most_ms = most_ms * shared.borrow().slowness;
+    sleep(Duration::from_millis(fastrand::u64(0..most_ms))).await;
+}
+
+/// In half of the runs: the setting of a topic that begins a segment for each batch.
+fn tiny_segments() -> Option<(String, String)> {
+    fastrand::bool().then(|| ("segment.ms".to_owned(), "1".to_owned()))
 }
 
 fn client(brokers: &[String], name: &str) -> Client {
@@ -122,12 +142,7 @@ async fn create(client: &Client, topic: &NewTopic, shared: &Workload) {
 }
 
 /// The clients of a run. Some of them only take part in half of the runs.
-pub async fn run(
-    brokers: Vec<SocketAddr>,
-    has_spare_controller: bool,
-    setup: Setup,
-    shared: Workload,
-) {
+pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: Workload) {
     let addresses: Vec<String> = brokers.iter().map(ToString::to_string).collect();
     let client = |name| client(&addresses, name);
     let admin = client("admin");
@@ -154,10 +169,10 @@ pub async fn run(
     if is_chosen("restarted producer") {
         start(&shared, restarted_producer::run(client("restarted"), Rc::clone(&shared)));
     }
-    if fastrand::bool() && is_chosen("crowded topic") {
+    if shape.is_crowded {
         start(&shared, crowded_topic::run(client("crowd"), Rc::clone(&shared)));
     }
-    if has_spare_controller && setup.has("voters") {
+    if shape.is_dynamic && setup.has("voters") {
         start(&shared, voters::run(client("quorum"), Rc::clone(&shared)));
     }
     let has_group = is_chosen("groups");
@@ -166,6 +181,12 @@ pub async fn run(
     }
     for broker in &addresses {
         actix_rt::spawn(metadata::run(broker.clone(), Rc::clone(&shared)));
+    }
+    if is_chosen("generated requests") {
+        start(&shared, generated::run(client("generator"), brokers.clone(), Rc::clone(&shared)));
+    }
+    if fastrand::u8(..4) == 0 && is_chosen("flood") {
+        start(&shared, flood::run(brokers[fastrand::usize(..brokers.len())]));
     }
     if is_chosen("disconnects") {
         actix_rt::spawn(disconnects::run(brokers));

@@ -18,7 +18,7 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 use tokio::time::sleep;
 
-use super::{Workload, consumer, create, insist, producer};
+use super::{Workload, consumer, create, insist, producer, rest};
 use crate::history::History;
 use crate::judge::Judge;
 
@@ -40,7 +40,7 @@ pub async fn write(client: Client, shared: Workload) {
             if producer::write_some(&producer, partition, lend).await.is_err() {
                 break;
             }
-            sleep(Duration::from_millis(fastrand::u64(0..50))).await;
+            rest(&shared, 50).await;
         }
     }
     history.judge(&insist(async || consumer::read_all(&client, TOPIC).await).await);

@@ -6,7 +6,7 @@ use kraft_client::{Client, ClientError, Producer, ProducerConfig};
 use kraft_records::Codec;
 use tokio::time::sleep;
 
-use super::{TOPIC, Workload};
+use super::{TOPIC, Workload, rest};
 use crate::clock;
 use crate::history::History;
 
@@ -40,7 +40,7 @@ pub async fn run(client: Client, partition: i32, shared: Workload) {
                 break;
             }
             shared.borrow_mut().waiting.remove(&partition);
-            sleep(Duration::from_millis(fastrand::u64(0..50))).await;
+            rest(&shared, 50).await;
         }
     }
     shared.borrow_mut().waiting.remove(&partition);

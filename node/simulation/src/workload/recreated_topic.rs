@@ -8,7 +8,7 @@ use kraft_client::{Client, ClientError, NewTopic};
 use kraft_model::metadata::{Image, Topic};
 use tokio::time::sleep;
 
-use super::{Workload, consumer, create, insist, producer};
+use super::{Workload, consumer, create, insist, producer, rest};
 use crate::history::{History, Value};
 
 pub const TOPIC: &str = "scratch";
@@ -25,7 +25,7 @@ pub async fn run(client: Client, shared: Workload) {
             let what = format!("{TOPIC}, created {lives} times: {broken}");
             shared.borrow_mut().history.breaks(what);
         }
-        sleep(Duration::from_millis(fastrand::u64(0..100))).await;
+        rest(&shared, 100).await;
     }
 }
 

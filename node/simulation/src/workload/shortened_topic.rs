@@ -7,9 +7,8 @@ use kraft_client::{Client, NewTopic};
 use proto_kafka::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use proto_kafka::messages::{DeleteRecordsRequest, TopicName};
 use proto_kafka::protocol::StrBytes;
-use tokio::time::sleep;
 
-use super::{Workload, create, producer};
+use super::{Workload, create, producer, rest};
 use crate::clock;
 use crate::history::History;
 
@@ -36,7 +35,7 @@ pub async fn run(client: Client, shared: Workload) {
                     last = Duration::ZERO;
                 }
             }
-            sleep(Duration::from_millis(fastrand::u64(0..200))).await;
+            rest(&shared, 200).await;
         }
     }
 }

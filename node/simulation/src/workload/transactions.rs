@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, NewTopic, Start};
+use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::consumer::for_each_record;
@@ -31,8 +32,8 @@ pub async fn run(client: impl Fn(&'static str) -> Client, shared: &Workload) {
         create(&admin, &topic, shared).await;
     }
     for partition in 0..PARTITIONS {
-        start(shared, write_inputs(client("inputs"), partition, shared.clone()));
-        start(shared, copy(client("copier"), partition, shared.clone()));
+        let writer = actix_rt::spawn(write_inputs(client("inputs"), partition, shared.clone()));
+        start(shared, copy(client("copier"), partition, writer, shared.clone()));
     }
     actix_rt::spawn(watch(client("copy reader"), shared.clone()));
 }
@@ -53,8 +54,8 @@ async fn write_inputs(client: Client, partition: i32, shared: Workload) {
 }
 
 /// Each process copies for a while. Then it dies, or it does not notice that the next one has begun.
-async fn copy(client: Client, partition: i32, shared: Workload) {
-    while !is_finished(&client, partition, &shared).await {
+async fn copy(client: Client, partition: i32, writer: JoinHandle<()>, shared: Workload) {
+    while !(writer.is_finished() && is_copied(&client, partition).await) {
         let life = Duration::from_millis(fastrand::u64(100..4_000));
         let process = process(client.clone(), partition, shared.clone());
         match fastrand::bool() {
@@ -71,11 +72,8 @@ async fn copy(client: Client, partition: i32, shared: Workload) {
     }
 }
 
-/// Whether all inputs are copied, and there will be no more.
-async fn is_finished(client: &Client, partition: i32, shared: &Workload) -> bool {
-    if !shared.borrow().is_over {
-        return false;
-    }
+/// Whether all inputs are copied.
+async fn is_copied(client: &Client, partition: i32) -> bool {
     let ends = insist(async || client.latest_offsets(INPUTS, &[partition]).await).await;
     let next = insist(async || stable_offset(client, GROUP, (INPUTS, partition)).await).await;
     ends.get(&partition) == Some(&next)

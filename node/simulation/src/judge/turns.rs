@@ -1,0 +1,61 @@
+//! With `log.flush=before-ack` the logs of a shard take turns on the disk, so that busy ones starve no other.
+
+use std::collections::BTreeMap;
+
+use actix_rt::System;
+use kraft_model::replica::Event;
+use kraft_model::{NodeId, Offset, TopicPartition};
+use kraft_records::Records;
+
+use super::verdict::{Verdict, ensure};
+
+const FAIR: &str = "a log with new records gets its turn on the disk";
+/// Another log may be in the running group, and before this one in the queue. One more is tolerated.
+const MOST_TURNS: u32 = 3;
+
+type Place = (NodeId, TopicPartition);
+
+#[derive(Default)]
+pub struct Turns {
+    /// The end of the log before the present step.
+    end: Offset,
+    waiting: BTreeMap<Place, Waiting>,
+}
+
+struct Waiting {
+    thread: usize,
+    /// How often each other log of the thread was flushed meanwhile.
+    others: BTreeMap<TopicPartition, u32>,
+}
+
+impl Turns {
+    pub fn before_step(&mut self, place: Place, end: Offset, event: &Event<Records>) -> Verdict {
+        self.end = end;
+        if matches!(event, Event::Flushed(_) | Event::ReplicaRemoved) {
+            self.waiting.remove(&place);
+        }
+        if !matches!(event, Event::Flushed(_)) {
+            return Ok(());
+        }
+        let thread = System::current().id();
+        for ((node, id), waiting) in self.waiting.iter_mut().filter(|(_, it)| it.thread == thread) {
+            let turns = waiting.others.entry(place.1).or_default();
+            *turns += 1;
+            ensure(*turns <= MOST_TURNS, FAIR, || {
+                format!("node {node} has flushed {:?} {turns} times before {id:?}", place.1)
+            })?;
+        }
+        Ok(())
+    }
+
+    pub fn after_step(&mut self, place: Place, end: Offset) {
+        if end > self.end {
+            let waiting = || Waiting { thread: System::current().id(), others: BTreeMap::new() };
+            self.waiting.entry(place).or_insert_with(waiting);
+        }
+    }
+
+    pub fn ended(&mut self, node: NodeId) {
+        self.waiting.retain(|(of, _), _| *of != node);
+    }
+}
