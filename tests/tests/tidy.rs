@@ -49,6 +49,28 @@ fn sources(folder: &str) -> Vec<(PathBuf, String)> {
     files(folder, &["rs"])
 }
 
+/// Only a run by hand builds these patches, so this test notices a change of the code around them.
+#[test]
+fn each_mended_defect_can_be_put_back() {
+    let page = read("docs/defects.md");
+    for (path, patch) in files("node/simulation/defects", &["patch"]) {
+        let name = path.file_stem().expect("a name").to_string_lossy();
+        assert!(name == "0-switch" || page.contains(&format!("`{name}`")), "{name} has no row");
+        for part in patch.split("\n--- a/").skip(1) {
+            let source = read(part.lines().next().expect("the name of a file"));
+            for hunk in part.split("\n@@").skip(1) {
+                let old = hunk.lines().skip(1).filter_map(|line| line.strip_prefix([' ', '-']));
+                let old = old.collect::<Vec<_>>().join("\n");
+                assert!(
+                    source.contains(&old),
+                    "update {}: these lines are gone:\n{old}",
+                    path.display()
+                );
+            }
+        }
+    }
+}
+
 #[test]
 fn only_the_shipped_rules_exist_in_the_node() {
     let folders = ["node/src", "node/storage/src", "records/src", "client/src"];

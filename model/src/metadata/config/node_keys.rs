@@ -93,7 +93,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("sasl.oauthbearer.sub.claim.name", Kind::Text, "sub", "The claim of a token with the name of its user."),
     key("sasl.oauthbearer.clock.skew.seconds", Kind::Int(0, INT), "30", "The time for which a token is accepted before its beginning and after its end."),
     key("connections.max.reauth.ms", Kind::Long(0, ANY), "0", "The time after which clients have to log in again on the same connection. 0: never."),
-    key("connection.failed.authentication.delay.ms", Kind::Int(0, INT), "100", "The time until a client gets the answer to its failed login. It doubles with each further one from the same address, 32 times at most."),
+    key("connection.failed.authentication.delay.ms", Kind::Int(0, INT), "100", "The time until a client gets the answer to its failed login. It doubles with each further one from the same address, up to 16 times this value."),
 
     // The quorum.
     unset("controller.quorum.voters", Kind::List, "The voters: id@host:port or id@host:port:directory-id, comma-separated."),
