@@ -5,7 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 
 use kraft_model::ErrorCode;
 use kraft_tests::producer::{Producer, batch};
-use kraft_tests::wait::PATIENCE;
+use kraft_tests::wait::{PATIENCE, eventually};
 use kraft_tests::wire::{self, Connection};
 use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -62,9 +62,10 @@ pub fn pose_as_follower(broker: SocketAddr) {
 /// Requests that would be expensive or destructive if they were allowed.
 pub fn administer(broker: SocketAddr) {
     let names: Vec<String> = (0..1_000).map(|number| format!("new-{number}")).collect();
-    let codes = wire::create_topics(broker, &names, 9_000, 3).expect("a response");
+    // These calls have a short timeout, and wait behind the attacker's own crowd.
+    let codes = eventually("a response", || wire::create_topics(broker, &names, 9_000, 3).ok());
     assert!(codes.len() == names.len() && !codes.contains(&0));
-    assert_eq!(wire::delete_topic(broker, FOREIGN).expect("a response"), TOPIC_DENIED);
+    assert_eq!(eventually("a response", || wire::delete_topic(broker, FOREIGN).ok()), TOPIC_DENIED);
 
     let mut connection = connect(broker);
     let named =
