@@ -198,6 +198,7 @@ impl Cluster {
             }
             if self.workload.borrow().is_judged {
                 self.end_clients()?;
+                self.wait_for_flushes()?;
                 self.wait_for_compaction()?;
                 self.wait_for_deletions()?;
                 return self.compare_replicas();

@@ -13,7 +13,7 @@ fn text(bytes: &[u8]) -> String {
 
 #[test]
 fn no_cluster_breaks_a_promise() {
-    let run = run(&["--seeds", "2"]);
+    let run = run(&["--seeds", "2", "--steps", "10000"]);
     assert!(run.status.success(), "{}", text(&run.stdout));
 }
 
@@ -21,7 +21,8 @@ fn no_cluster_breaks_a_promise() {
 fn a_seed_repeats_the_same_run() {
     let run = || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-simulation"));
-        let run = command.args(["--seed", "1"]).env("KRAFT_LOG", "debug").output();
+        let run =
+            command.args(["--seed", "1", "--steps", "10000"]).env("KRAFT_LOG", "debug").output();
         run.expect("the program can be started")
     };
     let (first, second) = (run(), run());
@@ -52,8 +53,11 @@ fn bugs_in_the_machines_are_found() {
         ("append-under-min-isr", "acks=all is refused while the ISR is below min.insync.replicas"),
     ];
     for (bug, promise) in expected {
-        let run = run(&["--seed", "3", "--bug", bug]);
-        let found = text(&run.stdout);
-        assert!(!run.status.success() && found.starts_with(promise), "{bug}: {found}");
+        // Not every cluster has the clients and the faults that show a bug.
+        let is_found = (2..20).any(|seed| {
+            let run = run(&["--seed", &seed.to_string(), "--steps", "5000", "--bug", bug]);
+            !run.status.success() && text(&run.stdout).starts_with(promise)
+        });
+        assert!(is_found, "{bug}");
     }
 }

@@ -8,6 +8,12 @@ use super::{Cluster, Failure};
 use crate::compaction::find_uncompacted;
 
 impl Cluster {
+    /// Otherwise compaction would not reach them, and a start after a crash would have to read them.
+    pub(super) fn wait_for_flushes(&mut self) -> Result<(), Failure> {
+        let promise = "full segments are flushed when nobody writes";
+        self.wait_until(promise, Duration::from_secs(15), |cluster| cluster.judge.find_unflushed())
+    }
+
     /// Every full segment is compacted, also if no further record comes. A log that could not be compacted,
     /// because its disk was full, rests before the next attempt.
     pub(super) fn wait_for_compaction(&mut self) -> Result<(), Failure> {

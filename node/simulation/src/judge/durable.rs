@@ -1,6 +1,6 @@
 //! What each disk must still have if the computer loses its power now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
@@ -29,6 +29,8 @@ pub struct Durable {
     flushed: BTreeMap<Place, (Mark, Layout)>,
     /// The partition epoch in which a broker has lost a replica. An earlier log of it may still be in use.
     removed: BTreeMap<Place, PartitionEpoch>,
+    /// Logs with full segments that are not flushed.
+    behind: BTreeSet<Place>,
     /// Nodes with newly flushed records, and whether a log is new among them.
     news: BTreeMap<NodeId, bool>,
 }
@@ -45,6 +47,10 @@ impl Durable {
         replica: &Replica<Shipped>,
         log: &PartitionLog,
     ) {
+        match log.has_unflushed_segments() {
+            true => self.behind.insert(place),
+            false => self.behind.remove(&place),
+        };
         let (mark, epoch) =
             ((log.start(), log.flushed(), log.last_epoch()), replica.partition().partition_epoch);
         let is_old = self.removed.get(&place).is_some_and(|removed| epoch < *removed);
@@ -73,6 +79,16 @@ impl Durable {
                 self.removed.insert(place, partition.partition_epoch);
             }
         }
+    }
+
+    /// A present replica whose full segments are not flushed.
+    pub fn find_unflushed(&self, metadata: &Metadata) -> Option<String> {
+        self.behind.iter().find_map(|(node, id)| {
+            let (topic, partition) =
+                metadata.image.topic(id.topic).zip(metadata.image.partition(*id))?;
+            let is_present = partition.replicas.contains(node);
+            is_present.then(|| format!("{}-{} on node {node}", topic.name, id.partition))
+        })
     }
 
     /// The disk of this node has lost something.

@@ -12,6 +12,10 @@ use super::verdict::{Verdict, ensure};
 const FOLD: &str = "a group coordinator's committed state is that of its log";
 const RISING: &str = "a group's committed offsets never fall";
 
+/// The groups whose members only read forwards. Generated requests commit any offsets.
+pub const READERS: &str = "shop";
+pub const COPIERS: &str = "copiers";
+
 /// The groups in each partition of the offsets' topic, after all committed records.
 #[derive(Default)]
 pub struct Groups(BTreeMap<TopicPartition, GroupState>);
@@ -59,7 +63,8 @@ fn is_lower(state: &GroupState, record: &Record) -> bool {
     let Record::Offset { group, topic, partition, stored: Some(stored) } = record else {
         return false;
     };
-    let before = state.offset(group, topic, *partition);
+    let reads_forwards = [READERS, COPIERS].contains(&&**group);
+    let before = state.offset(group, topic, *partition).filter(|_| reads_forwards);
     before.is_some_and(|before| {
         before.topic_id == stored.topic_id && before.committed.offset > stored.committed.offset
     })

@@ -48,6 +48,7 @@ use turns::Turns;
 use verdict::{Verdict, Violation};
 
 pub use durable::Found;
+pub use groups::{COPIERS, READERS};
 pub use layout::Layout;
 
 pub struct Judge {
@@ -196,6 +197,12 @@ impl Judge {
     pub fn would_find(&self, node: NodeId, found: &Found) {
         let flushes = self.flushes;
         self.judge(|state| state.durable.judge(&state.metadata, &state.data, node, found, flushes));
+    }
+
+    /// A replica whose full segments are not flushed.
+    pub fn find_unflushed(&self) -> Option<String> {
+        let state = self.state.borrow();
+        state.durable.find_unflushed(&state.metadata)
     }
 
     /// Records may be lost on this broker.

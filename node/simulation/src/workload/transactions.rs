@@ -14,7 +14,7 @@ use super::{Workload, create, insist, producer, start};
 
 const INPUTS: &str = "inputs";
 const COPIES: &str = "copies";
-const GROUP: &str = "copiers";
+const GROUP: &str = crate::judge::COPIERS;
 const PARTITIONS: i32 = 2;
 
 /// Records with this bit are written in transactions that the producer aborts itself.

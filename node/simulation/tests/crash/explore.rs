@@ -1,10 +1,13 @@
 //! Stops a story after every change of its disk, and starts a process on what is left.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 
 use crate::history::History;
 use crate::process::Failure;
 use kraft_simulation::disk::{Disk, Missing, State};
+use kraft_storage::{Checkpoint, PartitionOffsets};
 
 /// How a process ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,7 +68,7 @@ impl Crash {
 
 /// Returns the number of crashes, or the first broken promise.
 pub fn explore<P: Judged>(history: &History<P>, samples: u64) -> Result<usize, String> {
-    let mut crashes = 0;
+    let (mut crashes, mut seen) = (0, BTreeSet::new());
     for (number, (moment, promises)) in history.moments().into_iter().enumerate() {
         // The disk cannot tell the middle of a write from its end.
         let failures = if moment.is_within { 0 } else { 2 + samples };
@@ -75,12 +78,30 @@ pub fn explore<P: Judged>(history: &History<P>, samples: u64) -> Result<usize, S
             crashes += 1;
             let left = crash.apply(&moment.state);
             try_crash(&moment.after, &left, promises, crash)?;
-            if crashes % CRASHES_PER_SECOND_CRASH == 0 {
+            if crashes % CRASHES_PER_SECOND_CRASH == 0
+                || lowered_starts(&left, promises).is_some_and(|it| seen.insert(it))
+            {
                 crashes += crash_again(&moment.after, left, promises, crash)?;
             }
         }
     }
     Ok(crashes)
+}
+
+/// The checkpoints before and after the next start, if a log then begins earlier than they say. That is rare, and
+/// the files contradict each other while they are written again.
+fn lowered_starts<P: Judged>(left: &State, promises: &P) -> Option<[PartitionOffsets; 4]> {
+    let read = || {
+        [Checkpoint::LogStart, Checkpoint::RecoveryPoint]
+            .map(|file| file.read(Path::new("/data")).unwrap_or_default())
+    };
+    Disk::insert(left.clone());
+    let [starts, points] = read();
+    starts.values().find(|start| start.0 > 0)?;
+    promises.clone().start().ok()?;
+    let [new_starts, new_points] = read();
+    let is_lowered = starts.iter().any(|(log, start)| new_starts.get(log) < Some(start));
+    is_lowered.then_some([starts, points, new_starts, new_points])
 }
 
 /// Stops the next process after each of its changes, and returns how often.

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use super::{Ends, TOPIC, Workload, insist};
 use crate::judge::{Judge, Reader};
 
-const GROUP: &str = "shop";
+const GROUP: &str = crate::judge::READERS;
 const MEMBERS: u8 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
