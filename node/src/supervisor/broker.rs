@@ -170,7 +170,7 @@ impl BrokerSupervisor {
         self.note_registration(epoch);
         self.broker_epoch.send_replace(epoch);
         self.partitions.registered(epoch);
-        // Published at once, because the next requests may depend on it.
+        // Published at once: shards without metadata would take all their logs for strays.
         let image = self.image.borrow().clone();
         self.published(image);
     }
