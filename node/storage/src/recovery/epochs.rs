@@ -17,6 +17,11 @@ impl Opening<'_> {
     /// Loads the epochs below `end` from their checkpoint if it agrees with the log, otherwise from
     /// the log.
     pub(super) fn load_epochs(&mut self, end: Offset) -> Result<(), StorageError> {
+        // No record can confirm the checkpoint, which may be that of a log from before a restart at another offset.
+        if end <= self.bases[0] {
+            self.log.epochs = EpochCache::default();
+            return Ok(());
+        }
         let path = self.log.dir().join(checkpoint::EPOCHS);
         let content = durable::read_if_there(&path).context("read", &path)?;
         let stored = content
@@ -29,11 +34,7 @@ impl Opening<'_> {
                 return Ok(());
             }
         }
-        let is_empty = end <= self.bases[0];
         self.log.epochs = EpochCache::default();
-        if is_empty {
-            return Ok(());
-        }
         self.recovery.epochs_rebuilt = true;
         self.log.epochs_changed = true;
         for segment in self.log.sealed.clone().into_iter().chain([self.log.active.as_segment()]) {
@@ -57,9 +58,6 @@ impl Opening<'_> {
     /// before has the previous epoch, and the last batch has the last epoch.
     fn epochs_hold(&self, end: Offset) -> io::Result<bool> {
         let log = &self.log;
-        if end <= self.bases[0] {
-            return Ok(true);
-        }
         let epoch_of = |offset: Offset| -> io::Result<Option<i32>> {
             let (segment, floor) = log.floor(offset);
             let file = log.home.open(FileKind::Log, segment.base)?;

@@ -181,6 +181,21 @@ fn a_snapshot_is_fetched_in_chunks_and_the_log_continues_at_its_end() {
     assert_eq!((follower.start(), follower.last_epoch()), (Offset(20), 1));
 }
 
+/// With an earlier epoch the node could not follow the leader, and would vote for candidates that lack records.
+#[test]
+fn a_kill_after_a_fetched_snapshot_does_not_bring_old_epochs_back() {
+    let (home, other) = (Home::new(), Home::new());
+    let (chunk, _) = with_snapshot(&home).read_snapshot(SNAPSHOT, 0).unwrap();
+    let (mut follower, _) = other.open();
+    propose(&mut follower, 0, b"old");
+    follower.flush_job().run().unwrap();
+    follower.snapshots().store_chunk(SNAPSHOT, 0, &chunk.bytes, true).unwrap();
+    follower.cut_to_snapshot(SNAPSHOT);
+    drop(follower);
+    let (follower, _) = other.open();
+    assert_eq!((follower.end(), follower.last_epoch()), (SNAPSHOT.end, SNAPSHOT.epoch.0));
+}
+
 #[test]
 fn a_log_is_cut_to_its_snapshot_after_a_crash_in_between() {
     let (home, other) = (Home::new(), Home::new());
