@@ -81,8 +81,12 @@ pub async fn live(
         if let Some(Stop::Fatal(reason)) = stop {
             return Err(NodeError::Fatal(reason));
         }
-        // If the actor has already stopped, there is nothing left to do.
-        let _ = node.send(Resign).await;
+        // A controller may still wait for other brokers, and its disk may fail meanwhile.
+        tokio::select! {
+            // If the actor has already stopped, there is nothing left to do.
+            _ = node.send(Resign) => {}
+            Some(Stop::Fatal(reason)) = stops.recv() => return Err(NodeError::Fatal(reason)),
+        }
         info!("kraft node has stopped");
         Ok(())
     };
