@@ -184,10 +184,10 @@ impl Cluster {
         self.network.heal();
         self.network.end_slow_disks();
         self.nodes.iter().for_each(Node::mend_disk);
-        match self.steps {
-            Some(steps) => self.complete_steps(steps)?,
-            None => self.try_progress()?,
+        if self.steps.is_none() {
+            self.try_progress()?;
         }
+        self.complete_steps(self.steps.unwrap_or(0))?;
         self.workload.borrow_mut().is_over = true;
         let restarts =
             if self.random.bool() && self.steps.is_none() { self.random.usize(1..20) } else { 0 };

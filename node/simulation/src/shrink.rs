@@ -85,6 +85,7 @@ impl Shrinking {
         let run = run.expect("this program can be started");
         let story = String::from_utf8_lossy(&run.stderr);
         println!("\n{story}{}", String::from_utf8_lossy(&run.stdout));
-        println!("again: {}", arguments(&self.setup, self.bug).join(" "));
+        // Names of parts contain spaces.
+        println!("again: '{}'", arguments(&self.setup, self.bug).join("' '"));
     }
 }
