@@ -105,6 +105,7 @@ sasl.enabled.mechanisms={",".join(MECHANISMS)},OAUTHBEARER
 sasl.oauthbearer.jwks.endpoint.url=file:{self.provider.keys}
 sasl.oauthbearer.expected.issuer=provider
 listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience=kafka
+listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.expected.audience=kafka
 listener.name.sasl_ssl.plain.sasl.jaas.config={PLAIN} required user_admin="first";
 listener.name.short.connections.max.reauth.ms=2000
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
