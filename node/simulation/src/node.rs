@@ -54,6 +54,12 @@ struct Running {
     resumes_at: Duration,
 }
 
+/// L6: whether the next process on this disk may report that it has lost nothing.
+fn is_intact(disk: &State) -> bool {
+    Disk::insert(disk.clone());
+    kraft_storage::is_intact(Path::new(HOME)).unwrap_or(false)
+}
+
 impl Node {
     /// A node whose directory is formatted, and which starts at once.
     pub fn new(id: u8, shape: &Shape, judge: Rc<Judge>) -> Node {
@@ -121,11 +127,14 @@ impl Node {
         if let Some(running) = self.running.take() {
             network.close(self.address);
             self.judge.ended(NodeId(self.id.into()));
-            if running.process.device().has_failed() {
+            let has_lost_data = running.process.device().has_lost_data();
+            let before = std::mem::replace(&mut self.disk, running.process.kill());
+            if has_lost_data {
                 self.judge.lost_disk(NodeId(self.id.into()));
                 self.lose_records();
+            } else if is_intact(&before) && !is_intact(&self.disk) {
+                self.judge.reports_false_loss(NodeId(self.id.into()));
             }
-            self.disk = running.process.kill();
         }
     }
 

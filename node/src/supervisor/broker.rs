@@ -7,14 +7,14 @@ use actix::{Actor, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message
 use kraft_model::metadata::Image;
 use kraft_model::{BrokerEpoch, NodeId};
 use tokio::sync::{mpsc, watch};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use super::Stop;
 use super::dependencies::StorageFailed;
 use super::identity::Identity;
 use crate::actor::lifecycle::{self, Lifecycle, Report};
 use crate::actor::post;
-use crate::actor::shard::Partitions;
+use crate::actor::shard::{Durability, Partitions};
 use crate::config::NodeConfig;
 use crate::hosts::racks;
 use crate::kafka::effective::Effective;
@@ -56,6 +56,21 @@ impl BrokerSupervisor {
             && let Err(error) = identity.storage_failed()
         {
             warn!(%error, "the write failure could not be stored: after a kill, lost records may go unnoticed");
+        }
+    }
+
+    /// L6: stores what the next process may report. `clean` is the broker epoch of a clean stop.
+    fn note_stop(&mut self, logs: Durability, clean: Option<BrokerEpoch>) {
+        match (logs, clean) {
+            (Durability::OnDisk, Some(epoch)) => self.close(epoch),
+            (Durability::OnDisk, None) => {}
+            (Durability::InCache, _) => warn!(
+                "the disk is full, so not every log is flushed: no record is lost while this machine stays up"
+            ),
+            (Durability::Unknown, _) => {
+                error!("not every log is on disk: this stop counts as a power failure");
+                self.note_failure();
+            }
         }
     }
 
@@ -203,13 +218,7 @@ impl Handler<Report> for BrokerSupervisor {
                     // Clients continue with the other brokers. Links stay open, because a
                     // controller in this process still needs them.
                     actor.listening = None;
-                    match clean {
-                        // The kernel may have dropped the data of a failed flush, so the next
-                        // process must not treat this as a kill that lost nothing.
-                        _ if !flushed => actor.note_failure(),
-                        Some(epoch) => actor.close(epoch),
-                        None => {}
-                    }
+                    actor.note_stop(flushed, clean);
                     // The receiver is the loop that ends the process.
                     let _ = actor.stop.send(Stop::Orderly);
                 }));

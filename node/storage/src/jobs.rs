@@ -68,7 +68,7 @@ impl FlushJob {
     ///
     /// # Errors
     ///
-    /// [`StorageError::Flush`]. The log must not be used after it.
+    /// [`StorageError::Flush`], or a file cannot be written. The log must not be used after it.
     pub fn run(self) -> Result<Flushed, StorageError> {
         let place = &*self.place;
         let in_place = |result: io::Result<()>| match result {
@@ -84,7 +84,11 @@ impl FlushJob {
             file.sync_data().map_err(|source| StorageError::Flush { path, source })?;
         }
         if let Some(text) = self.epochs {
-            in_place(place.replace_file(checkpoint::EPOCHS, text.as_bytes()))?;
+            match place.replace_file(checkpoint::EPOCHS, text.as_bytes()) {
+                Err(_) if place.is_deleted() => {}
+                // No fsync has failed, so a full disk has lost nothing.
+                written => written.context("write", &place.dir().join(checkpoint::EPOCHS))?,
+            }
         }
         for (at, source) in self.producers {
             producers::write_snapshot(at, &source, &self.limit)?;
@@ -258,7 +262,7 @@ impl SegmentedLog {
             job.files.extend(self.handles(self.active.base, &FileKind::ALL));
             if let Err(source) = spilled {
                 let path = self.home.path(FileKind::OffsetIndex, self.active.base);
-                job.files.push(Err(StorageError::Flush { path, source }));
+                job.files.push(Err(StorageError::Io { operation: "write", path, source }));
             }
         }
         if self.active.size > SNAPSHOT_WORTH {

@@ -25,8 +25,8 @@ use kraft_model::{
     BrokerEpoch, ClusterId, ErrorCode, Incarnation, NodeId, Offset, TopicId, TopicPartition,
 };
 use kraft_node::actor::shard::{
-    BrokerEvents, ControllerClient, Dependencies, DiskFailure, LinkFull, Partitions, Peers,
-    ReplicationRouter, ShardThreads,
+    BrokerEvents, ControllerClient, Dependencies, DiskFailure, Durability, LinkFull, Partitions,
+    Peers, ReplicationRouter, ShardThreads,
 };
 use kraft_node::config::NodeConfig;
 use kraft_node::kafka::{
@@ -249,7 +249,7 @@ impl Cluster {
         let stopped = self.shared.running.lock().expect("unpoisoned").remove(&NodeId(broker));
         self.shared.routers.lock().expect("unpoisoned").remove(&NodeId(broker));
         self.shared.unlink(NodeId(broker));
-        stopped.expect("the broker runs").shutdown().await
+        stopped.expect("the broker runs").shutdown().await == Durability::OnDisk
     }
 
     pub fn messages(&self) -> usize {

@@ -171,6 +171,11 @@ impl Disk {
         self.lock().has_failed
     }
 
+    /// Whether an fsync has failed. A disk that was only full has lost nothing.
+    pub fn has_lost_data(&self) -> bool {
+        self.lock().dropped.is_some()
+    }
+
     /// The content for the next process, if this one is killed.
     pub fn left(&self) -> State {
         let inner = self.lock();

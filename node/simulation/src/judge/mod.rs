@@ -45,7 +45,7 @@ pub use readers::Reader;
 use readers::Readers;
 use replicas::Replicas;
 use turns::Turns;
-use verdict::{Verdict, Violation};
+use verdict::{Verdict, Violation, ensure};
 
 pub use durable::Found;
 pub use groups::{COPIERS, READERS};
@@ -208,6 +208,12 @@ impl Judge {
     /// Records may be lost on this broker.
     pub fn lost_records(&self, node: NodeId) {
         self.state.borrow_mut().data.damaged.insert(node);
+    }
+
+    /// A process has ended without a loss, but the next one cannot know that.
+    pub fn reports_false_loss(&self, node: NodeId) {
+        let promise = "a broker that has lost nothing stays eligible as a leader";
+        self.judge(|_| ensure(false, promise, || format!("node {node} would report a loss")));
     }
 
     fn judge(&self, judge: impl FnOnce(&mut State) -> Verdict) {

@@ -1,6 +1,7 @@
 //! Consumers without a group.
 
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, Fetched, Start};
 
@@ -96,9 +97,13 @@ async fn read(
 ) -> Result<(), ClientError> {
     let config = ConsumerConfig::default();
     let mut consumer = Consumer::open(client, topic, &[], Start::Earliest, config).await?;
-    let ends = consumer.end_offsets().await?;
+    let mut ends = consumer.end_offsets().await?;
     while !consumer.has_reached(&ends) {
-        take(&consumer.next().await?);
+        match consumer.next_before(Instant::now() + Duration::from_secs(2)).await? {
+            Some(fetched) => take(&fetched),
+            // A broker that is behind may have returned the ends of a deleted topic with this name.
+            None => ends = consumer.end_offsets().await?,
+        }
     }
     Ok(())
 }

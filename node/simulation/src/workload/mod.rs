@@ -64,8 +64,8 @@ pub struct Shared {
     pub is_over: bool,
     /// Since when a writer waits for the acknowledgement of each partition.
     pub waiting: BTreeMap<i32, Duration>,
-    /// Tasks that write and still run.
-    running: usize,
+    /// The names of the clients that write and still run.
+    pub running: Vec<&'static str>,
     /// Everything was read again and judged, and all replicas are in sync.
     pub is_judged: bool,
 }
@@ -80,7 +80,7 @@ impl Shared {
             history: History::default(),
             is_over: false,
             waiting: BTreeMap::new(),
-            running: 0,
+            running: Vec::new(),
             is_judged: false,
         }))
     }
@@ -89,10 +89,15 @@ impl Shared {
 /// Starts a client that writes until the run is over.
 fn start(shared: &Workload, client: impl Future<Output = ()> + 'static) {
     let shared = Rc::clone(shared);
-    shared.borrow_mut().running += 1;
+    let name = std::any::type_name_of_val(&client);
+    let name =
+        name.trim_start_matches(concat!(module_path!(), "::")).trim_end_matches("::{{closure}}");
+    shared.borrow_mut().running.push(name);
     actix_rt::spawn(async move {
         client.await;
-        shared.borrow_mut().running -= 1;
+        let running = &mut shared.borrow_mut().running;
+        let at = running.iter().position(|other| *other == name);
+        running.remove(at.expect("it was added above"));
     });
 }
 
@@ -195,7 +200,7 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     if has_transactions {
         transactions::run(client, &shared).await;
     }
-    while shared.borrow().running > 0 {
+    while !shared.borrow().running.is_empty() {
         sleep(Duration::from_millis(10)).await;
     }
     let log = insist(async || consumer::read_all(&admin, TOPIC).await).await;

@@ -10,6 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::consume::FetchPart;
 use super::dependencies::DiskFailure;
+use super::durability::Durability;
 use super::leadership::LeadershipWatcher;
 use super::publish::ShardDelta;
 use crate::actor::replication::SessionPart;
@@ -80,7 +81,7 @@ pub(crate) enum Command {
     /// The metadata is complete: handle logs without a partition.
     LookAtStrays,
     /// Flush, write checkpoints, stop.
-    Shutdown(oneshot::Sender<()>),
+    Shutdown(oneshot::Sender<Durability>),
 }
 
 pub(crate) type Read = FetchOutcome<Option<Records>>;

@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use super::Shard;
 use super::command::{Command, FlushedLog};
 use super::dependencies::DiskFailure;
+use super::durability::Durability;
 use crate::storage::{FlushJob, PartitionLog, sync_names};
 
 #[cfg(test)]
@@ -25,9 +26,10 @@ pub(super) struct Flushes {
     last: TopicPartition,
     /// New partitions whose directory names are not flushed yet.
     created: Vec<PathBuf>,
-    /// Whether the present group was flushed, when it is complete.
-    running: Option<JoinHandle<bool>>,
-    has_failed: bool,
+    /// The present group.
+    running: Option<JoinHandle<Durability>>,
+    /// The consequence of the worst failure so far.
+    durability: Durability,
 }
 
 /// The part of a log to flush.
@@ -68,22 +70,19 @@ impl Flushes {
         self.wanted.remove(&id);
     }
 
-    /// It is unknown whether a log of this shard is on disk.
-    pub fn failed(&mut self) {
-        self.has_failed = true;
+    pub fn failed(&mut self, failure: &DiskFailure) {
+        self.durability.lower_to(Durability::after(failure));
     }
 
-    /// Waits for the present group, and syncs the names of new logs. Returns whether all flushes have succeeded. A disk
-    /// reports a loss only once, so a later flush of the same log proves nothing.
-    pub async fn end(self) -> bool {
-        let Flushes { running, created, has_failed, .. } = self;
+    /// Waits for the present group, and syncs the names of new logs. Returns the worst result of all flushes.
+    pub async fn end(self) -> Durability {
+        let Flushes { running, created, mut durability, .. } = self;
         // A job that has panicked has not flushed.
-        let is_flushed = match running {
-            Some(group) => group.await.unwrap_or(false),
-            None => true,
-        };
-        let named = kraft_platform::spawn_blocking(move || sync_names(&created).is_ok());
-        named.await.unwrap_or(false) && is_flushed && !has_failed
+        if let Some(group) = running {
+            durability.lower_to(group.await.unwrap_or(Durability::Unknown));
+        }
+        let name = move || Durability::of(&sync_names(&created).map_err(DiskFailure::from));
+        durability.max(kraft_platform::spawn_blocking(name).await.unwrap_or(Durability::Unknown))
     }
 }
 
@@ -103,9 +102,10 @@ impl Shard {
                 FlushedLog { id, log, result }
             };
             let flushed: Vec<_> = jobs.into_iter().map(run).collect();
-            let is_whole = named.is_ok() && flushed.iter().all(|log| log.result.is_ok());
+            let results = flushed.iter().map(|log| Durability::of(&log.result));
+            let worst = results.fold(Durability::of(&named), Durability::max);
             handle.deliver(Command::Flushed { group: flushed, named: named.err() });
-            is_whole
+            worst
         }));
     }
 
@@ -139,7 +139,7 @@ impl Shard {
     pub(super) fn flushed(&mut self, group: Vec<FlushedLog>, unnamed: Option<DiskFailure>) {
         self.flushes.running = None;
         if let Some(failure) = unnamed {
-            self.flushes.failed();
+            self.flushes.failed(&failure);
             self.disks.paths().for_each(|path| self.outside.broker.storage_failed(path, &failure));
         }
         for FlushedLog { id, log, result } in group {

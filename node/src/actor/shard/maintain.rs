@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 
 use super::Shard;
 use super::dependencies::DiskFailure;
+use super::durability::Durability;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
 use crate::storage::{Mark, PartitionLog, StorageError};
@@ -100,9 +101,8 @@ impl Shard {
     }
 
     /// The orderly stop: flushes all logs, so that the next start need not read them. The machines
-    /// take no more steps. `done` is dropped if it is unknown whether a log is on disk, because the
-    /// stop does not count as clean then.
-    pub(super) fn shut_down(&mut self, done: oneshot::Sender<()>) {
+    /// take no more steps.
+    pub(super) fn shut_down(&mut self, done: oneshot::Sender<Durability>) {
         if let Err(error) = self.recorder.end("the node has stopped") {
             tracing::error!(%error, "the end of the trace is missing");
         }
@@ -110,40 +110,42 @@ impl Shard {
         let found = std::mem::take(&mut self.found);
         let flushes = std::mem::take(&mut self.flushes);
         let disks = std::sync::Arc::clone(&self.disks);
-        let close_all = move |mut is_whole: bool| {
+        let close_all = move |mut durability: Durability| {
+            let mut is_closed = |id, log: &mut PartitionLog| {
+                let closed = close(id, log);
+                durability.lower_to(Durability::of(&closed));
+                closed.is_ok()
+            };
             let mut marks = Vec::with_capacity(slots.len() + found.len());
-            for (id, mut slot) in slots {
-                let is_closed = !slot.is_offline && close(id, &mut slot.log);
-                is_whole &= is_closed;
-                marks.extend(is_closed.then(|| slot.mark(id)));
+            // `flushes` has the failures of those that are offline.
+            for (id, mut slot) in slots.into_iter().filter(|(_, slot)| !slot.is_offline) {
+                marks.extend(is_closed(id, &mut slot.log).then(|| slot.mark(id)));
             }
             // Logs that no metadata has mentioned were not flushed either.
             for (id, mut log) in found {
-                let is_closed = close(id, &mut log.log);
-                is_whole &= is_closed;
-                marks.extend(is_closed.then(|| Mark::of_found(id, &log)));
+                marks.extend(is_closed(id, &mut log.log).then(|| Mark::of_found(id, &log)));
             }
-            match disks.checkpoint(marks) {
-                Ok(()) if is_whole => drop(done.send(())),
-                Ok(()) => tracing::error!("not every log is on disk: this stop is not clean"),
-                Err(error) => tracing::error!(%error, "cannot write the checkpoints"),
+            if let Err(error) = disks.checkpoint(marks) {
+                tracing::error!(%error, "cannot write the checkpoints");
+                durability.lower_to(Durability::after(&DiskFailure::from(&error)));
             }
+            // The process may be ending for another reason.
+            let _ = done.send(durability);
         };
         drop(tokio::spawn(async move {
-            let is_whole = flushes.end().await;
-            drop(kraft_platform::spawn_blocking(move || close_all(is_whole)));
+            let durability = flushes.end().await;
+            drop(kraft_platform::spawn_blocking(move || close_all(durability)));
         }));
     }
 }
 
-/// Flushes a log for the last time. Returns whether that has succeeded.
-fn close(id: TopicPartition, log: &mut PartitionLog) -> bool {
+/// Flushes a log for the last time.
+fn close(id: TopicPartition, log: &mut PartitionLog) -> Result<(), DiskFailure> {
     log.end_cleaning();
-    if log.failure().is_some() {
-        return false;
+    if let Some(failure) = log.failure() {
+        return Err(failure.into());
     }
-    let flushed = flush_all(log);
-    flushed.inspect_err(|error| tracing::error!(?id, %error, "cannot flush a log")).is_ok()
+    Ok(flush_all(log).inspect_err(|error| tracing::error!(?id, %error, "cannot flush a log"))?)
 }
 
 /// In several jobs, because each keeps its files open.

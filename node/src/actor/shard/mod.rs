@@ -21,6 +21,7 @@ mod command;
 mod consume;
 mod coordinated;
 mod dependencies;
+mod durability;
 mod fetch;
 mod flush;
 mod handle;
@@ -78,6 +79,7 @@ pub use command::Unstable;
 pub use dependencies::{
     BrokerEvents, ControllerClient, Dependencies, DiskFailure, LinkFull, Peers,
 };
+pub use durability::Durability;
 pub use leadership::Leadership;
 pub use metrics::Metrics;
 pub use partitions::{Partitions, StartError};

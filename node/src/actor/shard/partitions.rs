@@ -20,6 +20,7 @@ use super::builder::ShardBuilder;
 use super::command::{AppendPart, Command, OffsetQuery, Question};
 use super::consume::by_shard;
 use super::dependencies::{Dependencies, DiskFailure};
+use super::durability::Durability;
 use super::handle::{Envelope, ShardHandle, shard_of};
 use super::hosted::Settings;
 use super::metrics::Metrics;
@@ -261,20 +262,19 @@ impl Partitions {
         all
     }
 
-    /// The orderly stop: flushes all logs. Returns whether that has succeeded, so that the stop
-    /// counts as clean.
-    pub async fn shutdown(&self) -> bool {
+    /// The orderly stop: flushes all logs. The stop is clean if they are on disk afterwards.
+    pub async fn shutdown(&self) -> Durability {
         let mut stopped = Vec::new();
         for shard in &self.0.shards {
             let (done, is_done) = oneshot::channel();
             shard.deliver(Command::Shutdown(done));
             stopped.push(is_done);
         }
-        let mut is_clean = true;
+        let mut durability = Durability::OnDisk;
         for is_done in stopped {
-            is_clean &= is_done.await.is_ok();
+            durability.lower_to(is_done.await.unwrap_or(Durability::Unknown));
         }
-        is_clean
+        durability
     }
 
     pub(super) fn ask<Q, A>(

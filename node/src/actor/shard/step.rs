@@ -110,18 +110,17 @@ impl Shard {
     /// ends.
     pub(super) fn fail(&mut self, id: TopicPartition, failure: &DiskFailure) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
-        if slot.is_offline {
+        // Also for a partition that is offline: an fsync can fail after the disk has become full.
+        self.flushes.failed(failure);
+        self.outside.broker.storage_failed(&slot.directory, failure);
+        if std::mem::replace(&mut slot.is_offline, true) {
             return;
         }
-        slot.is_offline = true;
-        self.flushes.failed();
-        let directory = slot.directory.clone();
         self.fetchers.stop(id);
         self.alterations.forget(id);
         self.timers.forget(id);
         self.flushes.forget(id);
         self.held.changed(id);
         self.refuse_produces(id, kraft_model::ErrorCode::KafkaStorageError);
-        self.outside.broker.storage_failed(&directory, failure);
     }
 }

@@ -10,11 +10,11 @@ use super::super::testing::{ID, batch, create, shard};
 use super::*;
 use crate::storage::Checkpoint;
 
-/// Stops the shard in an orderly way. Returns whether the stop is clean.
-async fn stop(shard: &mut Shard) -> bool {
+/// Stops the shard in an orderly way.
+async fn stop(shard: &mut Shard) -> Durability {
     let (done, is_done) = oneshot::channel();
     shard.shut_down(done);
-    is_done.await.is_ok()
+    is_done.await.expect("the stop ends")
 }
 
 fn recovery_point(home: &Path) -> Option<Offset> {
@@ -29,12 +29,12 @@ async fn a_stop_during_a_flush_is_clean_if_the_flush_succeeds() {
     create(&mut shard).log.append(batch(0, 1, &[b"a"]));
     shard.flushes.want(ID);
     shard.start_flush();
-    assert!(stop(&mut shard).await);
+    assert_eq!(stop(&mut shard).await, Durability::OnDisk);
     assert_eq!(recovery_point(home.path()), Some(Offset(1)));
 }
 
 #[tokio::test]
-async fn a_stop_is_not_clean_once_a_log_has_failed() {
+async fn a_stop_after_a_full_disk_is_not_clean_but_loses_nothing() {
     for is_moved_away in [false, true] {
         let home = tempfile::tempdir().expect("a directory for the test");
         let (mut shard, _commands) = shard(home.path());
@@ -47,7 +47,36 @@ async fn a_stop_is_not_clean_once_a_log_has_failed() {
         if is_moved_away {
             shard.slots.remove(&ID);
         }
-        assert!(!stop(&mut shard).await);
+        assert_eq!(stop(&mut shard).await, Durability::InCache);
+    }
+}
+
+#[tokio::test]
+async fn a_stop_that_finds_the_disk_full_loses_nothing() {
+    for in_log in [true, false] {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        let (mut shard, _commands) = shard(home.path());
+        let log = &mut create(&mut shard).log;
+        log.append(batch(0, 1, &[b"a"]));
+        let target = match in_log {
+            true => log.dir().join("leader-epoch-checkpoint.tmp"),
+            false => home.path().join(format!("{}.tmp", Checkpoint::RecoveryPoint.file_name())),
+        };
+        std::os::unix::fs::symlink("/dev/full", target).expect("a link is made");
+        assert_eq!(stop(&mut shard).await, Durability::InCache);
+    }
+}
+
+#[tokio::test]
+async fn a_failed_fsync_counts_before_and_after_a_full_disk() {
+    for order in [[true, false], [false, true]] {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        let (mut shard, _commands) = shard(home.path());
+        create(&mut shard);
+        for is_full in order {
+            shard.fail(ID, &DiskFailure { cause: String::new(), is_full });
+        }
+        assert_eq!(stop(&mut shard).await, Durability::Unknown);
     }
 }
 
@@ -65,7 +94,7 @@ async fn a_stop_is_not_clean_if_a_flush_has_failed_or_is_about_to() {
             };
             shard.flushed(group, named);
         }
-        assert!(!stop(&mut shard).await);
+        assert_eq!(stop(&mut shard).await, Durability::Unknown);
     }
 }
 
@@ -77,7 +106,7 @@ async fn logs_without_metadata_are_flushed_too() {
     drop(killed);
     let (mut shard, _commands) = shard(home.path());
     assert_eq!(shard.found.len(), 1);
-    assert!(stop(&mut shard).await);
+    assert_eq!(stop(&mut shard).await, Durability::OnDisk);
     assert_eq!(recovery_point(home.path()), Some(Offset(1)));
 }
 
