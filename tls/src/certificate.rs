@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use ring::digest::{SHA256, digest};
 use rustls::pki_types::CertificateDer;
 use x509_parser::asn1_rs::{Tag, ToDer};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
@@ -17,6 +18,8 @@ pub struct Facts {
     pub names: BTreeSet<String>,
     pub begins: SystemTime,
     pub ends: SystemTime,
+    /// The public key: a SubjectPublicKeyInfo in DER.
+    pub key: Vec<u8>,
 }
 
 impl Facts {
@@ -28,6 +31,16 @@ impl Facts {
     pub fn is_valid_at(&self, time: SystemTime) -> bool {
         self.begins <= time && time < self.ends
     }
+}
+
+/// A SHA-256 hash.
+pub type Fingerprint = [u8; 32];
+
+/// The hash of a certificate or a public key in DER.
+pub fn fingerprint(der: &[u8]) -> Fingerprint {
+    let mut hash = [0; 32];
+    hash.copy_from_slice(digest(&SHA256, der).as_ref());
+    hash
 }
 
 /// # Errors
@@ -43,6 +56,7 @@ pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
         names: names.filter_map(name).collect(),
         begins: time(certificate.validity().not_before.timestamp()),
         ends: time(certificate.validity().not_after.timestamp()),
+        key: certificate.public_key().raw.to_vec(),
     })
 }
 

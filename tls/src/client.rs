@@ -6,11 +6,14 @@ use std::sync::Arc;
 
 use kraft_platform::Connection;
 use rustls::ClientConfig;
+use rustls::client::danger::ServerCertVerifier;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::certificate::Facts;
 use crate::live::Live;
+use crate::pinned::Pinned;
 use crate::server::Accepted;
 use crate::settings::{Invalid, Settings};
 use crate::store::Identity;
@@ -59,21 +62,12 @@ impl Client {
 }
 
 fn config(settings: &Settings, identity: Option<Identity>) -> Result<ClientConfig, Invalid> {
-    const TRUST: &str = "ssl.truststore.location";
     let provider = trust::provider(settings)?;
-    let trusted = settings.trusted()?;
-    let authorities = match &trusted {
-        Some(trusted) => trust::roots(trusted.clone()),
-        None => trust::roots_of_system(),
-    };
-    let known = trusted.unwrap_or_default();
-    let verifier = authorities
-        .and_then(|it| OfServers::new(known, it, provider.clone(), settings.any_name))
-        .map_err(|why| Invalid::new(TRUST, why))?;
+    let verifier = verifier(settings, provider.clone())?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&trust::versions(settings))
         .map_err(|_| Invalid::new("ssl.cipher.suites", "no suite fits to ssl.enabled.protocols"))?;
-    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+    let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
     let mut config = match identity {
         Some(Identity { chain, key }) => {
             builder.with_client_auth_cert(chain, key).map_err(|error| {
@@ -84,4 +78,23 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ClientConfi
     };
     config.alpn_protocols = settings.protocol.iter().map(|it| it.to_vec()).collect();
     Ok(config)
+}
+
+fn verifier(
+    settings: &Settings,
+    provider: Arc<CryptoProvider>,
+) -> Result<Arc<dyn ServerCertVerifier>, Invalid> {
+    if let Some(authority) = settings.pinned {
+        return Ok(Arc::new(Pinned { authority, provider }));
+    }
+    let trusted = settings.trusted()?;
+    let authorities = match &trusted {
+        Some(trusted) => trust::roots(trusted.clone()),
+        None => trust::roots_of_system(),
+    };
+    let known = trusted.unwrap_or_default();
+    let verifier = authorities
+        .and_then(|it| OfServers::new(known, it, provider, settings.any_name))
+        .map_err(|why| Invalid::new("ssl.truststore.location", why))?;
+    Ok(Arc::new(verifier))
 }

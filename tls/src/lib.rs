@@ -5,12 +5,15 @@
 //!                                                          └─▶ Client ──▶ Connection      notices no difference
 //! ```
 //!
-//! `Server` reads its files again when they change. `issue` makes certificates for local clusters.
+//! `Server` reads its files again when they change. `issue` makes certificates, for local clusters and for nodes
+//! that join.
 
 mod certificate;
 mod client;
 pub mod issue;
+mod key;
 mod live;
+mod pinned;
 mod server;
 mod settings;
 mod store;
@@ -18,10 +21,12 @@ mod stream;
 mod trust;
 mod verify;
 
-pub use certificate::{Facts, facts};
+pub use certificate::{Facts, Fingerprint, facts, fingerprint};
 pub use client::Client;
+pub use key::{Key, requested_key};
 pub use kraft_model::Secret;
 pub use server::{Accepted, Opening, Server, is_handshake};
 pub use settings::{ClientAuth, Invalid, KEYS, Settings};
 pub use store::{Identity, Place};
 pub use stream::PeerCertificates;
+pub use verify::verified;

@@ -50,12 +50,15 @@ impl Server {
 
 fn config(settings: &Settings, identity: Option<Identity>) -> Result<ServerConfig, Invalid> {
     const KEY: &str = "ssl.keystore.location";
-    let Some(Identity { chain, key }) = identity else {
+    let Some(Identity { mut chain, key }) = identity else {
         return Err(Invalid::new(
             KEY,
             "is missing: it names the file with the node's key and certificate",
         ));
     };
+    if settings.sends_authorities {
+        chain.extend(settings.trusted()?.unwrap_or_default());
+    }
     let provider = trust::provider(settings)?;
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&trust::versions(settings))

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use crate::Secret;
+use crate::certificate::Fingerprint;
 use crate::store::{self, Identity, Place};
 use rustls::pki_types::CertificateDer;
 
@@ -88,6 +89,10 @@ pub struct Settings {
     pub(crate) allows_fewer_names: bool,
     /// The protocol inside of TLS (ALPN).
     pub(crate) protocol: Option<&'static [u8]>,
+    /// The hash of the only authority that a client trusts.
+    pub(crate) pinned: Option<Fingerprint>,
+    /// A server sends its authorities after its certificate, for clients that have only a hash.
+    pub(crate) sends_authorities: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -142,6 +147,8 @@ impl Settings {
             allows_other_subject: is_true("ssl.allow.dn.changes"),
             allows_fewer_names: is_true("ssl.allow.san.changes"),
             protocol: None,
+            pinned: None,
+            sends_authorities: false,
         })
     }
 
@@ -157,6 +164,22 @@ impl Settings {
             protocol: Some(protocol),
             ..Settings::default()
         }
+    }
+
+    /// A client without a certificate, which trusts only the authority with this hash.
+    pub fn pinned(authority: Fingerprint, protocol: &'static [u8]) -> Settings {
+        Settings {
+            versions: Versions { tls12: false, tls13: true },
+            protocol: Some(protocol),
+            pinned: Some(authority),
+            ..Settings::default()
+        }
+    }
+
+    /// The same server, which also accepts clients of [`Settings::pinned`].
+    #[must_use]
+    pub fn with_pinned_clients(self) -> Settings {
+        Settings { client_auth: ClientAuth::Requested, sends_authorities: true, ..self }
     }
 
     /// Whether there is a key, which every server needs.

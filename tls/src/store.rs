@@ -142,7 +142,7 @@ fn pem_identity(key: &[u8], chain: &[u8], password: &Secret) -> Result<Identity,
     Ok(Identity { key: pem_key(key, password)?, chain: pem_certificates(chain)? })
 }
 
-fn pem_certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+pub fn pem_certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
     match found {
         Ok(found) if found.is_empty() => Err("there is no certificate in it".to_owned()),

@@ -16,8 +16,32 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::certificate::facts;
+use crate::certificate::{Facts, facts};
+use crate::store::pem_certificates;
 use crate::trust;
+
+/// What a certificate says, if it is valid now and one of these authorities has issued it. Both are in PEM.
+///
+/// # Errors
+/// Why a node with these authorities would refuse it.
+pub fn verified(certificate: &[u8], authorities: &[u8]) -> Result<Facts, String> {
+    let chain = pem_certificates(certificate)?;
+    let (own, issuers) = chain.split_first().ok_or("there is no certificate")?;
+    check_chain(own, issuers, pem_certificates(authorities)?).map_err(|it| it.to_string())?;
+    facts(own)
+}
+
+/// Whether a certificate is valid now, and leads by `issuers` to one of the authorities.
+pub fn check_chain(
+    certificate: &CertificateDer<'_>,
+    issuers: &[CertificateDer<'_>],
+    authorities: Vec<CertificateDer<'static>>,
+) -> Result<(), Error> {
+    let (parsed, now) = (ParsedCertificate::try_from(certificate)?, UnixTime::now());
+    let roots = trust::roots(authorities).map_err(Error::General)?;
+    let algorithms = trust::ring().signature_verification_algorithms.all;
+    verify_server_cert_signed_by_trust_anchor(&parsed, &roots, issuers, now, algorithms)
+}
 
 /// The certificates of the truststore.
 #[derive(Debug)]

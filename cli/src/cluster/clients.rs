@@ -75,9 +75,8 @@ pub fn add_client(dir: &Path, cluster: &Cluster, name: &str) -> Result<NewClient
             .next("choose another name, or remove the file"));
     }
     let read = |name: &str| std::fs::read_to_string(dir.join(name)).doing(failed);
-    let authority =
-        Authority::open(secure::FOR_CLIENTS, &read("clients-ca.key")?, read("clients-ca.pem")?);
-    let issued = authority.and_then(|authority| authority.issue(name, &[]));
+    let authority = Authority::open(read("clients-ca.key")?.as_bytes(), read("clients-ca.pem")?);
+    let issued = authority.map_err(|why| Failure::new(failed()).because(why))?.issue(name, &[]);
     let issued = issued.map_err(|error| Failure::new(failed()).because(error))?;
     if let Err(failure) = secure::save_client(&dir, &files, &issued, &cluster.bootstrap().join(","))
     {

@@ -20,7 +20,7 @@ use crate::report::{Context, Failure};
 
 const DIR: &str = "secure";
 /// The name in the certificate of the authority for clients.
-pub(super) const FOR_CLIENTS: &str = "kraft clients";
+const FOR_CLIENTS: &str = "kraft clients";
 /// The super user who logs in with a password.
 pub(super) const ADMIN: &str = "admin";
 /// The user for applications.
