@@ -15,6 +15,7 @@ pub mod date;
 pub mod faults;
 pub mod held_back;
 pub mod hosts;
+pub mod issuing;
 pub mod kafka;
 pub mod lag;
 pub mod limits;

@@ -227,6 +227,19 @@ pub const HANDSHAKES: usize = 64;
 /// The same for addresses of known nodes of the cluster, so that others cannot take their places.
 pub const HANDSHAKES_OF_KNOWN: usize = 32;
 
+/// A request for a certificate, which needs no login: a token and a signing request have about 600 bytes, with an RSA key
+/// of 4,096 bits 1,600. The whole exchange counts as a handshake, for the limits of their number and time.
+pub const ISSUER_REQUEST: usize = 4 * 1024;
+
+/// The response to it: a certificate and all authorities of `peer.tls.ca`.
+pub const ISSUER_RESPONSE: usize = 64 * 1024;
+
+/// The time in which a token can be used: enough to copy it to a new host.
+pub const TOKEN_LIFE: Duration = Duration::from_secs(60 * 60);
+
+/// The life of a certificate from an issuer. It is renewed in the last third, so all issuers can be down for 30 days.
+pub const CERTIFICATE_LIFE: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+
 /// Links to nodes that are neither voters nor registered brokers, or whose identity cannot be
 /// checked: brokers that register for the first time, controllers that will be added, operators'
 /// tools. Beyond the limit the oldest is closed; a real node connects again, and is soon known.

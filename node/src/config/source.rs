@@ -21,6 +21,7 @@ const NO_KEYS: &[&str] = &[
     "KRAFT_CONFIG",
     "KRAFT_CLUSTER",
     "KRAFT_OUTPUT",
+    "KRAFT_JOIN_TOKEN",
     "KAFKA_VERSION",
     "KAFKA_OPTS",
     "KAFKA_HEAP_OPTS",

@@ -27,6 +27,14 @@ pub struct PeerTls {
     pub is_optional: bool,
 }
 
+impl PeerTls {
+    /// The authority's key. A controller that has this file issues certificates. It is not `nodes-ca.key`, because a key
+    /// that was left beside the authority must not open an endpoint.
+    pub fn issuer_key(&self) -> PathBuf {
+        self.ca.with_extension("issuer.key")
+    }
+}
+
 pub(super) fn of_peers(reader: &mut Reader) -> Option<PeerTls> {
     let is_optional = reader.text("peer.tls.mode").as_deref() == Some("optional");
     const KEYS: [&str; 3] = ["peer.tls.ca", "peer.tls.certificate", "peer.tls.key"];

@@ -8,6 +8,7 @@ use tokio::io::AsyncReadExt;
 use super::credentials::{Certificate, Credentials, PROTOCOL};
 use super::frame::PREFACE;
 use super::handshake::HandshakeError;
+use crate::issuing;
 
 pub(super) enum Arriving {
     /// With the bytes that were already read.
@@ -15,8 +16,12 @@ pub(super) enum Arriving {
     Encrypted(Opening),
 }
 
-/// A connection with the bytes that were already read, and the peer's certificate if it is encrypted.
-pub(super) type Open = (Connection, Bytes, Option<Certificate>);
+pub(super) enum Open {
+    /// A connection with the bytes that were already read, and the peer's certificate if it is encrypted.
+    Peer(Connection, Bytes, Option<Certificate>),
+    /// A request for a certificate, before its TLS handshake. It never becomes a link.
+    ForIssuer(Opening),
+}
 
 impl Arriving {
     /// Encrypted with this node's credentials; plain if it has none.
@@ -33,7 +38,7 @@ impl Arriving {
                 let credentials = credentials.filter(|it| !it.are_optional());
                 match (is_handshake(&first), credentials) {
                     (true, _) => Opening::read(&first, stream).await?,
-                    (false, None) => return Ok((stream, first.freeze(), None)),
+                    (false, None) => return Ok(Open::Peer(stream, first.freeze(), None)),
                     (false, Some(_)) if first.starts_with(&PREFACE) => {
                         return Err(HandshakeError::Unencrypted);
                     }
@@ -42,10 +47,13 @@ impl Arriving {
             }
         };
         if !opening.wants(PROTOCOL) {
-            return Err(HandshakeError::Preface);
+            return match credentials.is_some() && opening.wants(issuing::PROTOCOL) {
+                true => Ok(Open::ForIssuer(opening)),
+                false => Err(HandshakeError::Preface),
+            };
         }
         let credentials = credentials.ok_or(HandshakeError::Encrypted)?;
         let (stream, certificate) = credentials.accept(opening).await?;
-        Ok((stream, Bytes::new(), Some(certificate)))
+        Ok(Open::Peer(stream, Bytes::new(), Some(certificate)))
     }
 }

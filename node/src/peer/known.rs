@@ -43,6 +43,10 @@ impl Known {
         }
     }
 
+    pub fn controllers(&self) -> &BTreeMap<NodeId, Endpoint> {
+        &self.controllers
+    }
+
     pub fn contains(&self, node: NodeId) -> bool {
         self.controllers.contains_key(&node) || self.brokers.contains_key(&node)
     }

@@ -7,11 +7,12 @@ use std::time::Instant;
 
 use kraft_model::{DirectoryId, NodeId};
 use kraft_platform::Connection;
+use kraft_tls::Opening;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 
-use super::arriving::Arriving;
+use super::arriving::{Arriving, Open};
 use super::credentials::Certificate;
 use super::dial::{self, Backoff};
 use super::event::{Cause, LinkEvent, LinkId};
@@ -146,7 +147,13 @@ pub(super) async fn accepted(
     let is_known = shared.table().known.has_address(from);
     let mut place = shared.door.enter(is_known);
     let welcome = async {
-        let (stream, first, certificate) = arriving.open(shared.local.credentials.as_ref()).await?;
+        let (stream, first, certificate) = match arriving
+            .open(shared.local.credentials.as_ref())
+            .await?
+        {
+            Open::Peer(stream, first, certificate) => (stream, first, certificate),
+            Open::ForIssuer(opening) => return issue(&shared, opening, from).await.map(|()| None),
+        };
         let (stream, caller) = shared.faults.from_unknown(stream);
         let judge = |hello| judge(&shared, hello, certificate.as_ref());
         let welcomed = handshake::welcome(stream, first, &shared.local, judge).await?;
@@ -176,6 +183,13 @@ pub(super) async fn accepted(
         }
     }
     Ok(())
+}
+
+/// Answers a request for a certificate. A controller that is no issuer closes the connection without a warning, because
+/// nodes try all controllers.
+async fn issue(shared: &Shared, opening: Opening, from: IpAddr) -> Result<(), HandshakeError> {
+    let Some(issuer) = shared.issuer.get() else { return Ok(()) };
+    Ok(issuer.answer(opening, from, |node| shared.table().known.contains(node)).await?)
 }
 
 /// Whether a node with this Hello may have a link, and has proved its identity.

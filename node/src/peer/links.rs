@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::BoxFuture;
 use kraft_model::{Incarnation, NodeId};
@@ -19,6 +19,7 @@ use super::message::Message;
 use super::table::Table;
 use super::wire;
 use crate::faults::Faults;
+use crate::issuing::Issuer;
 use crate::rarely::Rarely;
 
 /// Handles the events of links, each on the thread of its link.
@@ -60,6 +61,8 @@ pub(super) struct Shared {
     pub warned: Rarely,
     /// Changes when there are new endpoints.
     pub known: watch::Sender<()>,
+    /// Set if this node issues certificates.
+    pub issuer: OnceLock<Arc<Issuer>>,
 }
 
 impl Links {
@@ -99,6 +102,7 @@ impl Links {
             door: HandshakeLimits::new(),
             warned: Rarely::default(),
             known: watch::Sender::new(()),
+            issuer: OnceLock::new(),
         };
         Links { shared: Arc::new(shared) }
     }
@@ -118,6 +122,16 @@ impl Links {
         if self.shared.table().known.set_controllers(controllers) {
             self.shared.known.send_replace(());
         }
+    }
+
+    /// The other controllers, as [`Links::know_controllers`] has set them.
+    pub fn controllers(&self) -> BTreeMap<NodeId, Endpoint> {
+        self.shared.table().known.controllers().clone()
+    }
+
+    /// From now on the listeners for nodes pass requests for certificates to `issuer`. The first one stays.
+    pub fn serve_issuer(&self, issuer: Arc<Issuer>) {
+        self.shared.issuer.get_or_init(|| issuer);
     }
 
     /// Sets the endpoints of the registered brokers.

@@ -1,4 +1,4 @@
-//! Reads certificates again when their files change, and warns before they expire.
+//! Reads certificates again when their files change, and warns before they expire. Starts the issuer and the renewal.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -7,8 +7,10 @@ use kraft_tls::{Facts, Server};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
+use crate::config::NodeConfig;
+use crate::issuing::{Issuer, IssuingError, Renewal, Signer};
 use crate::metrics::Metrics;
-use crate::peer::Credentials;
+use crate::peer::{Credentials, Links};
 
 /// How often the files are looked at.
 const LOOK: Duration = Duration::from_secs(10);
@@ -36,6 +38,20 @@ impl Holder {
             Holder::Peers(credentials) => credentials.certificate(),
         }
     }
+}
+
+/// Starts the issuer on a controller that has the authority's key, and the renewal of a certificate from an issuer.
+pub fn start_issuing(config: &NodeConfig, links: &Links) -> Result<(), IssuingError> {
+    let Some(files) = &config.peer_tls else { return Ok(()) };
+    let signer = if config.roles.controller { Signer::open(files)? } else { None };
+    let issuer = signer.map(|signer| Issuer::new(signer, files, &config.metadata_log_dir));
+    let issuer = issuer.transpose()?.map(Arc::new);
+    if let Some(issuer) = &issuer {
+        info!(key = %files.issuer_key().display(), "this controller issues the certificates of nodes");
+        links.serve_issuer(issuer.clone());
+    }
+    actix_rt::spawn(Renewal { files: files.clone(), links: links.clone(), issuer }.run());
+    Ok(())
 }
 
 /// Runs as long as the node. `place` is the listener's name, or `peers`.

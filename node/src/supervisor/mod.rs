@@ -49,6 +49,8 @@ pub enum NodeError {
     #[error("{place} cannot encrypt: {source}")]
     Tls { place: String, source: kraft_tls::Invalid },
     #[error(transparent)]
+    Issuing(#[from] crate::issuing::IssuingError),
+    #[error(transparent)]
     TokenKeys(#[from] crate::secure::sasl::KeysError),
     #[error("the partitions cannot be opened")]
     Partitions(#[source] crate::actor::shard::StartError),

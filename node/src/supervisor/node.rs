@@ -108,15 +108,10 @@ impl NodeSupervisor {
         let dispatcher = PeerDispatcher { replication, control };
         let faults = config.faults.as_ref().map(|dir| Faults::follow(config.node_id, dir));
         let faults = faults.transpose().map_err(NodeError::Runtime)?.unwrap_or_default();
-        let credentials = config.peer_tls.as_ref().map(Credentials::load).transpose();
-        let credentials = credentials
-            .map_err(|source| NodeError::Tls { place: "peer.tls.*".to_owned(), source })?;
-        if let Some(credentials) = credentials.clone() {
-            let peers = Holder::Peers(credentials);
-            actix_rt::spawn(certificates::follow("peers".to_owned(), peers, metrics.clone()));
-        }
+        let credentials = peer_credentials(&config, &metrics)?;
         let links =
             start_links(&config, &identity, endpoint, credentials, &workers, faults, dispatcher);
+        certificates::start_issuing(&config, &links)?;
         let requests = ControllerRequests::new(config.node_id, links.clone()).start();
         let (leader, leader_seen) = watch::channel(None);
         let (images, image_seen) = watch::channel(Arc::default());
@@ -192,6 +187,19 @@ impl NodeSupervisor {
         };
         Ok((node.start(), broker))
     }
+}
+
+/// Loads `peer.tls.*`, and follows the changes of its files.
+fn peer_credentials(
+    config: &NodeConfig,
+    metrics: &Arc<Metrics>,
+) -> Result<Option<Credentials>, NodeError> {
+    let Some(files) = &config.peer_tls else { return Ok(None) };
+    let credentials = Credentials::load(files)
+        .map_err(|source| NodeError::Tls { place: "peer.tls.*".to_owned(), source })?;
+    let peers = Holder::Peers(credentials.clone());
+    actix_rt::spawn(certificates::follow("peers".to_owned(), peers, metrics.clone()));
+    Ok(Some(credentials))
 }
 
 /// A node without the broker role does everything on the main thread.

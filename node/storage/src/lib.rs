@@ -57,6 +57,7 @@ pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
     read_meta, write_empty_checkpoints,
 };
+pub use durable::{read_if_there, replace_file, sync_parent};
 pub use error::{StorageError, advice, causes, explain, is_disk_full};
 pub use files::OpenFiles;
 pub use free_space::{ensure_free_space, file_system_size};

@@ -4,5 +4,6 @@
 mod certificates;
 mod handshake;
 mod identity;
+mod issuing;
 mod links;
 mod support;
