@@ -29,6 +29,7 @@ NOT_RUN = {
     "kraft check --tier full": "half an hour; .ci/long does it",
     "kraft check --report check.xml": "a step of .ci/run, with another name",
     "tests/interop/*": "steps of .ci/run",
+    "docs/hosts.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
     "docs/operating.md#encryption": "tests/interop/secure.py does the same",
     "docs/operating.md#logins-with-passwords": "tests/interop/secure.py does the same",
     "docs/operating.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",

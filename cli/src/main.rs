@@ -16,6 +16,7 @@ mod container;
 mod delay;
 mod docker;
 mod ids;
+mod joining;
 mod kafka_tools;
 mod log;
 mod moment;

@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_model::{ClusterId, Epoch};
-use kraft_node::restore::MetadataCopy;
-use kraft_node::storage::{VoterNode, set_quorum_epoch};
+use kraft_model::{ClusterId, Epoch, NodeId};
+use kraft_node::storage::set_quorum_epoch;
 
+use super::block_on;
 use super::first_voters::QuorumFlags;
 use crate::ids::random_id;
+use crate::joining::{create_authority, join, new_token, read_token};
 use crate::node::{configuration, directories};
 use crate::output::{self, OutputArgs, or_dash, table};
 use crate::report::Failure;
@@ -15,7 +16,7 @@ use crate::storage::{Identity, format, info, read};
 
 /// Format a node's directories, and show which node they belong to
 ///
-/// JSON: format and info: [{path, formatted, cluster_id, node_id, directory_id}].
+/// JSON: format and info: [{path, formatted, cluster_id, node_id, directory_id}]; token: {token}.
 #[derive(Debug, clap::Args)]
 pub struct StorageArgs {
     #[command(subcommand)]
@@ -27,20 +28,21 @@ pub struct StorageArgs {
 #[derive(Debug, clap::Subcommand)]
 enum StorageCommand {
     /// Format every directory of log.dirs for this node; they must be empty
-    Format {
-        /// The cluster's id, the same for all its nodes ('kraft storage random-uuid')
-        #[arg(long, short = 't')]
-        cluster_id: ClusterId,
+    Format(FormatArgs),
+    /// Print a token with which one node gets its certificate, within an hour
+    ///
+    /// Run it on the controller that has the authority's key, and pass the result to
+    /// 'kraft storage format --join' on the new host. Keep it secret until then.
+    Token {
+        /// The node.id of the node that joins
+        #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
+        node_id: i32,
+        /// The configuration of this controller
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,
         /// Overrides one key of the configuration, as for 'kraft node'; may be repeated
         #[arg(long, value_name = "KEY=VALUE")]
         set: Vec<String>,
-        #[command(flatten)]
-        quorum: QuorumFlags,
-        /// Skip directories that are already formatted for this node and cluster
-        #[arg(long, short = 'g')]
-        ignore_formatted: bool,
     },
     /// Lower the epoch of the quorum, before it reaches its maximum
     ///
@@ -62,20 +64,37 @@ enum StorageCommand {
     RandomUuid,
 }
 
+#[derive(Debug, clap::Args)]
+struct FormatArgs {
+    /// The cluster's id, the same for all its nodes ('kraft storage random-uuid')
+    #[arg(long, short = 't', required_unless_present = "join")]
+    cluster_id: Option<ClusterId>,
+    #[arg(long, short, value_name = "FILE")]
+    config: PathBuf,
+    /// Overrides one key of the configuration, as for 'kraft node'; may be repeated
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
+    #[command(flatten)]
+    quorum: QuorumFlags,
+    /// Skip directories that are already formatted for this node and cluster
+    #[arg(long, short = 'g')]
+    ignore_formatted: bool,
+    /// Create the authority for the cluster's nodes, and the files of peer.tls.* for this
+    /// controller, which then issues the certificates of the others
+    #[arg(long)]
+    new_authority: bool,
+    /// Get the cluster's id and the files of peer.tls.* with a token of 'kraft storage token': a
+    /// file, - for standard input, or the token itself. Without a value: KRAFT_JOIN_TOKEN
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["cluster_id", "new_authority", "standalone"])]
+    join: Option<Option<String>>,
+}
+
 pub fn run(args: &StorageArgs) -> Result<(), Failure> {
     match &args.command {
-        StorageCommand::Format { cluster_id, config, set, quorum, ignore_formatted } => {
-            // Checks the whole configuration, as a node does at its start.
-            let config = configuration(config, set)?;
-            let first = quorum.first_voters(&config)?;
-            let dirs = config.directories();
-            for dir in &dirs {
-                let (directory_id, voters, copy) = first.of(dir);
-                let cluster_id = cluster_id.to_string();
-                let identity = Identity { cluster_id, node_id: config.node_id.0, directory_id };
-                format_one(dir, &identity, (voters, copy), *ignore_formatted)?;
-            }
-            print(args, &dirs)
+        StorageCommand::Format(flags) => print(args, &format_all(flags)?),
+        StorageCommand::Token { node_id, config, set } => {
+            let token = new_token(&configuration(config, set)?, NodeId(*node_id))?.expose();
+            args.output.answer(&serde_json::json!({ "token": token }), |_| token.clone())
         }
         StorageCommand::Info { config } => print(args, &directories(config)?.all()),
         StorageCommand::SetEpoch { config, epoch } => {
@@ -89,20 +108,49 @@ pub fn run(args: &StorageArgs) -> Result<(), Failure> {
     }
 }
 
-fn format_one(
-    dir: &Path,
-    identity: &Identity,
-    (voters, copy): (&[VoterNode], Option<MetadataCopy>),
-    ignore: bool,
-) -> Result<(), Failure> {
-    if ignore
-        && let Some(found) = read(dir)?
-        && found.cluster_id == identity.cluster_id
-        && found.node_id == identity.node_id
-    {
-        return Ok(());
+/// Returns the directories.
+fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
+    // Checks the whole configuration, as a node does at its start.
+    let config = configuration(&flags.config, &flags.set)?;
+    let first = flags.quorum.first_voters(&config)?;
+    let token = flags.join.as_ref().map(|source| read_token(source.as_deref())).transpose()?;
+    let cluster = token.as_ref().map(|token| token.claims.name.cluster).or(flags.cluster_id);
+    let cluster = cluster.ok_or_else(|| Failure::usage("--cluster-id or --join is missing"))?;
+    let is_own = |found: &Identity| {
+        found.cluster_id == cluster.to_string() && found.node_id == config.node_id.0
+    };
+    let mut dirs = Vec::new();
+    for dir in config.directories() {
+        let is_checked = flags.ignore_formatted || flags.new_authority || token.is_some();
+        match if is_checked { read(&dir)? } else { None } {
+            Some(found) if flags.ignore_formatted && is_own(&found) => {}
+            // Before the certificate of that node is replaced.
+            Some(found) => return Err(already_formatted(&dir, &found)),
+            None => dirs.push(dir),
+        }
     }
-    format(dir, identity, voters, copy)
+    match &token {
+        Some(token) => block_on(join(&config, token))?,
+        None if flags.new_authority => create_authority(&config, cluster)?,
+        None => {}
+    }
+    for dir in &dirs {
+        let (directory_id, voters, copy) = first.of(dir);
+        let cluster_id = cluster.to_string();
+        format(
+            dir,
+            &Identity { cluster_id, node_id: config.node_id.0, directory_id },
+            voters,
+            copy,
+        )?;
+    }
+    Ok(config.directories())
+}
+
+fn already_formatted(dir: &Path, Identity { cluster_id, node_id, .. }: &Identity) -> Failure {
+    Failure::new(format!("cannot format '{}'", dir.display()))
+        .because(format!("it is already formatted for node {node_id} of cluster {cluster_id}"))
+        .next("use an empty directory; --ignore-formatted keeps those of the same node and cluster")
 }
 
 fn print(args: &StorageArgs, dirs: &[PathBuf]) -> Result<(), Failure> {

@@ -7,6 +7,7 @@ mod disks;
 mod failover;
 mod full_disk;
 mod groups;
+mod joining;
 mod kafka_tools;
 mod kit;
 mod local_cluster;

@@ -1,0 +1,10 @@
+//! A node's first certificate: from a new authority, or by a token from an issuer (`node/src/issuing`).
+
+mod files;
+mod first;
+mod join;
+mod token;
+
+pub use first::create_authority;
+pub use join::{join, read_token};
+pub use token::new_token;
