@@ -1,9 +1,9 @@
-//! The files that `peer.tls.*` names. Keys and authorities are never replaced.
+//! The files that `peer.tls.*` names. An authority is never replaced.
 
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kraft_node::config::{NodeConfig, PeerTls};
 use kraft_node::storage::{read_if_there, sync_parent};
@@ -25,18 +25,35 @@ pub fn of(config: &NodeConfig) -> Result<&PeerTls, Failure> {
     })
 }
 
-/// The node's key. An existing one is used, so that a command can be repeated with the same token.
-pub fn node_key(path: &Path) -> Result<Key, Failure> {
-    if let Some(pem) = read(path)?.map(Secret::new) {
-        return Key::from_pem(pem.expose()).map_err(|_| {
-            Failure::new(format!("cannot use {}", path.display()))
-                .because("it is no unencrypted key in PKCS#8")
-                .next("remove the file, and repeat the command: it makes a new key")
-        });
+pub fn new_key() -> Result<Key, Failure> {
+    Key::generate().map_err(|error| Failure::new("cannot make a key").because(error))
+}
+
+/// The key for the token with this id. Each token gets a new one, because an earlier key may have been stolen. A file
+/// beside `peer.tls.key` keeps it, so that a command can be repeated with the same token.
+pub fn key_for_token(files: &PeerTls, token: u128) -> Result<Key, Failure> {
+    let (path, heading) = (with_suffix(&files.key, ".joining"), format!("token {token:032x}\n"));
+    let kept = read(&path)?.map(Secret::new);
+    let pem = kept.as_ref().and_then(|kept| kept.expose().strip_prefix(heading.as_bytes()));
+    if let Some(key) = pem.and_then(|pem| Key::from_pem(pem).ok()) {
+        return Ok(key);
     }
-    let key = Key::generate().map_err(|error| Failure::new("cannot make a key").because(error))?;
-    write(path, key.to_pem().expose(), PRIVATE)?;
+    let key = new_key()?;
+    let content = Secret::new([heading.as_bytes(), key.to_pem().expose()].concat());
+    write(&path, content.expose(), PRIVATE)?;
     Ok(key)
+}
+
+/// Replaces the node's key and certificate. If this is interrupted, the command must be repeated.
+pub fn write_identity(files: &PeerTls, key: &Key, certificate: &str) -> Result<(), Failure> {
+    write(&files.key, key.to_pem().expose(), PRIVATE)?;
+    write(&files.certificate, certificate.as_bytes(), PUBLIC)
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
 }
 
 /// `None` if the file does not exist.
@@ -49,8 +66,7 @@ pub fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), Failure> {
     let write = || {
         let dir = path.parent().unwrap_or(Path::new(""));
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-        let mut beside = path.as_os_str().to_owned();
-        beside.push(".tmp");
+        let beside = with_suffix(path, ".tmp");
         // A file of an interrupted command may have another mode. Usually there is none.
         let _ = std::fs::remove_file(&beside);
         let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;

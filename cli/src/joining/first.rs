@@ -34,10 +34,10 @@ pub fn create_authority(config: &NodeConfig, cluster: ClusterId) -> Result<(), F
             .because(format!("{ca} exists"))
             .next(format!("remove it, or put its key into {}", key.display()))
     })?;
-    let (name, key) = (NodeName { cluster, node: config.node_id }, files::node_key(&files.key)?);
+    let (name, key) = (NodeName { cluster, node: config.node_id }, files::new_key()?);
     let certificate = signer.certify(name, &key.public(), SystemTime::now());
     let certificate = certificate.map_err(|error| failed().because(error))?;
-    files::write(&files.certificate, certificate.as_bytes(), PUBLIC)
+    files::write_identity(files, &key, &certificate)
 }
 
 fn write_authority(files: &PeerTls, cluster: ClusterId) -> Result<(), Failure> {

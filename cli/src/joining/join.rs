@@ -45,7 +45,7 @@ pub async fn join(config: &NodeConfig, token: &Token) -> Result<(), Failure> {
             .next(format!("make one with 'kraft storage token --node-id {}'", config.node_id)));
     }
     // The key is durable before the token is bound to it.
-    let key = files::node_key(&files.key)?;
+    let key = files::key_for_token(files, token.claims.id)?;
     let granted = issuing::join(token, &key).await.map_err(|error| failed().because(error))?;
     match files::read(&files.ca)? {
         None => files::write(&files.ca, granted.authorities.as_bytes(), PUBLIC)?,
@@ -56,5 +56,5 @@ pub async fn join(config: &NodeConfig, token: &Token) -> Result<(), Failure> {
                 .next("if the token is for the right cluster, remove that file and repeat the command"));
         }
     }
-    files::write(&files.certificate, granted.certificate.as_bytes(), PUBLIC)
+    files::write_identity(files, &key, &granted.certificate)
 }

@@ -41,7 +41,10 @@ impl Renewal {
         while let Some(own) = credentials.certificate()
             && let Some(name) = NodeName::of_renewable(&own)
         {
-            let is_due = SystemTime::now() + CERTIFICATE_LIFE / 3 >= own.ends;
+            let now = SystemTime::now();
+            // An issuer whose clock was ahead has signed a certificate for itself that is not valid yet.
+            let is_early = self.issuer.is_some() && !own.is_valid_at(now);
+            let is_due = is_early || now + CERTIFICATE_LIFE / 3 >= own.ends;
             if !is_due {
                 pause = FIRST_PAUSE;
             } else if let Err(error) = self.renew(credentials, name, &own).await {

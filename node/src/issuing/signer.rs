@@ -1,5 +1,6 @@
 //! The authority with its key: signs tokens and the certificates of nodes.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -26,11 +27,16 @@ impl Signer {
     /// `None` if this host does not have the authority's key.
     ///
     /// # Errors
-    /// If the key cannot be read, or belongs to another authority.
+    /// If the key cannot be read, is readable for other users, or belongs to another authority.
     pub fn open(files: &PeerTls) -> Result<Option<Signer>, IssuingError> {
         let path = files.issuer_key();
         let key = read_if_there(&path).map_err(|error| unreadable(&path, &error))?;
         let Some(key) = key.map(Secret::new) else { return Ok(None) };
+        if std::fs::metadata(&path).is_ok_and(|file| file.permissions().mode() & 0o007 != 0) {
+            let why =
+                "other users can read this key, and so become any node; run 'chmod 600' on it";
+            return Err(IssuingError::file(&path, why));
+        }
         let ca = fs::read_to_string(&files.ca).map_err(|error| unreadable(&files.ca, &error))?;
         let authority = Authority::open(key.expose(), ca).map_err(|why| {
             let why = format!("{why}; replace it by the key of peer.tls.ca, or remove it");

@@ -64,6 +64,11 @@ fn a_broker_joins_by_a_token_renews_its_certificate_and_serves() {
         assert_eq!(metadata.permissions().mode() & 0o777, 0o600, "{key}");
     }
 
+    // The earlier key may have been stolen, so another token does not certify it again.
+    let earlier = read(cluster.node(2), "node.key");
+    shell.feed(&[&join[..], &["-", "--ignore-formatted"]].concat(), &token_for("2"));
+    assert_ne!(read(cluster.node(2), "node.key"), earlier);
+
     age_certificate(cluster.node(2), cluster.node(1));
     let aged = read(cluster.node(2), "node.pem");
     cluster.node_mut(2).start();
@@ -76,6 +81,8 @@ fn a_broker_joins_by_a_token_renews_its_certificate_and_serves() {
     eventually("the broker renews its certificate", || {
         (read(cluster.node(2), "node.pem") != aged).then_some(())
     });
-    let secret = &token[token.len() - 20..];
-    assert!(cluster.nodes().all(|node| !node.log().contains(secret)));
+    let issuer_key = read(cluster.node(1), "ca.issuer.key");
+    for secret in [&token[token.len() - 20..], issuer_key.lines().nth(2).expect("PEM")] {
+        assert!(cluster.nodes().all(|node| !node.log().contains(secret)));
+    }
 }

@@ -57,10 +57,16 @@ impl Host {
         let host = Host { id, files: PeerTls { ca, certificate, key, is_optional: false }, dir };
         fs::write(&host.files.ca, &authority.certificate).expect("it is writable");
         fs::write(host.files.issuer_key(), authority.key().expose()).expect("it is writable");
+        host.set_mode_of_issuer_key(0o600);
         let key = self::key();
         let certificate = host.signer().certify(name(id), &key.public(), issued);
         host.store(&certificate.expect("a valid key"), key.to_pem().expose());
         host
+    }
+
+    pub fn set_mode_of_issuer_key(&self, mode: u32) {
+        let mode = std::os::unix::fs::PermissionsExt::from_mode(mode);
+        fs::set_permissions(self.files.issuer_key(), mode).expect("it is there");
     }
 
     pub fn store(&self, certificate: &str, key: &[u8]) {

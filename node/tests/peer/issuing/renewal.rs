@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
-use kraft_node::issuing::{Issuer, PROTOCOL, Renewal};
+use kraft_node::issuing::{Issuer, PROTOCOL, Renewal, Signer};
 use kraft_node::peer::{Credentials, connect};
 use kraft_tls::{Client, Facts, Place, Settings};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -85,6 +85,24 @@ async fn an_issuer_renews_its_own_certificate_even_after_its_end() {
     assert!(renewed(&node, &before).await.is_valid_at(SystemTime::now()));
     // The issuer's endpoint has it, too.
     response(&Host::new(&authority, 2, days_ago(0)), &node).await;
+}
+
+#[tokio::test]
+async fn an_issuer_replaces_the_certificate_that_it_made_while_its_clock_was_ahead() {
+    let host =
+        Host::new(&authority(), 1, SystemTime::now() + Duration::from_secs(365 * 24 * 60 * 60));
+    let node = host.start(DEADLINE).await;
+    let before = in_use(&node);
+    tokio::spawn(renewal(&host, &node, Some(host.issuer())).run());
+    assert!(renewed(&node, &before).await.is_valid_at(SystemTime::now()));
+}
+
+#[test]
+fn an_issuer_key_that_other_users_can_read_is_refused() {
+    let host = Host::new(&authority(), 1, days_ago(0));
+    host.set_mode_of_issuer_key(0o644);
+    let error = Signer::open(&host.files).err().expect("a refusal");
+    assert!(error.to_string().contains("chmod 600"), "{error}");
 }
 
 #[tokio::test]
