@@ -100,7 +100,12 @@ impl PartitionLog {
             fs::write(&path, topic_text(topic)).context("write", &path)?;
         }
         // An earlier process may have been killed before it synced the file.
-        let log = PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None };
+        let mut log = PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None };
+        if config.sync_on_open && !state.clean || recovery.damage.is_some() {
+            // Recovery has flushed the segments, but without this file their topic would be unknown.
+            let flushed = log.flush_job().run()?;
+            log.flushed_up_to(flushed);
+        }
         Ok((log, recovery))
     }
 
