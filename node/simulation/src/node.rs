@@ -127,13 +127,19 @@ impl Node {
         if let Some(running) = self.running.take() {
             network.close(self.address);
             self.judge.ended(NodeId(self.id.into()));
-            let has_lost_data = running.process.device().has_lost_data();
+            let device = running.process.device();
+            let (has_failed, has_lost_data) = (device.has_failed(), device.has_lost_data());
             let before = std::mem::replace(&mut self.disk, running.process.kill());
             if has_lost_data {
                 self.judge.lost_disk(NodeId(self.id.into()));
                 self.lose_records();
-            } else if is_intact(&before) && !is_intact(&self.disk) {
-                self.judge.reports_false_loss(NodeId(self.id.into()));
+            } else if has_failed {
+                self.judge.interrupted(NodeId(self.id.into()));
+            }
+            // Without a registration since the last boot, a process cannot know that nothing is lost.
+            if has_lost_data || is_intact(&before) {
+                let reports_loss = !is_intact(&self.disk);
+                self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
 
 use crate::config::NodeConfig;
+use crate::storage::fs::claims;
 use crate::storage::{LogDirectory, StorageError};
 use crate::trace::Origin;
 
@@ -92,6 +93,7 @@ impl Identity {
     pub fn previous_epoch(&self) -> BrokerEpoch {
         let mut epochs = self.data().iter().map(|directory| directory.intact);
         match epochs.next().flatten() {
+            _ if claims::are_void() => BrokerEpoch::NONE,
             Some(first) if epochs.all(|other| other == Some(first)) => first,
             _ => BrokerEpoch::NONE,
         }
@@ -110,7 +112,9 @@ impl Identity {
     /// harmless, and no stop as clean.
     pub fn storage_failed(&mut self) -> Result<(), StorageError> {
         self.has_failed = true;
-        self.data().iter().try_for_each(|directory| directory.failed())
+        // One directory is enough for the next process, and the broken one may refuse this, too.
+        let results: Vec<_> = self.data().iter().map(LogDirectory::failed).collect();
+        results.into_iter().collect()
     }
 
     /// Stores that this stop was clean, unless a write has failed, and releases the directories.

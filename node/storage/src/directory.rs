@@ -227,7 +227,7 @@ pub struct LogDirectory {
 }
 
 impl LogDirectory {
-    /// Locks a formatted directory. Nothing else is changed before [`LogDirectory::begin`].
+    /// Locks a formatted directory. Nothing else is changed before [`LogDirectory::begin`], unless an fsync fails.
     ///
     /// # Errors
     ///
@@ -236,6 +236,8 @@ impl LogDirectory {
         let properties = read_meta(dir)?;
         let lock = lock(dir)?;
         let marker = dir.join(CLEAN_SHUTDOWN);
+        fs::claims::add(marker.clone());
+        fs::claims::add(dir.join(session::SESSION));
         let clean_stop = durable::read_if_there(&marker)
             .context("read", &marker)?
             .and_then(|bytes| String::from_utf8(bytes).ok()?.trim().parse().ok().map(BrokerEpoch));
@@ -297,8 +299,8 @@ impl LogDirectory {
     /// I/O errors. The stop is not clean then.
     pub fn close(self, broker_epoch: BrokerEpoch) -> Result<(), StorageError> {
         let marker = self.path.join(CLEAN_SHUTDOWN);
-        durable::replace_file(&marker, format!("{broker_epoch}\n").as_bytes())
-            .context("write", &marker)
+        let write = || durable::replace_file(&marker, format!("{broker_epoch}\n").as_bytes());
+        fs::claims::write(&marker, write).context("write", &marker)
     }
 }
 

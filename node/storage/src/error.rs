@@ -82,8 +82,8 @@ pub enum StorageError {
 }
 
 impl StorageError {
-    /// Whether the disk was full. Everything written before is still there, so the log can be
-    /// opened again when there is space. Never true for a failed fsync, whatever its error code.
+    /// Whether the disk was full. The log can be opened again when there is space. Everything written
+    /// before is still there, unless the error comes from an fsync ([`crate::fs::claims`]).
     pub fn is_full(&self) -> bool {
         match self {
             StorageError::Io { source, .. }

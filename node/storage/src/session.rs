@@ -13,7 +13,7 @@ use super::durable;
 use super::error::{Context, StorageError};
 use crate::fs;
 
-const SESSION: &str = ".kraft_session";
+pub(super) const SESSION: &str = ".kraft_session";
 
 /// Linux has an id for each boot. On other systems every kill counts as a power failure, as in
 /// Kafka.
@@ -32,8 +32,10 @@ fn boot() -> Option<String> {
 pub(super) fn write(dir: &Path, epoch: BrokerEpoch) -> Result<(), StorageError> {
     let Some(boot) = boot() else { return Ok(()) };
     let (path, beside) = (dir.join(SESSION), dir.join(format!("{SESSION}.tmp")));
-    fs::write(&beside, format!("{epoch} {boot}\n")).context("write", &beside)?;
-    fs::rename(&beside, &path).context("write", &path)
+    fs::claims::write(&path, || {
+        fs::write(&beside, format!("{epoch} {boot}\n")).context("write", &beside)?;
+        fs::rename(&beside, &path).context("write", &path)
+    })
 }
 
 /// Deletes the record after a failed write, because the kernel may have dropped data that it could

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use kraft_storage::fs::claims::Claims;
 use kraft_storage::fs::{self, File, FileSystem, Mode, OpenFile, Status};
 
 use content::Content;
@@ -74,7 +75,7 @@ struct Inner {
 }
 
 #[derive(Clone)]
-pub struct Disk(Arc<Mutex<Inner>>);
+pub struct Disk(Arc<Mutex<Inner>>, Arc<Claims>);
 
 impl Disk {
     /// This thread uses the disk from now on.
@@ -93,7 +94,7 @@ impl Disk {
             pause: None,
             open_files: 0,
         };
-        let disk = Disk(Arc::new(Mutex::new(inner)));
+        let disk = Disk(Arc::new(Mutex::new(inner)), Arc::default());
         fs::replace(Some(Rc::new(disk.clone())));
         disk
     }
@@ -195,7 +196,9 @@ impl Disk {
                 inner.state.file(inode)?.survivor(u64::MAX, &mut |all| fastrand::usize(..all));
             (inner.good_syncs, inner.has_failed) = (usize::MAX, true);
             inner.dropped = Some((inode, left));
-            return Err(io::Error::other("the disk has failed"));
+            // File systems that allocate late report a lack of space in this way.
+            let kind = if fastrand::bool() { ErrorKind::Other } else { ErrorKind::StorageFull };
+            return Err(io::Error::new(kind, "the disk has failed"));
         };
         inner.good_syncs = good;
         Ok(())
@@ -297,5 +300,9 @@ impl FileSystem for Disk {
             if fs::is_dir(&path) { self.remove_dir_all(&path) } else { self.remove_file(&path) }?;
         }
         self.change(|| format!("deleting {}", dir.display()), |state| state.remove(dir, true))
+    }
+
+    fn claims(&self) -> &Claims {
+        &self.1
     }
 }

@@ -43,6 +43,14 @@ impl Layout {
         Layout { start: self.start, epochs: begun.collect() }
     }
 
+    /// The part that `other` has, too.
+    pub fn shared_with(&self, other: &Layout) -> Layout {
+        let shared = self.epochs.iter().filter_map(|own| {
+            Some(other.epochs.iter().find(|it| it.epoch == own.epoch)?.end.min(own.end))
+        });
+        self.below(shared.max().unwrap_or(self.start))
+    }
+
     pub fn epoch_at(&self, offset: Offset) -> Option<i32> {
         self.epochs.iter().find(|epoch| offset < epoch.end).map(|epoch| epoch.epoch)
     }

@@ -177,6 +177,11 @@ impl Judge {
         self.state.borrow_mut().loyalty.resumes(node, until);
     }
 
+    /// The process of this node has ended on a full disk.
+    pub fn interrupted(&self, node: NodeId) {
+        self.state.borrow_mut().elections.interrupted(node);
+    }
+
     /// Even flushed metadata may be lost on this node.
     pub fn lost_disk(&self, node: NodeId) {
         self.state.borrow_mut().elections.lost_disk(node);
@@ -210,10 +215,13 @@ impl Judge {
         self.state.borrow_mut().data.damaged.insert(node);
     }
 
-    /// A process has ended without a loss, but the next one cannot know that.
-    pub fn reports_false_loss(&self, node: NodeId) {
-        let promise = "a broker that has lost nothing stays eligible as a leader";
-        self.judge(|_| ensure(false, promise, || format!("node {node} would report a loss")));
+    /// L6: a process has ended, and the next one would report a loss in its registration, or none.
+    pub fn would_report(&self, node: NodeId, reports_loss: bool, has_lost_data: bool) {
+        let promise = match has_lost_data {
+            true => "a broker reports a failed fsync in its next registration",
+            false => "a broker that has lost nothing stays eligible as a leader",
+        };
+        self.judge(|_| ensure(reports_loss == has_lost_data, promise, || format!("node {node}")));
     }
 
     fn judge(&self, judge: impl FnOnce(&mut State) -> Verdict) {

@@ -56,6 +56,15 @@ impl Elections {
         }
     }
 
+    /// The node has ended in a step that this judge has not seen, which may have truncated uncommitted records.
+    pub fn interrupted(&mut self, node: NodeId) {
+        if let Some(seen) = self.nodes.get_mut(&node) {
+            let committed = seen.flushed.shared_with(&self.committed);
+            let before = std::mem::replace(&mut seen.flushed, committed);
+            seen.lost.get_or_insert(before);
+        }
+    }
+
     /// The disk of this node has failed.
     pub fn lost_disk(&mut self, node: NodeId) {
         if let Some(seen) = self.nodes.get_mut(&node) {

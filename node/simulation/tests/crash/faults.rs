@@ -3,12 +3,14 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
+use kraft_model::log::Log;
 use kraft_simulation::disk::{Damaged, Disk, Missing, State, is_derived};
+use kraft_storage::LogConfig;
 
 use crate::answers;
 use crate::broker::Promises;
 use crate::explore::{Crash, Judged};
-use crate::process::{Failure, Process, content};
+use crate::process::{CONFIG, Failure, Process, content};
 use crate::stories::{STORIES, Story, append};
 use crate::witness::{T, Witness};
 
@@ -51,7 +53,7 @@ fn a_full_disk_breaks_no_promise() {
     }
 }
 
-/// If an fsync fails, the kernel drops what was not written, and the process ends.
+/// If an fsync fails, the kernel drops what was not written. The process ends at once, as if another thread had failed too.
 #[test]
 fn a_failing_disk_breaks_no_promise() {
     for (name, story) in stories_of_brokers().filter(|(name, _)| *name != "compaction") {
@@ -62,7 +64,6 @@ fn a_failing_disk_breaks_no_promise() {
             if catch_unwind(AssertUnwindSafe(|| story(&mut witness))).is_ok() {
                 break;
             }
-            witness.fail();
             let left = witness.history.disk.left();
             let when = format!("{name}, {good} good fsyncs");
             judge(&witness, left, Crash::PowerFailure(0), &when);
@@ -71,6 +72,19 @@ fn a_failing_disk_breaks_no_promise() {
         }
         assert!(ends > 2, "{name}: the disk has failed {ends} times");
     }
+}
+
+/// With `log.flush=before-ack`, a follower acknowledges all records that it finds at its start.
+#[test]
+fn records_that_a_start_has_flushed_survive_a_power_failure() {
+    let mut witness = Witness::running(Missing::Nothing);
+    witness.create(T);
+    witness.append(T, 0, 10);
+    let disk = Disk::insert(witness.history.disk.state());
+    let process = Process::start_with(LogConfig { sync_on_open: true, ..CONFIG }).unwrap();
+    assert_eq!(process.logs[&T].log.flushed().0, 1);
+    Disk::insert(Crash::PowerFailure(0).apply(&disk.state()));
+    assert_eq!(Process::start().unwrap().logs.get(&T).map(|found| found.log.end().0), Some(1));
 }
 
 /// Other threads may do anything between two file operations of a job.

@@ -74,12 +74,16 @@ pub fn first_start() -> Result<(), Failure> {
 impl Process {
     /// Opens all logs.
     pub fn start() -> Result<Process, Failure> {
+        Process::start_with(CONFIG)
+    }
+
+    pub fn start_with(config: LogConfig) -> Result<Process, Failure> {
         LATER.take();
         let identity = Identity::open(&NodeConfig::on_loopback(NodeId(1), Path::new(HOME), &[])?)?;
         identity.data().iter().try_for_each(LogDirectory::begin)?;
         let directories = identity.data().iter().map(DirectoryState::from).collect();
         let manager = LogManager::new(directories, OPEN_FILES, later)?;
-        let opened = manager.open_all(CONFIG, 1)?;
+        let opened = manager.open_all(config, 1)?;
         let logs = opened.logs.into_iter().collect();
         let (is_damaged, has_damage) = (opened.is_damaged, opened.has_damage);
         Ok(Process { identity, manager, logs, is_damaged, has_damage })
@@ -94,11 +98,6 @@ impl Process {
     /// The epoch of the last process, if this one reports that nothing is lost.
     pub fn intact(&self) -> Option<BrokerEpoch> {
         Some(self.identity.previous_epoch()).filter(|epoch| *epoch != BrokerEpoch::NONE)
-    }
-
-    /// A write or an fsync has failed, so the process is about to end.
-    pub fn fail(&mut self) -> Result<(), Failure> {
-        Ok(self.identity.storage_failed()?)
     }
 
     pub fn create(&mut self, topic: &str, id: TopicPartition) -> Result<(), Failure> {
@@ -124,20 +123,13 @@ impl Process {
 
     /// An orderly stop.
     pub fn stop(mut self, epoch: BrokerEpoch) -> Result<(), Failure> {
-        if let Err(error) = self.close_logs() {
-            self.fail()?;
-            return Err(error);
-        }
-        Ok(self.identity.close(epoch)?)
-    }
-
-    fn close_logs(&mut self) -> Result<(), Failure> {
         for found in self.logs.values_mut() {
             found.log.end_cleaning();
             let flushed = found.log.close_job().run()?;
             found.log.flushed_up_to(flushed);
         }
-        self.checkpoint()
+        self.checkpoint()?;
+        Ok(self.identity.close(epoch)?)
     }
 }
 

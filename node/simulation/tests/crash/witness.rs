@@ -105,20 +105,10 @@ impl Witness {
 
     pub fn stop(&mut self) {
         let epoch = self.history.last().epoch.unwrap();
-        let stopped = self.process.take().unwrap().stop(epoch);
-        if stopped.is_err() {
-            // The next process does not know what is on the disk.
-            self.history.promise(|all| all.epoch = None);
-        }
-        stopped.unwrap();
+        self.process.take().unwrap().stop(epoch).unwrap();
         self.history.promise(|all| {
             all.is_stopped = true;
         });
-    }
-
-    /// The process notices that its disk has failed, and ends.
-    pub fn fail(&mut self) {
-        self.process.take().into_iter().for_each(|mut process| process.fail().unwrap());
     }
 
     /// kill -9. The next process does not know what this one has not synced.

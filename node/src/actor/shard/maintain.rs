@@ -62,7 +62,9 @@ impl Shard {
         let moved = std::mem::take(&mut self.watermarks_moved);
         let mut marks = Vec::with_capacity(moved.len());
         for id in moved {
-            let Some(slot) = self.slots.get_mut(&id) else { continue };
+            // After a failed write, a log's offsets in memory may differ from its files.
+            let slot = self.slots.get_mut(&id).filter(|slot| !slot.is_offline);
+            let Some(slot) = slot else { continue };
             marks.push(slot.mark(id));
             // Full segments are flushed in the background, so that only one of them must be read
             // after a crash.

@@ -11,7 +11,7 @@ use rustix::buffer::spare_capacity;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-use super::{Mode, with};
+use super::{Mode, claims, with};
 
 /// An open file, or an open directory that will be synced.
 #[derive(Debug)]
@@ -181,19 +181,21 @@ impl File {
     /// Waits until the file is on disk, but not its name: that belongs to the directory.
     #[track_caller]
     pub fn sync_all(&self) -> io::Result<()> {
-        match self {
+        let synced = match self {
             File::Linux(file) => file.sync_all(),
             File::Other(file) => file.sync(Location::caller()),
-        }
+        };
+        synced.inspect_err(claims::fsync_failed)
     }
 
     /// As [`File::sync_all`], without times and permissions.
     #[track_caller]
     pub fn sync_data(&self) -> io::Result<()> {
-        match self {
+        let synced = match self {
             File::Linux(file) => file.sync_data(),
             File::Other(file) => file.sync(Location::caller()),
-        }
+        };
+        synced.inspect_err(claims::fsync_failed)
     }
 
     /// Locks the file for this process until it is closed. False if another process has locked it.

@@ -1,9 +1,11 @@
 //! The file system of the kernel.
 
-use std::fs::{self, OpenOptions};
+use std::fs::{self, DirBuilder, OpenOptions};
 use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use super::claims::Claims;
 use super::file::{File, Status};
 use super::{FileSystem, Mode};
 
@@ -37,7 +39,8 @@ impl FileSystem for Linux {
     }
 
     fn create_dir(&self, dir: &Path) -> io::Result<()> {
-        fs::create_dir(dir)
+        // Records and the keys of passwords are not for other users of the machine.
+        DirBuilder::new().mode(0o750).create(dir)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -50,5 +53,10 @@ impl FileSystem for Linux {
 
     fn remove_dir_all(&self, dir: &Path) -> io::Result<()> {
         fs::remove_dir_all(dir)
+    }
+
+    fn claims(&self) -> &Claims {
+        static CLAIMS: Claims = Claims::new();
+        &CLAIMS
     }
 }

@@ -7,6 +7,7 @@
 //! The functions of this module wait for a file descriptor, so that a lack of them is not mistaken
 //! for a broken disk (see [`retry_for_descriptor`]). Those of [`File`] do not.
 
+pub mod claims;
 mod file;
 mod linux;
 
@@ -15,6 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use claims::Claims;
 pub use file::{File, OpenFile, Status};
 use linux::Linux;
 
@@ -45,6 +47,8 @@ pub trait FileSystem {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     fn remove_file(&self, path: &Path) -> io::Result<()>;
     fn remove_dir_all(&self, dir: &Path) -> io::Result<()>;
+    /// Those of the process that uses this file system.
+    fn claims(&self) -> &Claims;
 }
 
 thread_local! {

@@ -89,3 +89,12 @@ fn only_a_clean_stop_stores_its_broker_epoch_and_it_counts_once() {
     let opened = LogDirectory::open(dir.path()).unwrap();
     assert_eq!((opened.clean_stop, opened.intact), (None, Some(BrokerEpoch(42))));
 }
+
+#[test]
+fn other_users_cannot_read_a_new_directory() {
+    use std::os::unix::fs::PermissionsExt;
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("data");
+    format(&dir, CLUSTER, NodeId(1)).unwrap();
+    assert_eq!(std::fs::metadata(dir).unwrap().permissions().mode() & 0o007, 0);
+}
