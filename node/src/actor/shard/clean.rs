@@ -58,9 +58,11 @@ impl Cleaner {
 
 /// Gives this thread the lowest priority. Producers and consumers then wait less for a processor.
 fn let_others_run_first() {
-    // On other systems the priority is that of the whole process.
+    // On other systems the priority is that of the whole process, and a simulation has only this thread.
     #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::setpriority_process(None, 19) {
+    if !kraft_platform::is_replaced()
+        && let Err(error) = rustix::process::setpriority_process(None, 19)
+    {
         tracing::debug!(%error, "a compaction runs with normal priority");
     }
 }
