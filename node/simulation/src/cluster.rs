@@ -11,6 +11,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use fastrand::Rng;
+use kraft_model::NodeId;
 use kraft_node::actor::witness;
 
 use crate::disk::State;
@@ -141,12 +142,18 @@ impl Cluster {
         Ok(())
     }
 
-    /// What has just been flushed survives a power failure.
+    /// What has just been flushed survives a power failure, and new checkpoints do not contradict the logs then.
     fn judge_disks(&mut self) -> Result<(), String> {
-        for (id, is_first) in self.judge.take_flushed() {
-            let node = self.nodes.iter().find(|node| i32::from(node.id) == id.0);
-            let Some(node) = node.filter(|node| !node.had_faulty_disk) else { continue };
-            if !self.has_lost_log && power::is_due(&mut self.random, is_first) {
+        let flushed = self.judge.take_flushed();
+        for node in self.nodes.iter_mut().filter(|node| !node.had_faulty_disk) {
+            let id = NodeId(node.id.into());
+            let is_recent = |at| clock::elapsed() < at + power::AFTER_TRUNCATION;
+            let has_truncated =
+                self.steps.is_none() && self.judge.truncated_at(id).is_some_and(is_recent);
+            let is_due =
+                flushed.get(&id).is_some_and(|first| power::is_due(&mut self.random, *first))
+                    || has_truncated && node.has_new_checkpoint();
+            if is_due && !self.has_lost_log {
                 let left = power::fail(&node.disk(), &mut self.random);
                 let found = power::open(left, node.config());
                 let found = found.map_err(|error| format!("{error} (node {id})"))?;

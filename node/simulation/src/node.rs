@@ -52,6 +52,8 @@ struct Running {
     ended: Ended,
     /// It is paused until then.
     resumes_at: Duration,
+    /// The file of high watermarks that was last seen.
+    checkpoint: Option<u64>,
 }
 
 /// L6: whether the next process on this disk may report that it has lost nothing.
@@ -120,7 +122,7 @@ impl Node {
         let process = Process::start(network, self.address, self.disk.clone(), workers, main);
         let process = process.expect("a runtime can be built");
         let (stop, resumes_at) = (Some(stop), Duration::ZERO);
-        self.running = Some(Running { process, stop, ended, resumes_at });
+        self.running = Some(Running { process, stop, ended, resumes_at, checkpoint: None });
     }
 
     fn end(&mut self, network: &Network) {
@@ -253,6 +255,14 @@ impl Node {
             running.resumes_at = resumes_at;
             self.judge.paused(NodeId(self.id.into()), resumes_at);
         }
+    }
+
+    /// Whether the high watermarks were written again since the last call.
+    pub fn has_new_checkpoint(&mut self) -> bool {
+        let Some(running) = &mut self.running else { return false };
+        let path = Path::new(HOME).join(Checkpoint::HighWatermark.file_name());
+        let inode = running.process.device().inode(&path);
+        std::mem::replace(&mut running.checkpoint, inode) != inode
     }
 
     pub fn open_files(&self) -> usize {

@@ -1,9 +1,11 @@
 //! Power failures that do not happen: what a disk would have after one, and what the next process would make of it.
 //!
 //! A real power failure ends a process, so it is rare, and hides what other ones would have lost. These cost nothing
-//! but time, and come when they are most dangerous: right after a log has reported that its records are on disk.
+//! but time, and come when they are most dangerous: right after a log has reported that its records are on disk,
+//! and right after the first checkpoints that follow a truncation.
 
 use std::error::Error;
+use std::time::Duration;
 
 use fastrand::Rng;
 use kraft_node::config::NodeConfig;
@@ -12,11 +14,14 @@ use kraft_storage::{DirectoryState, LogConfig, LogDirectory, LogManager};
 use tracing::error_span;
 
 use crate::disk::{Disk, State};
-use crate::judge::{Found, Layout};
+use crate::judge::{Found, FoundLog, Layout};
 
 /// A power failure is looked at after one of so many flushes, or after the first flush of a log.
 const FLUSHES: u8 = 30;
 const FIRST_FLUSHES: u8 = 4;
+
+/// A truncation may not be on disk for about this long.
+pub const AFTER_TRUNCATION: Duration = Duration::from_secs(1);
 
 const OPEN_FILES: usize = 20;
 
@@ -60,5 +65,8 @@ fn open_logs(config: &NodeConfig) -> Result<Found, Box<dyn Error>> {
     if opened.has_damage {
         return Err("there is damage".into());
     }
-    Ok(opened.logs.iter().map(|(id, found)| (*id, Layout::of(&found.log))).collect())
+    let logs = opened.logs.iter().map(|(id, found)| {
+        (*id, FoundLog { layout: Layout::of(&found.log), high_watermark: found.high_watermark })
+    });
+    Ok(logs.collect())
 }

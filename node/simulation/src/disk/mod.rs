@@ -107,6 +107,11 @@ impl Disk {
         self.lock().state.clone()
     }
 
+    /// Identifies the file that has this name now.
+    pub fn inode(&self, path: &Path) -> Option<u64> {
+        self.lock().state.find(path).ok()
+    }
+
     pub fn open_files(&self) -> usize {
         self.lock().open_files
     }

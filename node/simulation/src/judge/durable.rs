@@ -18,8 +18,15 @@ const FLUSHED: &str = "a power failure loses no record that was reported as flus
 const ACKNOWLEDGED: &str =
     "with log.flush=before-ack, a power failure loses no acknowledged record";
 
+const SHOWN: &str = "after a power failure, only committed records are below the high watermark";
+
 /// The logs that a process would find.
-pub type Found = BTreeMap<TopicPartition, Layout>;
+pub type Found = BTreeMap<TopicPartition, FoundLog>;
+
+pub struct FoundLog {
+    pub layout: Layout,
+    pub high_watermark: Offset,
+}
 
 type Place = (NodeId, TopicPartition);
 
@@ -114,7 +121,7 @@ impl Durable {
         let nothing = Layout::default();
         for (&(_, id), (_, flushed)) in self.flushed.range(of(node)) {
             let Some(partition) = metadata.image.partition(id) else { continue };
-            let log = found.get(&id).unwrap_or(&nothing);
+            let log = found.get(&id).map_or(&nothing, |found| &found.layout);
             let has = |expected: &Layout| {
                 // Compaction removes records, and so whole epochs.
                 let has_all = metadata.is_compacted(id) || log.contains(expected);
@@ -137,6 +144,24 @@ impl Durable {
         }
         Ok(())
     }
+}
+
+/// L6: a power failure can undo a truncation, and keep a later checkpoint.
+pub fn judge_high_watermarks(
+    metadata: &Metadata,
+    data: &Data,
+    node: NodeId,
+    found: &Found,
+) -> Verdict {
+    for (id, FoundLog { layout, high_watermark }) in found {
+        let is_exact = !metadata.unclean.contains(id) && !metadata.is_compacted(*id);
+        let Some(committed) = data.committed(*id).filter(|_| is_exact) else { continue };
+        let shown = layout.below(*high_watermark);
+        ensure(shown.agrees(committed), SHOWN, || {
+            format!("node {node} shows {shown:?} of {id:?}, committed is {committed:?}")
+        })?;
+    }
+    Ok(())
 }
 
 /// All places of a node.

@@ -47,7 +47,7 @@ use replicas::Replicas;
 use turns::Turns;
 use verdict::{Verdict, Violation, ensure};
 
-pub use durable::Found;
+pub use durable::{Found, FoundLog};
 pub use groups::{COPIERS, READERS};
 pub use layout::Layout;
 
@@ -118,6 +118,11 @@ impl Judge {
     /// A broker that has truncated a log since the last call.
     pub fn take_truncated(&self) -> Option<NodeId> {
         self.state.borrow_mut().replicas.truncated.take()
+    }
+
+    /// When this broker has last truncated a log.
+    pub fn truncated_at(&self, node: NodeId) -> Option<Duration> {
+        self.state.borrow().replicas.truncated_at.get(&node).copied()
     }
 
     /// Whether this broker may lose its records: another one has each of them.
@@ -202,6 +207,9 @@ impl Judge {
     pub fn would_find(&self, node: NodeId, found: &Found) {
         let flushes = self.flushes;
         self.judge(|state| state.durable.judge(&state.metadata, &state.data, node, found, flushes));
+        self.judge(|state| {
+            durable::judge_high_watermarks(&state.metadata, &state.data, node, found)
+        });
     }
 
     /// A replica whose full segments are not flushed.

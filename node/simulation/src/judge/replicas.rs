@@ -2,6 +2,7 @@
 //! waits, and the producers.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use kraft_model::invariant::replica as invariant;
 use kraft_model::log::Log;
@@ -31,6 +32,7 @@ pub struct Replicas {
     ends: BTreeMap<Place, Offset>,
     /// The broker that has truncated a log last.
     pub truncated: Option<NodeId>,
+    pub truncated_at: BTreeMap<NodeId, Duration>,
     /// Those of the append that the present step handles.
     append: Option<Append>,
 }
@@ -101,6 +103,7 @@ impl Replicas {
         }
         if log.end() < before {
             self.truncated = Some(node);
+            self.truncated_at.insert(node, crate::clock::elapsed());
         }
         if log.end() < before && log.start() == Offset::ZERO {
             let is_exact = invariant::producers_follow_the_log(replica.producers(), log);

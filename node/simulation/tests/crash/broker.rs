@@ -123,5 +123,11 @@ fn check_log(
     if found.high_watermark > Offset(latest) {
         return Err(format!("the high watermark {} is invented", found.high_watermark).into());
     }
-    Ok(())
+    let mut shown = content.batches.iter().filter(|batch| batch.end <= found.high_watermark.0);
+    match shown.find(|batch| promise.has_replaced(batch)) {
+        Some(batch) => {
+            Err(format!("{batch:?} was truncated, but is below the high watermark").into())
+        }
+        None => Ok(()),
+    }
 }

@@ -123,6 +123,12 @@ impl LogPromise {
         self.flushes.push((version, end));
     }
 
+    /// Whether the log has a batch of another epoch at this offset now.
+    pub fn has_replaced(&self, batch: &Batch) -> bool {
+        let mut present = self.versions.last().into_iter().flat_map(|last| &last.batches);
+        present.any(|other| other.base == batch.base && other.epoch != batch.epoch)
+    }
+
     /// Whether nothing was written yet. Such a log is created again.
     pub fn is_new(&self) -> bool {
         self.versions[self.settled].end == 0

@@ -20,6 +20,7 @@ pub const STORIES: &[(&str, Story)] = &[
     ("the first start", Story::New(first_start)),
     ("appends", Story::Broker(append)),
     ("truncations", Story::Broker(truncate)),
+    ("commits after a truncation", Story::Broker(commit_after_truncation)),
     ("retention", Story::Broker(retention)),
     ("a log that is fetched again", Story::Broker(restart_log)),
     ("a topic that is deleted and created again", Story::Broker(delete)),
@@ -96,6 +97,16 @@ pub fn truncate(witness: &mut Witness) {
     witness.append(T, 5, 1200);
     witness.append(T, 5, 1200);
     witness.flush(T, |_| {});
+}
+
+fn commit_after_truncation(witness: &mut Witness) {
+    witness.create(T);
+    (0..3).for_each(|_| witness.append(T, 1, 10));
+    witness.flush(T, |_| {});
+    witness.truncate(T, 1);
+    (0..2).for_each(|_| witness.append(T, 2, 10));
+    witness.commit(T, 3);
+    witness.checkpoint();
 }
 
 fn retention(witness: &mut Witness) {
