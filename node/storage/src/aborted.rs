@@ -100,7 +100,7 @@ impl SegmentedLog {
     pub fn aborted_transactions(
         &self,
         from: Offset,
-        below: Offset,
+        mut below: Offset,
     ) -> io::Result<(Vec<AbortedTransaction>, Offset)> {
         let mut found = Vec::new();
         for &base in self.with_aborted.range(self.segment_base(from)..) {
@@ -111,12 +111,16 @@ impl SegmentedLog {
                 let end = count.min(next + ENOUGH as u32);
                 let bytes = read(&file, next, end)?;
                 for entry in bytes.chunks_exact(Aborted::SIZE).map(Aborted::take) {
-                    let Aborted { producer, first, stable, .. } = entry;
+                    let Aborted { producer, first, marker, stable } = entry;
                     if first < below {
                         found.push(AbortedTransaction { producer, first });
                     }
-                    let is_full = found.len() >= ENOUGH && stable > from;
-                    if is_full || stable >= below {
+                    let is_full = found.len() >= ENOUGH;
+                    if is_full {
+                        // A long transaction may keep `stable` back. Only those that are open here are still added.
+                        below = below.min(marker.plus(1));
+                    }
+                    if is_full && stable > from || stable >= below {
                         return Ok((found, below.min(stable)));
                     }
                 }

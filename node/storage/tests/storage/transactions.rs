@@ -7,7 +7,7 @@ use kraft_model::log::Log;
 use kraft_model::replica::{BatchHeader, DataLog, Marker, Producers};
 use kraft_model::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use kraft_records::{BatchBuilder, BatchIter, Identity, Records, marker_batch};
-use kraft_storage::{CleaningOrder, OpenState, PartitionLog};
+use kraft_storage::{CleaningOrder, LogConfig, OpenState, PartitionLog};
 
 use crate::support::{Home, append, bases, read_all, small};
 
@@ -89,6 +89,23 @@ fn aborted_transactions_are_found_also_after_a_crash_and_a_truncation() {
     log.truncate(Offset(100));
     let left: Vec<i64> = (0..33).step_by(3).map(|number| 1 + number * 3).collect();
     assert_eq!(aborted(&log, 0, 100), left, "the last transaction is open again");
+}
+
+#[test]
+fn a_long_transaction_does_not_make_the_list_of_aborted_ones_long() {
+    let home = Home::new(LogConfig { segment_bytes: 1 << 20, ..small() });
+    let (mut log, mut producers) = (home.create(), Producers::default());
+    write(&mut log, &mut producers, data(99, 0));
+    for number in 0..1_200 {
+        write(&mut log, &mut producers, data(1, number));
+        write(&mut log, &mut producers, end(1, false));
+    }
+    write(&mut log, &mut producers, end(99, false));
+    let (found, below) = log.aborted_transactions(Offset(0), log.end()).unwrap();
+    let firsts: Vec<i64> = found.iter().map(|aborted| aborted.first.0).collect();
+    assert_eq!(below, Offset(2_001), "the read ends after 1,000 markers");
+    assert_eq!(firsts, (1..2_001).step_by(2).chain([0]).collect::<Vec<_>>());
+    assert_eq!(aborted(&log, below.0, log.end().0).len(), 201);
 }
 
 /// As [`data`], for a compacted topic.
