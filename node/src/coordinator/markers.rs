@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 use super::Coordinators;
 use super::brokers::Brokers;
 use super::transaction_kind::{Ordered, Transactions};
+use crate::limits::MESSAGE_PARTITIONS;
 use crate::peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
 
 #[derive(Clone)]
@@ -19,11 +20,11 @@ pub struct MarkerWriter {
 }
 
 impl MarkerWriter {
-    /// T17: all markers that are ordered at a time go to each leader in one message.
+    /// T17: all markers that are ordered at a time go to each leader in as few messages as possible.
     pub async fn run(self, mut ordered: mpsc::UnboundedReceiver<Ordered>) {
         let mut orders = Vec::new();
         while ordered.recv_many(&mut orders, 1_000).await > 0 {
-            let mut by_leader: BTreeMap<Option<NodeId>, Batch> = BTreeMap::new();
+            let mut by_leader: BTreeMap<Option<NodeId>, Batches> = BTreeMap::new();
             for (coordinator, marker, names) in orders.drain(..) {
                 for name in names {
                     match destination(&self.brokers.images.borrow(), &name) {
@@ -38,9 +39,11 @@ impl MarkerWriter {
                     }
                 }
             }
-            for (leader, batch) in by_leader {
-                // One slow leader does not delay the others.
-                tokio::spawn(self.clone().write_on(leader, batch));
+            for (leader, Batches(batches)) in by_leader {
+                for batch in batches {
+                    // One slow leader does not delay the others.
+                    tokio::spawn(self.clone().write_on(leader, batch));
+                }
             }
         }
     }
@@ -82,14 +85,18 @@ impl MarkerWriter {
     }
 }
 
-/// The markers for one leader, and for each partition the coordinator that waits for the result.
+/// The markers of one message, and for each partition the coordinator that waits for the result.
 #[derive(Default)]
 struct Batch {
     orders: Vec<MarkerOrder>,
     receivers: Vec<(TopicPartition, Marker, (String, i32))>,
 }
 
-impl Batch {
+/// The markers for one leader.
+#[derive(Default)]
+struct Batches(Vec<Batch>);
+
+impl Batches {
     fn add(
         &mut self,
         coordinator: TopicPartition,
@@ -97,7 +104,9 @@ impl Batch {
         name: (String, i32),
         partition: TopicPartition,
     ) {
-        self.orders.push(MarkerOrder {
+        let last = self.0.pop_if(|last| last.orders.len() < MESSAGE_PARTITIONS);
+        let mut batch = last.unwrap_or_default();
+        batch.orders.push(MarkerOrder {
             producer: marker.producer,
             marker: replica::Marker {
                 commits: marker.outcome == Outcome::Commit,
@@ -106,6 +115,41 @@ impl Batch {
             version: marker.version,
             partition,
         });
-        self.receivers.push((coordinator, marker.clone(), name));
+        batch.receivers.push((coordinator, marker.clone(), name));
+        self.0.push(batch);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::transaction::{Producer, TransactionVersion};
+    use kraft_model::{Epoch, Offset, ProducerEpoch, ProducerId, TopicId};
+
+    use super::*;
+    use crate::peer::cbor;
+
+    #[test]
+    fn a_leader_can_decode_the_messages_with_very_many_markers() {
+        let marker = Marker {
+            id: "writer".to_owned(),
+            log_end: Offset(1),
+            producer: Producer { id: ProducerId(1), epoch: ProducerEpoch(1) },
+            coordinator: Epoch(1),
+            outcome: Outcome::Commit,
+            version: TransactionVersion::Two,
+        };
+        let mut batches = Batches::default();
+        for index in 0..14_000 {
+            let partition = TopicPartition { topic: TopicId(1), partition: index };
+            batches.add(partition, &marker, ("t".to_owned(), index), partition);
+        }
+        let mut sent = 0;
+        for Batch { orders, receivers } in batches.0 {
+            assert_eq!(orders.len(), receivers.len());
+            sent += orders.len();
+            let bytes = cbor::encode(&TransactionQuestion::Write(orders)).expect("a message");
+            cbor::decode::<TransactionQuestion>(&bytes).expect("it is within the limits");
+        }
+        assert_eq!(sent, 14_000);
     }
 }
