@@ -46,6 +46,9 @@ pub trait Kind: 'static {
     /// The internal topic that holds the records.
     const TOPIC: &'static str;
 
+    /// Whether its deadlines can be so short that they must not begin at the time of the last tick.
+    const NEEDS_EXACT_TIME: bool = false;
+
     /// Starts the recording of a new coordinator.
     fn begin(
         recorder: &mut Recorder,

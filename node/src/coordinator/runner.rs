@@ -18,7 +18,7 @@ use super::{Asked, Inspector, Surroundings};
 use crate::actor::shard::Leadership;
 use crate::trace::Recorder;
 
-/// How often coordinators receive the current time, which they need to expire offsets after days.
+/// How often coordinators receive the current time, and look at their deadlines.
 const TICK: Duration = Duration::from_secs(1);
 
 type NoticeOf<K> = <<K as Kind>::Service as Service>::Notice;
@@ -75,6 +75,7 @@ impl<K: Kind> Runner<K> {
                             yield_now().await;
                         }
                     }
+                    self.tell_time(partition);
                     self.shell.notice_to(partition, notice, &mut self.platform);
                 }
                 _ = ticks.tick() => {
@@ -92,7 +93,15 @@ impl<K: Kind> Runner<K> {
         }
     }
 
+    /// Comes before each event that can let a coordinator decide on a request, which may have waited.
+    fn tell_time(&mut self, partition: TopicPartition) {
+        if K::NEEDS_EXACT_TIME {
+            self.shell.notice_to(partition, K::time(crate::clock::now_ms()), &mut self.platform);
+        }
+    }
+
     fn asked(&mut self, Asked { partition, request, answer }: Asked<K::Service>) {
+        self.tell_time(partition);
         self.shell.request(partition, request, fastrand::u64(..), answer, &mut self.platform);
     }
 
@@ -105,6 +114,10 @@ impl<K: Kind> Runner<K> {
         self.update_metadata().await;
         match change {
             Leadership::Led { partition, epoch, end } => {
+                if K::NEEDS_EXACT_TIME {
+                    // The new coordinator does not exist yet, and may become active at once.
+                    self.shell.notice(&K::time(crate::clock::now_ms()), &mut self.platform);
+                }
                 self.shell.led(partition, epoch, end, &mut self.platform);
             }
             Leadership::Lost { partition } => self.shell.lost(partition, &mut self.platform),
@@ -114,6 +127,7 @@ impl<K: Kind> Runner<K> {
     fn happened(&mut self, happened: Happened<K>) {
         match happened {
             Happened::Read(partition, epoch, chunk) => {
+                self.tell_time(partition);
                 self.shell.read(partition, epoch, chunk, &mut self.platform);
             }
             Happened::Appended(partition, epoch, result) => {

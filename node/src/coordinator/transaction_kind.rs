@@ -28,6 +28,8 @@ impl Kind for Transactions {
 
     const NAME: &'static str = "transactions";
     const TOPIC: &'static str = TRANSACTIONS_TOPIC;
+    /// T12: clients choose the timeouts of their transactions.
+    const NEEDS_EXACT_TIME: bool = true;
 
     fn begin(
         recorder: &mut Recorder,
