@@ -263,6 +263,10 @@ pub enum ListOffset {
     MaxTimestamp,
     /// The first offset at or after this time, in milliseconds since the Unix epoch.
     Timestamp(i64),
+    /// As `MaxTimestamp`, if that is below the last stable offset.
+    StableMaxTimestamp,
+    /// As `Timestamp`, if that is below the last stable offset.
+    StableTimestamp(i64),
 }
 
 /// Offset and timestamp are -1 if there is no match.

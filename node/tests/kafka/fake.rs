@@ -533,10 +533,10 @@ impl Backend for FakeBackend {
                 ListOffset::Latest | ListOffset::LatestStable => {
                     Some((log.last().map_or(0, |batch| batch.end), -1))
                 }
-                ListOffset::MaxTimestamp => {
+                ListOffset::MaxTimestamp | ListOffset::StableMaxTimestamp => {
                     log.iter().max_by_key(|b| b.timestamp).map(|b| (b.end - 1, b.timestamp))
                 }
-                ListOffset::Timestamp(time) => {
+                ListOffset::Timestamp(time) | ListOffset::StableTimestamp(time) => {
                     log.iter().find(|b| b.timestamp >= time).map(|b| (b.base, b.timestamp))
                 }
             };

@@ -214,7 +214,10 @@ impl Partitions {
         let turn = match query {
             ListOffset::Earliest | ListOffset::Latest | ListOffset::LatestStable => None,
             // The client waits here, so its search is forgotten when it disconnects.
-            ListOffset::MaxTimestamp | ListOffset::Timestamp(_) => {
+            ListOffset::MaxTimestamp
+            | ListOffset::Timestamp(_)
+            | ListOffset::StableMaxTimestamp
+            | ListOffset::StableTimestamp(_) => {
                 // The semaphore is never closed.
                 Arc::clone(&self.0.searches).acquire_owned().await.ok()
             }

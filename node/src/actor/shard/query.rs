@@ -36,7 +36,8 @@ impl Shard {
         slot.usable()?;
         let readable = slot.replica.latest(&slot.log, epoch)?;
         let (below, leader_epoch) = (readable.high_watermark, readable.leader_epoch);
-        let plan = match query {
+        let stable = readable.last_stable;
+        let (plan, below) = match query {
             ListOffset::Earliest => {
                 let start = readable.log_start;
                 let leader_epoch = slot.log.epoch_at(start).unwrap_or(leader_epoch);
@@ -48,11 +49,13 @@ impl Shard {
                 return Ok(Listed::Now(listed));
             }
             ListOffset::LatestStable => {
-                let offset = readable.last_stable.0;
+                let offset = stable.0;
                 return Ok(Listed::Now(ListedOffset { offset, timestamp: -1, leader_epoch }));
             }
-            ListOffset::MaxTimestamp => slot.log.largest_timestamp(),
-            ListOffset::Timestamp(time) => slot.log.offset_for_timestamp(time),
+            ListOffset::MaxTimestamp => (slot.log.largest_timestamp(), below),
+            ListOffset::Timestamp(time) => (slot.log.offset_for_timestamp(time), below),
+            ListOffset::StableMaxTimestamp => (slot.log.largest_timestamp(), stable),
+            ListOffset::StableTimestamp(time) => (slot.log.offset_for_timestamp(time), stable),
         };
         Ok(Listed::Search { plan, below, epoch: leader_epoch })
     }
@@ -123,8 +126,8 @@ impl Shard {
 
 enum Listed {
     Now(ListedOffset),
-    /// A search by timestamp, for a thread that may wait for the disk. Only records below the high
-    /// watermark count.
+    /// A search by timestamp, for a thread that may wait for the disk. Only records that the client may
+    /// read count.
     Search {
         plan: TimestampPlan,
         below: Offset,

@@ -64,10 +64,14 @@ async fn list(
         LATEST if committed_only => ListOffset::LatestStable,
         LATEST => ListOffset::Latest,
         EARLIEST => ListOffset::Earliest,
-        MAX_TIMESTAMP if call.version >= MAX_TIMESTAMP_VERSION => ListOffset::MaxTimestamp,
+        MAX_TIMESTAMP if call.version >= MAX_TIMESTAMP_VERSION => match committed_only {
+            true => ListOffset::StableMaxTimestamp,
+            false => ListOffset::MaxTimestamp,
+        },
         // All records are on the leader's disk.
         EARLIEST_LOCAL if call.version >= EARLIEST_LOCAL_VERSION => ListOffset::Earliest,
         LATEST_TIERED if call.version >= LATEST_TIERED_VERSION => ListOffset::Latest,
+        time if time >= 0 && committed_only => ListOffset::StableTimestamp(time),
         time if time >= 0 => ListOffset::Timestamp(time),
         _ => return Err(ErrorCode::UnsupportedVersion),
     };
