@@ -14,6 +14,7 @@ mod groups;
 mod hostile;
 mod listener;
 mod logins;
+mod long_names;
 mod memory;
 mod metadata;
 mod pipeline;

@@ -3,6 +3,8 @@
 //! Stored values without effect are described too, because operators must find what they have set. Their documentation
 //! states that they have no effect, and a warning is logged when they are set.
 
+use std::collections::HashSet;
+
 use kraft_model::ErrorCode;
 use kraft_model::metadata::config::unused::{ALTERABLE, Alterable};
 use kraft_model::metadata::config::{
@@ -105,10 +107,10 @@ impl Describer<'_> {
         resource: &DescribeConfigsResource,
     ) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
         let name = resource.resource_name.as_str();
-        let wanted = |key: &str| {
-            let keys = resource.configuration_keys.as_deref();
-            keys.is_none_or(|keys| keys.iter().any(|wanted| wanted.as_str() == key))
-        };
+        let keys = resource.configuration_keys.as_ref();
+        let keys: Option<HashSet<&str>> =
+            keys.map(|keys| keys.iter().map(|key| key.as_str()).collect());
+        let wanted = |key: &str| keys.as_ref().is_none_or(|keys| keys.contains(key));
         match resource.resource_type {
             TOPIC => {
                 let topic = self.cluster.topic(Operation::DescribeConfigs, name);

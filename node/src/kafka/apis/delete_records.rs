@@ -1,6 +1,7 @@
 //! DeleteRecords: moves the start of logs forward (KIP-107).
 
 use futures_util::future::join_all;
+use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, Offset};
 use proto_kafka::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
@@ -8,16 +9,18 @@ use proto_kafka::messages::delete_records_response::{
 use proto_kafka::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use super::wire::{NONE, is_internal};
-use super::{Api, Call, Operation, Versions};
+use super::{Api, Call, Granted, Operation, Versions};
 
 impl Api for DeleteRecordsRequest {
     const SERVED: Versions = 0..=2;
 
     async fn answer(self, call: &Call) -> DeleteRecordsResponse {
+        let cluster = call.cluster();
         let topics = self.topics.iter().map(|topic| async {
+            let found = cluster.topic(Operation::Delete, &topic.name);
             let partitions = topic.partitions.iter().map(|wanted| async {
                 let index = wanted.partition_index;
-                answer(index, delete(call, &topic.name, index, wanted.offset).await)
+                answer(index, delete(call, found, index, wanted.offset).await)
             });
             DeleteRecordsTopicResult::default()
                 .with_name(topic.name.clone())
@@ -27,9 +30,15 @@ impl Api for DeleteRecordsRequest {
     }
 }
 
-async fn delete(call: &Call, topic: &str, index: i32, before: i64) -> Result<Offset, ErrorCode> {
-    let partition = call.partition(Operation::Delete, topic, index)?;
-    if is_internal(topic) {
+async fn delete(
+    call: &Call,
+    topic: Result<Granted<&Topic>, ErrorCode>,
+    index: i32,
+    before: i64,
+) -> Result<Offset, ErrorCode> {
+    let topic = topic?;
+    let partition = topic.partition(index)?;
+    if is_internal(&topic.name) {
         return Err(ErrorCode::InvalidTopic);
     }
     if before < -1 {

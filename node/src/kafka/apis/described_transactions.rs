@@ -1,7 +1,7 @@
 //! ListTransactions, DescribeTransactions and DescribeProducers: for administrators who look for the transaction that
 //! holds consumers back (KIP-664).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use futures_util::future::join_all;
 use kraft_model::replica::ProducerEntry;
@@ -71,13 +71,13 @@ impl Api for ListTransactionsRequest {
             return answer;
         }
         let now = now_ms();
+        let known: HashSet<&str> = known.iter().map(|state| state.as_str()).collect();
+        let producers: HashSet<i64> = self.producer_id_filters.iter().map(|id| id.0).collect();
         let is_wanted = |id: &str, it: &Transaction| {
-            let has_state =
-                known.is_empty() || known.iter().any(|known| **known == *state(it.phase));
-            let producers = &self.producer_id_filters;
+            let has_state = known.is_empty() || known.contains(state(it.phase));
             let is_old = it.started.is_some_and(|started| now - started >= self.duration_filter);
             has_state
-                && (producers.is_empty() || producers.contains(&ProducerId(it.producer.id.0)))
+                && (producers.is_empty() || producers.contains(&it.producer.id.0))
                 && (self.duration_filter <= 0 || is_old)
                 && pattern.as_ref().is_none_or(|pattern| pattern.matches(id))
         };
@@ -169,10 +169,12 @@ impl Api for DescribeProducersRequest {
     }
 
     async fn answer(self, call: &Call) -> DescribeProducersResponse {
+        let cluster = &call.cluster();
         let topics = self.topics.iter().map(|topic| async move {
+            let found = cluster.topic(Operation::Read, &topic.name);
             let partitions = topic.partition_indexes.iter().map(|&index| async move {
                 let answer = PartitionResponse::default().with_partition_index(index);
-                let found = call.partition(Operation::Read, &topic.name, index);
+                let found = found.and_then(|topic| topic.partition(index));
                 match producers(call, found).await {
                     Ok(producers) => answer.with_active_producers(producers),
                     Err(error) => answer.with_error_code(error.code()),

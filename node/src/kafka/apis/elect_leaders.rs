@@ -9,7 +9,6 @@ use proto_kafka::messages::{ElectLeadersRequest, ElectLeadersResponse};
 
 use super::wire::{PARTITION_BYTES, outcome, timeout, topic_name};
 use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
-use crate::kafka::call::Cluster;
 
 const UNCLEAN: i8 = 1;
 
@@ -68,15 +67,15 @@ async fn elect(
     let partitions = request.topic_partitions.as_ref().map(|topics| {
         let mut known = Vec::new();
         for topic in topics {
-            for &index in &topic.partitions {
-                match partition(&cluster, granted, &topic.topic, index) {
-                    Some(id) => known.push(id),
-                    None => {
-                        let unknown = Err(ErrorCode::UnknownTopicOrPartition);
-                        record(&mut outcomes, topic.topic.to_string(), index, unknown);
-                    }
+            let found = cluster.any_topic(granted, &topic.topic);
+            let mut unknown = Vec::new();
+            for &partition in &topic.partitions {
+                match found.filter(|found| found.partitions.contains_key(&partition)) {
+                    Some(found) => known.push(TopicPartition { topic: found.id, partition }),
+                    None => unknown.push(partition),
                 }
             }
+            record(&mut outcomes, &topic.topic, &unknown, Err(ErrorCode::UnknownTopicOrPartition));
         }
         known
     });
@@ -91,37 +90,27 @@ async fn elect(
         if are_named || result != Err(ErrorCode::ElectionNotNeeded) {
             let name = cluster.name_of(granted, id.topic);
             let name = name.map_or_else(|| id.topic.to_string(), str::to_owned);
-            record(&mut outcomes, name, id.partition, result);
+            record(&mut outcomes, &name, &[id.partition], result);
         }
     }
     Ok(outcomes)
-}
-
-fn partition(
-    cluster: &Cluster<'_>,
-    granted: Granted<WholeCluster>,
-    topic: &str,
-    index: i32,
-) -> Option<TopicPartition> {
-    let topic = cluster.any_topic(granted, topic)?;
-    let id = TopicPartition { topic: topic.id, partition: index };
-    topic.partitions.contains_key(&index).then_some(id)
 }
 
 /// The same error for each partition that the request names.
 fn of_all(request: &ElectLeadersRequest, error: ErrorCode) -> Outcomes {
     let mut outcomes = Outcomes::new();
     for topic in request.topic_partitions.iter().flatten() {
-        for &index in &topic.partitions {
-            record(&mut outcomes, topic.topic.to_string(), index, Err(error));
-        }
+        record(&mut outcomes, &topic.topic, &topic.partitions, Err(error));
     }
     outcomes
 }
 
-fn record(outcomes: &mut Outcomes, topic: String, index: i32, result: Result<(), ErrorCode>) {
-    let result = result.map_err(|code| Refusal::new(code, explained(code)));
-    outcomes.entry(topic).or_default().push((index, result));
+fn record(outcomes: &mut Outcomes, topic: &str, indexes: &[i32], result: Result<(), ErrorCode>) {
+    if !indexes.is_empty() {
+        let result = result.map_err(|code| Refusal::new(code, explained(code)));
+        let results = indexes.iter().map(|&index| (index, result.clone()));
+        outcomes.entry(topic.to_owned()).or_default().extend(results);
+    }
 }
 
 fn explained(code: ErrorCode) -> &'static str {

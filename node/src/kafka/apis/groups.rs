@@ -59,12 +59,15 @@ impl Api for ListGroupsRequest {
             Ok(groups) => groups,
             Err(error) => return ListGroupsResponse::default().with_error_code(error.code()),
         };
-        let passes = |filter: &[StrBytes], value: &str| {
-            filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
+        let lowercase = |filter: &[StrBytes]| -> HashSet<String> {
+            filter.iter().map(|wanted| wanted.to_ascii_lowercase()).collect()
+        };
+        let (states, types) = (lowercase(&self.states_filter), lowercase(&self.types_filter));
+        let passes = |filter: &HashSet<String>, value: &str| {
+            filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
         };
         let is_wanted = |group: &kraft_model::group::ListedGroup| {
-            passes(&self.states_filter, &state_name(group.phase))
-                && passes(&self.types_filter, type_name(group.kind))
+            passes(&states, &state_name(group.phase)) && passes(&types, type_name(group.kind))
         };
         let wanted = groups.into_iter().filter(is_wanted).map(|group| {
             let mut listed = ListedGroup::default()

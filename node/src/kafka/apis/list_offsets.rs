@@ -1,6 +1,7 @@
 //! ListOffsets: offsets by time, and a log's two ends.
 
 use futures_util::future::join_all;
+use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, LeaderEpoch};
 use proto_kafka::messages::list_offsets_request::ListOffsetsPartition;
 use proto_kafka::messages::list_offsets_response::{
@@ -10,7 +11,7 @@ use proto_kafka::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::repeats::keep_first_partitions;
 use super::wire::{NONE, READ_COMMITTED, leader_epoch};
-use super::{Api, Call, Operation, Versions};
+use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::backend::{ListOffset, ListedOffset};
 
 const LATEST: i64 = -1;
@@ -41,10 +42,12 @@ impl Api for ListOffsetsRequest {
 
     async fn answer(self, call: &Call) -> ListOffsetsResponse {
         let committed_only = self.isolation_level == READ_COMMITTED;
+        let cluster = call.cluster();
         let topics = self.topics.iter().map(|topic| async {
+            let found = cluster.topic(Operation::Describe, &topic.name);
             let partitions = topic.partitions.iter().map(|wanted| async {
-                let found = list(call, &topic.name, wanted, committed_only).await;
-                answer(wanted.partition_index, found, call.version)
+                let listed = list(call, found, wanted, committed_only).await;
+                answer(wanted.partition_index, listed, call.version)
             });
             ListOffsetsTopicResponse::default()
                 .with_name(topic.name.clone())
@@ -56,7 +59,7 @@ impl Api for ListOffsetsRequest {
 
 async fn list(
     call: &Call,
-    topic: &str,
+    topic: Result<Granted<&Topic>, ErrorCode>,
     wanted: &ListOffsetsPartition,
     committed_only: bool,
 ) -> Result<ListedOffset, ErrorCode> {
@@ -75,7 +78,7 @@ async fn list(
         time if time >= 0 => ListOffset::Timestamp(time),
         _ => return Err(ErrorCode::UnsupportedVersion),
     };
-    let partition = call.partition(Operation::Describe, topic, wanted.partition_index)?;
+    let partition = topic?.partition(wanted.partition_index)?;
     let epoch = leader_epoch(wanted.current_leader_epoch);
     let listed = call.list_offset(partition, epoch, query).await?;
     Ok(match wanted.timestamp {

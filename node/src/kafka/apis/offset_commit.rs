@@ -121,10 +121,12 @@ impl Api for OffsetDeleteRequest {
             Err(denied) => return refuse(denied),
         };
         let (mut accepted, mut checked, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+        let cluster = call.cluster();
         for topic in &self.topics {
+            let found = cluster.topic(Operation::Read, &topic.name);
             for partition in &topic.partitions {
                 let index = partition.partition_index;
-                let found = call.partition(Operation::Read, &topic.name, index);
+                let found = found.and_then(|topic| topic.partition(index));
                 checked.push(found.and_then(|found| {
                     // As above: each deletion is a record.
                     if !seen.insert(*found) {

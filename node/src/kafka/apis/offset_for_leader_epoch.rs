@@ -2,6 +2,7 @@
 //! truncated away (KIP-320).
 
 use futures_util::future::join_all;
+use kraft_model::metadata::Topic;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch};
 use proto_kafka::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use proto_kafka::messages::offset_for_leader_epoch_response::{
@@ -11,7 +12,7 @@ use proto_kafka::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochRes
 
 use super::repeats::keep_first_partitions;
 use super::wire::leader_epoch;
-use super::{Api, Call, Operation, Versions};
+use super::{Api, Call, Granted, Operation, Versions};
 
 impl Api for OffsetForLeaderEpochRequest {
     const SERVED: Versions = 2..=4;
@@ -26,10 +27,13 @@ impl Api for OffsetForLeaderEpochRequest {
     }
 
     async fn answer(self, call: &Call) -> OffsetForLeaderEpochResponse {
+        let cluster = call.cluster();
         let topics = self.topics.iter().map(|topic| async {
-            let partitions = topic.partitions.iter().map(|wanted| async {
-                answer(wanted.partition, end(call, &topic.topic, wanted).await)
-            });
+            let found = cluster.topic(Operation::Describe, &topic.topic);
+            let partitions = topic
+                .partitions
+                .iter()
+                .map(|wanted| async { answer(wanted.partition, end(call, found, wanted).await) });
             OffsetForLeaderTopicResult::default()
                 .with_topic(topic.topic.clone())
                 .with_partitions(join_all(partitions).await)
@@ -40,10 +44,10 @@ impl Api for OffsetForLeaderEpochRequest {
 
 async fn end(
     call: &Call,
-    topic: &str,
+    topic: Result<Granted<&Topic>, ErrorCode>,
     wanted: &OffsetForLeaderPartition,
 ) -> Result<EpochEnd, ErrorCode> {
-    let partition = call.partition(Operation::Describe, topic, wanted.partition)?;
+    let partition = topic?.partition(wanted.partition)?;
     let current = leader_epoch(wanted.current_leader_epoch);
     call.end_of_epoch(partition, current, LeaderEpoch(wanted.leader_epoch)).await
 }

@@ -2,7 +2,7 @@
 //!
 //! Each batch is checked before anything is appended (`kafka/batches.rs`).
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use kraft_model::metadata::{Refusal, Topic};
 use kraft_model::replica::{Acks, Origin};
@@ -56,18 +56,17 @@ impl Api for ProduceRequest {
         // In the request's order: a refusal, or the place in `items`.
         let mut checked = Vec::new();
         let mut room = RECORD_ERRORS;
-        let mut seen = HashSet::new();
+        let mut seen = HashMap::<_, HashSet<i32>>::new();
         for topic in &self.topic_data {
             let found =
                 cluster.requested_topic(Operation::Write, &topic.name, topic_id(topic.topic_id));
             let found = found.and_then(not_internal);
             let found = found.map(|found| (found, cluster.rules(&found)));
+            let seen = seen.entry((&topic.name, topic.topic_id)).or_default();
             for data in &topic.partition_data {
                 let item = match &form {
                     // Each batch takes its time on the partition's thread. No client names a partition twice.
-                    Ok(()) if !seen.insert((&topic.name, topic.topic_id, data.index)) => {
-                        Err(ErrorCode::InvalidRequest.into())
-                    }
+                    Ok(()) if !seen.insert(data.index) => Err(ErrorCode::InvalidRequest.into()),
                     Ok(()) => check(found, data, call.version, room).await,
                     Err(refusal) => Err(refusal.clone().into()),
                 };

@@ -31,22 +31,20 @@ impl Api for AddPartitionsToTxnRequest {
     const SERVED: Versions = 0..=3;
 
     async fn answer(self, call: &Call) -> AddPartitionsToTxnResponse {
-        let results = add(&self, call).await;
+        let (refusal, mut checked) = match add(&self, call).await {
+            Ok(()) => (None, Vec::new().into_iter()),
+            Err(Refused::All(error)) => (Some(error), Vec::new().into_iter()),
+            // T9: the transaction gets all partitions or none.
+            Err(Refused::Some(checked)) => {
+                (Some(ErrorCode::OperationNotAttempted), checked.into_iter())
+            }
+        };
         let topics = self.v3_and_below_topics.iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|&index| {
-                let error = match &results {
-                    Ok(()) => 0,
-                    Err(Refused::All(error)) => code(call, *error),
-                    // T9: the transaction gets all partitions or none.
-                    Err(Refused::Some(refused)) => refused
-                        .iter()
-                        .find(|(name, at, _)| **name == **topic.name && *at == index)
-                        .map_or(ErrorCode::OperationNotAttempted, |(_, _, error)| *error)
-                        .code(),
-                };
+                let error = checked.next().flatten().or(refusal);
                 AddPartitionsToTxnPartitionResult::default()
                     .with_partition_index(index)
-                    .with_partition_error_code(error)
+                    .with_partition_error_code(error.map_or(0, |error| code(call, error)))
             });
             AddPartitionsToTxnTopicResult::default()
                 .with_name(topic.name.clone())
@@ -58,28 +56,30 @@ impl Api for AddPartitionsToTxnRequest {
 
 enum Refused {
     All(ErrorCode),
-    /// These partitions cannot be written.
-    Some(Vec<(String, i32, ErrorCode)>),
+    /// For each partition of the request: why it cannot be written.
+    Some(Vec<Option<ErrorCode>>),
 }
 
 async fn add(request: &AddPartitionsToTxnRequest, call: &Call) -> Result<(), Refused> {
     let id = &request.v3_and_below_transactional_id;
     let granted = call.authorize_transactional_id(Operation::Write, id).map_err(Refused::All)?;
-    let (mut partitions, mut refused) = (BTreeSet::new(), Vec::new());
+    let cluster = call.cluster();
+    let (mut partitions, mut checked) = (BTreeSet::new(), Vec::new());
     for topic in &request.v3_and_below_topics {
+        let found = match is_internal(&topic.name) {
+            true => Err(ErrorCode::TopicAuthorizationFailed),
+            false => cluster.topic(Operation::Write, &topic.name),
+        };
         for &index in &topic.partitions {
-            let found = match is_internal(&topic.name) {
-                true => Err(ErrorCode::TopicAuthorizationFailed),
-                false => call.partition(Operation::Write, &topic.name, index).map(drop),
-            };
-            match found {
-                Ok(()) => drop(partitions.insert((topic.name.to_string(), index))),
-                Err(error) => refused.push((topic.name.to_string(), index, error)),
+            let error = found.and_then(|found| found.partition(index)).err();
+            if error.is_none() {
+                partitions.insert((topic.name.to_string(), index));
             }
+            checked.push(error);
         }
     }
-    if !refused.is_empty() {
-        return Err(Refused::Some(refused));
+    if checked.iter().any(Option::is_some) {
+        return Err(Refused::Some(checked));
     }
     let producer = producer(request.v3_and_below_producer_id, request.v3_and_below_producer_epoch);
     let add = Add { id: id.to_string(), producer, partitions };

@@ -28,22 +28,11 @@ impl Call {
     pub fn cluster(&self) -> Cluster<'_> {
         Cluster { call: self, image: self.context.backend.image() }
     }
-
-    /// The partition with this topic name and number.
-    ///
-    /// # Errors
-    /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_OR_PARTITION
-    pub fn partition(
-        &self,
-        operation: Operation,
-        topic: &str,
-        index: i32,
-    ) -> Result<Granted<TopicPartition>, ErrorCode> {
-        self.cluster().topic(operation, topic)?.partition(index)
-    }
 }
 
 impl Cluster<'_> {
+    /// Call this once for a topic, and not for each of its partitions: a name in a request can have 32 KB.
+    ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_OR_PARTITION
     pub fn topic(&self, operation: Operation, name: &str) -> Result<Granted<&Topic>, ErrorCode> {
