@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::{Bug, ProducerId, Rules};
+use crate::{Bug, ErrorCode, ProducerId, Rules};
 
 use super::record::{Outcome, Phase, Producer, Transaction, TransactionVersion};
+use super::request::Response;
 use super::state::TransactionState;
 
 /// T19: whether the coordinator still has to send a marker of this producer to the partition.
@@ -18,6 +19,22 @@ pub fn will_end(
 ) -> bool {
     state.iter().any(|(_, it)| it.producer.id == producer && it.partitions.contains(partition))
         && !rules.injects(Bug::AbortKnownTransaction)
+}
+
+/// T19: whether an administrator may end a transaction, by the responses of all coordinators to the question
+/// whether they will. `None` stands for a coordinator that has not responded.
+///
+/// # Errors
+///
+/// CONCURRENT_TRANSACTIONS if one still has to end it, COORDINATOR_NOT_AVAILABLE if one does not say.
+pub fn check_abandoned(
+    responses: impl IntoIterator<Item = Option<Response>>,
+) -> Result<(), ErrorCode> {
+    responses.into_iter().try_for_each(|response| match response {
+        Some(Response::WillEnd(false)) => Ok(()),
+        Some(Response::WillEnd(true)) => Err(ErrorCode::ConcurrentTransactions),
+        _ => Err(ErrorCode::CoordinatorNotAvailable),
+    })
 }
 
 /// T34: those of the `open` producers whose records in that epoch are all committed.

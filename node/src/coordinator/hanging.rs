@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 use kraft_model::replica::{Marker, Origin, ProducerEntry};
-use kraft_model::transaction::{Producer, Request, Response};
+use kraft_model::transaction::{Producer, Request, Response, hanging};
 use kraft_model::{ErrorCode, TopicPartition};
 use tokio::time::timeout;
 
@@ -31,13 +31,7 @@ impl TransactionCoordinators {
         let topic = self.topic_name(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let request =
             Request::WillEnd { producer: producer.id, partition: (topic, partition.partition) };
-        for response in self.ask_all(request).await {
-            match response {
-                Some(Response::WillEnd(false)) => {}
-                Some(Response::WillEnd(true)) => return Err(ErrorCode::ConcurrentTransactions),
-                _ => return Err(ErrorCode::CoordinatorNotAvailable),
-            }
-        }
+        hanging::check_abandoned(self.ask_all(request).await)?;
         self.brokers.write_one(partition, producer, marker, Origin::Repair { since }).await
     }
 

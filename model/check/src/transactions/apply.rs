@@ -4,7 +4,7 @@ use crate::shared::Shared;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::replica::{Origin, ProducerStanding};
 use kraft_model::transaction::{
-    Add, End, Event, Init, Notice, Outcome, Request, TransactionVersion, hanging,
+    Add, End, Event, Init, Notice, Outcome, Request, Response, TransactionVersion, hanging,
 };
 use kraft_model::{Epoch, Offset};
 
@@ -269,9 +269,9 @@ impl Turn<'_> {
     }
 
     fn ask_by_hand(&mut self) -> Option<()> {
-        if hanging::will_end(self.model.rules, self.state.machine.committed(), PRODUCER, &name(0)) {
-            return None;
-        }
+        let known = self.state.machine.committed();
+        let will_end = hanging::will_end(self.model.rules, known, PRODUCER, &name(0));
+        hanging::check_abandoned([Some(Response::WillEnd(will_end))]).ok()?;
         let epoch = self.state.clients[0].epoch;
         self.state.left.by_hand -= 1;
         self.state.by_hand = Some((epoch, self.state.partitions[0].leader.standing(epoch)?.end));

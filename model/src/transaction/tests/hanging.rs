@@ -31,3 +31,13 @@ fn a_coordinator_confirms_only_the_last_commit_of_a_producer() {
     broker.transact(second, Outcome::Abort);
     assert_eq!(broker.ask(both), Response::Committed(vec![]));
 }
+
+#[test]
+fn a_transaction_is_abandoned_only_if_every_coordinator_says_so() {
+    let says = |will_end| Some(Response::WillEnd(will_end));
+    let with = |last| crate::transaction::hanging::check_abandoned([says(false), last]);
+    assert_eq!(with(says(false)), Ok(()));
+    assert_eq!(with(says(true)), Err(ErrorCode::ConcurrentTransactions));
+    assert_eq!(with(Some(Response::NotCoordinator)), Err(ErrorCode::CoordinatorNotAvailable));
+    assert_eq!(with(None), Err(ErrorCode::CoordinatorNotAvailable));
+}
