@@ -6,7 +6,9 @@ use crate::inline::InlineVec;
 use crate::limits::MAX_REPLICAS;
 use crate::metadata::{IsrProposal, Partition};
 use crate::transaction::TransactionVersion;
-use crate::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch};
+use crate::{
+    BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
+};
 
 use super::message::{Fetch, FetchOutcome, FetchPosition, Fetched};
 
@@ -67,6 +69,13 @@ pub enum Event<B> {
     /// The topic was deleted, or this broker is no longer a replica of the partition. The replica
     /// stops; the shell deletes the log.
     ReplicaRemoved,
+    /// A batch of transaction version 1 that begins with this sequence number has arrived. [`Event::Append`]
+    /// follows only if the transaction's coordinator agrees (T25).
+    Announced {
+        producer: ProducerId,
+        epoch: ProducerEpoch,
+        sequence: i32,
+    },
 }
 
 impl<B> Event<B> {
@@ -102,6 +111,9 @@ impl<B> Event<B> {
                 Event::ProducersChecked { now: *now, expiration: *expiration }
             }
             Event::ReplicaRemoved => Event::ReplicaRemoved,
+            &Event::Announced { producer, epoch, sequence } => {
+                Event::Announced { producer, epoch, sequence }
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The leader: appending, answering fetches, moving the high watermark, acknowledging.
 
 use crate::metadata::Partition;
-use crate::{Bug, ErrorCode, LeaderEpoch, Offset, Rules};
+use crate::{Bug, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rules};
 
 use super::producer_checks::SequenceCheck;
 use super::progress::Progress;
@@ -41,7 +41,7 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// Checks L7, I5, I4, I2, T23 and I3 in this order, then appends.
+    /// Checks L7, I5, I4, I2, T23, I3 and T25 in this order, then appends.
     fn write<L: DataLog>(
         &mut self,
         log: &mut L,
@@ -74,6 +74,14 @@ impl<R: Rules> Replica<R> {
             let appended = Appended { base: original.base, log_start, duplicate: true };
             return Ok(Written { appended, end: original.end });
         }
+        if let (Role::Leader(leader), Some(batch)) = (&mut self.role, producer) {
+            if checked == Ok(Some(SequenceCheck::Unknown)) && !leader.first_batches.is_next(&batch)
+            {
+                // T25: all clients send a batch again after this error.
+                return Err(ErrorCode::NotEnoughReplicas);
+            }
+            leader.first_batches.remove(batch.id);
+        }
         log.append_as_leader(epoch, batch);
         let end = log.end();
         let ended = self.producers.replay_and_look(&BatchHeader { base, end, epoch, producer });
@@ -104,6 +112,16 @@ impl<R: Rules> Replica<R> {
             Acks::All | Acks::Leader | Acks::None => {
                 fx.push(Effect::ProduceResponse { request, result: Ok(appended) });
             }
+        }
+    }
+
+    /// T25
+    pub(super) fn on_announced(&mut self, id: ProducerId, epoch: ProducerEpoch, sequence: i32) {
+        if let Role::Leader(leader) = &mut self.role
+            && sequence >= 0
+            && self.producers.lacks_sequence(id, epoch)
+        {
+            leader.first_batches.note(id, epoch, sequence);
         }
     }
 

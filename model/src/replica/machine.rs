@@ -95,6 +95,9 @@ impl<R: Rules> Replica<R> {
             Event::Append { request, batch, acks, origin } => {
                 self.on_append(log, request, batch, acks, origin, fx);
             }
+            Event::Announced { producer, epoch, sequence } => {
+                self.on_announced(producer, epoch, sequence)
+            }
             Event::RequestExpired(request) => self.on_request_expired(request, fx),
             Event::Fetch(fetch) => self.on_fetch(log, fetch, fx),
             Event::Fetched { leader, answer } => self.on_fetched(log, leader, answer, fx),

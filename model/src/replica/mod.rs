@@ -14,6 +14,7 @@ mod batch_header;
 #[cfg(feature = "check")]
 mod checked;
 mod event;
+mod first_batches;
 mod follower;
 mod isr;
 mod leader;

@@ -16,9 +16,11 @@ pub(super) enum SequenceCheck {
     Next,
     /// It was appended before, at this position.
     Duplicate(ProducedBatch),
+    /// T25: the log does not show whether it is the next one.
+    Unknown,
 }
 
-use SequenceCheck::{Duplicate, Next};
+use SequenceCheck::{Duplicate, Next, Unknown};
 
 /// The sequence number after `last`: they run from 0 to 2^31-1, and then begin at 0 again (I3).
 fn next_sequence(last: i32) -> i32 {
@@ -86,6 +88,12 @@ impl Producers {
         if batch.kind == BatchKind::Transactional {
             transaction?;
         }
+        if matches!(joined, Some((_, TransactionVersion::One)))
+            && batch.first_sequence != 0
+            && self.lacks_sequence(batch.id, batch.epoch)
+        {
+            return Ok(Unknown);
+        }
         let is_expected = match known {
             // Otherwise a batch could overtake an earlier one that has not joined yet, and clients take its
             // acknowledgement for that of both.
@@ -96,6 +104,11 @@ impl Producers {
             true => transaction.map(|()| Next),
             false => Err(ErrorCode::OutOfOrderSequenceNumber),
         }
+    }
+
+    /// T25: whether the producer may have written batches in this epoch that are all forgotten.
+    pub(super) fn lacks_sequence(&self, id: ProducerId, epoch: ProducerEpoch) -> bool {
+        self.get(id).is_none_or(|known| known.epoch == epoch && known.batches.is_empty())
     }
 
     /// T23, T26: a batch continues its producer's open transaction. It opens one only if the

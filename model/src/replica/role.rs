@@ -5,6 +5,7 @@ use crate::limits::MAX_REPLICAS;
 use crate::metadata::IsrProposal;
 use crate::{ErrorCode, NodeId, Offset};
 
+use super::first_batches::FirstBatches;
 use super::progress::Progress;
 use super::waiting::Waiting;
 use super::{Effect, Effects, FetchPosition, Timer};
@@ -22,6 +23,7 @@ pub(super) struct Leader {
     pub epoch_start: Offset,
     pub proposal: Proposal,
     pub waiting: Acknowledgements,
+    pub first_batches: FirstBatches,
 }
 
 /// Produce requests that wait for their acknowledgement.
@@ -42,7 +44,12 @@ impl Acknowledgements {
 
 impl Leader {
     pub fn new(epoch_start: Offset, waiting: Acknowledgements) -> Leader {
-        Leader { epoch_start, proposal: Proposal::None, waiting }
+        Leader {
+            epoch_start,
+            proposal: Proposal::None,
+            waiting,
+            first_batches: FirstBatches::default(),
+        }
     }
 
     pub fn cancel_timers(&self, followers: &InlineVec<Progress, MAX_REPLICAS>, fx: &mut Effects) {

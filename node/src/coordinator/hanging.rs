@@ -27,7 +27,7 @@ impl TransactionCoordinators {
         producer: Producer,
         marker: Marker,
     ) -> Result<(), ErrorCode> {
-        let since = self.brokers.partitions.producer(partition, producer).await?.end;
+        let since = self.brokers.partitions.producer(partition, producer, None).await?.end;
         let topic = self.topic_name(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let request =
             Request::WillEnd { producer: producer.id, partition: (topic, partition.partition) };

@@ -142,11 +142,13 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
     ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>>;
 
-    /// What a partition's leader knows of a producer. This broker must be the leader.
+    /// What a partition's leader knows of a producer. This broker must be the leader. `announced` is
+    /// the first sequence number of a batch of transaction version 1 that has arrived (T25).
     fn producer(
         &self,
         partition: TopicPartition,
         producer: Producer,
+        announced: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>>;
 
     /// Ends a producer's transaction in a partition that this broker leads. Returns when the marker is

@@ -227,8 +227,9 @@ impl Backend for BrokerBackend {
         &self,
         partition: TopicPartition,
         producer: Producer,
+        announced: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
-        Box::pin(self.partitions.producer(partition, producer))
+        Box::pin(self.partitions.producer(partition, producer, announced))
     }
 
     fn write_marker(

@@ -623,6 +623,7 @@ impl Backend for FakeBackend {
         &self,
         _: TopicPartition,
         _: transaction::Producer,
+        _: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
         self.reach("producer");
         Box::pin(async { Ok(ProducerStanding { opens: true, end: Offset(0) }) })

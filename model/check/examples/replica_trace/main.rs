@@ -353,7 +353,10 @@ impl History {
             Event::Timeout(Timer::FetchRetry) => vec![("event", Value::Text("FetchRetry"))],
             Event::FetchFailed { .. } => vec![("event", Value::Text("FetchFailed"))],
             Event::Flushed(_) => vec![("event", Value::Text("Flushed"))],
-            Event::ProducersChecked { .. } => vec![("event", Value::Text("ProducersChecked"))],
+            // Neither changes anything that the specification has.
+            Event::ProducersChecked { .. } | Event::Announced { .. } => {
+                vec![("event", Value::Text("ProducersChecked"))]
+            }
             Event::StartMoved(_) => {
                 return Err(
                     "the start of its log changes, which ReplicaTrace.tla does not support".into(),

@@ -32,7 +32,7 @@ pub(crate) enum Command {
     /// All producers that the partition's leader knows.
     Producers(Question<(), Vec<ProducerEntry>>),
     /// What the partition's leader knows of a producer.
-    Producer(Question<Producer, ProducerStanding>),
+    Producer(Question<(Producer, Option<i32>), ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
     /// The partitions that this broker leads and where a transaction is open.
     Unstable(oneshot::Sender<Vec<Unstable>>),

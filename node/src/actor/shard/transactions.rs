@@ -1,7 +1,7 @@
 //! The part of partitions in transactions: markers, and questions between brokers.
 
 use kraft_model::metadata::Endpoint;
-use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
+use kraft_model::replica::{Event, Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::sync::oneshot;
@@ -54,13 +54,15 @@ impl Partitions {
         answered.await.ok()
     }
 
-    /// What this partition's leader knows of a producer.
+    /// What this partition's leader knows of a producer. It also learns the first sequence number of an
+    /// `announced` batch (T25).
     pub async fn producer(
         &self,
         id: TopicPartition,
         producer: Producer,
+        announced: Option<i32>,
     ) -> Result<ProducerStanding, ErrorCode> {
-        self.ask(id, producer, Command::Producer).await
+        self.ask(id, (producer, announced), Command::Producer).await
     }
 
     /// All producers that this partition's leader knows.
@@ -119,10 +121,16 @@ impl Shard {
         let _ = question.answer.send(known);
     }
 
-    pub(super) fn producer(&self, question: Question<Producer, ProducerStanding>) {
+    pub(super) fn producer(
+        &mut self,
+        question: Question<(Producer, Option<i32>), ProducerStanding>,
+    ) {
         let led = self.led(question.id, None);
-        let Producer { id, epoch } = question.asked;
+        let (Producer { id, epoch }, announced) = question.asked;
         let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));
+        if let Some(sequence) = announced.filter(|_| standing.is_ok_and(|it| it.opens)) {
+            self.step(question.id, Event::Announced { producer: id, epoch, sequence });
+        }
         // The client may no longer wait.
         let _ = question.answer.send(standing);
     }

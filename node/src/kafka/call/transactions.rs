@@ -125,7 +125,8 @@ impl Call {
             let batch = RecordBatch::read(&item.batch).ok();
             let batch = batch.filter(RecordBatch::is_transactional)?;
             let producer = Producer { id: batch.producer_id, epoch: batch.producer_epoch };
-            Some((producer, backend.producer(item.partition, producer).await))
+            let announced = (version == TransactionVersion::One).then_some(batch.base_sequence);
+            Some((producer, backend.producer(item.partition, producer, announced).await))
         });
         let standings = join_all(standings).await;
         let (mut joining, mut refused) = (Joining::new(version), vec![None; items.len()]);

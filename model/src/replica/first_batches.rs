@@ -1,0 +1,51 @@
+//! Where a producer of transaction version 1 continues after the partition has forgotten it (T25).
+//!
+//! Its sequence numbers run on through all transactions of an epoch, so the next one can be any number. The first
+//! batch that arrives does not show it: an earlier one may have been refused, also by another broker. But clients
+//! repeat their batches in order. So the lowest batch that has arrived twice is the next one.
+
+use std::collections::BTreeMap;
+
+use crate::limits::MAX_PRODUCERS;
+use crate::{ProducerEpoch, ProducerId};
+
+use super::ProducerBatch;
+
+/// The lowest batch of each such producer that has arrived in this leader epoch. Removing an entry is always
+/// safe: the client then has to repeat its batch once more.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct FirstBatches(BTreeMap<ProducerId, Lowest>);
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Lowest {
+    epoch: ProducerEpoch,
+    sequence: i32,
+    is_repeated: bool,
+}
+
+impl FirstBatches {
+    /// A batch has arrived, whether it is appended or not.
+    pub fn note(&mut self, id: ProducerId, epoch: ProducerEpoch, sequence: i32) {
+        let is_repeated = match self.0.get(&id) {
+            Some(known) if epoch < known.epoch => return,
+            Some(known) if epoch == known.epoch && sequence > known.sequence => return,
+            Some(known) => epoch == known.epoch && sequence == known.sequence,
+            None => false,
+        };
+        if self.0.len() >= MAX_PRODUCERS && !self.0.contains_key(&id) {
+            self.0.pop_first();
+        }
+        self.0.insert(id, Lowest { epoch, sequence, is_repeated });
+    }
+
+    /// Whether the client has no earlier batch that waits for its acknowledgement.
+    pub fn is_next(&self, batch: &ProducerBatch) -> bool {
+        let next = Lowest { epoch: batch.epoch, sequence: batch.first_sequence, is_repeated: true };
+        self.0.get(&batch.id) == Some(&next)
+    }
+
+    /// A batch or a marker of the producer is in the log.
+    pub fn remove(&mut self, id: ProducerId) {
+        self.0.remove(&id);
+    }
+}
