@@ -1,19 +1,21 @@
 //! Transactions that hold consumers back, as administrators find and end them.
 
 use std::net::SocketAddr;
+use std::time::UNIX_EPOCH;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, transactional_batch};
 use kraft_tests::wire::{Connection, produce_request, produced, topic_name};
 use proto_kafka::messages::{
-    FindCoordinatorRequest, InitProducerIdRequest, ProducerId, TransactionalId,
-    WriteTxnMarkersRequest,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, FindCoordinatorRequest,
+    InitProducerIdRequest, ListOffsetsRequest, ProducerId, TransactionalId, WriteTxnMarkersRequest,
 };
 use proto_kafka::protocol::StrBytes;
 
 const CONCURRENT_TRANSACTIONS: i16 = 51;
 const INVALID_PRODUCER_EPOCH: i16 = 47;
+const NOT_ENOUGH_REPLICAS: i16 = 19;
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 
 fn id(name: &str) -> TransactionalId {
@@ -28,23 +30,31 @@ fn with_topic() -> (Local, Connection) {
     (local, Connection::open(address).expect("it accepts clients"))
 }
 
-/// Writes a record in a transaction that the producer leaves open.
-fn open(connection: &mut Connection, name: &str) -> Producer {
+fn own(connection: &mut Connection, name: &str) -> Producer {
     let find =
         FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![id(name).0]);
     let init = InitProducerIdRequest::default()
         .with_transactional_id(Some(id(name)))
         .with_transaction_timeout_ms(60_000);
-    let producer = eventually("the coordinator answers", || {
+    eventually("the coordinator answers", || {
         connection.call(4, &find).expect("a response");
         let owned = connection.call(4, &init).expect("a response");
         let (id, epoch) = (owned.producer_id.0, owned.producer_epoch);
         (owned.error_code == 0).then_some(Producer { id, epoch, sequence: 0 })
-    });
+    })
+}
+
+/// Returns the error of a Produce request in this version.
+fn write(connection: &mut Connection, name: &str, producer: Producer, version: i16) -> i16 {
     let batch = transactional_batch(&[b"x"], producer);
     let request = produce_request("t", 0, -1, batch).with_transactional_id(Some(id(name)));
-    let (error, _) = produced(&connection.call(12, &request).expect("a response")).expect("one");
-    assert_eq!(error, 0);
+    produced(&connection.call(version, &request).expect("a response")).expect("one").0
+}
+
+/// Writes a record in a transaction that the producer leaves open.
+fn open(connection: &mut Connection, name: &str) -> Producer {
+    let producer = own(connection, name);
+    assert_eq!(write(connection, name, producer, 12), 0);
     producer
 }
 
@@ -133,4 +143,59 @@ fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
     local.run(&["topics", "delete", "__transaction_state"]);
     assert_eq!(write(producer.epoch + 1, vec![0, 9]), [0, UNKNOWN_TOPIC_OR_PARTITION]);
     assert_eq!(write(producer.epoch, vec![0]), [INVALID_PRODUCER_EPOCH], "it is fenced");
+}
+
+#[test]
+fn an_older_producer_continues_in_a_partition_that_does_not_know_it() {
+    use proto_kafka::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+    let (_local, mut connection) = with_topic();
+    let producer = own(&mut connection, "writer");
+    let topic =
+        AddPartitionsToTxnTopic::default().with_name(topic_name("t")).with_partitions(vec![0]);
+    let add = AddPartitionsToTxnRequest::default()
+        .with_v3_and_below_transactional_id(id("writer"))
+        .with_v3_and_below_producer_id(ProducerId(producer.id))
+        .with_v3_and_below_producer_epoch(producer.epoch)
+        .with_v3_and_below_topics(vec![topic]);
+    connection.call(3, &add).expect("a response");
+    let mut send =
+        |sequence| write(&mut connection, "writer", Producer { sequence, ..producer }, 9);
+    assert_eq!([send(41), send(40), send(41)], [NOT_ENOUGH_REPLICAS; 3]);
+    assert_eq!([send(40), send(41)], [0, 0]);
+}
+
+#[test]
+fn the_time_of_a_transaction_does_not_run_before_it_begins() {
+    let (_local, mut connection) = with_topic();
+    let producer = own(&mut connection, "writer");
+    let now = || UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis() as i64;
+    let owned = now();
+    let before = eventually("the clock moves", || Some(now()).filter(|&now| now > owned));
+    assert_eq!(write(&mut connection, "writer", producer, 12), 0);
+    let describe =
+        DescribeTransactionsRequest::default().with_transactional_ids(vec![id("writer")]);
+    let described = connection.call(0, &describe).expect("a response");
+    let started = described.transaction_states[0].transaction_start_time_ms;
+    assert!(started >= before, "it began {} ms early", before - started);
+}
+
+#[test]
+fn consumers_of_committed_records_find_no_open_transaction_by_time() {
+    use proto_kafka::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+    const LARGEST_TIMESTAMP: i64 = -3;
+    let (_local, mut connection) = with_topic();
+    open(&mut connection, "writer");
+    let mut found = |isolation_level| {
+        [0, LARGEST_TIMESTAMP].map(|timestamp| {
+            let partition = ListOffsetsPartition::default().with_timestamp(timestamp);
+            let topic = ListOffsetsTopic::default()
+                .with_name(topic_name("t"))
+                .with_partitions(vec![partition]);
+            let request = ListOffsetsRequest::default()
+                .with_isolation_level(isolation_level)
+                .with_topics(vec![topic]);
+            connection.call(7, &request).expect("a response").topics[0].partitions[0].offset
+        })
+    };
+    assert_eq!([found(0), found(1)], [[0, 0], [-1, -1]]);
 }
