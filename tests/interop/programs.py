@@ -54,8 +54,21 @@ def java_libraries():
     return libraries
 
 
-def java(client):
-    libraries = java_libraries()
+def java(_client):
+    return java_program(java_libraries())
+
+
+def older_java(client):
+    """The last Java client with transaction version 1."""
+    libraries = CACHE / client
+    if not list(libraries.glob("kafka-clients-*.jar")):
+        run("mvn", "-q", "-B", "-f", HERE / "clients" / client / "pom.xml", "dependency:copy-dependencies",
+            f"-DoutputDirectory={libraries}", timeout=600)
+    return java_program(libraries)
+
+
+def java_program(libraries):
+    client = "kafka-clients"
     [library] = libraries.glob(f"{client}-*.jar")
     command = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{libraries}/*"]
     return library.stem.removeprefix(f"{client}-"), [*command, HERE / "clients" / client / "Main.java"]
@@ -68,6 +81,7 @@ CLIENTS = {
     "aiokafka": ("Python", python, ["classic"]),
     "kafkajs": ("JavaScript", node, ["classic"]),
     "kafka-clients": ("Java", java, ["classic", "consumer"]),
+    "kafka-clients-3": ("Java", older_java, ["classic"]),
     "franz-go": ("Go", go, ["classic", "consumer"]),
     "sarama": ("Go", go, ["classic"]),
     "kafka-go": ("Go", go, ["classic"]),

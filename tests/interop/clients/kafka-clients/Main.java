@@ -20,6 +20,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Apache Kafka's Java client. Arguments: bootstrap servers, a name, a group protocol. */
+@SuppressWarnings({"deprecation", "removal"}) // It also runs with version 3.9, which lacks the newer methods.
 class Main {
     static String bootstrap, name, protocol, results;
 
@@ -178,9 +179,9 @@ class Main {
             read(expected, List.of(third));
             System.out.println("resume");
 
-            same(admin.listGroups().all().get().stream().anyMatch(group -> group.groupId().equals(name)), true);
+            same(admin.listConsumerGroups().all().get().stream().anyMatch(group -> group.groupId().equals(name)), true);
             var group = admin.describeConsumerGroups(one).all().get().get(name);
-            same(Stream.of(group.groupState(), group.members().size()).map(Object::toString).toList(), List.of("Stable", "1"));
+            same(Stream.of(group.state(), group.members().size()).map(Object::toString).toList(), List.of("Stable", "1"));
             third.commitSync();
             third.close();
             var offsets = admin.listConsumerGroupOffsets(name).partitionsToOffsetAndMetadata().get();
