@@ -359,9 +359,6 @@ DELIBERATE = {
     "T7: only the owner of a transaction can abort it with InitProducerId":
         lambda case, kraft, _: case.request == "recover" and kraft == "PRODUCER_FENCED" and "newer-epoch" in case.faults
         and STATES[case.state].name == "Ongoing",
-    "T25: the first batch of a transaction must not overtake an earlier one that has not joined it yet":
-        lambda case, kraft, _: case.state == "added" and "sequence-gap" in case.faults
-        and kraft == "NOT_ENOUGH_REPLICAS",
     "a client cannot write to an internal topic, so the topic does not join the transaction":
         lambda case, kraft, _: case.request == "produce" and "internal-topic" in case.faults
         and kraft == "TOPIC_EXCEPTION",
