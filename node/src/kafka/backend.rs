@@ -142,11 +142,13 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
     ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>>;
 
-    /// What a partition's leader knows of a producer. This broker must be the leader.
+    /// What a partition's leader knows of a producer. This broker must be the leader. `announced` is
+    /// the first sequence number of a batch of transaction version 1 that has arrived (T25).
     fn producer(
         &self,
         partition: TopicPartition,
         producer: Producer,
+        announced: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>>;
 
     /// Ends a producer's transaction in a partition that this broker leads. Returns when the marker is
@@ -263,6 +265,10 @@ pub enum ListOffset {
     MaxTimestamp,
     /// The first offset at or after this time, in milliseconds since the Unix epoch.
     Timestamp(i64),
+    /// As `MaxTimestamp`, if that is below the last stable offset.
+    StableMaxTimestamp,
+    /// As `Timestamp`, if that is below the last stable offset.
+    StableTimestamp(i64),
 }
 
 /// Offset and timestamp are -1 if there is no match.
