@@ -62,10 +62,8 @@ impl Table {
                 *current = endpoint;
                 moved
             });
-            if moved {
-                self.sent.remove(&peer);
-            }
             if moved && !is_still_there {
+                self.sent.remove(&peer);
                 self.links.retain(|_, up| up.hello.node != peer || !up.dialled);
             }
             return None;

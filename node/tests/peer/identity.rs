@@ -100,6 +100,19 @@ async fn a_node_that_cannot_be_dialled_any_more_proves_its_identity() {
     assert!(left.up_proved().await);
 }
 
+#[tokio::test]
+async fn the_ticket_of_a_link_counts_after_the_other_endpoint_of_its_node_is_wanted() {
+    let (mut left, right) = pair().await;
+    let (closed, as_broker) = crate::support::bind().await;
+    drop(closed);
+    left.links.know_controllers([(NodeId(2), right.endpoint())].into());
+    left.links.know_brokers([(NodeId(2), as_broker.clone())].into());
+    left.links.ensure(NodeId(2), as_broker);
+    right.stop_listening().await;
+    right.dial(&left);
+    assert!(left.up_proved().await);
+}
+
 /// The ticket of an earlier link counts only if nobody answers at the endpoint.
 #[tokio::test]
 async fn a_node_that_was_replaced_at_its_endpoint_is_refused() {
