@@ -150,15 +150,19 @@ impl Cluster {
             let is_recent = |at| clock::elapsed() < at + power::AFTER_TRUNCATION;
             let has_truncated =
                 self.steps.is_none() && self.judge.truncated_at(id).is_some_and(is_recent);
-            let is_due =
-                flushed.get(&id).is_some_and(|first| power::is_due(&mut self.random, *first))
-                    || has_truncated && node.has_new_checkpoint();
-            if is_due && !self.has_lost_log {
-                let left = power::fail(&node.disk(), &mut self.random);
-                let found = power::open(left, node.config());
-                let found = found.map_err(|error| format!("{error} (node {id})"))?;
-                self.judge.would_find(id, &found);
-            }
+            let left = match flushed.get(&id) {
+                _ if self.has_lost_log => continue,
+                _ if has_truncated && node.has_new_checkpoint() => {
+                    power::lose_last_changes(&node.disk(), &mut self.random)
+                }
+                Some(&is_first) if power::is_due(&mut self.random, is_first) => {
+                    power::fail(&node.disk(), &mut self.random)
+                }
+                _ => continue,
+            };
+            let found = power::open(left, node.config());
+            let found = found.map_err(|error| format!("{error} (node {id})"))?;
+            self.judge.would_find(id, &found);
         }
         Ok(())
     }

@@ -33,14 +33,25 @@ pub fn is_due(random: &mut Rng, is_first: bool) -> bool {
 /// What a broker's disk would have after a power failure.
 pub fn fail(disk: &State, random: &mut Rng) -> State {
     // The worst case for a missing fsync is a disk that has written nothing else.
-    match random.u8(..3) {
+    match random.u8(..4) {
         0 => disk.after_power_failure(&mut |versions| random.usize(..versions)),
         1 => disk.after_power_failure(&mut |versions| match random.u8(..8) {
             0 => random.usize(..versions),
             _ => 0,
         }),
+        2 => lose_last_changes(disk, random),
         _ => disk.after_power_failure(&mut |_| 0),
     }
+}
+
+/// A disk that has written everything up to a recent moment, and after that only what was synced.
+pub fn lose_last_changes(disk: &State, random: &mut Rng) -> State {
+    let most = 1 << random.u8(4..12);
+    // The first choice is that of the moment.
+    let mut lost = random.usize(..most);
+    disk.after_power_failure(&mut |versions| {
+        (versions - 1).saturating_sub(std::mem::take(&mut lost))
+    })
 }
 
 /// The logs that the next process of this broker finds.
