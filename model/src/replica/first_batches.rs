@@ -23,12 +23,17 @@ struct Lowest {
     is_repeated: bool,
 }
 
+/// Sequence numbers begin at 0 again after 2^31-1 (I3).
+fn is_later(sequence: i32, than: i32) -> bool {
+    (1..1 << 30).contains(&(sequence.wrapping_sub(than) & i32::MAX))
+}
+
 impl FirstBatches {
     /// A batch has arrived, whether it is appended or not.
     pub fn note(&mut self, id: ProducerId, epoch: ProducerEpoch, sequence: i32) {
         let is_repeated = match self.0.get(&id) {
             Some(known) if epoch < known.epoch => return,
-            Some(known) if epoch == known.epoch && sequence > known.sequence => return,
+            Some(known) if epoch == known.epoch && is_later(sequence, known.sequence) => return,
             Some(known) => epoch == known.epoch && sequence == known.sequence,
             None => false,
         };

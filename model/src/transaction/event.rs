@@ -29,6 +29,9 @@ pub enum Notice {
         partition: (String, i32),
         result: Result<(), ErrorCode>,
     },
+    /// The time of the next request, so that a transaction's timeout does not begin at the last [`Notice::Clock`].
+    /// No deadline is checked.
+    Now(i64),
 }
 
 /// Refused markers of this transactional id are sent again (T18). A new timer replaces the one with the

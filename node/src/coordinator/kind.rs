@@ -46,9 +46,6 @@ pub trait Kind: 'static {
     /// The internal topic that holds the records.
     const TOPIC: &'static str;
 
-    /// Whether its deadlines can be so short that they must not begin at the time of the last tick.
-    const NEEDS_EXACT_TIME: bool = false;
-
     /// Starts the recording of a new coordinator.
     fn begin(
         recorder: &mut Recorder,
@@ -93,6 +90,12 @@ pub trait Kind: 'static {
 
     /// The event that passes the time to the machine, once a second: machines have no clock.
     fn time(now_ms: i64) -> <Self::Service as Service>::Notice;
+
+    /// The event that passes the time before a request, if deadlines can be so short that they must not begin at the
+    /// last tick.
+    fn exact_time() -> Option<<Self::Service as Service>::Notice> {
+        None
+    }
 
     /// The event for a change of the cluster's metadata.
     fn compare(before: &Image, after: &Image) -> Vec<<Self::Service as Service>::Notice>;

@@ -75,7 +75,7 @@ impl<K: Kind> Runner<K> {
                             yield_now().await;
                         }
                     }
-                    self.tell_time(partition);
+                    self.set_time(partition);
                     self.shell.notice_to(partition, notice, &mut self.platform);
                 }
                 _ = ticks.tick() => {
@@ -94,14 +94,14 @@ impl<K: Kind> Runner<K> {
     }
 
     /// Comes before each event that can let a coordinator decide on a request, which may have waited.
-    fn tell_time(&mut self, partition: TopicPartition) {
-        if K::NEEDS_EXACT_TIME {
-            self.shell.notice_to(partition, K::time(crate::clock::now_ms()), &mut self.platform);
+    fn set_time(&mut self, partition: TopicPartition) {
+        if let Some(now) = K::exact_time() {
+            self.shell.notice_to(partition, now, &mut self.platform);
         }
     }
 
     fn asked(&mut self, Asked { partition, request, answer }: Asked<K::Service>) {
-        self.tell_time(partition);
+        self.set_time(partition);
         self.shell.request(partition, request, fastrand::u64(..), answer, &mut self.platform);
     }
 
@@ -114,9 +114,9 @@ impl<K: Kind> Runner<K> {
         self.update_metadata().await;
         match change {
             Leadership::Led { partition, epoch, end } => {
-                if K::NEEDS_EXACT_TIME {
+                if let Some(now) = K::exact_time() {
                     // The new coordinator does not exist yet, and may become active at once.
-                    self.shell.notice(&K::time(crate::clock::now_ms()), &mut self.platform);
+                    self.shell.notice(&now, &mut self.platform);
                 }
                 self.shell.led(partition, epoch, end, &mut self.platform);
             }
@@ -127,7 +127,7 @@ impl<K: Kind> Runner<K> {
     fn happened(&mut self, happened: Happened<K>) {
         match happened {
             Happened::Read(partition, epoch, chunk) => {
-                self.tell_time(partition);
+                self.set_time(partition);
                 self.shell.read(partition, epoch, chunk, &mut self.platform);
             }
             Happened::Appended(partition, epoch, result) => {

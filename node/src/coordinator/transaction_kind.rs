@@ -28,8 +28,6 @@ impl Kind for Transactions {
 
     const NAME: &'static str = "transactions";
     const TOPIC: &'static str = TRANSACTIONS_TOPIC;
-    /// T12: clients choose the timeouts of their transactions.
-    const NEEDS_EXACT_TIME: bool = true;
 
     fn begin(
         recorder: &mut Recorder,
@@ -65,6 +63,11 @@ impl Kind for Transactions {
 
     fn time(now_ms: i64) -> Notice {
         Notice::Clock(now_ms)
+    }
+
+    /// T12: clients choose the timeouts of their transactions.
+    fn exact_time() -> Option<Notice> {
+        Some(Notice::Now(crate::clock::now_ms()))
     }
 
     fn compare(_: &Image, _: &Image) -> Vec<Notice> {

@@ -93,3 +93,10 @@ fn the_number_of_announced_producers_is_limited() {
     (0..MAX_PRODUCERS as i64).for_each(|other| leader.announce(ProducerId(8 + other), 0, 1));
     assert_eq!([leader.arrive(5), leader.arrive(5)], [AGAIN, Ok(())]);
 }
+
+#[test]
+fn a_batch_after_the_wrap_of_the_numbers_does_not_overtake_one_before_it() {
+    let mut leader = Bench::leader();
+    leader.step(Event::Announced { producer: ID, epoch: ProducerEpoch(0), sequence: i32::MAX });
+    assert_eq!([leader.arrive(3), leader.arrive(3)], [AGAIN, AGAIN]);
+}
