@@ -141,6 +141,19 @@ pub fn hold_handshakes(listener: SocketAddr) -> Vec<TcpStream> {
     (0..100).map(|_| send(listener, &[0x16, 3, 1, 2, 0])).collect()
 }
 
+/// Connections that ask for all topics thousands of times, and never read a response.
+pub fn pipeline_without_reading(broker: SocketAddr) -> Vec<TcpStream> {
+    let request = wire::frame(9, 0, &MetadataRequest::default().with_topics(None));
+    let requests = request.expect("a valid request").repeat(3_000);
+    let push = |_| {
+        let mut stream = send(broker, &[]);
+        stream.set_nonblocking(true).expect("it is open");
+        assert!(stream.write(&requests).expect("the socket has room") > 0);
+        stream
+    };
+    (0..10).map(push).collect()
+}
+
 fn send(address: SocketAddr, bytes: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(address).expect("it listens");
     stream.write_all(bytes).expect("it is open");

@@ -73,6 +73,7 @@ impl Scene {
         let listeners = ["bootstrap", "login_bootstrap", "controllers"].map(|it| self.address(it));
         let _crowd = Crowd::gather(broker, OWN, PRELOADED as i64, CROWD);
         let _held = listeners.map(attacks::hold_handshakes);
+        let _unread = attacks::pipeline_without_reading(broker);
         attacks::send_garbage(broker);
         attacks::use_other_topics(broker);
         attacks::pose_as_follower(broker);
