@@ -21,6 +21,10 @@ use clusters::{arguments, on_threads, start};
 use swarm::Swarm;
 use totals::Totals;
 
+/// With that of the C library, a tenth of the time goes into allocations.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Simulates whole clusters of shipped nodes, with faults of processes, computers, disks and links.
 #[derive(Parser)]
 struct Args {

@@ -139,8 +139,11 @@ impl Node {
                 self.judge.interrupted(NodeId(self.id.into()));
             }
             // Without a registration since the last boot, a process cannot know that nothing is lost.
+            let reports_loss = !is_intact(&self.disk);
+            if reports_loss || has_failed {
+                self.judge.may_report_loss(NodeId(self.id.into()));
+            }
             if has_lost_data || is_intact(&before) {
-                let reports_loss = !is_intact(&self.disk);
                 self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }

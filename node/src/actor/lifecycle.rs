@@ -9,7 +9,7 @@ use actix::{
 use kraft_model::broker::{Broker, Effect, Effects, Event, Start, Timer};
 use kraft_model::metadata::{BrokerRegistration, Request, Response};
 use kraft_model::trace::Track;
-use kraft_model::{BrokerEpoch, NodeId, Offset};
+use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset};
 use tracing::{error, info, warn};
 
 use super::controller_client::ControllerClient;
@@ -21,6 +21,8 @@ use crate::trace::Recorder;
 #[derive(Message)]
 #[rtype(result = "()")]
 pub enum Report {
+    /// The epoch of an earlier process that has ended while it registered.
+    PreviousEpoch(BrokerEpoch),
     /// The broker is registered with this epoch. Fetch and AlterPartition requests contain it.
     Registered(BrokerEpoch),
     /// The broker was unfenced for the first time: logs without a partition can be sorted out.
@@ -39,6 +41,9 @@ pub struct Lifecycle {
     recorder: Recorder,
     track: Option<Track>,
     registration: BrokerRegistration,
+    /// L6: an earlier process has ended while it registered, so its epoch is unknown. Its registration is repeated first,
+    /// and the response is the previous epoch of this process.
+    unfinished: Option<Incarnation>,
     controller: ControllerClient,
     supervisor: Recipient<Report>,
     timers: Timers<TimerKey>,
@@ -70,6 +75,7 @@ impl Lifecycle {
     pub fn new(
         config: Arc<NodeConfig>,
         registration: BrokerRegistration,
+        unfinished: Option<Incarnation>,
         controller: ControllerClient,
         supervisor: Recipient<Report>,
         mut recorder: Recorder,
@@ -81,6 +87,7 @@ impl Lifecycle {
             recorder,
             config,
             registration,
+            unfinished,
             controller,
             supervisor,
             timers: Timers::default(),
@@ -143,9 +150,19 @@ impl Lifecycle {
     }
 
     fn register(&mut self, context: &mut Context<Self>) {
-        let request = Request::RegisterBroker(self.registration.clone());
-        self.send_request(request, context, |actor, response| {
+        let is_own = self.unfinished.is_none();
+        let incarnation = self.unfinished.unwrap_or(self.registration.incarnation);
+        let request = Request::RegisterBroker(BrokerRegistration {
+            incarnation,
+            ..self.registration.clone()
+        });
+        self.send_request(request, context, move |actor, response| {
             let answer = match response {
+                Response::RegisterBroker(Ok(epoch)) if !is_own => {
+                    actor.report(Report::PreviousEpoch(epoch));
+                    // The machine tries again.
+                    None
+                }
                 Response::RegisterBroker(Ok(epoch)) => Some(Ok(epoch)),
                 Response::RegisterBroker(Err(refusal)) => {
                     warn!(code = %refusal.code, "not registered: {}", refusal.message);
@@ -222,6 +239,7 @@ impl Actor for Lifecycle {
 pub enum Input {
     Controller(Option<NodeId>),
     Metadata { end: Offset, fenced: Option<bool> },
+    PreviousEpochStored(BrokerEpoch),
     Stop,
 }
 
@@ -232,6 +250,10 @@ impl Handler<Input> for Lifecycle {
         let event = match input {
             Input::Controller(leader) => Event::Controller(leader),
             Input::Metadata { end, fenced } => Event::Metadata { end, fenced },
+            Input::PreviousEpochStored(epoch) => {
+                (self.unfinished, self.registration.previous_epoch) = (None, epoch);
+                return;
+            }
             Input::Stop => Event::Stop,
         };
         self.step(event, context);

@@ -42,6 +42,12 @@ impl Actor for BrokerSupervisor {
     type Context = Context<Self>;
 }
 
+pub(super) fn note_registering(identity: &Identity, previous: BrokerEpoch) {
+    if let Err(error) = identity.registers(previous) {
+        warn!(%error, "a kill during the registration will count as a power failure");
+    }
+}
+
 impl BrokerSupervisor {
     fn note_registration(&self, epoch: BrokerEpoch) {
         if let Some(identity) = &self.identity
@@ -207,6 +213,10 @@ impl Handler<Report> for BrokerSupervisor {
                         actor.registered(epoch);
                     }
                 }));
+            }
+            Report::PreviousEpoch(epoch) => {
+                self.identity.iter().for_each(|identity| note_registering(identity, epoch));
+                post(&self.lifecycle, lifecycle::Input::PreviousEpochStored(epoch));
             }
             Report::Unfenced => self.partitions.look_at_strays(),
             Report::Exit(clean) => {

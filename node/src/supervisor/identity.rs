@@ -99,6 +99,20 @@ impl Identity {
         }
     }
 
+    /// An earlier process that may have been registered with a later epoch than [`Identity::previous_epoch`].
+    pub fn unfinished(&self) -> Option<Incarnation> {
+        let mut processes = self.data().iter().map(|directory| directory.unfinished);
+        processes.next()?.filter(|first| processes.all(|other| other == Some(*first)))
+    }
+
+    /// Stores that this process is about to report `previous` as the epoch since which nothing is lost.
+    pub fn registers(&self, previous: BrokerEpoch) -> Result<(), StorageError> {
+        if self.has_failed {
+            return Ok(());
+        }
+        self.data().iter().try_for_each(|directory| directory.registers(self.incarnation, previous))
+    }
+
     /// Stores the current registration in every directory. Not after a failed write, which a later
     /// registration does not repair.
     pub fn registered(&self, epoch: BrokerEpoch) -> Result<(), StorageError> {

@@ -4,16 +4,16 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::{Actor, Addr, AsyncContext, Context};
-use kraft_model::BrokerEpoch;
 use kraft_model::metadata::{
     BrokerRegistration, Endpoint, Image, METADATA_VERSION, METADATA_VERSION_FEATURE,
     OLDEST_METADATA_VERSION,
 };
+use kraft_model::{BrokerEpoch, Incarnation};
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
 
 use super::backend::BrokerBackend;
-use super::broker::BrokerSupervisor;
+use super::broker::{BrokerSupervisor, note_registering};
 use super::certificates::{self, Holder};
 use super::dependencies::{PeerLinks, ShardController, ShardEvents};
 use super::identity::Identity;
@@ -140,9 +140,12 @@ pub async fn start_broker(
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
 
+    let registration = registration(&config, &identity, &partitions, advertised);
+    let unfinished = unfinished_registration(&identity, registration.previous_epoch);
     let lifecycle = Lifecycle::new(
         config.clone(),
-        registration(&config, &identity, &partitions, advertised),
+        registration,
+        unfinished,
         controller,
         context.address().recipient(),
         Recorder::open(config.trace.as_ref(), identity.origin(), "broker")?,
@@ -161,6 +164,18 @@ pub async fn start_broker(
         metrics,
         stop,
     }))
+}
+
+/// L6: the earlier process whose registration must be completed first. Without one, this process is stored as the one that
+/// registers.
+fn unfinished_registration(identity: &Identity, previous: BrokerEpoch) -> Option<Incarnation> {
+    if previous == BrokerEpoch::NONE {
+        return None;
+    }
+    if identity.unfinished().is_none() {
+        note_registering(identity, previous);
+    }
+    identity.unfinished()
 }
 
 /// The content of the broker's registration.

@@ -3,13 +3,13 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, NodeId};
+use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId};
 
 use super::checkpoint::{self, Checkpoint, PartitionOffsets};
 use super::durable;
 use super::error::{Context, StorageError, is_disk_full};
 use super::metadata_log::METADATA_LOG;
-use super::session;
+use super::session::{self, Session};
 use super::snapshot::Snapshots;
 use super::voters::VoterNode;
 use crate::fs::{self, File, Mode};
@@ -223,6 +223,8 @@ pub struct LogDirectory {
     /// The broker epoch of the last process, if all its data is still there: it stopped cleanly, or
     /// the computer has not been restarted since (L6).
     pub intact: Option<BrokerEpoch>,
+    /// A later process that has ended while it registered.
+    pub unfinished: Option<Incarnation>,
     _lock: File,
 }
 
@@ -241,11 +243,13 @@ impl LogDirectory {
         let clean_stop = durable::read_if_there(&marker)
             .context("read", &marker)?
             .and_then(|bytes| String::from_utf8(bytes).ok()?.trim().parse().ok().map(BrokerEpoch));
+        let session = clean_stop.map(Session::from).or(session::read(dir)?);
         Ok(LogDirectory {
             path: dir.to_owned(),
             properties,
             clean_stop,
-            intact: clean_stop.or(session::read(dir)?),
+            intact: session.map(|session| session.epoch),
+            unfinished: session.and_then(|session| session.registering),
             _lock: lock,
         })
     }
@@ -263,7 +267,7 @@ impl LogDirectory {
     /// I/O errors. The marker may still exist then.
     pub fn begin(&self) -> Result<(), StorageError> {
         if let Some(epoch) = self.clean_stop {
-            session::write(&self.path, epoch)?;
+            session::write(&self.path, epoch.into())?;
         }
         let marker = self.path.join(CLEAN_SHUTDOWN);
         if fs::exists(&marker).context("look for", &marker)? {
@@ -279,7 +283,20 @@ impl LogDirectory {
     ///
     /// I/O errors.
     pub fn registered(&self, epoch: BrokerEpoch) -> Result<(), StorageError> {
-        session::write(&self.path, epoch)
+        session::write(&self.path, epoch.into())
+    }
+
+    /// Records that `process` is about to register, with `previous` as its previous broker epoch.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn registers(
+        &self,
+        process: Incarnation,
+        previous: BrokerEpoch,
+    ) -> Result<(), StorageError> {
+        session::write(&self.path, Session { epoch: previous, registering: Some(process) })
     }
 
     /// Call this after a failed write: if the process is killed now, data may be lost.

@@ -32,6 +32,8 @@ pub struct Metadata {
     records: BTreeMap<Offset, Vec<Record>>,
     /// Partitions that an unclean election allows to lose records.
     pub unclean: BTreeSet<TopicPartition>,
+    /// Brokers that have had a reason to report a loss. The replicas of all others stay electable when they register.
+    pub may_report_loss: BTreeSet<NodeId>,
     /// Broker epochs that were fenced after they had been active.
     fenced: BTreeSet<(NodeId, BrokerEpoch)>,
     replayed: BTreeMap<NodeId, Offset>,
@@ -56,6 +58,10 @@ impl Metadata {
             return Ok(Vec::new());
         }
         let registered: Vec<NodeId> = records.iter().filter_map(registered).collect();
+        let is_unregistered =
+            records.iter().any(|it| matches!(it, Record::UnregisterBroker { .. }));
+        let may_lose = |broker: &NodeId| is_unregistered || self.may_report_loss.contains(broker);
+        let lost: Vec<NodeId> = registered.iter().copied().filter(may_lose).collect();
         for (offset, record) in (base.0..).zip(records) {
             let before = changed(&self.image, record);
             let replayed = self.image.replay(Offset(offset), record);
@@ -63,7 +69,7 @@ impl Metadata {
             ensure(error.is_none(), SAME_IMAGE, || format!("{record:?} at {offset}: {error:?}"))?;
             self.note(record);
             if let Some((id, before)) = before {
-                self.judge_change(id, &before, &registered)?;
+                self.judge_change(id, &before, &lost)?;
             }
         }
         self.images.insert(self.image.end(), self.image.clone());

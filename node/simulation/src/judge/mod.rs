@@ -221,6 +221,12 @@ impl Judge {
     /// Records may be lost on this broker.
     pub fn lost_records(&self, node: NodeId) {
         self.state.borrow_mut().data.damaged.insert(node);
+        self.may_report_loss(node);
+    }
+
+    /// The next process of this broker cannot know that nothing is lost.
+    pub fn may_report_loss(&self, node: NodeId) {
+        self.state.borrow_mut().metadata.may_report_loss.insert(node);
     }
 
     /// L6: a process has ended, and the next one would report a loss in its registration, or none.
