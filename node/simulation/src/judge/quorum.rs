@@ -60,8 +60,9 @@ impl Elections {
     pub fn interrupted(&mut self, node: NodeId) {
         if let Some(seen) = self.nodes.get_mut(&node) {
             let committed = seen.flushed.shared_with(&self.committed);
-            let before = std::mem::replace(&mut seen.flushed, committed);
-            seen.lost.get_or_insert(before);
+            if committed != seen.flushed {
+                seen.lost = Some(std::mem::replace(&mut seen.flushed, committed));
+            }
         }
     }
 
