@@ -28,7 +28,7 @@ fn no_crash_breaks_a_promise() {
     let mut problems = Vec::new();
     for (name, story) in STORIES {
         let began = Instant::now();
-        match story.explore(Missing::Nothing, samples()).0 {
+        match story.explore(Missing::Nothing, samples()) {
             Ok(crashes) => println!("{name}: {crashes} crashes in {:?}", began.elapsed()),
             Err(problem) => problems.push(format!("{name}: {problem}")),
         }
@@ -54,7 +54,7 @@ fn each_missing_safeguard_breaks_a_promise() {
         (Missing::Rename("-delete"), stories::delete),
     ];
     for (number, (missing, story)) in missing.into_iter().enumerate() {
-        let found = Story::Broker(story).explore(missing, 0).0;
+        let found = Story::Broker(story).explore(missing, 0);
         println!("{number}: {}", found.expect_err("a promise is broken").lines().next().unwrap());
     }
 }
@@ -69,7 +69,7 @@ const NEEDLESS: &[&str] = &[
 fn each_fsync_is_needed() {
     let mut sites: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (number, (_, story)) in STORIES.iter().enumerate() {
-        for site in story.explore(Missing::Nothing, 0).1 {
+        for site in story.syncs() {
             sites.entry(site).or_default().insert(number);
         }
     }
@@ -77,7 +77,7 @@ fn each_fsync_is_needed() {
     let is_noticed = |site: &str, stories: &BTreeSet<usize>, samples| {
         let missing = Missing::Sync(site.to_owned());
         let mut stories = stories.iter().map(|&number| STORIES[number].1);
-        stories.any(|story| story.explore(missing.clone(), samples).0.is_err())
+        stories.any(|story| story.explore(missing.clone(), samples).is_err())
     };
     let is_needless = |(site, stories): &(&String, &BTreeSet<usize>)| {
         // Most are noticed soon. For those that are known to be needless, more would only take time.

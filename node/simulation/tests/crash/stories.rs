@@ -34,26 +34,40 @@ pub const STORIES: &[(&str, Story)] = &[
     ("snapshots", Story::Voter(snapshot)),
 ];
 
-/// The number of crashes or the first broken promise, and the places of all fsyncs.
-pub type Outcome = (Result<usize, String>, Vec<String>);
-
 impl Story {
-    pub fn explore(self, missing: Missing, samples: u64) -> Outcome {
-        let (witness, story) = match self {
-            Story::New(story) => (Witness::new(missing), story),
-            Story::Broker(story) => (Witness::running(missing), story),
-            Story::Voter(story) => {
-                let mut voter = Voter::new(missing);
-                story(&mut voter);
-                let syncs = voter.history.disk.syncs();
-                return (explore(&voter.history, samples), syncs);
-            }
-        };
-        let mut witness = witness;
-        story(&mut witness);
-        let syncs = witness.history.disk.syncs();
-        (explore(&witness.history, samples), syncs)
+    /// The number of crashes, or the first broken promise.
+    pub fn explore(self, missing: Missing, samples: u64) -> Result<usize, String> {
+        match self.run(missing) {
+            Run::Broker(witness) => explore(&witness.history, samples),
+            Run::Voter(voter) => explore(&voter.history, samples),
+        }
     }
+
+    /// The places of all its fsyncs.
+    pub fn syncs(self) -> Vec<String> {
+        match self.run(Missing::Nothing) {
+            Run::Broker(witness) => witness.history.disk.syncs(),
+            Run::Voter(voter) => voter.history.disk.syncs(),
+        }
+    }
+
+    fn run(self, missing: Missing) -> Run {
+        fn after<T>(story: fn(&mut T), mut process: T) -> T {
+            story(&mut process);
+            process
+        }
+        match self {
+            Story::New(story) => Run::Broker(after(story, Witness::new(missing)).into()),
+            Story::Broker(story) => Run::Broker(after(story, Witness::running(missing)).into()),
+            Story::Voter(story) => Run::Voter(after(story, Voter::new(missing)).into()),
+        }
+    }
+}
+
+/// A story that has run to its end.
+enum Run {
+    Broker(Box<Witness>),
+    Voter(Box<Voter>),
 }
 
 fn first_start(witness: &mut Witness) {
