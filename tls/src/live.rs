@@ -1,5 +1,6 @@
 //! A configuration that is made from files, and made again when they change.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::SystemTime;
@@ -24,8 +25,8 @@ struct Made<C> {
     files: Vec<Stamp>,
 }
 
-/// When a file was changed, and its size.
-type Stamp = (PathBuf, Option<(SystemTime, u64)>);
+/// When a file was changed, its size, and its inode: a file that replaces it may have the same time and size.
+type Stamp = (PathBuf, Option<(SystemTime, u64, u64)>);
 
 impl<C> Live<C> {
     pub fn new(settings: Settings, make: Make<C>) -> Result<Live<C>, Invalid> {
@@ -101,7 +102,7 @@ fn load<C>(settings: &Settings, make: Make<C>) -> Result<(C, Option<Facts>), Inv
 fn stamps(settings: &Settings) -> Vec<Stamp> {
     let stamp = |path: &PathBuf| {
         let metadata = std::fs::metadata(path).ok();
-        (path.clone(), metadata.and_then(|it| Some((it.modified().ok()?, it.len()))))
+        (path.clone(), metadata.and_then(|it| Some((it.modified().ok()?, it.len(), it.ino()))))
     };
     settings.files().map(stamp).collect()
 }
