@@ -22,7 +22,7 @@ pub fn will_end(
 }
 
 /// T19: whether an administrator may end a transaction, by the responses of all coordinators to the question
-/// whether they will. `None` stands for a coordinator that has not responded.
+/// whether they will. `None` means that a coordinator has not responded.
 ///
 /// # Errors
 ///
