@@ -223,6 +223,8 @@ bugs! {
     AppendInLaterEpoch = "append-in-later-epoch",
     /// L6: a restarted broker ignores metadata from before its registration.
     ViewWithoutRegistration = "view-without-registration",
+    /// L6: if a process has ended while it registered, the next one repeats that registration first.
+    ForgetRegistration = "forget-registration",
     /// I1: truncating the log also truncates the producer state.
     KeepProducerState = "keep-producer-state",
     /// I2: a duplicate is acknowledged only when the original is committed.

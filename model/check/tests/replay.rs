@@ -275,8 +275,9 @@ fn replaying_a_broker_leads_to_the_same_state() {
     let mut bytes = Vec::new();
     trace::begin_file(&mut bytes, &header(0, 0)).expect("a header");
     let mut recording = Recording::default();
-    let mut track = recording.begin(1, &(), broker::Start { me: NodeId(4) }).expect("a start");
-    let mut machine = broker::Broker::new(NodeId(4));
+    let (me, previous_epoch) = (NodeId(4), broker::PreviousEpoch::Known);
+    let mut track = recording.begin(1, &(), broker::Start { me, previous_epoch }).expect("a start");
+    let mut machine = broker::Broker::new(me, previous_epoch);
     let reply = HeartbeatReply { is_caught_up: true, fenced: false, should_shut_down: false };
     let events = [
         broker::Event::Started,

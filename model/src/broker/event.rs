@@ -11,7 +11,7 @@ pub enum Event {
     Started,
     /// The active controller, or `None` if it is unknown.
     Controller(Option<NodeId>),
-    /// The response to [`Effect::Register`]. `None` if the request failed.
+    /// The response to [`Effect::Register`] or [`Effect::RepeatRegistration`]. `None` if the request failed.
     RegisterResponse(Option<Result<BrokerEpoch, ErrorCode>>),
     /// The response to [`Effect::Heartbeat`]. `None` if the request failed.
     HeartbeatResponse(Option<Result<HeartbeatReply, ErrorCode>>),
@@ -24,12 +24,18 @@ pub enum Event {
     /// The process should stop in an orderly way (SIGTERM).
     Stop,
     Timeout(Timer),
+    /// [`Effect::StorePreviousEpoch`] is done.
+    PreviousEpochStored,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Effect {
     /// Register with the active controller. The shell adds the contents of the request.
     Register,
+    /// The same, with the incarnation of the earlier process that has ended while it registered (L6).
+    RepeatRegistration,
+    /// Store this epoch as the previous one, and this process as the one that registers now.
+    StorePreviousEpoch(BrokerEpoch),
     Heartbeat(BrokerHeartbeat),
     SetTimer(Timer),
     CancelTimer(Timer),

@@ -3,7 +3,7 @@
 use crate::metadata::{BrokerHeartbeat, HeartbeatReply};
 use crate::{BrokerEpoch, ErrorCode, NodeId, Offset};
 
-use super::{Effect, Effects, Event, Timer};
+use super::{Effect, Effects, Event, PreviousEpoch, Timer};
 
 /// Refusals after which the broker tries again at once. Usually the controller notices in some
 /// milliseconds that this broker's previous process is dead.
@@ -23,6 +23,7 @@ pub struct Broker {
     /// requests.
     ready: bool,
     controller: Option<NodeId>,
+    previous_epoch: PreviousEpoch,
     epoch: Option<BrokerEpoch>,
     metadata_end: Offset,
     /// The metadata offset in the last heartbeat.
@@ -64,12 +65,13 @@ enum Request {
 }
 
 impl Broker {
-    pub fn new(me: NodeId) -> Broker {
+    pub fn new(me: NodeId, previous_epoch: PreviousEpoch) -> Broker {
         Broker {
             me,
             state: State::Starting,
             ready: false,
             controller: None,
+            previous_epoch,
             epoch: None,
             metadata_end: Offset::ZERO,
             reported_end: Offset::ZERO,
@@ -120,6 +122,10 @@ impl Broker {
             Event::Metadata { end, fenced } => self.on_metadata(end, fenced, fx),
             Event::Stop => self.on_stop(fx),
             Event::Timeout(timer) => self.on_timeout(timer, fx),
+            Event::PreviousEpochStored => {
+                self.previous_epoch = PreviousEpoch::Known;
+                self.send_request(fx);
+            }
         }
     }
 
@@ -137,6 +143,10 @@ impl Broker {
 
     fn on_registered(&mut self, answer: Option<Result<BrokerEpoch, ErrorCode>>, fx: &mut Effects) {
         match answer {
+            Some(Ok(epoch)) if self.previous_epoch == PreviousEpoch::Unknown => {
+                self.previous_epoch = PreviousEpoch::Storing;
+                fx.push(Effect::StorePreviousEpoch(epoch));
+            }
             Some(Ok(epoch)) => {
                 self.duplicates = 0;
                 self.epoch = Some(epoch);
@@ -291,8 +301,12 @@ impl Broker {
         self.heartbeat_is_due = false;
         match self.epoch {
             None => {
+                fx.push(match self.previous_epoch {
+                    PreviousEpoch::Unknown => Effect::RepeatRegistration,
+                    PreviousEpoch::Storing => return,
+                    PreviousEpoch::Known => Effect::Register,
+                });
                 self.in_flight = Some(Request::Register);
-                fx.push(Effect::Register);
             }
             Some(epoch) => {
                 self.in_flight = Some(Request::Heartbeat);

@@ -12,10 +12,12 @@
 mod checked;
 mod event;
 mod machine;
+mod previous_epoch;
 #[cfg(test)]
 mod tests;
 mod traced;
 
 pub use event::{Effect, Effects, Event, Timer};
 pub use machine::{Broker, State};
+pub use previous_epoch::PreviousEpoch;
 pub use traced::Start;

@@ -12,7 +12,7 @@ struct Scenario(Broker);
 
 impl Scenario {
     fn new() -> Scenario {
-        Scenario(Broker::new(NodeId(7)))
+        Scenario(Broker::new(NodeId(7), PreviousEpoch::Known))
     }
 
     /// Controller 1 is active, and the registration request is in flight.
@@ -84,6 +84,18 @@ fn a_registration_without_a_response_is_repeated() {
     assert!(scenario.on(Event::Timeout(Timer::Retry)).contains(&Effect::Register));
     let lost = scenario.on(Event::RegisterResponse(None));
     assert!(lost.contains(&Effect::SetTimer(Timer::Retry)));
+}
+
+#[test]
+fn an_unfinished_registration_is_repeated_and_its_epoch_stored_before_the_broker_registers() {
+    let mut scenario = Scenario(Broker::new(NodeId(7), PreviousEpoch::Unknown));
+    scenario.on(Event::Controller(Some(NodeId(1))));
+    assert!(scenario.on(Event::Started).contains(&Effect::RepeatRegistration));
+    let answered = scenario.on(Event::RegisterResponse(Some(Ok(EPOCH))));
+    let store = [Effect::CancelTimer(Timer::RequestTimeout), Effect::StorePreviousEpoch(EPOCH)];
+    assert_eq!((answered, scenario.0.epoch()), (store.to_vec(), None));
+    assert_eq!(scenario.on(Event::Controller(Some(NodeId(2)))), [], "the epoch is not stored yet");
+    assert!(scenario.on(Event::PreviousEpochStored).contains(&Effect::Register));
 }
 
 #[test]

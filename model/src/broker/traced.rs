@@ -4,7 +4,7 @@ use std::hash::Hash;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Broker, Effect, Effects, Event};
+use super::{Broker, Effect, Effects, Event, PreviousEpoch};
 use crate::NodeId;
 use crate::machine::Machine;
 use crate::trace::{Digest, ExtentLog, Replayable, Traced};
@@ -13,6 +13,7 @@ use crate::trace::{Digest, ExtentLog, Replayable, Traced};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Start {
     pub me: NodeId,
+    pub previous_epoch: PreviousEpoch,
 }
 
 impl<L> Machine<L> for Broker {
@@ -48,6 +49,6 @@ impl<R> Replayable<R> for Broker {
     }
 
     fn begin(_: R, start: Start, _: &mut ExtentLog) -> Broker {
-        Broker::new(start.me)
+        Broker::new(start.me, start.previous_epoch)
     }
 }

@@ -143,6 +143,17 @@ fn a_damaged_or_wiped_broker_is_not_even_the_last_known_leader() {
 }
 
 #[test]
+fn a_repeated_registration_does_not_hide_a_lost_disk() {
+    let mut cluster = Cluster::with_topic(1);
+    cluster.expire(1);
+    let epoch = cluster.epoch_of(1);
+    let mut repeated = cluster.registration(1, 1);
+    repeated.directories = vec![DirectoryId(77)];
+    assert!(cluster.register(repeated).expect("it is registered") > epoch);
+    cluster.assert_partition(None, &[], &[], &[]);
+}
+
+#[test]
 fn a_broker_is_unfenced_once_it_has_replayed_its_registration() {
     let mut cluster = Cluster::new();
     let epoch = cluster.register(cluster.registration(1, 1)).expect("it is registered");

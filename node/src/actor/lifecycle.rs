@@ -6,10 +6,10 @@ use std::time::Duration;
 use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, Recipient, SpawnHandle,
 };
-use kraft_model::broker::{Broker, Effect, Effects, Event, Start, Timer};
+use kraft_model::broker::{Broker, Effect, Effects, Event, PreviousEpoch, Start, Timer};
 use kraft_model::metadata::{BrokerRegistration, Request, Response};
 use kraft_model::trace::Track;
-use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset};
+use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset, Shipped};
 use tracing::{error, info, warn};
 
 use super::controller_client::ControllerClient;
@@ -21,7 +21,8 @@ use crate::trace::Recorder;
 #[derive(Message)]
 #[rtype(result = "()")]
 pub enum Report {
-    /// The epoch of an earlier process that has ended while it registered.
+    /// The epoch of an earlier process that has ended while it registered. The supervisor stores it, and answers with
+    /// [`Input::PreviousEpochStored`].
     PreviousEpoch(BrokerEpoch),
     /// The broker is registered with this epoch. Fetch and AlterPartition requests contain it.
     Registered(BrokerEpoch),
@@ -41,8 +42,7 @@ pub struct Lifecycle {
     recorder: Recorder,
     track: Option<Track>,
     registration: BrokerRegistration,
-    /// L6: an earlier process has ended while it registered, so its epoch is unknown. Its registration is repeated first,
-    /// and the response is the previous epoch of this process.
+    /// An earlier process that has ended while it registered (L6).
     unfinished: Option<Incarnation>,
     controller: ControllerClient,
     supervisor: Recipient<Report>,
@@ -81,9 +81,10 @@ impl Lifecycle {
         mut recorder: Recorder,
     ) -> Lifecycle {
         let me = config.node_id;
+        let previous_epoch = PreviousEpoch::at_start(Shipped, unfinished.is_some());
         Lifecycle {
-            machine: Broker::new(me),
-            track: recorder.begin(&(), || Start { me }),
+            machine: Broker::new(me, previous_epoch),
+            track: recorder.begin(&(), || Start { me, previous_epoch }),
             recorder,
             config,
             registration,
@@ -107,7 +108,14 @@ impl Lifecycle {
 
     fn run(&mut self, effect: Effect, context: &mut Context<Self>) {
         match effect {
-            Effect::Register => self.register(context),
+            Effect::Register => self.register(self.registration.incarnation, context),
+            Effect::RepeatRegistration => {
+                self.register(self.unfinished.unwrap_or(self.registration.incarnation), context);
+            }
+            Effect::StorePreviousEpoch(epoch) => {
+                self.registration.previous_epoch = epoch;
+                self.report(Report::PreviousEpoch(epoch));
+            }
             Effect::Heartbeat(heartbeat) => {
                 self.send_request(Request::Heartbeat(heartbeat), context, |_, response| {
                     match response {
@@ -149,20 +157,13 @@ impl Lifecycle {
         post_to(&self.supervisor, report);
     }
 
-    fn register(&mut self, context: &mut Context<Self>) {
-        let is_own = self.unfinished.is_none();
-        let incarnation = self.unfinished.unwrap_or(self.registration.incarnation);
+    fn register(&mut self, incarnation: Incarnation, context: &mut Context<Self>) {
         let request = Request::RegisterBroker(BrokerRegistration {
             incarnation,
             ..self.registration.clone()
         });
-        self.send_request(request, context, move |actor, response| {
+        self.send_request(request, context, |actor, response| {
             let answer = match response {
-                Response::RegisterBroker(Ok(epoch)) if !is_own => {
-                    actor.report(Report::PreviousEpoch(epoch));
-                    // The machine tries again.
-                    None
-                }
                 Response::RegisterBroker(Ok(epoch)) => Some(Ok(epoch)),
                 Response::RegisterBroker(Err(refusal)) => {
                     warn!(code = %refusal.code, "not registered: {}", refusal.message);
@@ -239,7 +240,7 @@ impl Actor for Lifecycle {
 pub enum Input {
     Controller(Option<NodeId>),
     Metadata { end: Offset, fenced: Option<bool> },
-    PreviousEpochStored(BrokerEpoch),
+    PreviousEpochStored,
     Stop,
 }
 
@@ -250,10 +251,7 @@ impl Handler<Input> for Lifecycle {
         let event = match input {
             Input::Controller(leader) => Event::Controller(leader),
             Input::Metadata { end, fenced } => Event::Metadata { end, fenced },
-            Input::PreviousEpochStored(epoch) => {
-                (self.unfinished, self.registration.previous_epoch) = (None, epoch);
-                return;
-            }
+            Input::PreviousEpochStored => Event::PreviousEpochStored,
             Input::Stop => Event::Stop,
         };
         self.step(event, context);

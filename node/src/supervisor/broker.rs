@@ -216,7 +216,7 @@ impl Handler<Report> for BrokerSupervisor {
             }
             Report::PreviousEpoch(epoch) => {
                 self.identity.iter().for_each(|identity| note_registering(identity, epoch));
-                post(&self.lifecycle, lifecycle::Input::PreviousEpochStored(epoch));
+                post(&self.lifecycle, lifecycle::Input::PreviousEpochStored);
             }
             Report::Unfenced => self.partitions.look_at_strays(),
             Report::Exit(clean) => {

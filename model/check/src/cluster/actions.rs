@@ -168,7 +168,7 @@ impl ClusterModel {
         if self.has_lifecycle_request(state, usize::from(index)) {
             all.push(Action::RegisterOrHeartbeat { broker: index, to: Receiver::Active });
             if state.quorum.deposed_is_unaware
-                && !matches!(broker.lifecycle_request, Some(LifecycleRequest::Register))
+                && !matches!(broker.lifecycle_request, Some(LifecycleRequest::Register(_)))
             {
                 all.push(Action::RegisterOrHeartbeat { broker: index, to: Receiver::Deposed });
             }

@@ -6,7 +6,7 @@ use kraft_model::Bug;
 use super::state::Budget;
 use super::{
     ACKNOWLEDGED, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER, MOVED,
-    SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
+    REPEATED, SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
 };
 
 /// One configuration of the model.
@@ -130,6 +130,16 @@ pub const KILLS: ClusterModel = ClusterModel {
     ..RESTART
 };
 
+/// A process is killed, and the next one too while it registers. Commits take time, because the controller can fail over.
+pub const UNFINISHED: ClusterModel = ClusterModel {
+    name: "cluster-unfinished",
+    replicas: &[0],
+    min_isr: 1,
+    left: Budget { kills: 2, failovers: 1, ..ONE_RECORD },
+    witnesses: &[REPEATED],
+    ..NO_FAULTS
+};
+
 /// A broker loses power while the controller fails over.
 pub const CRASHES: ClusterModel = ClusterModel {
     name: "cluster-crashes",
@@ -180,6 +190,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(RESTART, Tier::Quick),
         configuration!(PRODUCER, Tier::Quick),
         configuration!(KILLS, Tier::Quick),
+        configuration!(UNFINISHED, Tier::Quick),
         configuration!(CANCEL, Tier::Quick),
         configuration!(REPEATS, Tier::Quick),
         configuration!(MIN_ISR, Tier::Quick),
@@ -264,6 +275,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ReplyBeforeCommit, small(Budget { failovers: 1, ..ONE_SILENT })),
         mutation!(KeepOverlay, small(Budget { failovers: 2, fences: 1, ..NO_RECORD })),
         mutation!(ViewWithoutRegistration, small(ONE_LOST)),
+        mutation!(ForgetRegistration, UNFINISHED),
         mutation!(RefuseWithoutTrace, small(Budget { fences: 1, repeats: 1, ..ONE_SILENT })),
         mutation!(AppendUnderMinIsr, Survives, small(Budget { fences: 1, ..ONE_SILENT })),
         mutation!(UnfenceAtOnce, Survives, BACK_FROM_THE_ELR),

@@ -7,7 +7,7 @@ use kraft_model::metadata::{Image, Record};
 use super::config::ClusterModel;
 use super::quorum::Receiver;
 use super::state::{AlterMessage, BROKERS, Broker, LifecycleRequest, State, node, partition};
-use super::{Action, COUNTED, DECIDED, METADATA, NO_VIOLATION};
+use super::{Action, COUNTED, DECIDED, METADATA, NO_VIOLATION, PREVIOUS_EPOCH};
 
 /// The action, and a line for each part of the state that has changed.
 pub(super) fn step(model: &ClusterModel, before: &State, action: Action, after: &State) -> String {
@@ -108,9 +108,11 @@ fn controller_name(to: Receiver) -> &'static str {
 
 fn register_or_heartbeat(state: &State, index: usize, to: Receiver) -> String {
     let broker = &state.brokers[index];
-    let registers = matches!(broker.lifecycle_request, Some(LifecycleRequest::Register))
+    let registers = matches!(broker.lifecycle_request, Some(LifecycleRequest::Register(_)))
         || (broker.lifecycle_request.is_none() && broker.lifecycle.epoch().is_none());
-    if registers {
+    if registers && broker.registering.is_some_and(|run| run != broker.run) {
+        format!("broker {index} registers with {} after an unfinished registration", controller_name(to))
+    } else if registers {
         format!("broker {index} registers with {}", controller_name(to))
     } else if broker.lifecycle.wants_shutdown() {
         format!("broker {index} asks {} for a controlled shutdown", controller_name(to))
@@ -239,6 +241,9 @@ pub(super) fn rule(property: &str) -> &'static str {
         DECIDED => {
             "L3, K1: a leader accepts only the response to its own proposal, and only when the \
              decision is committed; otherwise it could wait for ever"
+        }
+        PREVIOUS_EPOCH => {
+            "L6: otherwise the controller assumes a loss, and removes complete replicas from the ELR"
         }
         NO_VIOLATION => "K1, K2, K4: machines check their own state, and stop if it is invalid",
         _ => crate::replica::rule(property),

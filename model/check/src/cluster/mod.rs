@@ -42,7 +42,7 @@ mod state;
 pub use actions::Action;
 pub use config::{
     CANCEL, CLUSTER, CRASHES, ClusterModel, FAILOVER, FAILOVERS, FRESH, KILLS, MIN_ISR, PRODUCER,
-    REASSIGN, REPEATS, RESTART, RESTARTS, configurations, mutations,
+    REASSIGN, REPEATS, RESTART, RESTARTS, UNFINISHED, configurations, mutations,
 };
 pub use quorum::Receiver;
 pub use state::{Budget, State};
@@ -52,10 +52,10 @@ use stateright::{Model, Property};
 use crate::replica::{ACKNOWLEDGED, AGREE, COMPLETE, HIGH_WATERMARK, ONCE, SAME};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::metadata::{Effect, Event, Response};
-use kraft_model::{ErrorCode, Offset};
+use kraft_model::{BrokerEpoch, ErrorCode, Offset};
 
 use quorum::{OPERATOR, alter_request};
-use state::{AlterMessage, BROKERS, Broker, node};
+use state::{AlterMessage, BROKERS, Broker, LifecycleRequest, node};
 
 impl Model for ClusterModel {
     type State = State;
@@ -87,6 +87,7 @@ impl Model for ClusterModel {
             Property::always(DECIDED, |_, state: &State| decisions_are_committed(state)),
             Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
             Property::always(ONCE, |_, state: &State| producers_once(state)),
+            Property::always(PREVIOUS_EPOCH, |_, state: &State| previous_epochs_are_current(state)),
             Property::always(NO_VIOLATION, |_, state: &State| state.history.violation.is_none()),
         ];
         all.retain(|invariant| self.only.is_none_or(|only| only == invariant.name));
@@ -100,6 +101,7 @@ impl Model for ClusterModel {
 pub(super) const METADATA: &str = "the committed metadata is valid";
 pub(super) const COUNTED: &str = "a leader counts every member of the ISR";
 pub(super) const DECIDED: &str = "a leader waits only for decisions that are committed";
+pub(super) const PREVIOUS_EPOCH: &str = "a broker that has lost nothing reports its last epoch";
 pub(super) const NO_VIOLATION: &str = "no machine reports a violation";
 
 /// The replicas that can be elected according to the committed metadata, and with their present
@@ -170,6 +172,18 @@ fn decisions_are_committed(state: &State) -> bool {
         .all(|proposal| invariant::decision_is_committed(partition, &proposal))
 }
 
+/// Checks the registrations that are about to be sent, unless the controller already has them.
+fn previous_epochs_are_current(state: &State) -> bool {
+    let latest = state.quorum.controller().latest();
+    state.brokers.iter().enumerate().all(|(index, broker)| {
+        let Some(LifecycleRequest::Register(run)) = broker.lifecycle_request else { return true };
+        broker.previous_epoch == BrokerEpoch::NONE
+            || latest.broker(node(index)).is_none_or(|last| {
+                last.epoch == broker.previous_epoch || last.incarnation.0 == u128::from(run)
+            })
+    })
+}
+
 fn producers_once(state: &State) -> bool {
     state.brokers.iter().filter_map(|broker| broker.disk.as_ref()).all(|log| {
         let sequences = log.records().iter().filter_map(|record| record.produced);
@@ -229,6 +243,18 @@ pub(super) const STALE_BROKER: Witness =
 pub(super) const ELR_KEPT: Witness =
     ("a replica outside the ISR keeps its place in the ELR", |_, state| {
         !state.partition().elr.is_empty()
+    });
+
+pub(super) const REPEATED: Witness =
+    ("a broker repeats a registration that the controller has", |_, state| {
+        let latest = state.quorum.controller().latest();
+        state.brokers.iter().enumerate().any(|(index, broker)| {
+            let Some(LifecycleRequest::Register(run)) = broker.lifecycle_request else {
+                return false;
+            };
+            let last = latest.broker(node(index));
+            run < broker.run && last.is_some_and(|last| last.incarnation.0 == u128::from(run))
+        })
     });
 
 pub(super) const DEPOSED: Witness =

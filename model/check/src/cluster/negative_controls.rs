@@ -4,7 +4,7 @@ use super::config::{NO_RECORD, ONE_RECORD, ONE_SILENT, small};
 use super::state::{Budget, State};
 use super::{
     ACKNOWLEDGED, AGREE, COMPLETE, COUNTED, ClusterModel, DECIDED, HIGH_WATERMARK, METADATA,
-    NO_VIOLATION, ONCE, PRODUCER, SAME, electable,
+    NO_VIOLATION, ONCE, PREVIOUS_EPOCH, PRODUCER, SAME, UNFINISHED, electable,
 };
 use crate::Mutated;
 use crate::negative_control::{
@@ -85,6 +85,11 @@ fn a_leaders_falling_high_watermark_is_detected() {
 fn a_record_that_appears_twice_is_detected() {
     let left = Budget { resends: 1, ..ONE_RECORD };
     assert_detects(with_bug(Bug::SkipSequenceCheck, ClusterModel { left, ..PRODUCER }), ONCE);
+}
+
+#[test]
+fn a_previous_epoch_that_is_too_old_is_detected() {
+    assert_detects(with_bug(Bug::ForgetRegistration, UNFINISHED), PREVIOUS_EPOCH);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use crate::Mutated;
 use crate::memo::Memo;
 use crate::shared::Shared;
-use kraft_model::broker::{Effect, Effects, Event, Timer};
+use kraft_model::broker::{Effect, Effects, Event, PreviousEpoch, Timer};
 use kraft_model::metadata::{
     BrokerRegistration, Endpoint, METADATA_VERSION, METADATA_VERSION_FEATURE, Request, Response,
     SecurityProtocol,
@@ -35,9 +35,10 @@ impl Broker {
         Broker {
             stop: Some(Stop::Lossy),
             run: 0,
-            lifecycle: kraft_model::broker::Broker::new(node(index)),
+            lifecycle: kraft_model::broker::Broker::new(node(index), PreviousEpoch::Known),
             registration: BrokerEpoch::NONE,
             previous_epoch: BrokerEpoch::NONE,
+            registering: None,
             lifecycle_request: None,
             replayed: image,
             replica: None,
@@ -51,9 +52,16 @@ impl Broker {
         let checkpoint = self.replica.as_ref().map_or(self.checkpoint, Replica::high_watermark);
         let is_intact = matches!(stop, Stop::Clean(_));
         let checkpoint = initial_high_watermark(rules, checkpoint, Offset::ZERO, is_intact);
-        let Broker { run, ref replayed, disk, .. } = *self;
-        let replayed = replayed.clone();
-        *self = Broker { stop: Some(stop), run, disk, checkpoint, ..Broker::new(index, replayed) };
+        let Broker { run, disk, registering, .. } = *self;
+        let registering = registering.filter(|_| is_intact);
+        let new = Broker::new(index, self.replayed.clone());
+        *self = Broker { stop: Some(stop), run, disk, checkpoint, registering, ..new };
+    }
+
+    /// How the next process sees the end of this one, if the computer stays up.
+    fn stop_without_loss(&self) -> Stop {
+        let mut epochs = [self.registration, self.previous_epoch].into_iter();
+        epochs.find(|&epoch| epoch != BrokerEpoch::NONE).map_or(Stop::Lossy, Stop::Clean)
     }
 }
 
@@ -63,6 +71,11 @@ impl ClusterModel {
             let Some(stop) = broker.stop.take() else { return };
             broker.previous_epoch = stop.previous_epoch();
             broker.run += 1;
+            let previous = PreviousEpoch::at_start(self.rules, broker.registering.is_some());
+            broker.lifecycle = kraft_model::broker::Broker::new(node(index), previous);
+            if broker.previous_epoch != BrokerEpoch::NONE {
+                broker.registering.get_or_insert(broker.run);
+            }
         });
         self.step_lifecycle(state, index, Event::Controller(Some(CONTROLLER)));
         self.step_lifecycle(state, index, Event::Started);
@@ -81,13 +94,21 @@ impl ClusterModel {
         });
         for effect in fx.iter().cloned() {
             let set = |broker: &mut Broker| match effect {
-                Effect::Register => broker.lifecycle_request = Some(LifecycleRequest::Register),
+                Effect::Register => {
+                    broker.lifecycle_request = Some(LifecycleRequest::Register(broker.run));
+                }
+                Effect::RepeatRegistration => {
+                    broker.lifecycle_request = broker.registering.map(LifecycleRequest::Register);
+                }
+                Effect::StorePreviousEpoch(epoch) => {
+                    (broker.previous_epoch, broker.registering) = (epoch, Some(broker.run));
+                }
                 Effect::Heartbeat(heartbeat) => {
                     broker.lifecycle_request = Some(LifecycleRequest::Heartbeat(heartbeat))
                 }
                 Effect::Registered(epoch) => {
                     broker.registration = epoch;
-                    broker.previous_epoch = BrokerEpoch::NONE;
+                    (broker.previous_epoch, broker.registering) = (BrokerEpoch::NONE, None);
                 }
                 // All metadata is replayed: a log without a replica is deleted.
                 Effect::Unfenced if broker.replica.is_none() => broker.disk = None,
@@ -96,8 +117,13 @@ impl ClusterModel {
             state.brokers[index].change(set);
             match effect {
                 Effect::Registered(_) => self.publish(state, index),
+                Effect::StorePreviousEpoch(_) => {
+                    self.step_lifecycle(state, index, Event::PreviousEpochStored);
+                }
+                Effect::ExitUncontrolled(None) => {
+                    self.stop(state, index, state.brokers[index].stop_without_loss());
+                }
                 // The logs are flushed before the process exits.
-                Effect::ExitUncontrolled(None) => self.stop(state, index, Stop::Lossy),
                 Effect::Exit(epoch) | Effect::ExitUncontrolled(Some(epoch)) => {
                     let flush = |broker: &mut Broker| broker.disk.as_mut().map(SmallLog::flush);
                     state.brokers[index].change(flush);
@@ -134,7 +160,7 @@ impl ClusterModel {
         }
         let Broker { run, lifecycle_request, previous_epoch, .. } = *state.brokers[index];
         let (request, registers) = match lifecycle_request {
-            Some(LifecycleRequest::Register) => {
+            Some(LifecycleRequest::Register(run)) => {
                 (Request::RegisterBroker(registration(index, run, previous_epoch)), true)
             }
             Some(LifecycleRequest::Heartbeat(heartbeat)) => (Request::Heartbeat(heartbeat), false),
@@ -260,11 +286,7 @@ impl ClusterModel {
     /// Kills the process. The machine stays up.
     pub(super) fn kill(&self, state: &mut State, index: usize) {
         state.left.kills -= 1;
-        let Broker { registration, previous_epoch, .. } = *state.brokers[index];
-        let stored_epoch =
-            if registration == BrokerEpoch::NONE { previous_epoch } else { registration };
-        let is_intact = stored_epoch != BrokerEpoch::NONE;
-        self.stop(state, index, if is_intact { Stop::Clean(stored_epoch) } else { Stop::Lossy });
+        self.stop(state, index, state.brokers[index].stop_without_loss());
     }
 
     /// The machine loses power. The process can be running or not.

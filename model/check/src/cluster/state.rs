@@ -113,6 +113,8 @@ pub struct Broker {
     /// The broker epoch under which the present log was written, until the broker has registered
     /// again.
     pub previous_epoch: BrokerEpoch,
+    /// On disk with the previous epoch: the process that may have registered since.
+    pub registering: Option<u8>,
     pub lifecycle_request: Option<LifecycleRequest>,
     /// The latest image that the broker has replayed.
     pub replayed: Shared<Published>,
@@ -146,7 +148,8 @@ impl Stop {
 /// A request from the broker machine to the controller.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum LifecycleRequest {
-    Register,
+    /// With the incarnation of this run.
+    Register(u8),
     Heartbeat(BrokerHeartbeat),
     /// Handled. The response waits for a commit.
     AwaitingCommit {

@@ -37,8 +37,11 @@ impl Active {
     ) -> Result<BrokerEpoch, Refusal> {
         check(step.latest(), scope, asked)?;
         let before = step.latest().broker(asked.broker);
+        // L6: a later process can repeat a registration. The loss of a disk since then must not go unnoticed.
+        let kept = before
+            .filter(|old| old.incarnation == asked.incarnation && !has_lost_a_disk(old, asked));
         let (mut records, reason) = match before {
-            Some(old) if old.incarnation != asked.incarnation => {
+            Some(old) if kept.is_none() => {
                 self.check_old_process(old, asked, links)?;
                 let cause = possible_loss(old, asked);
                 let broker = asked.broker;
@@ -51,7 +54,6 @@ impl Active {
             }
             _ => (Vec::new(), None),
         };
-        let kept = before.filter(|old| old.incarnation == asked.incarnation);
         let new_epoch = BrokerEpoch(step.latest().end.plus(records.len() as i64).0);
         let keeps_epoch = !scope.rules.injects(Bug::NewEpochSameProcess);
         let old_epoch = kept.filter(|_| keeps_epoch).map(|old| old.epoch);
@@ -97,14 +99,17 @@ impl Active {
 
 /// What the replicas may have lost between the old process and the new one (L6).
 fn possible_loss(old: &Broker, asked: &BrokerRegistration) -> Cause {
-    let has_lost_a_disk = old.directories.iter().any(|id| !asked.directories.contains(id));
-    if asked.damaged || has_lost_a_disk {
+    if asked.damaged || has_lost_a_disk(old, asked) {
         Cause::LostLog(old.id)
     } else if asked.previous_epoch == old.epoch {
         Cause::Left(old.id)
     } else {
         Cause::LostTail(old.id)
     }
+}
+
+fn has_lost_a_disk(old: &Broker, asked: &BrokerRegistration) -> bool {
+    old.directories.iter().any(|id| !asked.directories.contains(id))
 }
 
 /// If the same process registers again, only its details change (KAFKA-16952). A new process is
