@@ -76,9 +76,14 @@ pub const REQUEST_ITEM_BYTES: usize = 288;
 pub const RECORD_ERRORS: usize = 1_000;
 pub const RECORD_ERROR_BYTES: usize = 200;
 
-/// The memory for a regular expression by which consumers subscribe. Some milliseconds of work fill
-/// it; usual ones take a few kilobytes.
-pub const TOPIC_PATTERN_BYTES: usize = 1024 * 1024;
+/// The bytes of a client's regular expression: as many as a string has in older versions of the protocol.
+pub const TOPIC_PATTERN_LENGTH: usize = 32_767;
+
+/// The memory for such an expression when it is compiled: a list of some hundred topics. Usual ones take a few kilobytes.
+pub const TOPIC_PATTERN_BYTES: usize = 256 * 1024;
+
+/// The work of matching it with all names, in visited states: at most about 0.1 s. Usual ones need a few thousand.
+pub const TOPIC_PATTERN_STEPS: usize = 16_000_000;
 
 /// The read buffer of a connection. It grows only as a longer frame arrives.
 pub const CLIENT_READ: usize = 64 * 1024;

@@ -25,6 +25,8 @@ pub enum AnswerError {
     Encode(#[source] ProtoError),
     #[error("a response of {0} bytes does not fit into a frame")]
     TooLong(usize),
+    #[error("there is no memory for a response of {0} bytes")]
+    NoMemory(usize),
     /// The client expects no response.
     #[error("{0}")]
     Silent(&'static str),

@@ -63,18 +63,23 @@ async fn answer<A: Api>(request: A, call: Call) -> Answer {
         // An earlier fetch that waits would delay this response, which holds its memory meanwhile.
         call.context.waits.end();
     }
-    Answer { frame, held: held(&call, size) }
+    match held(&call, size) {
+        Some(held) => Answer { frame, held },
+        None => Answer { frame: Err(AnswerError::NoMemory(size)), held: Held::default() },
+    }
 }
 
 /// The memory that a response of this size holds until it is sent. This never waits for memory,
 /// because responses behind it may hold it. If there is too little, the response keeps the
-/// request's memory, which was enough to build it.
-fn held(call: &Call, size: usize) -> Held {
+/// request's memory. `None` if that is far too little: no API can exceed the budget by a wrong estimate.
+fn held(call: &Call, size: usize) -> Option<Held> {
     let (room, request) = (call.room(), call.release());
     if size <= FREE_ANSWER {
-        return Held::default();
+        return Some(Held::default());
     }
     let mut room = room.unwrap_or_else(|| call.context.memory.answers.nothing());
     let request = if room.resize(size) { None } else { request };
-    Held::of_answer(room, request.map(RequestMemory::without_controller))
+    let reserved = room.bytes() + request.as_ref().map_or(0, RequestMemory::bytes);
+    let request = request.map(RequestMemory::without_controller);
+    (size <= reserved + BUDGET_SMALL).then(|| Held::of_answer(room, request))
 }

@@ -199,7 +199,9 @@ fn log_end(listener: &str, address: SocketAddr, error: &ConnectionError) {
             tracing::error!(listener, %address, %error, cause, "a response is malformed: please report this bug");
         }
         ConnectionError::Request(_)
-        | ConnectionError::Send(SendError::Answer(AnswerError::TooLong(_))) => {
+        | ConnectionError::Send(SendError::Answer(
+            AnswerError::TooLong(_) | AnswerError::NoMemory(_),
+        )) => {
             tracing::warn!(listener, %address, %error, cause, "the client's connection is closed");
         }
         _ => {

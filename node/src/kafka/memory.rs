@@ -105,6 +105,10 @@ pub struct RequestMemory {
 }
 
 impl RequestMemory {
+    pub fn bytes(&self) -> usize {
+        self.own.bytes() + self.last.as_ref().map_or(0, Taken::bytes)
+    }
+
     /// Splits off `bytes`, or everything except what came from the reserve.
     pub fn split(&mut self, bytes: usize) -> RequestMemory {
         RequestMemory { own: self.own.split(bytes), last: None, controller: None }

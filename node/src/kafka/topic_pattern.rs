@@ -1,42 +1,70 @@
-//! Regular expressions that brokers match with the names of topics (KIP-848).
+//! Regular expressions of clients, which brokers match with the names of topics (KIP-848) and transactional ids.
+//!
+//! A short expression can have a huge automaton. So only the transitions that the names need are computed, and
+//! their number is limited.
+
+use std::fmt::Display;
 
 use kraft_model::ErrorCode;
 use kraft_model::metadata::Refusal;
-use regex_automata::dfa::{Automaton, StartKind, dense};
+use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson;
 use regex_automata::util::syntax;
 use regex_automata::{Anchored, Input};
 
-use crate::limits::TOPIC_PATTERN_BYTES;
+use crate::limits::{TOPIC_PATTERN_BYTES, TOPIC_PATTERN_LENGTH, TOPIC_PATTERN_STEPS};
 
 /// A regular expression for whole names. Its syntax is that of RE2, as far as names of topics need
 /// it.
-pub struct TopicPattern(dense::DFA<Vec<u32>>);
+pub struct TopicPattern {
+    automaton: DFA,
+    cache: Cache,
+    /// The number of transitions that may still be computed.
+    transitions_left: usize,
+}
+
+fn invalid(reason: impl Display) -> Refusal {
+    Refusal::new(ErrorCode::InvalidRegularExpression, reason.to_string())
+}
 
 impl TopicPattern {
     /// # Errors
     /// INVALID_REGULAR_EXPRESSION, also if the expression needs too much memory.
     pub fn new(pattern: &str) -> Result<TopicPattern, Refusal> {
-        let invalid = |reason: String| Refusal::new(ErrorCode::InvalidRegularExpression, reason);
+        if pattern.len() > TOPIC_PATTERN_LENGTH {
+            return Err(invalid(format!(
+                "the expression has more than {TOPIC_PATTERN_LENGTH} bytes"
+            )));
+        }
         let syntax = syntax::Config::new().unicode(false).utf8(false);
         // Alone first: "a)|(b" is valid only between parentheses.
-        syntax::parse_with(pattern, &syntax).map_err(|error| invalid(error.to_string()))?;
-        let limit = Some(TOPIC_PATTERN_BYTES);
-        let config = dense::Config::new()
-            .start_kind(StartKind::Anchored)
-            .dfa_size_limit(limit)
-            .determinize_size_limit(limit);
-        let compiled = dense::Builder::new()
-            .syntax(syntax)
-            .thompson(thompson::Config::new().utf8(false).nfa_size_limit(limit))
-            .configure(config)
-            .build(&format!("(?:{pattern})$"));
-        compiled.map(TopicPattern).map_err(|error| invalid(error.to_string()))
+        syntax::parse_with(pattern, &syntax).map_err(invalid)?;
+        let nfa = thompson::Config::new().utf8(false).nfa_size_limit(Some(TOPIC_PATTERN_BYTES));
+        let whole = format!("(?:{pattern})$");
+        let automaton =
+            DFA::builder().syntax(syntax).thompson(nfa).build(&whole).map_err(invalid)?;
+        // A transition visits each state of the expression at most once.
+        let transitions_left = TOPIC_PATTERN_STEPS / automaton.get_nfa().states().len().max(1);
+        Ok(TopicPattern { cache: automaton.create_cache(), automaton, transitions_left })
     }
 
-    pub fn matches(&self, topic: &str) -> bool {
-        let input = Input::new(topic).anchored(Anchored::Yes);
-        self.0.try_search_fwd(&input).is_ok_and(|found| found.is_some())
+    /// # Errors
+    /// INVALID_REGULAR_EXPRESSION if this name and the earlier ones take too long.
+    pub fn matches(&mut self, name: &str) -> Result<bool, Refusal> {
+        let TopicPattern { automaton, cache, transitions_left } = self;
+        let input = Input::new(name).anchored(Anchored::Yes);
+        let mut state = automaton.start_state_forward(cache, &input).map_err(invalid)?;
+        for byte in name.bytes() {
+            if state.is_dead() {
+                return Ok(false);
+            }
+            if state.is_tagged() || automaton.next_state_untagged(cache, state, byte).is_unknown() {
+                let left = transitions_left.checked_sub(1);
+                *transitions_left = left.ok_or_else(|| invalid("the expression is too complex"))?;
+            }
+            state = automaton.next_state(cache, state, byte).map_err(invalid)?;
+        }
+        Ok(automaton.next_eoi_state(cache, state).map_err(invalid)?.is_match())
     }
 }
 
@@ -45,9 +73,9 @@ mod tests {
     use super::*;
 
     fn matching(pattern: &str) -> Vec<&'static str> {
-        let pattern = TopicPattern::new(pattern).unwrap_or_else(|error| panic!("{error:?}"));
+        let mut pattern = TopicPattern::new(pattern).unwrap_or_else(|error| panic!("{error:?}"));
         let topics = ["orders", "orders-eu", "payments", "order"];
-        topics.into_iter().filter(|topic| pattern.matches(topic)).collect()
+        topics.into_iter().filter(|topic| pattern.matches(topic) == Ok(true)).collect()
     }
 
     #[test]
@@ -61,9 +89,30 @@ mod tests {
 
     #[test]
     fn a_pattern_that_is_invalid_or_too_large_is_refused() {
-        for pattern in ["(", "a)|(b", r"(a)\1", "(?:a{1000}){1000}", "(a|b)*a(a|b){30}"] {
+        let long = format!("[{}]", "a".repeat(TOPIC_PATTERN_LENGTH));
+        for pattern in ["(", "a)|(b", r"(a)\1", "(?:a{1000}){1000}", &long] {
             let refused = TopicPattern::new(pattern).err().map(|refusal| refusal.code);
             assert_eq!(refused, Some(ErrorCode::InvalidRegularExpression), "{pattern}");
         }
+    }
+
+    #[test]
+    fn a_pattern_with_a_huge_automaton_is_refused_when_the_names_need_too_much_of_it() {
+        let mut pattern = TopicPattern::new("[ab]*a[ab]{30}|c{5000}").expect("a short expression");
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut name =
+            || (0..249).map(|_| if random.bool() { 'a' } else { 'b' }).collect::<String>();
+        let matched = (0..1_000).take_while(|_| pattern.matches(&name()).is_ok()).count();
+        assert!((1..100).contains(&matched), "{matched} names were matched");
+    }
+
+    #[test]
+    fn a_list_of_200_topics_is_matched_with_100_000() {
+        let name = |number: usize| format!("team-{}.events-{number}", number % 50);
+        let list: Vec<String> = (0..200).map(name).collect();
+        let mut pattern = TopicPattern::new(&list.join("|")).expect("a short expression");
+        let matching =
+            (0..100_000).filter(|&number| pattern.matches(&name(number)).expect("simple"));
+        assert_eq!(matching.count(), 200);
     }
 }

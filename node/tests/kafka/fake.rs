@@ -58,6 +58,8 @@ pub struct FakeBackend {
     coordinates: Rc<RefCell<Box<Coordinates>>>,
     /// Requests of members that wait for a group.
     pub waiting_members: Rc<Cell<usize>>,
+    /// The producers that each partition knows.
+    pub producers: Rc<RefCell<Vec<ProducerEntry>>>,
     /// The methods that APIs have called for partitions, the controller and the disks.
     reached: Rc<RefCell<Vec<&'static str>>>,
 }
@@ -112,6 +114,7 @@ impl FakeBackend {
                 Some(Err(ErrorCode::CoordinatorNotAvailable))
             }))),
             waiting_members: Rc::default(),
+            producers: Rc::default(),
             reached: Rc::default(),
         }
     }
@@ -616,7 +619,7 @@ impl Backend for FakeBackend {
         _: TopicPartition,
     ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>> {
         self.reach("producers");
-        Box::pin(async { Ok(Vec::new()) })
+        Box::pin(async { Ok(self.producers.borrow().clone()) })
     }
 
     fn producer(

@@ -1,12 +1,14 @@
-//! The memory for responses whose size only a group's coordinator knows.
+//! The memory for responses whose size only a coordinator or a partition knows.
 
 use kraft_model::group::*;
-use kraft_model::{ErrorCode, Offset, TopicId, TopicPartition};
+use kraft_model::replica::ProducerEntry;
+use kraft_model::{ErrorCode, Offset, ProducerEpoch, TopicId, TopicPartition};
 use kraft_node::kafka::{ConnectionLimits, Memory};
 use proto_kafka::messages::*;
 use proto_kafka::protocol::Request as ApiRequest;
 
 use crate::client::{Client, run};
+use crate::fake::FakeBackend;
 use crate::groups::{coordinated, group_id};
 use crate::memory::{MIB, settle};
 use crate::samples::{TOPIC, name, string};
@@ -23,9 +25,18 @@ async fn flood<R: ApiRequest>(
     error: impl Fn(R::Response) -> i16,
 ) -> Vec<i16> {
     let (backend, _) = coordinated(move |_| response.clone());
+    flood_broker(&backend, request, version, error).await
+}
+
+async fn flood_broker<R: ApiRequest>(
+    backend: &FakeBackend,
+    request: R,
+    version: i16,
+    error: impl Fn(R::Response) -> i16,
+) -> Vec<i16> {
     let memory = Memory::new(64 * MIB, 16 * MIB);
     let limits = ConnectionLimits { memory, ..Default::default() };
-    let mut client = Client::connect_with(&backend, limits.clone());
+    let mut client = Client::connect_with(backend, limits.clone());
     let mut ids = Vec::new();
     for _ in 0..REQUESTS {
         ids.push(client.send(&request, version).await);
@@ -119,5 +130,30 @@ fn a_heartbeat_closes_its_connection_if_there_is_no_memory_for_the_assignment() 
             responses += 1;
         }
         assert!(responses <= 8, "{responses} responses were in memory");
+    });
+}
+
+#[test]
+fn producers_are_described_only_if_there_is_memory_for_them() {
+    run(async {
+        let backend = FakeBackend::new();
+        backend.add_topic(TOPIC, 1);
+        let producer = ProducerEntry {
+            id: kraft_model::ProducerId(1),
+            epoch: ProducerEpoch(0),
+            batches: Default::default(),
+            end: Offset(1),
+            timestamp: 0,
+            transaction: None,
+            coordinator_epoch: -1,
+            idle_since: None,
+        };
+        backend.producers.replace(vec![producer; 20_000]);
+        let topic = describe_producers_request::TopicRequest::default().with_name(name(TOPIC));
+        let request = DescribeProducersRequest::default()
+            .with_topics(vec![topic.with_partition_indexes(vec![0])]);
+        let errors = flood_broker(&backend, request, 0, |it| it.topics[0].partitions[0].error_code);
+        let full = errors.await.iter().filter(|error| **error == 0).count();
+        assert!((1..=8).contains(&full), "{full} responses were in memory");
     });
 }

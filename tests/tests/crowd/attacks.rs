@@ -11,7 +11,8 @@ use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::fetch_request::{FetchPartition, FetchTopic};
 use proto_kafka::messages::metadata_request::MetadataRequestTopic;
 use proto_kafka::messages::{
-    BrokerId, DescribeConfigsRequest, FetchRequest, MetadataRequest, UnregisterBrokerRequest,
+    BrokerId, DescribeConfigsRequest, FetchRequest, ListTransactionsRequest, MetadataRequest,
+    UnregisterBrokerRequest,
 };
 
 pub const OWN: &str = "own";
@@ -84,6 +85,15 @@ pub fn administer(broker: SocketAddr) {
 
     let unregister = UnregisterBrokerRequest::default().with_broker_id(BrokerId(2));
     assert_eq!(connection.call(0, &unregister).expect("a response").error_code, CLUSTER_DENIED);
+}
+
+/// This request needs no permission. The whole automaton of its pattern would take seconds.
+pub fn send_expensive_pattern(broker: SocketAddr) {
+    let even_bytes: String = (0..250).step_by(2).map(|byte| format!("\\x{byte:02x}")).collect();
+    let pattern = format!("(?:[{even_bytes}]?){{900}}");
+    let list =
+        ListTransactionsRequest::default().with_transactional_id_pattern(Some(pattern.into()));
+    assert_eq!(connect(broker).call(2, &list).expect("a response").transaction_states, []);
 }
 
 /// Batches with a right checksum that would stop consumers, use offsets up, or turn retention off.

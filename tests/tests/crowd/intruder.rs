@@ -78,6 +78,7 @@ impl Scene {
         attacks::use_other_topics(broker);
         attacks::pose_as_follower(broker);
         attacks::administer(broker);
+        attacks::send_expensive_pattern(broker);
         attacks::produce_false_batches(broker);
         listeners.into_iter().chain([broker]).for_each(attacks::pose_as_node);
         let newcomer = self.log_in("victim");

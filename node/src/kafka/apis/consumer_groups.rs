@@ -1,7 +1,7 @@
 //! ConsumerGroupHeartbeat and ConsumerGroupDescribe: groups whose coordinator assigns the
 //! partitions (KIP-848).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use kraft_model::group::{
@@ -96,15 +96,27 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
     };
     let mut beat = call.consumer_heartbeat(group.with(heartbeat)).await?;
     if let Some(Unresolved { pattern, among }) = beat.unresolved.take() {
-        let matcher = TopicPattern::new(&pattern)?;
-        let may_see = |topic: &str| call.may(Operation::Describe, Resource::Topic(topic));
-        let found = among.names().filter(|topic| matcher.matches(topic) && !is_internal(topic));
-        let found = found.filter(|topic| may_see(topic)).map(str::to_owned).collect();
+        let found = matching(call, &pattern, among.names())?;
         // The next heartbeat brings the partitions. If the coordinator fails now, it will ask
         // again.
         let _ = call.resolve_pattern(group, pattern, found, among.version()).await;
     }
     Ok(beat)
+}
+
+/// The topics that match the pattern, and that the client may see.
+fn matching<'a>(
+    call: &Call,
+    pattern: &str,
+    topics: impl Iterator<Item = &'a str>,
+) -> Result<BTreeSet<String>, Refusal> {
+    let (mut pattern, mut found) = (TopicPattern::new(pattern)?, BTreeSet::new());
+    for topic in topics.filter(|topic| !is_internal(topic)) {
+        if pattern.matches(topic)? && call.may(Operation::Describe, Resource::Topic(topic)) {
+            found.insert(topic.to_owned());
+        }
+    }
+    Ok(found)
 }
 
 /// Checks the fields that the epoch of the request requires.

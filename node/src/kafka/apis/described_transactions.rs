@@ -3,9 +3,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use futures_util::future::join_all;
 use kraft_model::replica::ProducerEntry;
-use kraft_model::transaction::{Outcome, Phase, Transaction};
+use kraft_model::transaction::{Outcome, Phase, Transaction, TransactionState};
 use kraft_model::{ErrorCode, TopicPartition};
 use proto_kafka::messages::describe_producers_response::{
     PartitionResponse, ProducerState, TopicResponse,
@@ -60,7 +59,7 @@ impl Api for ListTransactionsRequest {
     async fn answer(self, call: &Call) -> ListTransactionsResponse {
         let answer = ListTransactionsResponse::default();
         let pattern = self.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
-        let Ok(pattern) = pattern.map(TopicPattern::new).transpose() else {
+        let Ok(mut pattern) = pattern.map(TopicPattern::new).transpose() else {
             return answer.with_error_code(ErrorCode::InvalidRegularExpression.code());
         };
         let (known, unknown): (Vec<_>, Vec<_>) =
@@ -73,13 +72,12 @@ impl Api for ListTransactionsRequest {
         let now = now_ms();
         let known: HashSet<&str> = known.iter().map(|state| state.as_str()).collect();
         let producers: HashSet<i64> = self.producer_id_filters.iter().map(|id| id.0).collect();
-        let is_wanted = |id: &str, it: &Transaction| {
+        let is_wanted = |it: &Transaction| {
             let has_state = known.is_empty() || known.contains(state(it.phase));
             let is_old = it.started.is_some_and(|started| now - started >= self.duration_filter);
             has_state
                 && (producers.is_empty() || producers.contains(&it.producer.id.0))
                 && (self.duration_filter <= 0 || is_old)
-                && pattern.as_ref().is_none_or(|pattern| pattern.matches(id))
         };
         let states = match call.transactions().await {
             Ok(states) => states,
@@ -87,19 +85,29 @@ impl Api for ListTransactionsRequest {
             Err(error) => return answer.with_error_code(error.code()),
         };
         let mut listed = Vec::new();
-        for transactions in states {
-            let wanted = transactions.iter().filter(|(id, it)| is_wanted(id, it));
-            let seen = wanted
-                .filter(|(id, _)| call.may(Operation::Describe, Resource::TransactionalId(id)));
-            listed.extend(seen.map(|(id, it)| {
-                Listed::default()
-                    .with_transactional_id(TransactionalId(string(id)))
-                    .with_producer_id(ProducerId(it.producer.id.0))
-                    .with_transaction_state(string(state(it.phase)))
-            }));
+        for (id, it) in states.iter().flat_map(TransactionState::iter) {
+            if !is_wanted(it) || !call.may(Operation::Describe, Resource::TransactionalId(id)) {
+                continue;
+            }
+            match pattern.as_mut().map_or(Ok(true), |pattern| pattern.matches(id)) {
+                Ok(true) => listed.push((id, it)),
+                Ok(false) => {}
+                Err(refusal) => return answer.with_error_code(refusal.code.code()),
+            }
         }
-        answer.with_transaction_states(listed)
+        let bytes = listed.iter().map(|(id, _)| size_of::<Listed>() + id.len()).sum();
+        if !call.has_room_for(bytes) {
+            return answer.with_error_code(ErrorCode::CoordinatorLoadInProgress.code());
+        }
+        answer.with_transaction_states(listed.into_iter().map(entry).collect())
     }
+}
+
+fn entry((id, transaction): (&str, &Transaction)) -> Listed {
+    Listed::default()
+        .with_transactional_id(TransactionalId(string(id)))
+        .with_producer_id(ProducerId(transaction.producer.id.0))
+        .with_transaction_state(string(state(transaction.phase)))
 }
 
 impl Api for DescribeTransactionsRequest {
@@ -114,9 +122,11 @@ impl Api for DescribeTransactionsRequest {
     }
 
     async fn answer(self, call: &Call) -> DescribeTransactionsResponse {
-        let states = self.transactional_ids.into_iter().map(|id| async move {
+        let mut states = Vec::new();
+        // One after the other, because each can be large before its memory is reserved.
+        for id in self.transactional_ids {
             let answer = Described::default().with_transactional_id(id.clone());
-            match describe(call, &id).await {
+            states.push(match describe(call, &id).await {
                 Ok(it) => answer
                     .with_transaction_state(string(state(it.phase)))
                     .with_transaction_timeout_ms(it.timeout)
@@ -125,9 +135,9 @@ impl Api for DescribeTransactionsRequest {
                     .with_producer_epoch(it.producer.epoch.0)
                     .with_topics(topics(call, &it)),
                 Err(error) => answer.with_error_code(error.code()),
-            }
-        });
-        DescribeTransactionsResponse::default().with_transaction_states(join_all(states).await)
+            });
+        }
+        DescribeTransactionsResponse::default().with_transaction_states(states)
     }
 }
 
@@ -136,7 +146,9 @@ async fn describe(call: &Call, id: &str) -> Result<Transaction, ErrorCode> {
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    call.describe_transaction(granted).await
+    let transaction = call.describe_transaction(granted).await?;
+    let bytes = transaction.partitions.iter().map(|(topic, _)| topic.len() + 8).sum();
+    call.has_room_for(bytes).then_some(transaction).ok_or(ErrorCode::CoordinatorLoadInProgress)
 }
 
 /// The partitions of a transaction, without topics that the client may not see.
@@ -169,22 +181,23 @@ impl Api for DescribeProducersRequest {
     }
 
     async fn answer(self, call: &Call) -> DescribeProducersResponse {
-        let cluster = &call.cluster();
-        let topics = self.topics.iter().map(|topic| async move {
+        let (cluster, mut topics) = (call.cluster(), Vec::new());
+        for topic in self.topics {
             let found = cluster.topic(Operation::Read, &topic.name);
-            let partitions = topic.partition_indexes.iter().map(|&index| async move {
+            let mut partitions = Vec::new();
+            // One after the other, because each can be large before its memory is reserved.
+            for &index in &topic.partition_indexes {
                 let answer = PartitionResponse::default().with_partition_index(index);
                 let found = found.and_then(|topic| topic.partition(index));
-                match producers(call, found).await {
+                partitions.push(match producers(call, found).await {
                     Ok(producers) => answer.with_active_producers(producers),
                     Err(error) => answer.with_error_code(error.code()),
-                }
-            });
-            TopicResponse::default()
-                .with_name(topic.name.clone())
-                .with_partitions(join_all(partitions).await)
-        });
-        DescribeProducersResponse::default().with_topics(join_all(topics).await)
+                });
+            }
+            let answer = TopicResponse::default().with_name(topic.name.clone());
+            topics.push(answer.with_partitions(partitions));
+        }
+        DescribeProducersResponse::default().with_topics(topics)
     }
 }
 
@@ -193,6 +206,9 @@ async fn producers(
     partition: Result<Granted<TopicPartition>, ErrorCode>,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
     let producers = call.producers(partition?).await?;
+    if !call.has_room_for(producers.len() * size_of::<ProducerState>()) {
+        return Err(ErrorCode::RequestTimedOut);
+    }
     Ok(producers.iter().map(producer).collect())
 }
 

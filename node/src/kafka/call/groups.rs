@@ -15,7 +15,7 @@ use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use super::copied::copied_bytes;
 use super::{Call, CoordinatorKind};
 use crate::kafka::access::{Granted, Operation, Resource};
-use crate::limits::{FREE_ANSWER, WAITING_ITEM_BYTES};
+use crate::limits::WAITING_ITEM_BYTES;
 
 /// The result for one item of a request.
 type Outcome = Result<(), ErrorCode>;
@@ -198,16 +198,14 @@ impl Call {
     }
 
     /// Only the coordinator knows how large its response is. So the memory is taken when the response
-    /// is there, and without memory the client has to try again: if it waited, it could wait for the
-    /// responses behind its own.
+    /// is there.
     async fn ask_coordinator(
         &self,
         at: TopicPartition,
         request: Request,
     ) -> Result<Response, ErrorCode> {
         let response = self.context.backend.group(at, request).await?;
-        let bytes = copied_bytes(&response);
-        if bytes <= FREE_ANSWER || self.try_more_room(&self.context.memory.answers, bytes) {
+        if self.has_room_for(copied_bytes(&response)) {
             return Ok(response);
         }
         Err(match response {

@@ -45,7 +45,7 @@ use super::budget::{Budget, Taken};
 use super::memory::{Memory, RequestMemory};
 use super::waits::Waits;
 use crate::config::NodeConfig;
-use crate::limits::GROUP_ID;
+use crate::limits::{FREE_ANSWER, GROUP_ID};
 use crate::quota::Throttle;
 use crate::secure::sasl::Session;
 
@@ -299,6 +299,12 @@ impl Call {
 
     pub fn room(&self) -> Option<Taken> {
         self.room.take()
+    }
+
+    /// Reserves memory for a part of the response whose size was unknown at first. Without it the client has to try
+    /// again: if it waited, it could wait for the responses behind its own.
+    pub fn has_room_for(&self, bytes: usize) -> bool {
+        bytes <= FREE_ANSWER || self.try_more_room(&self.context.memory.answers, bytes)
     }
 
     /// Reserves more for the response, if it is free now.
