@@ -87,6 +87,9 @@ pub const MAX_GROUP_BYTES: usize = 2 * MAX_BATCH_BYTES - 50_000;
 /// thousands of ordinary members. Further ones wait.
 pub const MAX_MEMBERS_BYTES: usize = 64 * 1024 * 1024;
 
+/// The part of them for one group, so that a client with the permission for one group leaves room for others.
+pub const MAX_GROUP_MEMBERS_BYTES: usize = MAX_MEMBERS_BYTES / 4;
+
 /// Topics of all members of a group of the consumer protocol, counted for each member. The
 /// partitions of so many are assigned in about 0.1 s, and the thread does nothing else meanwhile.
 pub const MAX_SUBSCRIPTIONS: usize = 200_000;

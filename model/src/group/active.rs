@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::Rules;
 use crate::coordinator::RequestId;
-use crate::limits::MAX_MEMBERS_BYTES;
+use crate::limits::{MAX_GROUP_MEMBERS_BYTES, MAX_MEMBERS_BYTES};
 
 use super::classic::ClassicGroup;
 use super::consumer::{ConsumerGroup, Draft, Sessions};
@@ -65,16 +65,22 @@ impl Active {
         Some(group)
     }
 
-    /// Whether there is memory for a member with so many more bytes than it has now.
-    pub fn has_memory(&self, bytes: usize, state: &GroupState) -> bool {
-        bytes == 0 || self.bytes + state.subscribed() + bytes <= MAX_MEMBERS_BYTES
+    /// Whether there is memory for so many more bytes in the group.
+    pub fn has_memory(&self, group: &str, more: usize, state: &GroupState) -> bool {
+        more == 0
+            || (self.bytes + state.subscribed() + more <= MAX_MEMBERS_BYTES
+                && self.bytes_of(group, state) + more <= MAX_GROUP_MEMBERS_BYTES)
     }
 
     /// Whether there is memory for the group with the changes of the draft.
     pub fn has_memory_for(&self, draft: &Draft, state: &GroupState) -> bool {
-        let before = state.consumer_group(&draft.name).map_or(0, ConsumerGroup::bytes);
-        let before = before + self.get(&draft.name).map_or(0, ClassicGroup::bytes);
-        self.has_memory(draft.group.bytes().saturating_sub(before), state)
+        let more = draft.group.bytes().saturating_sub(self.bytes_of(&draft.name, state));
+        self.has_memory(&draft.name, more, state)
+    }
+
+    fn bytes_of(&self, group: &str, state: &GroupState) -> usize {
+        state.consumer_group(group).map_or(0, ConsumerGroup::bytes)
+            + self.get(group).map_or(0, ClassicGroup::bytes)
     }
 
     /// The number of the connection of the member's last OffsetCommit request (O3).

@@ -100,37 +100,41 @@ impl Member {
 
     /// Roughly the bytes that it keeps in memory.
     pub fn bytes(&self) -> usize {
-        bytes(&self.client_id, &self.protocols)
+        bytes(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 
     /// Roughly its size in the group's record, without the assignment.
     pub fn size(&self) -> usize {
-        size(&self.client_id, &self.protocols)
+        size(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 }
 
 impl Join {
     /// Roughly the bytes that the member keeps in memory.
     pub fn member_bytes(&self) -> usize {
-        bytes(&self.client_id, &self.protocols)
+        bytes(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 
     /// The size of the member that joins with this request.
     pub fn member_size(&self) -> usize {
-        size(&self.client_id, &self.protocols)
+        size(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 }
 
-fn bytes(client: &str, protocols: &[Protocol]) -> usize {
+fn bytes(client: &str, instance: Option<&str>, protocols: &[Protocol]) -> usize {
     let protocols = protocols.iter().map(|own| 64 + own.name.len() + own.metadata.len());
-    512 + 2 * client.len() + protocols.sum::<usize>()
+    512 + names(client, instance) + protocols.sum::<usize>()
 }
 
-fn size(client: &str, protocols: &[Protocol]) -> usize {
-    // A member id begins with the client id. The constant is for the rest of the member id and for
-    // the client's address.
+fn size(client: &str, instance: Option<&str>, protocols: &[Protocol]) -> usize {
+    // The constant is for the rest of the member id and for the client's address.
     let metadata = protocols.iter().map(|own| own.metadata.len()).max();
-    128 + 2 * client.len() + metadata.unwrap_or_default()
+    128 + names(client, instance) + metadata.unwrap_or_default()
+}
+
+/// A member id begins with the instance id or, without one, with the client id.
+fn names(client: &str, instance: Option<&str>) -> usize {
+    client.len() + instance.map_or(client.len(), |instance| 2 * instance.len())
 }
 
 impl Parked {

@@ -112,6 +112,7 @@ impl GroupMetadata {
             let instance = it.instance.as_ref().map_or(0, String::len);
             32 + names + instance + it.subscription.len() + it.assignment.len()
         });
-        64 + members.sum::<usize>()
+        let names = self.protocol.iter().chain(&self.leader).map(String::len);
+        64 + self.protocol_type.len() + names.chain(members).sum::<usize>()
     }
 }

@@ -1,12 +1,14 @@
 //! Static members: a new process replaces the previous one (KIP-345).
 
 use crate::coordinator::RequestId;
+use crate::limits::MAX_GROUP_BYTES;
 use crate::{Bug, ErrorCode, Rules};
 
 use super::classic::{ClassicGroup, Phase};
 use super::record::Record;
 use super::request::Join;
 use super::service::{GroupService, Step};
+use super::state::GroupState;
 
 impl ClassicGroup {
     /// G31: a new process with the member id `id` replaces the member `holder`. In a stable group
@@ -33,12 +35,20 @@ impl ClassicGroup {
         if self.phase != Phase::Stable || self.elect_protocol() != self.protocol {
             return self.go_on(service, "a static member has restarted", step);
         }
+        let record = self.replaced_record(holder, &id, step.latest());
+        if record.as_ref().is_some_and(|record| record.size() > MAX_GROUP_BYTES) {
+            return self.go_on(
+                service,
+                "the assignments leave no room for a new subscription",
+                step,
+            );
+        }
         if let Some(member) = self.members.get_mut(&id) {
             member.parked = None;
         }
         self.touch(&id, step);
         if !step.rules().injects(Bug::StaticNotWritten) {
-            self.store_replaced(holder, &id, step);
+            step.append(record.into_iter().collect());
         }
         let mut joined = self.joined(&id);
         joined.skip_assignment = is_leader;
@@ -51,13 +61,13 @@ impl ClassicGroup {
         self.answer_join(request, joined, step);
     }
 
-    /// Writes the new member id to the log, because the next coordinator must know it.
-    fn store_replaced<R: Rules>(&self, holder: &str, id: &str, step: &mut Step<'_, R>) {
-        let Some(mut metadata) = step.latest().group(&self.name).cloned() else { return };
+    /// The group's record with the new member id, which the next coordinator must know.
+    fn replaced_record(&self, holder: &str, id: &str, state: &GroupState) -> Option<Record> {
+        let mut metadata = state.group(&self.name)?.clone();
         metadata.leader = Some(self.leader.clone());
         let assignment = metadata.members.remove(holder).map(|member| member.assignment);
         let member = self.stored_member(id, assignment.unwrap_or_default());
         metadata.members.extend(member.map(|member| (id.to_owned(), member)));
-        step.append(vec![Record::Group { group: self.name.clone(), metadata: Some(metadata) }]);
+        Some(Record::Group { group: self.name.clone(), metadata: Some(metadata) })
     }
 }

@@ -56,8 +56,9 @@ impl Consumer<'_> {
 }
 
 impl Stored {
-    fn size(&self) -> usize {
-        self.subscriber.as_ref().map_or(0, |subscriber| subscriber.size())
+    /// Roughly the bytes in memory. The session and its timer have the id, too.
+    fn size(&self, id: &str) -> usize {
+        self.subscriber.as_ref().map_or(0, |subscriber| 512 + 3 * id.len() + subscriber.size())
     }
 
     fn consumer(&self) -> Option<Consumer<'_>> {
@@ -219,9 +220,9 @@ impl ConsumerGroup {
 
     fn change(&mut self, member: &str, change: impl FnOnce(&mut Stored)) {
         let mut stored = self.members.get(member).cloned().unwrap_or_default();
-        let before = stored.size();
+        let before = stored.size(member);
         change(&mut stored);
-        self.bytes = self.bytes - before + stored.size();
+        self.bytes = self.bytes - before + stored.size(member);
         if stored == Stored::default() {
             self.members.remove(member);
         } else {

@@ -54,3 +54,42 @@ fn the_protocol_of_a_large_group_is_found_at_once() {
     }
     assert_eq!(group.elect_protocol(), "protocol15");
 }
+
+#[test]
+fn one_group_leaves_memory_for_the_members_of_others() {
+    let mut broker = Broker::new();
+    let mut beat = |group: &str, member: String| {
+        let heartbeat = crate::group::ConsumerHeartbeat {
+            group: group.to_owned(),
+            member,
+            rebalance_timeout: Some(300_000),
+            topics: Some(Vec::new()),
+            owned: Some(Default::default()),
+            ..Default::default()
+        };
+        matches!(
+            broker.ask(Request::ConsumerHeartbeat(heartbeat)),
+            Response::ConsumerHeartbeat(Ok(_))
+        )
+    };
+    let long_id = |number: usize| format!("{number}{}", "x".repeat(30_000));
+    let joined = (0..400).take_while(|&number| beat("greedy", long_id(number))).count();
+    assert!((100..400).contains(&joined), "{joined} members have joined");
+    assert!(beat(GROUP, long_id(0)));
+}
+
+#[test]
+fn a_static_member_whose_subscription_does_not_fit_beside_the_assignments_begins_a_rebalance() {
+    let mut broker = Broker::new();
+    let of_size =
+        |bytes| Join { instance: Some("a".to_owned()), ..large("a", GROUP, &["range"], bytes) };
+    let request = broker.send(Request::Join(of_size(10)));
+    broker.time_out(quiet());
+    let joined = broker.joined(request);
+    let Request::Sync(mut sync) = sync(&joined) else { panic!("a SyncGroup request") };
+    sync.assignments[0].assignment = vec![0; 1_700_000];
+    assert!(matches!(broker.ask(Request::Sync(sync)), Response::Sync(Ok(_))));
+    let request = broker.send(Request::Join(of_size(800_000)));
+    assert!(broker.log.iter().all(|record| record.size() <= crate::limits::MAX_GROUP_BYTES));
+    assert_eq!(broker.joined(request).generation, joined.generation + 1);
+}
