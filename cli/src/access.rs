@@ -49,6 +49,11 @@ impl Access {
         self.security.login.as_deref()
     }
 
+    /// Whether the client may have an identity, by a certificate or a login.
+    pub fn is_secured(&self) -> bool {
+        self.security.tls.is_some() || self.security.login.is_some()
+    }
+
     /// The options of a client for these brokers.
     pub fn options(&self, bootstrap: Vec<String>) -> ClientOptions {
         ClientOptions { security: self.security.clone(), ..ClientOptions::new(bootstrap) }

@@ -33,7 +33,7 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
         }
     };
     let page = Ui::start(site, args.port)?;
-    line(&format!("{} (Ctrl-C ends it)", page_address(page.port)))?;
+    line(&format!("{}{} (Ctrl-C ends it)", page_address(page.port), page.secret_path))?;
     let interrupted = async { tokio::signal::ctrl_c().await.doing(|| "cannot wait".to_owned()) };
     block_on(interrupted)
 }

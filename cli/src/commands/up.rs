@@ -59,7 +59,7 @@ pub struct UpArgs {
     /// The port of the live page. If it is in use, another one is chosen
     #[arg(long, value_name = "PORT", default_value_t = ui::DEFAULT_PORT, conflicts_with = "ephemeral")]
     ui_port: u16,
-    /// Serve no live page
+    /// Serve no live page. A secure cluster never has one: use 'kraft ui'
     #[arg(long, conflicts_with = "ui_port")]
     no_ui: bool,
     #[command(flatten)]
@@ -142,7 +142,8 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     // A supervisor that was killed has left its nodes behind, if they were paused. They lock their directories.
     let left: Vec<_> = before.nodes.iter().filter_map(NodeState::running).collect();
     cluster::end(&left, false)?;
-    let page = (!args.no_ui).then_some(args.ui_port);
+    // Other users of the machine could use the page of a secure cluster as its super user.
+    let page = (!args.no_ui && !cluster.secure).then_some(args.ui_port);
     let (program, restart) = (this_binary()?, !args.no_restart);
     let options = SupervisorOptions { dir, program, restart, set, page };
     if args.detach {

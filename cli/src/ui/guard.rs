@@ -3,11 +3,22 @@
 
 use hyper::header::{HOST, HeaderMap, HeaderValue};
 use hyper::{Method, StatusCode};
+use subtle::ConstantTimeEq;
 
 /// The page sends its token in this header, which other sites cannot do.
 pub const TOKEN: &str = "x-kraft-token";
 
 type Refusal = (StatusCode, &'static str);
+
+/// The rest of a path that begins with the secret, if there is one. Other users of the machine do not know it.
+pub fn behind_secret<'a>(path: &'a str, secret: Option<&str>) -> Result<&'a str, Refusal> {
+    let Some(secret) = secret else { return Ok(path) };
+    let split = path.get(1..).and_then(|path| path.split_at_checked(secret.len()));
+    match split {
+        Some((sent, rest)) if bool::from(sent.as_bytes().ct_eq(secret.as_bytes())) => Ok(rest),
+        _ => Err((StatusCode::FORBIDDEN, "open the whole address that 'kraft ui' has printed")),
+    }
+}
 
 /// Accepts a request that comes from this server's page or from the address bar.
 pub fn check(method: &Method, path: &str, headers: &HeaderMap, token: &str) -> Result<(), Refusal> {

@@ -40,6 +40,7 @@ use tokio::task::LocalSet;
 pub use self::routes::decode;
 pub use self::site::Site;
 use self::stage::Stage;
+use crate::ids::random_id;
 use crate::report::{Context, Failure};
 
 /// The first choice for the port.
@@ -51,6 +52,8 @@ const NEIGHBOURS: u16 = 10;
 #[derive(Debug)]
 pub struct Ui {
     pub port: u16,
+    /// For a cluster with certificates or logins: `/SECRET/`, with which all paths begin. Otherwise empty.
+    pub secret_path: String,
     happened: latest::Sender<Instant>,
 }
 
@@ -60,11 +63,13 @@ impl Ui {
         let failed = || "cannot serve the page".to_owned();
         let port = listener.local_addr().doing(failed)?.port();
         let happened = latest::Sender::new(Instant::now());
-        let ui = Ui { port, happened: happened.clone() };
+        let secret = site.access.is_secured().then(random_id);
+        let secret_path = secret.as_ref().map(|it| format!("/{it}/")).unwrap_or_default();
+        let ui = Ui { port, secret_path, happened: happened.clone() };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.doing(failed)?;
         let thread = std::thread::Builder::new().name("page".to_owned());
-        let served = move || runtime.block_on(serve(listener, site, happened));
+        let served = move || runtime.block_on(serve(listener, site, secret, happened));
         thread.spawn(served).doing(failed)?;
         Ok(ui)
     }
@@ -90,11 +95,12 @@ fn bind(port: u16) -> Result<TcpListener, Failure> {
 async fn serve(
     listener: TcpListener,
     site: Site,
+    secret: Option<String>,
     happened: latest::Sender<Instant>,
 ) -> Result<(), Failure> {
     let listener = tokio::net::TcpListener::from_std(listener);
     let listener = listener.doing(|| "cannot serve the page".to_owned())?;
-    let stage = Rc::new(Stage::new(site, happened));
+    let stage = Rc::new(Stage::new(site, secret, happened));
     let served = async {
         let server = server::serve(listener, Rc::clone(&stage));
         tokio::join!(server, stage.watch_for_pages(), stage.run_load());

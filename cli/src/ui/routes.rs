@@ -36,8 +36,7 @@ use crate::report::{Context, Failure};
 
 type Answer = Result<Content, Refusal>;
 
-pub async fn route(stage: &Stage, request: Request<Incoming>) -> Answer {
-    let path = request.uri().path().to_owned();
+pub async fn route(stage: &Stage, path: &str, request: Request<Incoming>) -> Answer {
     let path: Vec<String> = path.split('/').skip(1).map(decode).collect();
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     match (request.method(), &path[..]) {

@@ -61,9 +61,11 @@ async fn answer(stream: TcpStream, stage: Rc<Stage>) -> hyper::Result<()> {
 }
 
 async fn respond(stage: &Stage, request: Request<Incoming>) -> Result<Content, Refusal> {
-    guard::check(request.method(), request.uri().path(), request.headers(), &stage.token)
-        .map_err(|(status, why)| (status, why.to_owned()))?;
-    let answer = tokio::time::timeout(REQUEST_TIME, route(stage, request)).await;
+    let refusal = |(status, why): (StatusCode, &str)| (status, why.to_owned());
+    let uri = request.uri().clone();
+    let path = guard::behind_secret(uri.path(), stage.secret.as_deref()).map_err(refusal)?;
+    guard::check(request.method(), path, request.headers(), &stage.token).map_err(refusal)?;
+    let answer = tokio::time::timeout(REQUEST_TIME, route(stage, path, request)).await;
     answer.unwrap_or_else(|_| {
         Err((StatusCode::GATEWAY_TIMEOUT, "the cluster does not answer".to_owned()))
     })

@@ -19,6 +19,8 @@ pub struct Stage {
     pub incidents: Incidents,
     /// Whether the load is to run.
     pub load: watch::Sender<bool>,
+    /// The first part of all paths, if the page has a client's certificate or login.
+    pub secret: Option<String>,
     /// The page sends it with every change.
     pub token: String,
     /// Pages of an earlier server load themselves again, because its token was another one.
@@ -35,9 +37,10 @@ pub struct Hello<'a> {
 }
 
 impl Stage {
-    pub fn new(site: Site, happened: watch::Sender<Instant>) -> Stage {
+    pub fn new(site: Site, secret: Option<String>, happened: watch::Sender<Instant>) -> Stage {
         Stage {
             site,
+            secret,
             feed: Feed::new(),
             incidents: Incidents::new(happened),
             load: watch::Sender::new(false),

@@ -41,6 +41,21 @@ fn await_text(stream: &mut TcpStream, text: &str) {
 }
 
 #[test]
+fn the_page_of_a_secured_cluster_needs_its_secret_address() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=b\n";
+    std::fs::write(&file, login).expect("it is written");
+    let access = Access::read(file.path()).expect("valid properties");
+    let site = Site { bootstrap: vec!["127.0.0.1:1".to_owned()], access, local: None };
+    let ui = Ui::start(site, 0).expect("some port is free");
+    let wrong = format!("/{}/", "x".repeat(ui.secret_path.len() - 2));
+    for path in ["/", "/events", "/topics/orders/messages", &wrong] {
+        assert!(answer(&ui, &format!("GET {path} HTTP/1.1")).starts_with("HTTP/1.1 403"), "{path}");
+    }
+    assert!(answer(&ui, &format!("GET {} HTTP/1.1", ui.secret_path)).starts_with("HTTP/1.1 200"));
+}
+
+#[test]
 fn the_page_has_the_token_that_changes_need() {
     let ui = ui();
     let page = answer(&ui, "GET / HTTP/1.1");
