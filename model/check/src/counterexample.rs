@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use stateright::{Expectation, Model};
+
 use super::Checked;
 
 /// The way from an initial state to a violated invariant.
@@ -27,6 +29,14 @@ pub struct Step {
     pub text: String,
 }
 
+/// The first invariant that is violated in `state`.
+pub(super) fn violated<M: Model>(model: &M, state: &M::State) -> Option<&'static str> {
+    let mut properties = model.properties().into_iter();
+    properties
+        .find(|p| p.expectation == Expectation::Always && !(p.condition)(model, state))
+        .map(|p| p.name)
+}
+
 impl Counterexample {
     /// Describes `actions` from `start` on. They must lead to a violation of `property`.
     pub(super) fn of<M: Checked>(
@@ -46,7 +56,7 @@ impl Counterexample {
             state = after;
         }
         assert!(
-            super::search::violated(model, &state) == Some(property),
+            violated(model, &state) == Some(property),
             "the last state of a counterexample violates its property",
         );
         Counterexample {

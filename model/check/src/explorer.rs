@@ -47,7 +47,7 @@ impl<M: Checked> Model for Described<M> {
     /// model that it serves, so the inner model's own properties have the wrong type.
     fn properties(&self) -> Vec<Property<Self>> {
         vec![Property::always("every invariant holds", |described: &Described<M>, state| {
-            super::search::violated(&*described.0, state).is_none()
+            super::counterexample::violated(&*described.0, state).is_none()
         })]
     }
 }

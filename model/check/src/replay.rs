@@ -2,7 +2,7 @@
 
 use stateright::Path;
 
-use super::search::violated;
+use super::counterexample::violated;
 use super::{Checked, Step};
 
 /// The result of a replay.

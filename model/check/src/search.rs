@@ -9,8 +9,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use std::time::Instant;
 
-use stateright::{Expectation, Model};
-
+use super::counterexample::violated;
 use super::fingerprints::Fingerprints;
 use super::{Checked, Counterexample, Outcome, SearchLimits};
 
@@ -51,14 +50,6 @@ pub fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
         reached: Vec::new(),
         violation,
     }
-}
-
-/// The first invariant that is violated in `state`.
-pub(super) fn violated<M: Model>(model: &M, state: &M::State) -> Option<&'static str> {
-    let mut properties = model.properties().into_iter();
-    properties
-        .find(|p| p.expectation == Expectation::Always && !(p.condition)(model, state))
-        .map(|p| p.name)
 }
 
 struct Search<'a, M: Checked> {

@@ -7,17 +7,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use crate::access::Acls;
-use crate::inline::Nodes;
 use crate::quota::Quotas;
 use crate::shared_map::SharedMap;
-use crate::{
-    BrokerEpoch, DirectoryId, Incarnation, LeaderEpoch, NodeId, Offset, PartitionEpoch, Secret,
-    TopicId,
-};
+use crate::{BrokerEpoch, DirectoryId, Incarnation, NodeId, Offset, Secret, TopicId};
 
+use super::partition::Partition;
 use super::record::{Endpoint, RegisterController, ResourceKind};
 use super::users::{ScramCredential, ScramMechanism};
 
@@ -82,33 +77,7 @@ pub struct Topic {
 /// A topic's partitions by number, from 0 without gaps.
 pub type Partitions = SharedMap<i32, Partition>;
 
-/// The metadata of a partition. Flat and `Copy`, because the checker has it in its states.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct Partition {
-    /// In order of preference. During a reassignment: first the target replicas, then those that
-    /// will be removed (P7).
-    pub replicas: Nodes,
-    pub isr: Nodes,
-    /// Eligible leader replicas (P6): outside the ISR, but with every committed record.
-    pub elr: Nodes,
-    /// The last leader when the ISR and the ELR became empty. At most one (P6).
-    pub last_known_elr: Nodes,
-    pub removing: Nodes,
-    pub adding: Nodes,
-    pub leader: Option<NodeId>,
-    /// The leader was elected uncleanly, and has not reported yet that it has recovered (P5).
-    pub recovering: bool,
-    pub leader_epoch: LeaderEpoch,
-    pub partition_epoch: PartitionEpoch,
-}
-
 /// A topic's name in metrics, with `_` for `.`. `None` if no other topic can have the same one.
 pub(super) fn metric_name(name: &str) -> Option<String> {
     name.contains(['.', '_']).then(|| name.replace('.', "_"))
-}
-
-/// The min.insync.replicas that applies to a partition (P6, L2). Controller and brokers use this
-/// function. During a reassignment the present replicas count.
-pub fn effective_min_isr(configured: i32, partition: &Partition) -> usize {
-    (configured.max(1) as usize).min(partition.replicas.len().max(1))
 }

@@ -36,8 +36,8 @@ pub use controller::{
     METADATA_VERSION_FEATURE, MetadataService, OLDEST_METADATA_VERSION, Start,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
-pub use image::{Broker, Configs, Image, Partition, Partitions, Topic, effective_min_isr};
-pub use partition::Brokers;
+pub use image::{Broker, Configs, Image, Partitions, Topic};
+pub use partition::{Brokers, Partition, effective_min_isr};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,
     RegisterBroker, RegisterController, ResourceKind, SecurityProtocol,

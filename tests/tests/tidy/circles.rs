@@ -36,6 +36,13 @@ fn paths(tree: &str, before: &[String], found: &mut Vec<Names>) {
     }
 }
 
+/// Paths such as `super::a::B` within a line of code.
+fn inline_paths(line: &str) -> impl Iterator<Item = Names> {
+    let words = line.split(|letter: char| !(letter.is_alphanumeric() || "_:".contains(letter)));
+    let paths = words.filter(|word| word.starts_with("super::") || word.starts_with("crate::"));
+    paths.map(|path| path.split(':').filter(|name| !name.is_empty()).map(str::to_owned).collect())
+}
+
 /// What a file imports for itself, and what it re-exports. Its unit tests do not count.
 fn uses(text: &str) -> (Vec<Names>, Vec<Names>) {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
@@ -43,7 +50,10 @@ fn uses(text: &str) -> (Vec<Names>, Vec<Names>) {
         code.lines().map(|line| line.split("//").next().unwrap_or_default().trim()).collect();
     let (mut imports, mut exports) = (Vec::new(), Vec::new());
     for (at, line) in lines.iter().enumerate() {
-        let Some((visibility, _)) = line.split_once("use ") else { continue };
+        let Some((visibility, _)) = line.split_once("use ") else {
+            imports.extend(inline_paths(line));
+            continue;
+        };
         let found = match visibility.trim_end() {
             "" => &mut imports,
             "pub" | "pub(super)" | "pub(crate)" => &mut exports,
@@ -141,6 +151,7 @@ fn no_two_files_import_each_other() {
     let (_, members) = manifest.split_once("\nmembers = [").expect("a workspace");
     let (members, _) = members.split_once(']').expect("a list of crates");
     let crates = members.split(',').map(|name| format!("{}/src", name.trim().trim_matches('"')));
+    let crates = crates.chain(["node/simulation/tests/crash".to_owned()]);
     let circular = crates.flat_map(|folder| circular_imports(&folder));
     let found: String = circular.map(|(from, to)| format!("\n{from} imports {to}")).collect();
     assert!(found.is_empty(), "these files import each other, directly or through others:{found}");
@@ -148,9 +159,9 @@ fn no_two_files_import_each_other() {
 
 #[test]
 fn a_use_tree_is_read_as_its_paths() {
-    let text = "use super::{\n    a::{self, B as C},\n    d, // not e,\n};\npub(super) use g::H;\nuse crate::f::*;\n";
+    let text = "use super::{\n    a::{self, B as C},\n    d, // not e,\n};\npub(super) use g::H;\nuse crate::f::*;\nlet i: super::I = 0;\n";
     let (imports, exports) = uses(text);
     let imports: Vec<_> = imports.iter().map(|path| path.join("::")).collect();
-    assert_eq!(imports, ["super::a::self", "super::a::B", "super::d", "crate::f::*"]);
+    assert_eq!(imports, ["super::a::self", "super::a::B", "super::d", "crate::f::*", "super::I"]);
     assert_eq!(exports, [["g", "H"]]);
 }

@@ -5,9 +5,6 @@ use std::path::Path;
 
 use super::{files, root};
 
-/// Files that the documents use as examples of new ones.
-const EXAMPLES: &[&str] = &["node/src/kafka/apis/describe_producers.rs"];
-
 /// All parts of a text between `open` and `close`.
 fn between<'a>(text: &'a str, open: &str, close: char) -> Vec<&'a str> {
     text.split(open).skip(1).filter_map(|rest| Some(rest.split_once(close)?.0)).collect()
@@ -55,7 +52,7 @@ fn every_source_file_that_the_documents_name_exists() {
             let is_source = name.ends_with(".rs") || name.ends_with(".py");
             let is_path =
                 name.contains('/') && !name.contains([' ', '*']) && !name.contains("/NAME/");
-            if is_source && is_path && !EXAMPLES.contains(&name) {
+            if is_source && is_path {
                 found += 1;
                 if !sources.iter().any(|(file, _)| file.ends_with(name)) {
                     missing.push(format!("{}: {name}", page.display()));

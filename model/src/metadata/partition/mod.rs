@@ -14,6 +14,7 @@ mod alter;
 mod apply;
 mod change;
 mod reassign;
+mod state;
 
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,7 @@ mod tests;
 pub use alter::{alter, refusal};
 pub use change::{Cause, Election, change};
 pub use reassign::{Refused, reassign};
+pub use state::{Partition, effective_min_isr};
 
 use crate::{BrokerEpoch, NodeId};
 

@@ -6,7 +6,7 @@ use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{RecordBatch, Records, records};
 use kraft_storage::{PartitionLog, TimestampHit};
 
-use crate::process::Failure;
+use crate::Failure;
 
 fn read(log: &PartitionLog, from: Offset, max_bytes: usize) -> Result<Records, Failure> {
     let plan = log.read(from, max_bytes, log.end())?;

@@ -8,9 +8,10 @@ use kraft_model::{BrokerEpoch, Offset, TopicId, TopicPartition};
 use kraft_records::Records;
 use kraft_storage::{METADATA_LOG, Snapshots};
 
+use crate::Failure;
 use crate::answers;
 use crate::explore::{Crash, Judged};
-use crate::process::{Failure, HOME, Process, content, first_start, run_background};
+use crate::process::{HOME, Process, content, first_start, run_background};
 use crate::promise::LogPromise;
 
 /// All that is promised at a moment.

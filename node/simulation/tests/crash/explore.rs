@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
+use crate::Failure;
 use crate::history::History;
-use crate::process::Failure;
 use kraft_simulation::disk::{Disk, Missing, State};
 use kraft_storage::{Checkpoint, PartitionOffsets};
 

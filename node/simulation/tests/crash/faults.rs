@@ -7,10 +7,11 @@ use kraft_model::log::Log;
 use kraft_simulation::disk::{Damaged, Disk, Missing, State, is_derived};
 use kraft_storage::LogConfig;
 
+use crate::Failure;
 use crate::answers;
 use crate::broker::Promises;
 use crate::explore::{Crash, Judged};
-use crate::process::{CONFIG, Failure, Process, content};
+use crate::process::{CONFIG, Process, content};
 use crate::stories::{STORIES, Story, append};
 use crate::witness::{T, Witness};
 

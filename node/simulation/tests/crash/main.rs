@@ -23,6 +23,8 @@ use kraft_simulation::disk::Missing;
 use stories::{STORIES, Story};
 use witness::Witness;
 
+type Failure = Box<dyn std::error::Error>;
+
 #[test]
 fn no_crash_breaks_a_promise() {
     let mut problems = Vec::new();

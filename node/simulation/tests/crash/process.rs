@@ -3,7 +3,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::error::Error;
 use std::path::Path;
 
 use kraft_model::log::Log;
@@ -17,12 +16,11 @@ use kraft_storage::{
     format_voter,
 };
 
+use crate::Failure;
 use crate::answers::read_all;
 use crate::promise::Content;
 
 pub const HOME: &str = "/data";
-
-pub type Failure = Box<dyn Error>;
 
 /// Small segments, so that a few batches fill several of them.
 pub const CONFIG: LogConfig = LogConfig {

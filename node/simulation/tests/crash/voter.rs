@@ -9,9 +9,10 @@ use kraft_model::{DirectoryId, Epoch, NodeId, Offset, ReplicaKey};
 use kraft_records::Records;
 use kraft_storage::{DeleteJob, MetadataLog, Snapshots, read_quorum_state, write_quorum_state};
 
+use crate::Failure;
 use crate::explore::{Crash, Judged};
 use crate::history::History;
-use crate::process::{CONFIG, Failure};
+use crate::process::CONFIG;
 use crate::promise::{Content, LogPromise};
 use kraft_simulation::disk::{Missing, State};
 
