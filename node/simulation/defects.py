@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Puts defects back that were mended, and looks how soon the simulator finds each one.
+"""Puts defects back that were fixed, and looks how soon the simulator finds each one.
 
 usage: defects.py [--only NAME,NAME] [--minutes 10] [--built DIR] [--crashes]
 
 Each defects/NAME.patch brings one defect back if the variable KRAFT_DEFECT has its name, so one build has all of them.
-The crash explorer is asked first, if it runs the patched code. If it finds nothing, the simulator runs seeds until one fails that succeeds without the
+The crash tests come first, if they run the patched code. If they find nothing, the simulator runs seeds until one fails that succeeds without the
 defect, but not with --crashes. Prints the rows of docs/defects.md.
 Read each reason: a defect also changes the timing of a run, which can uncover another defect.
 --minutes are those of two idle cores: the script counts processor time, so other work on the machine changes little.
@@ -97,7 +97,7 @@ def judge(patch, simulation, crash, seconds):
         for tests in CRASHES:
             succeeds, output = run(crash, name, tests)
             if not succeeds:
-                return "crash explorer", first_line(output)
+                return "crash tests", first_line(output)
     seed, output, repeats = simulate(simulation, name, seconds) if seconds else (0, None, None)
     if output is None:
         return "not found", f"{seed} seeds"

@@ -107,11 +107,11 @@ pub fn high_watermark_never_falls(before: usize, after: usize) -> bool {
     after >= before
 }
 
-/// A candidate cannot be elected while a majority follows a leader. `loyal` of the `voters` have
+/// A candidate cannot be elected while a majority follows a leader. `following` of the `voters` have
 /// fetched from the leader since before the candidate's request, and had no reason to think that it
 /// is dead. More than half of the voters must remain (Q4).
-pub fn leadership_is_stable(loyal: usize, voters: usize) -> bool {
-    (voters - loyal) * 2 > voters
+pub fn leadership_is_stable(following: usize, voters: usize) -> bool {
+    (voters - following) * 2 > voters
 }
 
 /// Every majority of the `voters` contains a member for which all others would vote (Q3). Without

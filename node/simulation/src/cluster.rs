@@ -109,11 +109,11 @@ impl Cluster {
             }
             self.judge_disks().map_err(Failure)?;
             let voter = self.judge.take_voter();
-            if let Some(voter) = voter.filter(|_| self.faults.ambushes(&mut self.random)) {
-                self.ambush(voter);
+            if let Some(voter) = voter.filter(|_| self.faults.kills_after_vote(&mut self.random)) {
+                self.kill_after_vote(voter);
             }
-            if self.faults.relapses(&mut self.random) {
-                self.relapse();
+            if self.faults.loses_power_after_truncation(&mut self.random) {
+                self.lose_power_after_truncation();
             }
             let broken = self.judge.broken();
             let broken = broken.or_else(|| self.workload.borrow().history.broken.clone());
@@ -125,15 +125,15 @@ impl Cluster {
         Ok(())
     }
 
-    /// Runs until `obstacle` finds nothing. If it still does after this time, the promise is broken.
+    /// Runs until `unmet_condition` finds nothing. If it still does after this time, the promise is broken.
     fn wait_until(
         &mut self,
         promise: &str,
         patience: Duration,
-        mut obstacle: impl FnMut(&mut Cluster) -> Option<String>,
+        mut unmet_condition: impl FnMut(&mut Cluster) -> Option<String>,
     ) -> Result<(), Failure> {
         let end = clock::elapsed() + patience;
-        while let Some(found) = obstacle(self) {
+        while let Some(found) = unmet_condition(self) {
             if clock::elapsed() >= end {
                 return Err(Failure(format!("{promise}: {found}")));
             }
@@ -194,7 +194,7 @@ impl Cluster {
         self.faults.end();
         self.network.heal();
         self.network.end_slow_disks();
-        self.nodes.iter().for_each(Node::mend_disk);
+        self.nodes.iter().for_each(Node::repair_disk);
         if self.steps.is_none() {
             self.try_progress()?;
         }

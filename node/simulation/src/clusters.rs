@@ -7,10 +7,10 @@ use kraft_simulation::Setup;
 
 /// The options that repeat a run.
 pub fn arguments(setup: &Setup, bug: Option<Bug>) -> Vec<String> {
-    let Setup { seed, luck, faults, steps, without } = setup;
+    let Setup { seed, variant, faults, steps, without } = setup;
     let without: Vec<&str> = without.iter().map(String::as_str).collect();
     let more = [
-        (*luck > 0).then(|| format!("--luck={luck}")),
+        (*variant > 0).then(|| format!("--variant={variant}")),
         faults.map(|faults| format!("--faults={faults}")),
         steps.map(|steps| format!("--steps={steps}")),
         (!without.is_empty()).then(|| format!("--without={}", without.join(","))),

@@ -25,12 +25,12 @@ macro_rules! faults {
 faults! {
     Kill = "kills",
     /// A node is killed right after it has voted for another one.
-    Ambush = "ambushes",
+    KillAfterVote = "kills after votes",
     Stop = "orderly stops",
     Pause = "pauses",
     PowerLoss = "power failures",
     /// A broker loses its power soon after it has truncated a log, which the failure may undo.
-    Relapse = "power failures after truncations",
+    PowerLossAfterTruncation = "power failures after truncations",
     /// All nodes lose their power.
     Blackout = "blackouts",
     FullDisk = "full disks",
@@ -58,11 +58,11 @@ faults! {
 pub struct Faults {
     kinds: Vec<Fault>,
     pub count: usize,
-    /// The longest time between two of them, in milliseconds, as the next one.
+    /// The longest time between two faults, in milliseconds.
     pub pause: u64,
-    /// The longest time until a process starts again.
+    /// The longest time until a process starts again, in milliseconds.
     pub downtime: u64,
-    /// All cuts end after one of so many faults.
+    /// After each fault all cuts end with probability 1/N.
     cuts: u8,
 }
 
@@ -95,12 +95,12 @@ impl Faults {
     }
 
     /// Whether a node that has just voted is killed now.
-    pub fn ambushes(&self, random: &mut Rng) -> bool {
-        self.kinds.contains(&Fault::Ambush) && random.u8(..4) == 0
+    pub fn kills_after_vote(&self, random: &mut Rng) -> bool {
+        self.kinds.contains(&Fault::KillAfterVote) && random.u8(..4) == 0
     }
 
     /// Whether a broker that has just truncated a log loses its power in this millisecond.
-    pub fn relapses(&self, random: &mut Rng) -> bool {
-        self.kinds.contains(&Fault::Relapse) && random.u16(..300) == 0
+    pub fn loses_power_after_truncation(&self, random: &mut Rng) -> bool {
+        self.kinds.contains(&Fault::PowerLossAfterTruncation) && random.u16(..300) == 0
     }
 }

@@ -36,7 +36,7 @@ struct Args {
     shrink: bool,
     /// Other random numbers in the same cluster.
     #[arg(long, requires = "seed", default_value_t = 0)]
-    luck: u64,
+    variant: u64,
     /// At most so many faults.
     #[arg(long, requires = "seed")]
     faults: Option<usize>,
@@ -66,7 +66,7 @@ struct Args {
 impl Args {
     fn setup(&self, seed: u64) -> Setup {
         let without = self.without.iter().cloned().collect();
-        Setup { seed, luck: self.luck, faults: self.faults, steps: self.steps, without }
+        Setup { seed, variant: self.variant, faults: self.faults, steps: self.steps, without }
     }
 }
 

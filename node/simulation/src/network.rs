@@ -253,7 +253,7 @@ pub struct Computer {
 
 impl Computer {
     /// Whether something has happened here since the last call.
-    pub fn has_news(&self) -> bool {
+    pub fn has_input(&self) -> bool {
         let (now, mut state) = (clock::elapsed(), self.network.lock());
         let Some(due) = state.due.get_mut(&self.address) else { return false };
         let count = due.len();

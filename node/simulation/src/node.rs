@@ -20,7 +20,7 @@ use crate::network::Network;
 use crate::process::Process;
 use crate::shape::{HOME, Shape, address};
 
-/// The time in which an operator mends a disk.
+/// The time in which an operator repairs a disk.
 const DISK_REPLACED: Duration = Duration::from_millis(500);
 
 /// The limit of a process's file descriptors. It is low, so that small clusters can reach it.
@@ -196,7 +196,7 @@ impl Node {
     }
 
     /// The disk has no more faults.
-    pub fn mend_disk(&self) {
+    pub fn repair_disk(&self) {
         if let Some(running) = &self.running {
             running.process.device().set_room(usize::MAX);
             running.process.device().fail_sync_after(usize::MAX);
@@ -245,7 +245,7 @@ impl Node {
         let stop = self.running.as_mut().and_then(|running| running.stop.take());
         if let Some(stop) = stop {
             tracing::info!(node = self.id, "gets an order to stop");
-            // It may have ended.
+            // The process may have ended already.
             let _ = stop.send(());
             self.starts_at = starts_at;
         }

@@ -1,4 +1,4 @@
-//! Power failures that do not happen: what a disk would have after one, and what the next process would make of it.
+//! Checks on a copy of a disk what recovery would find after a power failure.
 //!
 //! A real power failure ends a process, so it is rare, and hides what other ones would have lost. These cost nothing
 //! but time, and come when they are most dangerous: right after a log has reported that its records are on disk,
@@ -16,7 +16,7 @@ use tracing::error_span;
 use crate::disk::{Disk, State};
 use crate::judge::{Found, FoundLog, Layout};
 
-/// A power failure is looked at after one of so many flushes, or after the first flush of a log.
+/// A flush is checked with probability 1/N. The first flush of a log is checked more often.
 const FLUSHES: u8 = 30;
 const FIRST_FLUSHES: u8 = 4;
 

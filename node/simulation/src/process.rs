@@ -18,10 +18,10 @@ use crate::network::{Computer, Network};
 /// A longer time without a turn is a pause.
 const LONGEST_STEP: Duration = Duration::from_millis(10);
 
-/// Without news a process only has timers, and gets a turn after this time.
+/// Without input a process only has timers, and gets a turn after this time.
 const IDLE: Duration = Duration::from_millis(10);
 
-/// The threads of a process exchange messages for this long after news from outside.
+/// The threads of a process exchange messages for this long after input from outside.
 const BUSY: Duration = Duration::from_millis(3);
 
 pub struct Process {
@@ -117,7 +117,7 @@ impl Process {
     /// Runs all threads until the present time, except those that get no processor.
     pub fn run(&mut self) {
         let (now, count) = (clock::elapsed(), self.threads.len());
-        if self.computer.has_news() {
+        if self.computer.has_input() {
             self.busy_until = now + BUSY;
         }
         if now > self.busy_until && now < self.last_turn + IDLE {

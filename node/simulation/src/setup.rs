@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 pub struct Setup {
     pub seed: u64,
     /// Other random numbers in the same cluster, with the same kinds of faults.
-    pub luck: u64,
+    pub variant: u64,
     /// At most so many faults.
     pub faults: Option<usize>,
     /// The faults and the writes end after so many steps of the machines. Then the cluster is healed and judged.
@@ -27,6 +27,6 @@ impl Setup {
 
     /// The number from which all random ones follow.
     pub(crate) fn random(&self) -> u64 {
-        self.seed ^ self.luck.rotate_left(48)
+        self.seed ^ self.variant.rotate_left(48)
     }
 }

@@ -96,7 +96,7 @@ impl Shape {
             format!("listeners={listeners}"),
             format!("controller.quorum.{}={}", quorum.0, quorum.1.join(",")),
             format!("log.flush={}", if self.flushes { "before-ack" } else { "page-cache" }),
-            // Of the group's offsets, too.
+            // This applies to the internal topics, too.
             "min.insync.replicas=2".to_owned(),
             "controller.listener.names=CONTROLLER".to_owned(),
             "allow.plaintext=true".to_owned(),

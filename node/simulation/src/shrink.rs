@@ -54,17 +54,17 @@ impl Shrinking {
         }
     }
 
-    /// Adopts this run if it breaks the promise with some luck.
+    /// Adopts this run if it breaks the promise in one of several variants.
     fn attempt(&mut self, setup: Setup) -> bool {
         let (next, found) = (AtomicU64::new(0), Mutex::new(None));
         let is_found = || found.lock().unwrap_or_else(PoisonError::into_inner).is_some();
         on_all_processors(|| {
             while !is_found() {
-                let luck = next.fetch_add(1, Relaxed);
-                if luck >= ATTEMPTS {
+                let variant = next.fetch_add(1, Relaxed);
+                if variant >= ATTEMPTS {
                     return;
                 }
-                let setup = Setup { luck: self.setup.luck + luck, ..setup.clone() };
+                let setup = Setup { variant: self.setup.variant + variant, ..setup.clone() };
                 let run = start(&setup, self.bug);
                 if !run.status.success() && promise(&run) == self.promise {
                     let mut found = found.lock().unwrap_or_else(PoisonError::into_inner);

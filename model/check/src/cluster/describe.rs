@@ -111,7 +111,10 @@ fn register_or_heartbeat(state: &State, index: usize, to: Receiver) -> String {
     let registers = matches!(broker.lifecycle_request, Some(LifecycleRequest::Register(_)))
         || (broker.lifecycle_request.is_none() && broker.lifecycle.epoch().is_none());
     if registers && broker.registering.is_some_and(|run| run != broker.run) {
-        format!("broker {index} registers with {} after an unfinished registration", controller_name(to))
+        format!(
+            "broker {index} registers with {} after an unfinished registration",
+            controller_name(to)
+        )
     } else if registers {
         format!("broker {index} registers with {}", controller_name(to))
     } else if broker.lifecycle.wants_shutdown() {

@@ -114,7 +114,7 @@ fn controller(state: &State) -> String {
 pub(crate) fn rule(property: &str) -> &'static str {
     match property {
         ACKNOWLEDGED => {
-            "L2, I5: a record is acknowledged with acks=all when every member of the maximal ISR has \
+            "L1, L2, I5: a record is acknowledged with acks=all when every member of the maximal ISR has \
              it, and that ISR has at least min.insync.replicas members"
         }
         COMPLETE => "L1, L2, P6: every electable replica has all records below the high watermark",

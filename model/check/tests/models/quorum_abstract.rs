@@ -8,7 +8,7 @@ fn model(epochs: u8, records: u8, bug: Option<Bug>) -> QuorumAbstract<3> {
     QuorumAbstract::new(Bounds { epochs, records, rules: Mutated(bug) })
 }
 
-/// `tla/quorum_counts.py` compares this number with TLC's. Here it is checked bug Java.
+/// `tla/quorum_counts.py` compares this number with TLC's. Here it is checked without Java.
 #[test]
 fn the_abstract_quorum_holds_and_has_the_states_of_its_specification() {
     let outcome = explore(&model(1, 1, None));

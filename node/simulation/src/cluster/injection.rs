@@ -22,16 +22,16 @@ impl Cluster {
         self.nodes[at].kill(&self.network, back);
     }
 
-    pub(super) fn ambush(&mut self, node: NodeId) {
+    pub(super) fn kill_after_vote(&mut self, node: NodeId) {
         let back = self.later();
         let node = self.nodes.iter_mut().find(|other| i32::from(other.id) == node.0);
         if let Some(node) = node {
             node.kill(&self.network, back);
-            *self.counts.entry(Fault::Ambush).or_default() += 1;
+            *self.counts.entry(Fault::KillAfterVote).or_default() += 1;
         }
     }
 
-    pub(super) fn relapse(&mut self) {
+    pub(super) fn lose_power_after_truncation(&mut self) {
         let Some(id) = self.judge.take_truncated() else { return };
         let has_bad_disk = self.nodes.iter().any(Node::has_bad_disk);
         if has_bad_disk || !self.judge.may_lose(id) {
@@ -41,7 +41,7 @@ impl Cluster {
         let Cluster { random, network, nodes, .. } = self;
         if let Some(node) = nodes.iter_mut().find(|node| i32::from(node.id) == id.0) {
             node.lose_power(network, back, &mut |versions| random.usize(..versions));
-            *self.counts.entry(Fault::Relapse).or_default() += 1;
+            *self.counts.entry(Fault::PowerLossAfterTruncation).or_default() += 1;
         }
     }
 

@@ -16,10 +16,10 @@ const STABLE: &str = "no node becomes a candidate while a majority follows the l
 const RESIGNS: &str = "a leader from which no majority fetches resigns";
 
 #[derive(Default)]
-pub struct Loyalty {
+pub struct Leadership {
     /// Nodes that lead, or that follow a leader that has answered them.
-    loyal: BTreeSet<NodeId>,
-    /// For each node that requests pre-votes: the nodes that have been loyal since its first request.
+    following: BTreeSet<NodeId>,
+    /// For each node that requests pre-votes: the nodes that have followed since its first request.
     since_request: BTreeMap<NodeId, BTreeSet<NodeId>>,
     /// By candidate and epoch: the voters that have granted a pre-vote, because they followed no leader.
     pre_votes: BTreeMap<(NodeId, Epoch), BTreeSet<NodeId>>,
@@ -35,7 +35,7 @@ struct Leader {
     fetched: BTreeMap<NodeId, Duration>,
 }
 
-impl Loyalty {
+impl Leadership {
     pub fn ended(&mut self, node: NodeId) {
         self.watch(node, false);
         self.since_request.remove(&node);
@@ -66,12 +66,14 @@ impl Loyalty {
         }
     }
 
-    fn watch(&mut self, node: NodeId, is_loyal: bool) {
-        if is_loyal {
-            self.loyal.insert(node);
+    fn watch(&mut self, node: NodeId, follows: bool) {
+        if follows {
+            self.following.insert(node);
         } else {
-            self.loyal.remove(&node);
-            self.since_request.values_mut().for_each(|loyal| loyal.retain(|other| *other != node));
+            self.following.remove(&node);
+            self.since_request
+                .values_mut()
+                .for_each(|following| following.retain(|other| *other != node));
         }
     }
 
@@ -83,11 +85,11 @@ impl Loyalty {
             "Prospective" => self.asks(node, epoch),
             "Candidate" if before.is_some_and(|before| before < epoch) => {
                 let asked = self.since_request.remove(&node);
-                let loyal = asked.unwrap_or_else(|| self.loyal.clone());
+                let following = asked.unwrap_or_else(|| self.following.clone());
                 let voters = quorum.voters();
-                let loyal = voters.iter().filter(|voter| loyal.contains(&voter.id)).count();
-                ensure(invariant::leadership_is_stable(loyal, voters.len()), STABLE, || {
-                    format!("node {node} in epoch {epoch}: {loyal} of {} follow", voters.len())
+                let following = voters.iter().filter(|voter| following.contains(&voter.id)).count();
+                ensure(invariant::leadership_is_stable(following, voters.len()), STABLE, || {
+                    format!("node {node} in epoch {epoch}: {following} of {} follow", voters.len())
                 })?;
             }
             _ => drop(self.since_request.remove(&node)),
@@ -100,7 +102,7 @@ impl Loyalty {
         if !self.since_request.contains_key(&node) {
             let pre_votes = self.pre_votes.get(&(node, epoch));
             let is_bound = |node: &&NodeId| pre_votes.is_none_or(|voters| !voters.contains(node));
-            let bound = self.loyal.iter().filter(is_bound).copied().collect();
+            let bound = self.following.iter().filter(is_bound).copied().collect();
             self.since_request.insert(node, bound);
         }
     }
@@ -118,10 +120,10 @@ impl Loyalty {
         }
     }
 
-    /// `patience`: the longest time for which a leader leads without a majority.
-    pub fn find_lonely_leader(&self, patience: Duration) -> Verdict {
+    /// `resign_timeout`: the longest time for which a leader leads without a majority.
+    pub fn find_lonely_leader(&self, resign_timeout: Duration) -> Verdict {
         let now = clock::elapsed();
-        let is_near = |at: &Duration| now - (*at).min(now) <= patience;
+        let is_near = |at: &Duration| now - (*at).min(now) <= resign_timeout;
         for (node, Leader { epoch, since, voters, fetched }) in &self.leaders {
             let follows = |id: &NodeId| id == node || fetched.get(id).is_some_and(is_near);
             let followers = voters.iter().filter(|voter| follows(voter)).count();

@@ -8,7 +8,7 @@ mod data;
 mod durable;
 mod groups;
 mod layout;
-mod loyalty;
+mod leadership;
 mod majorities;
 mod metadata;
 mod quorum;
@@ -37,7 +37,7 @@ use changes::{Since, VoterSets};
 use data::Data;
 use durable::Durable;
 use groups::Groups;
-use loyalty::Loyalty;
+use leadership::Leadership;
 use majorities::Majorities;
 use metadata::Metadata;
 use quorum::Elections;
@@ -53,7 +53,7 @@ pub use layout::Layout;
 
 pub struct Judge {
     /// The longest time for which a leader of the quorum leads without a majority.
-    patience: Duration,
+    resign_timeout: Duration,
     /// Whether acknowledgements wait for the disk.
     flushes: bool,
     state: RefCell<State>,
@@ -63,7 +63,7 @@ pub struct Judge {
 struct State {
     elections: Elections,
     majorities: Majorities,
-    loyalty: Loyalty,
+    leadership: Leadership,
     voters: VoterSets,
     metadata: Metadata,
     data: Data,
@@ -85,13 +85,13 @@ impl Judge {
     pub fn new(fetch_timeout: Duration, flushes: bool) -> Judge {
         // Q9: half of the voters may have fetched just after the leader's timer began, and its next timer is as
         // long. Each takes one and a half times the fetch timeout.
-        let patience = 3 * fetch_timeout + Duration::from_millis(500);
-        Judge { patience, flushes, state: RefCell::default() }
+        let resign_timeout = 3 * fetch_timeout + Duration::from_millis(500);
+        Judge { resign_timeout, flushes, state: RefCell::default() }
     }
 
     /// The first broken promise. Some are broken when nothing happens for a while.
     pub fn broken(&self) -> Option<String> {
-        self.judge(|state| state.loyalty.find_lonely_leader(self.patience));
+        self.judge(|state| state.leadership.find_lonely_leader(self.resign_timeout));
         self.state.borrow().broken.as_ref().map(ToString::to_string)
     }
 
@@ -169,7 +169,7 @@ impl Judge {
         let state = &mut *self.state.borrow_mut();
         state.elections.ended(node);
         state.majorities.ended(node);
-        state.loyalty.ended(node);
+        state.leadership.ended(node);
         state.metadata.ended(node);
         state.data.ended(node);
         state.replicas.ended(node);
@@ -179,7 +179,7 @@ impl Judge {
 
     /// The process of this node is paused until then.
     pub fn paused(&self, node: NodeId, until: Duration) {
-        self.state.borrow_mut().loyalty.resumes(node, until);
+        self.state.borrow_mut().leadership.resumes(node, until);
     }
 
     /// The process of this node has ended on a full disk.
@@ -254,7 +254,7 @@ impl Judge {
 impl Witness for Judge {
     fn quorum_event(&self, quorum: &Quorum<Shipped>, event: &raft::Event<Records>) {
         self.judge(|state| {
-            state.loyalty.receives(quorum, event);
+            state.leadership.receives(quorum, event);
             match event {
                 raft::Event::Started => state.elections.votes.starts(quorum),
                 _ => Ok(()),
@@ -268,13 +268,13 @@ impl Witness for Judge {
             state.majorities.judge(quorum, log)?;
             voters::judge(quorum, log, state.elections.committed())?;
             state.voters.follow(log.voters_below(quorum.high_watermark()));
-            state.loyalty.judge(quorum)
+            state.leadership.judge(quorum)
         });
     }
 
     fn sends(&self, from: NodeId, to: NodeId, message: &Message<Records>) {
         self.judge(|state| {
-            state.loyalty.sends(from, to, message);
+            state.leadership.sends(from, to, message);
             if state.elections.votes.sends(from, to, message)? {
                 state.voter = Some(from);
             }

@@ -16,7 +16,7 @@ const ONE_READER: &str = "a partition has one reader among the members of a grou
 pub struct Reader {
     pub group: &'static str,
     pub member: String,
-    /// Or its generation.
+    /// The member's epoch, or its generation in the classic protocol.
     pub epoch: i32,
     pub topic: &'static str,
     pub partitions: BTreeSet<i32>,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_client::{Client, ClientError, NewTopic, Producer};
 
-use super::{TABLE as TOPIC, Workload, consumer, create, insist, producer, rest, tiny_segments};
+use super::{TABLE as TOPIC, Workload, consumer, create, pause, producer, retry, tiny_segments};
 
 const KEYS: u8 = 5;
 
@@ -27,10 +27,10 @@ pub async fn run(client: Client, shared: Workload) {
     while !shared.borrow().is_over {
         let Ok(producer) = producer::open(&client, TOPIC, 0).await else { continue };
         while write(&producer, &mut keys).await.is_ok() && !shared.borrow().is_over {
-            rest(&shared, 100).await;
+            pause(&shared, 100).await;
         }
     }
-    let found = insist(async || consumer::last_values(&client, TOPIC).await).await;
+    let found = retry(async || consumer::last_values(&client, TOPIC).await).await;
     for (key, writes) in keys {
         let found = found.get(&vec![key]).copied();
         if !writes.allow(found) {

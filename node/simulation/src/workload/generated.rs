@@ -98,7 +98,7 @@ impl Visitor for Ignore {
 struct Random {
     /// The usual numbers.
     numbers: &'static [i128],
-    /// One of so many values is unusual. Requests with few of them pass more checks.
+    /// A value is unusual with probability 1/N. Requests with few of them pass more checks.
     rarity: u8,
 }
 

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use kraft_client::Client;
 
-use super::{PARTITIONS, TOPIC, consumer, insist};
+use super::{PARTITIONS, TOPIC, consumer, retry};
 
 /// How many times to search for.
 const SEARCHES: usize = 5;
 
 /// Nobody writes any more.
 pub async fn try_all(client: &Client) -> Result<(), String> {
-    let times = insist(async || consumer::times(client, TOPIC).await).await;
+    let times = retry(async || consumer::times(client, TOPIC).await).await;
     let partitions: Vec<i32> = (0..PARTITIONS).collect();
-    let ends = insist(async || client.latest_offsets(TOPIC, &partitions).await).await;
+    let ends = retry(async || client.latest_offsets(TOPIC, &partitions).await).await;
     for _ in 0..SEARCHES.min(times.len()) {
         let time = times
             .values()
@@ -26,7 +26,7 @@ pub async fn try_all(client: &Client) -> Result<(), String> {
             (partition, first.unwrap_or(ends[&partition]))
         };
         let expected: BTreeMap<i32, i64> = partitions.iter().copied().map(first).collect();
-        let found = insist(async || client.offsets_at(TOPIC, &partitions, time).await).await;
+        let found = retry(async || client.offsets_at(TOPIC, &partitions, time).await).await;
         if found != expected {
             return Err(format!(
                 "at {time} ms the records begin at {expected:?}, not at {found:?}"

@@ -102,7 +102,7 @@ fn start(shared: &Workload, client: impl Future<Output = ()> + 'static) {
 }
 
 /// A writer rests, in the busiest clusters for up to `most_ms`.
-async fn rest(shared: &Workload, most_ms: u64) {
+async fn pause(shared: &Workload, most_ms: u64) {
     let most_ms = most_ms * shared.borrow().slowness;
     sleep(Duration::from_millis(fastrand::u64(0..most_ms))).await;
 }
@@ -120,7 +120,7 @@ fn client(brokers: &[String], name: &str) -> Client {
 }
 
 /// Calls until it succeeds.
-async fn insist<T>(mut call: impl AsyncFnMut() -> Result<T, ClientError>) -> T {
+async fn retry<T>(mut call: impl AsyncFnMut() -> Result<T, ClientError>) -> T {
     loop {
         match call().await {
             Ok(done) => return done,
@@ -137,7 +137,7 @@ async fn create(client: &Client, topic: &NewTopic, shared: &Workload) {
     let judge = Rc::clone(&shared.borrow().judge);
     let since = judge.since();
     let topic = NewTopic { replication_factor: Some(3), ..topic.clone() };
-    insist(async || match client.create_topic(&topic, false).await {
+    retry(async || match client.create_topic(&topic, false).await {
         // TOPIC_ALREADY_EXISTS: an earlier attempt has succeeded.
         Err(ClientError::Response { code: 36, .. }) => Ok(()),
         result => result,
@@ -203,7 +203,7 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     while !shared.borrow().running.is_empty() {
         sleep(Duration::from_millis(10)).await;
     }
-    let log = insist(async || consumer::read_all(&admin, TOPIC).await).await;
+    let log = retry(async || consumer::read_all(&admin, TOPIC).await).await;
     shared.borrow_mut().history.judge(&log);
     if let Err(wrong) = list_offsets::try_all(&admin).await {
         shared.borrow_mut().history.breaks(wrong);

@@ -18,7 +18,7 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 use tokio::time::sleep;
 
-use super::{Workload, consumer, create, insist, producer, rest};
+use super::{Workload, consumer, create, pause, producer, retry};
 use crate::history::History;
 use crate::judge::Judge;
 
@@ -40,10 +40,10 @@ pub async fn write(client: Client, shared: Workload) {
             if producer::write_some(&producer, partition, lend).await.is_err() {
                 break;
             }
-            rest(&shared, 50).await;
+            pause(&shared, 50).await;
         }
     }
-    history.judge(&insist(async || consumer::read_all(&client, TOPIC).await).await);
+    history.judge(&retry(async || consumer::read_all(&client, TOPIC).await).await);
     if let Some(broken) = history.broken {
         shared.borrow_mut().history.breaks(format!("{TOPIC}: {broken}"));
     }
@@ -51,7 +51,7 @@ pub async fn write(client: Client, shared: Workload) {
 
 /// An administrator.
 pub async fn rearrange(client: Client, shared: Workload) {
-    let topic = insist(async || client.topic(super::TOPIC).await).await;
+    let topic = retry(async || client.topic(super::TOPIC).await).await;
     let brokers = topic.partitions.first().map(|first| first.replicas.clone()).unwrap_or_default();
     let judge = Rc::clone(&shared.borrow().judge);
     while !shared.borrow().is_over {
@@ -59,7 +59,7 @@ pub async fn rearrange(client: Client, shared: Workload) {
         // If this fails, the next change comes soon.
         let _ = change(&client, &judge, brokers.clone()).await;
     }
-    insist(async || require(&client, &judge, 2).await).await;
+    retry(async || require(&client, &judge, 2).await).await;
 }
 
 async fn change(client: &Client, judge: &Judge, mut brokers: Vec<i32>) -> Result<(), ClientError> {

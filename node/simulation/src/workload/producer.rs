@@ -6,21 +6,15 @@ use kraft_client::{Client, ClientError, Producer, ProducerConfig};
 use kraft_records::Codec;
 use tokio::time::sleep;
 
-use super::{TOPIC, Workload, rest};
+use super::{TOPIC, Workload, pause};
 use crate::clock;
 use crate::history::History;
 
-/// Compression costs as much time as all the rest, so most records have none.
-const CODECS: [Codec; 8] = [
-    Codec::None,
-    Codec::None,
-    Codec::None,
-    Codec::None,
-    Codec::Gzip,
-    Codec::Snappy,
-    Codec::Lz4,
-    Codec::Zstd,
-];
+/// Compression costs as much time as all the pause, so most records have none.
+fn codec() -> Codec {
+    let compressing = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
+    compressing.get(fastrand::usize(..16)).copied().unwrap_or(Codec::None)
+}
 
 pub async fn run(client: Client, partition: i32, shared: Workload) {
     while !shared.borrow().is_over {
@@ -40,7 +34,7 @@ pub async fn run(client: Client, partition: i32, shared: Workload) {
                 break;
             }
             shared.borrow_mut().waiting.remove(&partition);
-            rest(&shared, 50).await;
+            pause(&shared, 50).await;
         }
     }
     shared.borrow_mut().waiting.remove(&partition);
@@ -51,7 +45,7 @@ pub async fn open(client: &Client, topic: &str, partition: i32) -> Result<Produc
     let linger = if fastrand::bool() { Duration::ZERO } else { Duration::from_secs(1) };
     let config = ProducerConfig {
         partition: Some(partition),
-        codec: CODECS[fastrand::usize(..CODECS.len())],
+        codec: codec(),
         linger,
         delivery_timeout: Duration::from_secs(20),
         ..ProducerConfig::default()

@@ -8,7 +8,7 @@ use kraft_client::{Client, ClientError, NewTopic};
 use kraft_model::metadata::{Image, Topic};
 use tokio::time::sleep;
 
-use super::{Workload, consumer, create, insist, producer, rest};
+use super::{Workload, consumer, create, pause, producer, retry};
 use crate::history::{History, Value};
 
 pub const TOPIC: &str = "scratch";
@@ -25,7 +25,7 @@ pub async fn run(client: Client, shared: Workload) {
             let what = format!("{TOPIC}, created {lives} times: {broken}");
             shared.borrow_mut().history.breaks(what);
         }
-        rest(&shared, 100).await;
+        pause(&shared, 100).await;
     }
 }
 
@@ -37,8 +37,7 @@ async fn live_once(client: &Client, history: &mut History, shared: &Workload) {
     create(client, &topic, shared).await;
     for _ in 0..fastrand::u8(..5) {
         // An earlier attempt to create the topic may have asked for more partitions.
-        let count =
-            insist(async || client.refresh_topic(TOPIC).await).await.partitions.len() as i32;
+        let count = retry(async || client.refresh_topic(TOPIC).await).await.partitions.len() as i32;
         if fastrand::u8(..4) == 0 {
             grow(client, count + 1, shared).await;
         }
@@ -53,7 +52,7 @@ async fn live_once(client: &Client, history: &mut History, shared: &Workload) {
         // Its records are deleted, and its offsets go on.
         sleep(Duration::from_millis(fastrand::u64(0..3_000))).await;
     } else {
-        history.judge(&insist(async || consumer::read_all(client, TOPIC).await).await);
+        history.judge(&retry(async || consumer::read_all(client, TOPIC).await).await);
     }
     delete(client, shared).await;
 }
@@ -73,7 +72,7 @@ async fn grow(client: &Client, partitions: i32, shared: &Workload) {
 async fn delete(client: &Client, shared: &Workload) {
     let judge = Rc::clone(&shared.borrow().judge);
     let since = judge.since();
-    let is_confirmed = insist(async || match client.delete_topic(TOPIC).await {
+    let is_confirmed = retry(async || match client.delete_topic(TOPIC).await {
         // An earlier attempt has succeeded.
         Err(error) if kraft_client::is_unknown_topic(&error) => Ok::<bool, ClientError>(false),
         result => result.map(|()| true),

@@ -8,7 +8,7 @@ use proto_kafka::messages::delete_records_request::{DeleteRecordsPartition, Dele
 use proto_kafka::messages::{DeleteRecordsRequest, TopicName};
 use proto_kafka::protocol::StrBytes;
 
-use super::{Workload, create, producer, rest};
+use super::{Workload, create, pause, producer};
 use crate::clock;
 use crate::history::History;
 
@@ -35,7 +35,7 @@ pub async fn run(client: Client, shared: Workload) {
                     last = Duration::ZERO;
                 }
             }
-            rest(&shared, 200).await;
+            pause(&shared, 200).await;
         }
     }
 }

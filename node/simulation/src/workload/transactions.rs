@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::consumer::for_each_record;
 use super::transactional::{TransactionalProducer, stable_offset};
-use super::{Workload, create, insist, producer, start};
+use super::{Workload, create, producer, retry, start};
 
 const INPUTS: &str = "inputs";
 const COPIES: &str = "copies";
@@ -74,8 +74,8 @@ async fn copy(client: Client, partition: i32, writer: JoinHandle<()>, shared: Wo
 
 /// Whether all inputs are copied.
 async fn is_copied(client: &Client, partition: i32) -> bool {
-    let ends = insist(async || client.latest_offsets(INPUTS, &[partition]).await).await;
-    let next = insist(async || stable_offset(client, GROUP, (INPUTS, partition)).await).await;
+    let ends = retry(async || client.latest_offsets(INPUTS, &[partition]).await).await;
+    let next = retry(async || stable_offset(client, GROUP, (INPUTS, partition)).await).await;
     ends.get(&partition) == Some(&next)
 }
 
@@ -179,17 +179,17 @@ impl Seen {
 
 /// When all clients have finished: every input has one copy in each partition, and no transaction is open.
 pub async fn judge(client: &Client, shared: &Workload) {
-    let inputs = insist(async || super::consumer::read_all(client, INPUTS).await).await;
+    let inputs = retry(async || super::consumer::read_all(client, INPUTS).await).await;
     let all: Vec<i32> = (0..PARTITIONS).collect();
     // The last markers may still be on their way.
     let ends = loop {
-        let ends = insist(async || client.latest_offsets(COPIES, &all).await).await;
-        if insist(async || client.stable_offsets(COPIES, &all).await).await == ends {
+        let ends = retry(async || client.latest_offsets(COPIES, &all).await).await;
+        if retry(async || client.stable_offsets(COPIES, &all).await).await == ends {
             break ends;
         }
         sleep(Duration::from_millis(100)).await;
     };
-    let counts = insist(async || {
+    let counts = retry(async || {
         let (mut consumer, mut seen) = (open(client).await?, Seen::default());
         let mut wrong = None;
         while !consumer.has_reached(&ends) {

@@ -15,7 +15,7 @@ use kraft_client::{Client, ClientError, CommitOffset};
 use kraft_model::ErrorCode;
 use tokio::time::sleep;
 
-use super::{Ends, TOPIC, Workload, insist};
+use super::{Ends, TOPIC, Workload, retry};
 use crate::judge::{Judge, Reader};
 
 const GROUP: &str = crate::judge::READERS;
@@ -116,7 +116,7 @@ async fn watch(client: Client, shared: Workload) {
 
 /// Waits until the group has processed everything.
 pub async fn finishes(client: &Client, ends: &BTreeMap<i32, i64>) {
-    while insist(async || committed(client).await).await != *ends {
+    while retry(async || committed(client).await).await != *ends {
         sleep(Duration::from_millis(100)).await;
     }
 }
