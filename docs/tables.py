@@ -149,8 +149,8 @@ def with_rows(old, new):
 
 def updated(old, new, asked):
     """The old page with the new one's rows."""
-    since = re.compile(r"^(\d{4}-\d\d-\d\d, commit .*?)(?: Since then: .*)?$", re.M)
-    old = since.sub(lambda found: f"{found[1]} Since then: {origin(asked)}", old)
+    since = re.compile(r"^(\d{4}-\d\d-\d\d, commit .*?)(?: Last updated: .*)?$", re.M)
+    old = since.sub(lambda found: f"{found[1]} Last updated: {origin(asked)}", old)
     title = "## Mutations"
     (old, _, old_mutations), (new, _, new_mutations) = old.partition(title), new.partition(title)
     old_mutations = with_rows(old_mutations, new_mutations)

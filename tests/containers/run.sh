@@ -31,6 +31,7 @@ finish() {
   [ "$result" = 0 ] || podman ps --all --quiet | xargs -r -n 1 podman logs --tail 20
   podman ps --all --quiet | xargs -r podman rm --force --time 0 > /dev/null
   kill $(jobs -p) 2> /dev/null || true
+  wait
   # podman mounts its directory on itself, which would prevent `cargo clean`.
   umount "$work/images/overlay" 2> /dev/null || true
   rm storage.conf
