@@ -12,6 +12,7 @@ pub mod audit;
 pub mod config;
 pub mod coordinator;
 pub mod date;
+mod fair;
 pub mod faults;
 pub mod held_back;
 pub mod hosts;

@@ -227,6 +227,11 @@ pub const HANDSHAKES: usize = 64;
 /// The same for addresses of known nodes of the cluster, so that others cannot take their places.
 pub const HANDSHAKES_OF_KNOWN: usize = 32;
 
+/// The TLS handshakes of each of these two groups may compute for a quarter of the time, so that half of a controller's
+/// thread remains for the quorum. After a quiet time they may use the share of one second at once.
+pub const HANDSHAKE_SHARE: u32 = 4;
+pub const HANDSHAKE_BURST: Duration = Duration::from_secs(1);
+
 /// A request for a certificate, which needs no login: a token and a signing request have about 600 bytes, with an RSA key
 /// of 4,096 bits 1,600. The whole exchange counts as a handshake, for the limits of their number and time.
 pub const ISSUER_REQUEST: usize = 4 * 1024;

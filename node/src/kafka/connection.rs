@@ -25,12 +25,12 @@ use super::backend::Backend;
 use super::budget::Taken;
 use super::call::{Call, Context, Origin};
 use super::connection_limits::ConnectionLimits;
-use super::fair::Making;
 use super::frame::{Frame, FrameError, FrameReader};
 use super::handler::{Pending, Prepare};
 use super::login;
 use super::memory::{Memory, RequestMemory};
 use super::request::{self, ClientRequest, RequestError};
+use crate::fair::Making;
 use crate::limits;
 use crate::secure::sasl::SessionError;
 

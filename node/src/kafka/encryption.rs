@@ -18,7 +18,7 @@ use kraft_tls::{Opening, PeerCertificates, Server, facts, is_handshake};
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
-use super::fair::Making;
+use crate::fair::Making;
 use crate::limits;
 use crate::rarely::Rarely;
 use crate::secure::PrincipalRules;

@@ -23,7 +23,6 @@ mod connection_limits;
 mod connections;
 pub mod effective;
 mod encryption;
-mod fair;
 mod frame;
 mod generate;
 mod handler;

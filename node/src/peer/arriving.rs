@@ -8,6 +8,7 @@ use tokio::io::AsyncReadExt;
 use super::credentials::{Certificate, Credentials, PROTOCOL};
 use super::frame::PREFACE;
 use super::handshake::HandshakeError;
+use super::handshake_rate::Turns;
 use crate::issuing;
 
 pub(super) enum Arriving {
@@ -25,7 +26,11 @@ pub(super) enum Open {
 
 impl Arriving {
     /// Encrypted with this node's credentials; plain if it has none.
-    pub async fn open(self, credentials: Option<&Credentials>) -> Result<Open, HandshakeError> {
+    pub async fn open(
+        self,
+        credentials: Option<&Credentials>,
+        turns: &Turns,
+    ) -> Result<Open, HandshakeError> {
         let opening = match self {
             Arriving::Encrypted(opening) => opening,
             Arriving::Plain(mut stream, first) => {
@@ -53,7 +58,7 @@ impl Arriving {
             };
         }
         let credentials = credentials.ok_or(HandshakeError::Encrypted)?;
-        let (stream, certificate) = credentials.accept(opening).await?;
+        let (stream, certificate) = turns.run(credentials.accept(opening), Result::is_ok).await?;
         Ok(Open::Peer(stream, Bytes::new(), Some(certificate)))
     }
 }

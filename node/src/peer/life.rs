@@ -145,14 +145,17 @@ pub(super) async fn accepted(
 ) -> Result<(), HandshakeError> {
     let from = from.to_canonical();
     let is_known = shared.table().known.has_address(from);
-    let mut place = shared.door.enter(is_known);
+    let mut place = shared.door.enter(from, is_known);
+    let turns = place.turns.clone();
     let welcome = async {
         let (stream, first, certificate) = match arriving
-            .open(shared.local.credentials.as_ref())
+            .open(shared.local.credentials.as_ref(), &turns)
             .await?
         {
             Open::Peer(stream, first, certificate) => (stream, first, certificate),
-            Open::ForIssuer(opening) => return issue(&shared, opening, from).await.map(|()| None),
+            Open::ForIssuer(opening) => {
+                return turns.run(issue(&shared, opening, from), |_| false).await.map(|()| None);
+            }
         };
         let (stream, caller) = shared.faults.from_unknown(stream);
         let judge = |hello| judge(&shared, hello, certificate.as_ref());

@@ -20,6 +20,7 @@ mod frame;
 mod gone;
 mod handshake;
 mod handshake_limits;
+mod handshake_rate;
 mod known;
 mod life;
 mod link;

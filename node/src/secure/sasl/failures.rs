@@ -76,7 +76,7 @@ impl FailedLogins {
 }
 
 /// A client with IPv6 usually has a whole /64, and so 2^64 addresses. They count as one.
-fn network(address: IpAddr) -> IpAddr {
+pub(crate) fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address => address,

@@ -22,6 +22,7 @@ use kraft_model::Secret;
 use kraft_sasl::Mechanism;
 
 pub use failures::FailedLogins;
+pub(crate) use failures::network;
 pub use session::{Answered, Logins, Session, SessionError};
 pub use tokens::{KeysError, Tokens};
 

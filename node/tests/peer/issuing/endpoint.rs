@@ -1,7 +1,10 @@
 //! The issuer's endpoint needs no certificate, so it is limited, and leads nowhere else.
 
+use std::io::{Read, Write};
+use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::{Duration, SystemTime};
 
+use bytes::Bytes;
 use kraft_node::issuing::{self, IssuingError, Token, join};
 use kraft_node::limits::{HANDSHAKES, ISSUER_REQUEST};
 use kraft_node::peer::{self, PREFACE, connect};
@@ -11,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::hosts::{Host, authority, first, key};
-use crate::support::DEADLINE;
+use crate::support::{DEADLINE, Node};
 
 /// A connection without a certificate to the token's issuer.
 async fn open(token: &Token, protocol: &'static [u8]) -> std::io::Result<Connection> {
@@ -71,6 +74,57 @@ async fn a_flood_of_open_requests_is_limited_and_keeps_no_node_from_joining() {
     }
     join(&token, &key()).await.expect("the oldest connection makes room");
     assert_eq!(until_closed(flood.remove(0), &[]).await, "");
+}
+
+/// Both ends of a connection.
+fn connection() -> (TcpStream, Connection) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port");
+    let dialled = TcpStream::connect(listener.local_addr().expect("bound")).expect("it listens");
+    (dialled, asynchronous(listener.accept().expect("a connection").0))
+}
+
+fn asynchronous(stream: TcpStream) -> Connection {
+    stream.set_nonblocking(true).expect("a socket");
+    tokio::net::TcpStream::from_std(stream).expect("a runtime").into()
+}
+
+/// A connection that the node takes for one from this address.
+fn connect_from(address: [u8; 4], node: &Node) -> TcpStream {
+    let (dialled, accepted) = connection();
+    node.links.accept(accepted, IpAddr::from(address), Bytes::new());
+    dialled
+}
+
+/// The first message of a TLS handshake. Repeating it costs an attacker nothing.
+async fn client_hello(client: &Client) -> Vec<u8> {
+    let ((dialled, mut accepted), mut hello) = (connection(), Vec::with_capacity(4096));
+    tokio::select! {
+        _ = client.secure("kraft", asynchronous(dialled)) => panic!("nobody answers"),
+        read = accepted.read_buf(&mut hello) => read.expect("the client begins"),
+    };
+    hello
+}
+
+#[tokio::test]
+async fn a_flood_of_tls_handshakes_neither_closes_nor_overtakes_that_of_another_address() {
+    for protocol in [peer::PROTOCOL, issuing::PROTOCOL] {
+        let (host, issuer) = first().await;
+        let authority = host.token(4, &issuer, SystemTime::now()).claims.authority;
+        let client =
+            |protocol| Client::new(Settings::pinned(authority, protocol)).expect("no files");
+        let hello = client_hello(&client(protocol)).await;
+        let joining = asynchronous(connect_from([10, 0, 0, 1], &issuer));
+        let mut flood: Vec<_> =
+            (0..2 * HANDSHAKES).map(|_| connect_from([10, 0, 0, 2], &issuer)).collect();
+        for stream in &mut flood {
+            stream.write_all(&hello).expect("it is open");
+            stream.set_nonblocking(true).expect("a socket");
+        }
+        client(issuing::PROTOCOL).secure("kraft", joining).await.expect("a handshake");
+        let is_answered = |mut stream: &TcpStream| matches!(stream.read(&mut [0]), Ok(1));
+        let answered = flood.iter().filter(|stream| is_answered(stream)).count();
+        assert!(answered < HANDSHAKES / 4, "{answered} handshakes of the flood came first");
+    }
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Prevents one client from taking all of a thread's time: each thread builds one large response at
 //! a time, and runs all its other tasks between two of them. Without this, 1,500 connections that
-//! each request all topics 64 times block the thread's partitions for many seconds.
+//! each request all topics 64 times block the thread's partitions for many seconds. The steps of TLS
+//! handshakes take turns in the same way.
 
 use std::sync::Arc;
 
@@ -12,11 +13,16 @@ thread_local! {
 }
 
 /// The right to build such a response now.
-pub(super) struct Making(OwnedMutexGuard<()>);
+pub struct Making(OwnedMutexGuard<()>);
 
 impl Making {
     pub async fn begin() -> Making {
-        Making(MAKING.with(Arc::clone).lock_owned().await)
+        Making::begin_in(MAKING.with(Arc::clone)).await
+    }
+
+    /// The same in another queue than that of the thread's clients.
+    pub async fn begin_in(queue: Arc<Mutex<()>>) -> Making {
+        Making(queue.lock_owned().await)
     }
 
     /// Lets all other tasks of the thread run before the next one starts.
