@@ -1,7 +1,8 @@
 //! Lines that wait for the writer, and their limits.
 //!
 //! Each principal has a budget for each event. So a flood of denied requests hides neither the lines of other
-//! principals nor the client's own changes.
+//! principals nor the client's own changes. A second budget over many periods keeps a lasting flood from pushing
+//! older lines out of the files.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,12 +18,27 @@ const BUDGETS: usize = 10_000;
 /// The memory for lines while the disk is slow or full.
 const BYTES: usize = 16 * 1024 * 1024;
 
-/// Bytes in a period. Any client can cause denials and logins, and must not push older lines out of the files
-/// within minutes. The other events need a permission, and one request can make 10,000 changes.
+/// The whole budgets that a principal can use before it gets only the [`refill`].
+const SAVED_BUDGETS: usize = 4;
+
+/// Bytes in a period. Any client can cause denials and logins. The other events need a permission, and one request
+/// can make 10,000 changes.
 fn budget(event: Event) -> usize {
     match event {
         Event::Login | Event::LoginFailed | Event::Denied | Event::Accessed => 64 * 1024,
         Event::Allowed | Event::AllowedDeletion | Event::Change => 4 * 1024 * 1024,
+    }
+}
+
+/// Bytes in a period in the long run. With all events together a principal needs more than a day to replace files
+/// of the default size.
+fn refill(event: Event) -> usize {
+    match event {
+        // All addresses share the first, and the operator has asked for the many lines of the second.
+        Event::LoginFailed | Event::Accessed => budget(event),
+        Event::Login | Event::Denied | Event::Allowed | Event::AllowedDeletion | Event::Change => {
+            8 * 1024
+        }
     }
 }
 
@@ -35,8 +51,17 @@ pub(super) struct Backlog {
 
 #[derive(Debug, Default)]
 struct Spent {
+    /// In this period.
     bytes: usize,
     omitted: u64,
+    /// The bytes of all periods that are not refilled yet.
+    owed: usize,
+}
+
+impl Spent {
+    fn is_over(&self, event: Event) -> bool {
+        self.bytes >= budget(event) || self.owed >= SAVED_BUDGETS * budget(event)
+    }
 }
 
 impl Backlog {
@@ -54,12 +79,13 @@ impl Backlog {
         let own = (Some(principal.clone()), event);
         let has_own = self.spent.len() < BUDGETS || self.spent.contains_key(&own);
         let spent = self.spent.entry(if has_own { own } else { (None, event) }).or_default();
-        if spent.bytes >= budget(event) || self.lines.len() >= BYTES {
+        if spent.is_over(event) || self.lines.len() >= BYTES {
             spent.omitted += 1;
             return false;
         }
         let line = line();
         spent.bytes += line.len();
+        spent.owed += line.len();
         self.lines += &line;
         true
     }
@@ -68,11 +94,14 @@ impl Backlog {
     pub fn take(&mut self, now: Instant) -> String {
         if now >= self.since + PERIOD {
             self.since = now;
-            for ((principal, event), spent) in std::mem::take(&mut self.spent) {
+            self.spent.retain(|(principal, event), spent| {
                 if spent.omitted > 0 {
-                    self.lines += &omitted(principal.as_ref(), event, spent.omitted);
+                    self.lines += &omitted(principal.as_ref(), *event, spent.omitted);
                 }
-            }
+                *spent =
+                    Spent { owed: spent.owed.saturating_sub(refill(*event)), ..Spent::default() };
+                spent.owed > 0
+            });
         }
         std::mem::take(&mut self.lines)
     }
@@ -103,6 +132,37 @@ mod tests {
         let count = backlog.take(start + PERIOD);
         assert!(count.contains(r#""principal":"User:eve","of":"denied","count":36}"#), "{count}");
         assert!(add(backlog, "eve", Event::Denied));
+    }
+
+    #[test]
+    fn a_flood_of_a_whole_day_does_not_replace_the_files() {
+        use Event::{Allowed, AllowedDeletion, Change, Denied, Login};
+        // Nine older files of the default size.
+        const FILES: usize = 9 * 64 * 1024 * 1024;
+        let (mut now, mut written) = (Instant::now(), 0);
+        let (backlog, end) = (&mut Backlog::new(now), now + Duration::from_secs(24 * 60 * 60));
+        while now < end {
+            for event in [Login, Denied, Allowed, AllowedDeletion, Change] {
+                while backlog.add(&Principal::user("eve"), event, || "x".repeat(8 * 1024)) {}
+            }
+            assert!(add(backlog, "ann", Change));
+            now += PERIOD;
+            written += backlog.take(now).len();
+            assert!(written < FILES, "{:?} before the end of the day", end - now);
+        }
+        assert!(add(backlog, "eve", Change), "each period has some lines");
+    }
+
+    #[test]
+    fn a_principal_is_forgotten_when_its_budget_is_refilled() {
+        let start = Instant::now();
+        let backlog = &mut Backlog::new(start);
+        while add(backlog, "eve", Event::Denied) {}
+        for period in 1..=8 {
+            assert_eq!(backlog.spent.len(), 1);
+            backlog.take(start + period * PERIOD);
+        }
+        assert!(backlog.spent.is_empty());
     }
 
     #[test]
