@@ -124,9 +124,9 @@ pub const MEMBER_CLIENT_ID: usize = 255;
 pub const WAITING_MEMORY: usize = 256 * 1024 * 1024;
 pub const WAITING_ITEM_BYTES: usize = 200;
 
-/// The connections of one address may take half of each of these budgets, and one connection a
-/// quarter, in which a frame of [`CLIENT_FRAME`] fits.
-pub const ADDRESS_SHARE: usize = 2;
+/// The connections of one user, or those of one address without a login, may take half of each of
+/// these budgets, and one connection a quarter, in which a frame of [`CLIENT_FRAME`] fits.
+pub const CLIENT_SHARE: usize = 2;
 pub const CONNECTION_SHARE: usize = 4;
 
 /// A request or response above the first size leaves a quarter of the budget to others, one above

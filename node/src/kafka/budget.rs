@@ -1,11 +1,11 @@
 //! Limits the memory for clients' requests: shared budgets that are counted without a lock.
 //!
 //! ```text
-//!   a node's ◀── an address's ◀── a connection's ◀── Taken
+//!   a node's ◀── a user's or an address's ◀── a connection's ◀── Taken
 //! ```
 //!
 //! A request takes its bytes from its connection's budget and from all budgets above it. So neither
-//! a connection nor all connections of an address can take everything. Large requests leave a part
+//! a connection nor all connections of a user can take everything. Large requests leave a part
 //! to small ones, which then never wait for them, as they would in the queue of a semaphore.
 
 use std::sync::Arc;

@@ -155,7 +155,7 @@ async fn room(context: &Context, expected: usize) -> Option<Taken> {
     }
     let answers = &context.memory.answers;
     // A larger response reserves the rest when it is built, which each thread does for one response
-    // at a time. If it waited for all of it now, it would wait until no other client of its address
+    // at a time. If it waited for all of it now, it would wait until no other client of its share
     // has any memory.
     let expected = expected.min(answers.most() / 4);
     let room = answers.try_take(expected);

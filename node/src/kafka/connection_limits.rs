@@ -10,7 +10,7 @@ use crate::limits;
 
 #[derive(Clone, Debug)]
 pub struct ConnectionLimits {
-    /// The node's budget, or that of the connection's address.
+    /// The node's budget, or that of the connection's user or address.
     pub memory: Memory,
     /// When the client last started a request.
     pub last_request: Arc<Moment>,

@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use kraft_model::access::Principal;
 use tokio::task::AbortHandle;
 
 use super::memory::Memory;
@@ -37,7 +38,8 @@ struct Table {
     next: u64,
     unidentified: BTreeMap<u64, Open>,
     clients: HashMap<u64, Open>,
-    addresses: HashMap<IpAddr, Address>,
+    addresses: HashMap<IpAddr, Share>,
+    users: BTreeMap<Principal, Share>,
     /// Until then no client can be closed for a new one: none at all (`None`), or none of an
     /// address.
     busy_until: HashMap<Option<IpAddr>, Instant>,
@@ -46,15 +48,35 @@ struct Table {
 #[derive(Debug)]
 struct Open {
     ip: IpAddr,
+    /// After a login.
+    user: Option<Principal>,
     /// Ends the connection's task.
     task: Option<AbortHandle>,
     last_request: Arc<Moment>,
 }
 
+/// The connections of an address or of a user, and their part of the node's memory.
 #[derive(Debug)]
-struct Address {
+struct Share {
     clients: usize,
     memory: Memory,
+}
+
+impl Share {
+    fn of(node: &Memory) -> Share {
+        Share { clients: 0, memory: node.share() }
+    }
+
+    fn join(&mut self) -> Memory {
+        self.clients += 1;
+        self.memory.clone()
+    }
+
+    /// Returns whether this was the last client.
+    fn leave(&mut self) -> bool {
+        self.clients -= 1;
+        self.clients == 0
+    }
 }
 
 impl Default for Connections {
@@ -109,9 +131,10 @@ impl Connections {
         };
         table.next += 1;
         let (id, last_request) = (table.next, Arc::new(Moment::default()));
-        table
-            .unidentified
-            .insert(id, Open { ip, task: None, last_request: Arc::clone(&last_request) });
+        table.unidentified.insert(
+            id,
+            Open { ip, user: None, task: None, last_request: Arc::clone(&last_request) },
+        );
         drop(table);
         end(gone);
         ConnectionSlot { connections: self.clone(), id, ip, last_request }
@@ -165,11 +188,13 @@ impl Table {
 
     fn forget(&mut self, id: u64) -> Option<Open> {
         let open = self.clients.remove(&id)?;
-        if let Some(address) = self.addresses.get_mut(&open.ip) {
-            address.clients -= 1;
-            if address.clients == 0 {
-                self.addresses.remove(&open.ip);
-            }
+        if self.addresses.get_mut(&open.ip).is_some_and(Share::leave) {
+            self.addresses.remove(&open.ip);
+        }
+        if let Some(user) = &open.user
+            && self.users.get_mut(user).is_some_and(Share::leave)
+        {
+            self.users.remove(user);
         }
         Some(open)
     }
@@ -201,14 +226,19 @@ impl ConnectionSlot {
         } else {
             None
         };
-        let address = table.addresses.entry(self.ip);
-        let address = address.or_insert_with(|| Address { clients: 0, memory: node.of_address() });
-        address.clients += 1;
-        let memory = address.memory.clone();
+        let memory = table.addresses.entry(self.ip).or_insert_with(|| Share::of(node)).join();
         table.clients.insert(self.id, open);
         drop(table);
         end(gone);
         Some(memory)
+    }
+
+    /// Counts the client as this user's, once, and returns the user's part of the `node`'s memory.
+    /// `None` if the connection was closed for a new one.
+    pub fn for_user(&self, user: &Principal, node: &Memory) -> Option<Memory> {
+        let mut table = self.connections.table();
+        table.clients.get_mut(&self.id)?.user = Some(user.clone());
+        Some(table.users.entry(user.clone()).or_insert_with(|| Share::of(node)).join())
     }
 }
 
@@ -250,5 +280,21 @@ mod tests {
         assert_eq!(most(&[]), (limits::CONNECTIONS, limits::CONNECTIONS_PER_IP));
         assert_eq!(most(&[("max.connections", "30")]), (30, 30));
         assert_eq!(most(&[("max.connections.per.ip", "5")]), (limits::CONNECTIONS, 5));
+    }
+
+    #[test]
+    fn a_user_has_one_share_at_all_addresses_until_its_last_connection_ends() {
+        let (connections, node) = (Connections::default(), Memory::default());
+        let [(first, here), (second, there)] = [1, 2].map(|host| {
+            let place = connections.open(IpAddr::from([10, 0, 0, host]));
+            place.for_client(&node).expect("there is room");
+            let memory = place.for_user(&Principal::user("ann"), &node).expect("it is open");
+            (place, memory)
+        });
+        assert!(Arc::ptr_eq(&here.requests, &there.requests));
+        drop(first);
+        assert_eq!(connections.table().users.len(), 1);
+        drop(second);
+        assert!(connections.table().users.is_empty());
     }
 }

@@ -110,7 +110,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             tracing::debug!(listener = %name, %address, "this broker cannot serve clients yet");
             return;
         }
-        let limits = ConnectionLimits {
+        let mut limits = ConnectionLimits {
             memory,
             last_request: Arc::clone(&place.last_request),
             ..self.limits.clone()
@@ -148,6 +148,13 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
                 }
             }
         };
+        // Users behind one address must not take each other's memory.
+        if origin.principal != Principal::anonymous() {
+            let Some(memory) = place.for_user(&origin.principal, &self.limits.memory) else {
+                return;
+            };
+            limits.memory = memory;
+        }
         let served = serve(stream, received, origin, backend, limits);
         match served.await {
             Ok(()) => {}

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::budget::{Budget, Taken};
 use crate::limits::{
-    ADDRESS_SHARE, ANSWER_MEMORY, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
+    ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
     REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
 };
 
-/// The budgets of a node, of an address, or of a connection.
+/// The budgets of a node, of a user or an address, or of a connection.
 #[derive(Clone, Debug)]
 pub struct Memory {
     pub requests: Arc<Budget>,
@@ -40,14 +40,14 @@ impl Memory {
         }
     }
 
-    /// The part of a node's budgets for all connections of one address.
-    pub fn of_address(&self) -> Memory {
-        self.part(ADDRESS_SHARE, true)
+    /// The part of a node's budgets for all connections of one user, or for those of one address without a login.
+    pub fn share(&self) -> Memory {
+        self.part(CLIENT_SHARE, true)
     }
 
-    /// The part of an address's budgets for one connection.
+    /// The part of such a share for one connection.
     pub fn of_connection(&self) -> Memory {
-        self.part(CONNECTION_SHARE / ADDRESS_SHARE, false)
+        self.part(CONNECTION_SHARE / CLIENT_SHARE, false)
     }
 
     fn part(&self, share: usize, is_shared: bool) -> Memory {

@@ -22,6 +22,7 @@ use tokio::net::TcpStream;
 
 use crate::client::{encoded, framed, run};
 use crate::fake::{FakeBackend, LISTENER};
+use crate::memory::{MIB, stage};
 use crate::samples::{Sample, string};
 
 const SCRAM: ScramMechanism = ScramMechanism::Sha256;
@@ -46,6 +47,14 @@ pub fn listen(backend: &FakeBackend, session: Option<Duration>) -> SocketAddr {
 }
 
 pub fn listen_with(backend: &FakeBackend, settings: SaslSettings) -> SocketAddr {
+    listen_within(backend, settings, ConnectionLimits::default())
+}
+
+fn listen_within(
+    backend: &FakeBackend,
+    settings: SaslSettings,
+    limits: ConnectionLimits,
+) -> SocketAddr {
     let failures = FailedLogins::new(Duration::ZERO);
     let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
     let address = socket.local_addr().expect("a bound socket");
@@ -57,7 +66,7 @@ pub fn listen_with(backend: &FakeBackend, settings: SaslSettings) -> SocketAddr 
         on_peer: |_, _| unreachable!("there are no peers"),
         connections: Connections::default(),
         faults: Faults::default(),
-        limits: ConnectionLimits::default(),
+        limits,
     };
     tokio::task::spawn_local(async move { listener.run(socket).await.expect("it listens") });
     address
@@ -238,5 +247,38 @@ fn a_removed_user_is_not_served_any_more() {
         assert!(client.is_served().await);
         backend.edit(|image| drop(image.users.remove(&("ann".to_owned(), SCRAM))));
         assert!(!client.is_served().await);
+    });
+}
+
+#[test]
+fn a_user_does_not_use_up_the_memory_of_another_one_at_its_address() {
+    run(async {
+        let (backend, limits) = stage(2 * MIB, 2 * MIB);
+        let plain_users =
+            ["ann", "eve"].map(|user| (user.to_owned(), Secret::new("pencil"))).into();
+        let settings =
+            SaslSettings { mechanisms: vec![Mechanism::Plain], plain_users, ..Default::default() };
+        let address = listen_within(&backend, settings, limits.clone());
+        // Each connection holds 128 KiB for a request that never ends: 1.5 MiB for a user.
+        let mut open = Vec::new();
+        let mut upload = async |user| {
+            for _ in 0..12 {
+                let mut client = Client::connect(address).await;
+                assert_eq!(client.plain(user, "pencil").await, 0);
+                let request = framed(&[0; MIB / 8]);
+                client.0.write_all(&request[..request.len() - 1]).await.expect("it reads");
+                open.push(client);
+            }
+        };
+        let requests = &limits.memory.requests;
+        upload("eve").await;
+        while limits.memory.taken() < 3 * MIB / 2 {
+            tokio::task::yield_now().await;
+        }
+        assert!(requests.free() >= MIB, "a user gets half, and then needs the reserve");
+        upload("ann").await;
+        while requests.free() >= MIB {
+            tokio::task::yield_now().await;
+        }
     });
 }
