@@ -24,6 +24,7 @@ pub mod metrics;
 pub mod peer;
 pub mod quota;
 pub mod rarely;
+mod reload;
 pub mod restore;
 mod samples;
 pub mod secure;

@@ -4,16 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use kraft_tls::{Facts, Server};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use crate::config::NodeConfig;
 use crate::issuing::{Issuer, IssuingError, Renewal, Signer};
 use crate::metrics::Metrics;
 use crate::peer::{Credentials, Links};
+use crate::reload::Looks;
 
-/// How often the files are looked at.
-const LOOK: Duration = Duration::from_secs(10);
 /// The rest of a certificate's life in which each day has a warning.
 const SOON: Duration = Duration::from_secs(14 * 24 * 60 * 60);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -57,6 +56,7 @@ pub fn start_issuing(config: &NodeConfig, links: &Links) -> Result<(), IssuingEr
 /// Runs as long as the node. `place` is the listener's name, or `peers`.
 pub async fn follow(place: String, holder: Holder, metrics: Arc<Metrics>) {
     let mut warned: Option<Instant> = None;
+    let mut looks = Looks::new();
     loop {
         if let Some(facts) = holder.certificate() {
             metrics.certificate(&place, facts.ends);
@@ -73,7 +73,7 @@ pub async fn follow(place: String, holder: Holder, metrics: Arc<Metrics>) {
                 warned = Some(Instant::now());
             }
         }
-        sleep(LOOK).await;
+        looks.next().await;
         match holder.reload() {
             Ok(false) => {}
             Ok(true) => {

@@ -1,7 +1,7 @@
 //! A node's process from start to end: when it must stop, and in which order.
 
 use std::future::pending;
-use std::io;
+use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -19,6 +19,7 @@ use crate::actor::post;
 use crate::config::NodeConfig;
 use crate::descriptors::Descriptors;
 use crate::metrics::OnReady;
+use crate::reload;
 use crate::storage::ensure_free_space;
 
 /// Threads for blocking disk operations, in addition to the arbiters. They end when idle.
@@ -36,6 +37,7 @@ pub fn run(config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
                 .expect("a runtime of one thread can be built")
         });
         system.block_on(async {
+            reload_at_hangup().map_err(NodeError::Runtime)?;
             let orders = follow_signals().map_err(NodeError::Runtime)?;
             live(config, descriptors, threads, on_ready, orders).await
         })
@@ -121,6 +123,22 @@ fn take_directories(config: &NodeConfig) -> Result<Identity, IdentityError> {
         "kraft node starts"
     );
     Ok(identity)
+}
+
+/// SIGHUP makes a server read its files again. At a terminal it means that the terminal is closed, and there it still
+/// ends the process: otherwise the node would keep its ports and directories where nobody sees it.
+fn reload_at_hangup() -> io::Result<()> {
+    if io::stdin().is_terminal() || io::stdout().is_terminal() || io::stderr().is_terminal() {
+        return Ok(());
+    }
+    let mut hangup = signal(SignalKind::hangup())?;
+    actix_rt::spawn(async move {
+        while hangup.recv().await.is_some() {
+            info!("received SIGHUP: looking for new certificates and keys");
+            reload::order();
+        }
+    });
+    Ok(())
 }
 
 /// Sends an order to stop for each SIGTERM, and for each SIGINT from a terminal.

@@ -2,10 +2,15 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
+use kraft_tests::binary::binary;
 use kraft_tests::eventually;
 use kraft_tests::local::{Local, shared};
+use rustix::process::{Pid, Signal, kill_process};
 
 /// All logs of the nodes.
 fn logs(local: &Local) -> String {
@@ -116,4 +121,57 @@ fn a_listener_without_encryption_says_so_to_a_client_with_it() {
     eventually("the broker says what is wrong", || {
         logs(local).contains("security.protocol=PLAINTEXT").then_some(())
     });
+}
+
+#[test]
+fn sighup_makes_a_node_read_its_certificates_and_keys_at_once() {
+    let files = Local::empty();
+    let keys = files.dir.path().join("keys.json");
+    let write_keys = |x: &str| {
+        let key = serde_json::json!({"kty": "EC", "crv": "P-384", "x": x, "y": x});
+        fs::write(&keys, format!(r#"{{"keys": [{key}]}}"#)).expect("the directory is writable");
+    };
+    write_keys("AAAA");
+    let url = format!("--set=sasl.oauthbearer.jwks.endpoint.url=file:{}", keys.display());
+    let mechanisms = "--set=sasl.enabled.mechanisms=OAUTHBEARER";
+    let local = Local::up(&["--secure", "--combined", "1", mechanisms, &url]);
+    let pid = local.json(&["status"])["nodes"][0]["pid"].as_i64().expect("it runs");
+
+    write_keys("BBBB");
+    for name in ["node-1.pem", "node-1-peer.pem"] {
+        let path = local.cluster_dir().join("secure").join(name);
+        let text = fs::read_to_string(&path).expect("it is there");
+        fs::write(path, text + "\n").expect("the directory is writable");
+    }
+    let sent = Instant::now();
+    kill_process(Pid::from_raw(pid as i32).expect("a pid"), Signal::HUP).expect("it runs");
+    eventually("both listeners, the links and the tokens have the new files", || {
+        let log = logs(&local);
+        let renewed = log.matches("new connections get the renewed certificate").count();
+        (renewed == 3 && log.contains("tokens are checked with new keys")).then_some(())
+    });
+    assert!(sent.elapsed() < Duration::from_secs(5), "this was the look after 10 seconds");
+    assert_eq!(local.json(&["status"])["nodes"][0]["pid"], pid);
+}
+
+#[test]
+fn sighup_ends_a_node_at_a_terminal() {
+    let local = Local::up(&["--combined", "1"]);
+    local.run(&["down", "--force"]);
+    let (log, terminal) = (local.dir.path().join("log"), fs::File::open("/dev/ptmx"));
+    // Under nohup the node would inherit that the signal is ignored.
+    let mut node = Command::new("env");
+    node.arg("--default-signal=HUP").arg(binary()).args(["node", "--config"]);
+    node.arg(local.cluster_dir().join("node-1/node.properties"));
+    node.stdin(terminal.expect("a pseudoterminal")).stdout(Stdio::null());
+    node.stderr(fs::File::create(&log).expect("the directory is writable"));
+    let mut node = node.spawn().expect("kraft starts");
+    eventually("the node has its handlers of signals", || {
+        fs::read_to_string(&log).ok()?.contains("kraft node starts").then_some(())
+    });
+    // The second signal ends a node that has survived the first.
+    for signal in [Signal::HUP, Signal::TERM] {
+        kill_process(Pid::from_child(&node), signal).expect("it is ours");
+    }
+    assert_eq!(node.wait().expect("it ends").signal(), Some(Signal::HUP.as_raw()));
 }

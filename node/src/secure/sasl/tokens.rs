@@ -2,15 +2,12 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::Duration;
 
 use kraft_sasl::oauth::{self, Bearer, KeySet, TokenError, TokenRules};
 use tracing::{error, info};
 
 use crate::clock::now_ms;
-
-/// How often the file is read.
-const LOOK: Duration = Duration::from_secs(10);
+use crate::reload::Looks;
 
 #[derive(Debug)]
 pub struct Tokens {
@@ -46,9 +43,9 @@ impl Tokens {
 
     /// Reads the file again and again, as long as the node runs.
     pub async fn follow(self: Arc<Self>) {
-        let mut reported = None;
+        let (mut looks, mut reported) = (Looks::new(), None);
         loop {
-            tokio::time::sleep(LOOK).await;
+            looks.next().await;
             let tokens = Arc::clone(&self);
             let loaded = kraft_platform::spawn_blocking(move || tokens.load()).await;
             let loaded = loaded.unwrap_or(Ok(false));
