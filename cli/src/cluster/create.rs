@@ -270,6 +270,20 @@ mod tests {
     }
 
     #[test]
+    fn a_key_may_be_for_a_listener_that_only_some_nodes_have() {
+        let make = |listener: &str| {
+            let dir = tempfile::tempdir().expect("a temporary directory can be made");
+            let set = [(format!("listener.name.{listener}.ssl.client.auth"), "none".to_owned())];
+            let shape = Shape::Separate { controllers: 1, brokers: 1 };
+            create(dir.path(), NewCluster { secure: true, ..new(shape, &set) })
+        };
+        make("sasl_ssl").expect("the broker has it");
+        make("controller").expect("the controller has it");
+        let failure = make("sasl").expect_err("no node has it").to_string();
+        assert!(failure.contains("there is no listener 'sasl'"), "{failure}");
+    }
+
+    #[test]
     fn a_combined_node_is_both() {
         let dir = tempfile::tempdir().expect("a temporary directory can be made");
         let cluster = make(dir.path(), Shape::Combined(1)).expect("the directory is empty");

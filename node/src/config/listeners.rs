@@ -34,6 +34,12 @@ pub(super) fn read(reader: &mut Reader, roles: Roles) -> Listeners {
     let protocols = protocols(reader, &controllers);
     let bound = parsed(reader, "listeners", &protocols);
     check_names(reader, roles, &bound, &controllers);
+    // Nodes of both roles may get the same keys. A controller does not know the brokers' listeners, and has no use for
+    // such keys at its own, so it only warns.
+    if roles.broker {
+        let names = || bound.iter().map(|at| &at.listener).chain(&controllers);
+        reader.check_listeners(|name| names().any(|it| it.eq_ignore_ascii_case(name)));
+    }
     let peer_tls = tls::of_peers(reader);
     let is_of_peers = |name: &str| controllers.iter().any(|it| it == name);
     let tls = tls::of_listeners(reader, &bound, is_of_peers, peer_tls.is_some());

@@ -78,7 +78,6 @@ pub(super) fn of_listeners(
     is_of_peers: impl Fn(&str) -> bool,
     has_peer_tls: bool,
 ) -> BTreeMap<String, ListenerTls> {
-    reader.check_listeners(|name| bound.iter().any(|at| at.listener.eq_ignore_ascii_case(name)));
     let mut all = BTreeMap::new();
     for Endpoint { listener, protocol, .. } in bound {
         let has_login = *protocol == SecurityProtocol::SaslSsl;
