@@ -6,14 +6,12 @@ use std::sync::Arc;
 
 use kraft_platform::Connection;
 use rustls::ClientConfig;
-use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::certificate::Facts;
 use crate::live::Live;
-use crate::pinned::Pinned;
 use crate::server::Accepted;
 use crate::settings::{Invalid, Settings};
 use crate::store::Identity;
@@ -63,7 +61,7 @@ impl Client {
 
 fn config(settings: &Settings, identity: Option<Identity>) -> Result<ClientConfig, Invalid> {
     let provider = trust::provider(settings)?;
-    let verifier = verifier(settings, provider.clone())?;
+    let verifier = Arc::new(verifier(settings, &provider)?);
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&trust::versions(settings))
         .map_err(|_| Invalid::new("ssl.cipher.suites", "no suite fits to ssl.enabled.protocols"))?;
@@ -80,21 +78,15 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ClientConfi
     Ok(config)
 }
 
-fn verifier(
-    settings: &Settings,
-    provider: Arc<CryptoProvider>,
-) -> Result<Arc<dyn ServerCertVerifier>, Invalid> {
+fn verifier(settings: &Settings, provider: &CryptoProvider) -> Result<OfServers, Invalid> {
     if let Some(authority) = settings.pinned {
-        return Ok(Arc::new(Pinned { authority, provider }));
+        return Ok(OfServers::pinned(authority, provider));
     }
     let trusted = settings.trusted()?;
     let authorities = match &trusted {
         Some(trusted) => trust::roots(trusted.clone()),
         None => trust::roots_of_system(),
     };
-    let known = trusted.unwrap_or_default();
-    let verifier = authorities
-        .and_then(|it| OfServers::new(known, it, provider, settings.any_name))
-        .map_err(|why| Invalid::new("ssl.truststore.location", why))?;
-    Ok(Arc::new(verifier))
+    let authorities = authorities.map_err(|why| Invalid::new("ssl.truststore.location", why))?;
+    Ok(OfServers::new(trusted.unwrap_or_default(), authorities, provider, settings.any_name))
 }

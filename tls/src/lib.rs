@@ -13,7 +13,6 @@ mod client;
 pub mod issue;
 mod key;
 mod live;
-mod pinned;
 mod server;
 mod settings;
 mod store;

@@ -6,17 +6,20 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{
-    WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor, verify_server_name,
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
 };
-use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
+    SignatureScheme,
+};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::certificate::{Facts, facts};
+use crate::certificate::{Facts, Fingerprint, facts, fingerprint};
 use crate::store::pem_certificates;
 use crate::trust;
 
@@ -76,23 +79,39 @@ fn serves(certificate: &CertificateDer<'_>, role: Role) -> bool {
 /// Checks the certificates of servers.
 #[derive(Debug)]
 pub struct OfServers {
-    known: Known,
-    authorities: Arc<RootCertStore>,
-    inner: Arc<WebPkiServerVerifier>,
-    /// Whether the certificate may be for another host.
-    any_name: bool,
+    trusted: Trusted,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+#[derive(Debug)]
+enum Trusted {
+    Store {
+        known: Known,
+        authorities: Arc<RootCertStore>,
+        /// Whether the certificate may be for another host.
+        any_name: bool,
+    },
+    /// An authority of which the client has only the hash. The server sends it after its own certificate.
+    Pinned(Fingerprint),
 }
 
 impl OfServers {
     pub fn new(
         known: Vec<CertificateDer<'static>>,
         authorities: Arc<RootCertStore>,
-        provider: Arc<CryptoProvider>,
+        provider: &CryptoProvider,
         any_name: bool,
-    ) -> Result<OfServers, String> {
-        let inner = WebPkiServerVerifier::builder_with_provider(authorities.clone(), provider);
-        let inner = inner.build().map_err(|error| error.to_string())?;
-        Ok(OfServers { known: Known(known), authorities, inner, any_name })
+    ) -> OfServers {
+        let trusted = Trusted::Store { known: Known(known), authorities, any_name };
+        OfServers { trusted, algorithms: provider.signature_verification_algorithms }
+    }
+
+    /// Accepts the certificates of this authority, for any host.
+    pub fn pinned(authority: Fingerprint, provider: &CryptoProvider) -> OfServers {
+        OfServers {
+            trusted: Trusted::Pinned(authority),
+            algorithms: provider.signature_verification_algorithms,
+        }
     }
 }
 
@@ -105,18 +124,28 @@ impl ServerCertVerifier for OfServers {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let certificate = ParsedCertificate::try_from(end_entity)?;
-        if !self.known.has_valid(end_entity, now, Role::Server) {
-            verify_server_cert_signed_by_trust_anchor(
-                &certificate,
-                &self.authorities,
-                intermediates,
-                now,
-                trust::ring().signature_verification_algorithms.all,
-            )?;
-        }
-        if !self.any_name {
-            verify_server_name(&certificate, name)?;
+        match &self.trusted {
+            Trusted::Store { known, authorities, any_name } => {
+                let certificate = ParsedCertificate::try_from(end_entity)?;
+                if !known.has_valid(end_entity, now, Role::Server) {
+                    verify_server_cert_signed_by_trust_anchor(
+                        &certificate,
+                        authorities,
+                        intermediates,
+                        now,
+                        self.algorithms.all,
+                    )?;
+                }
+                if !any_name {
+                    verify_server_name(&certificate, name)?;
+                }
+            }
+            Trusted::Pinned(hash) => {
+                let authority = intermediates.iter().find(|it| fingerprint(it) == *hash);
+                let authority = authority.ok_or(CertificateError::UnknownIssuer)?;
+                // The authority's certificate is public, so it proves nothing that the server has sent it.
+                check_chain(end_entity, &[], vec![authority.clone().into_owned()])?;
+            }
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -127,7 +156,7 @@ impl ServerCertVerifier for OfServers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.inner.verify_tls12_signature(message, certificate, signature)
+        verify_tls12_signature(message, certificate, signature, &self.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -136,11 +165,11 @@ impl ServerCertVerifier for OfServers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.inner.verify_tls13_signature(message, certificate, signature)
+        verify_tls13_signature(message, certificate, signature, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.inner.supported_verify_schemes()
+        self.algorithms.supported_schemes()
     }
 }
 
