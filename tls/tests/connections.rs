@@ -228,6 +228,18 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
 }
 
 #[test]
+fn a_file_that_is_replaced_by_one_of_the_same_time_and_size_is_read_again() {
+    let files = Files::new();
+    let (path, copy) = (files.path("server.pem"), files.path("copy.pem"));
+    let server = Server::new(settings(&[("ssl.keystore.location", &path)])).expect("a server");
+    let time = std::fs::metadata(&path).and_then(|it| it.modified()).expect("it has a time");
+    std::fs::copy(&path, &copy).expect("the directory is writable");
+    std::fs::File::open(&copy).and_then(|it| it.set_modified(time)).expect("it is ours");
+    std::fs::rename(copy, path).expect("the directory is writable");
+    assert_eq!(server.reload(), Ok(true));
+}
+
+#[test]
 fn an_error_names_the_key_and_the_solution() {
     let files = Files::new();
     let error =
