@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use kraft_model::{ClusterId, NodeId};
@@ -70,8 +71,7 @@ impl Credentials {
         if self.0.plain.as_ref().zip(peer).is_some_and(|(plain, peer)| lock(plain).remove(&peer)) {
             return Ok(stream);
         }
-        // The certificate counts, not the host's name. By this one a session is found that can be resumed.
-        let name = peer.map_or_else(|| "kraft".to_owned(), |peer| format!("node-{peer}"));
+        let name = session_name(stream.peer_addr()?);
         let secured = self.0.client.secure(&name, stream).await;
         if let (Err(_), Some(plain), Some(peer)) = (&secured, &self.0.plain, peer) {
             lock(plain).insert(peer);
@@ -88,6 +88,13 @@ impl Credentials {
     pub(super) async fn accept(&self, opening: Opening) -> io::Result<(Connection, Certificate)> {
         identified(opening.accept(&self.0.server).await?)
     }
+}
+
+/// The certificate counts, not the host's name. By this one a session is found that can be resumed. It does not contain the
+/// node's id, so that a link resumes the session in which a bootstrap server was asked for that id.
+fn session_name(address: SocketAddr) -> String {
+    let host = address.ip().to_string().replace(['.', ':'], "-");
+    format!("kraft-{host}-{}", address.port())
 }
 
 fn lock(plain: &Mutex<BTreeSet<NodeId>>) -> MutexGuard<'_, BTreeSet<NodeId>> {

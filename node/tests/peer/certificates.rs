@@ -1,12 +1,14 @@
 //! Nodes with certificates.
 
-use kraft_model::ClusterId;
+use bytes::BytesMut;
+use kraft_model::{ClusterId, NodeId};
 use kraft_node::config::{PeerTls, Roles};
-use kraft_node::peer::{Credentials, LinkEvent, LocalPeer};
+use kraft_node::peer::{Credentials, LinkEvent, LocalPeer, identify};
 use kraft_tls::issue::Authority;
 use tempfile::TempDir;
+use tokio::io::AsyncReadExt;
 
-use crate::support::{Node, anybody, local, quick, start, start_as};
+use crate::support::{Node, anybody, bind, local, quick, start, start_as};
 
 /// The authority of a cluster, with the files of its nodes.
 struct Nodes {
@@ -59,6 +61,28 @@ async fn a_certificate_proves_an_identity_whose_endpoint_is_unknown() {
     let (mut left, mut right) = (nodes.start(1, 1).await, nodes.start(2, 2).await);
     left.dial(&right);
     assert!(is_proved(&mut left).await && is_proved(&mut right).await);
+}
+
+/// A resumed session needs no signatures, which are most of the time of `kraft up --secure`.
+#[tokio::test]
+async fn a_link_resumes_the_session_in_which_its_peer_has_identified_itself() {
+    let nodes = Nodes::new();
+    let (mut left, right) = (nodes.start(1, 1).await, nodes.start(2, 2).await);
+    let (listener, (host, port)) = bind().await;
+    let size_of_client_hello = async || {
+        let (mut stream, from) = listener.accept().await.expect("a connection");
+        let mut first = BytesMut::with_capacity(4096);
+        let size = stream.read_buf(&mut first).await.expect("the client begins");
+        right.links.accept(stream, from.ip(), first.freeze());
+        size
+    };
+    let asking = identify((&host, port), left.links.local().credentials.as_ref());
+    let (hello, first) = tokio::join!(asking, size_of_client_hello());
+    assert_eq!(hello.expect("an answer").node, NodeId(2));
+    left.links.ensure(NodeId(2), (host, port));
+    let second = size_of_client_hello().await;
+    assert!(second > first + 300, "{second} bytes after {first} contain no ticket");
+    assert!(is_proved(&mut left).await);
 }
 
 #[tokio::test]
