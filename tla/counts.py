@@ -30,7 +30,7 @@ START = tlc.TLA / "MCReplication-no-step.cfg"
 
 def rust(constants, *options):
     """What the example prints and its CPU-seconds."""
-    program = tlc.example("count", "release")
+    program = tlc.example("count", "release" if "--check" in options else "dev")
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run([program, "replica", *[f"{name}={value}" for name, value in constants.items()], *options],
                           text=True, stdout=subprocess.PIPE, check=True)

@@ -24,6 +24,7 @@ mod memo;
 pub mod migration;
 #[cfg(test)]
 mod negative_control;
+mod observed;
 mod outcome;
 mod progress;
 pub mod quorum;

@@ -29,7 +29,7 @@ pub(super) fn step(model: &ClusterModel, before: &State, action: Action, after: 
     if before.quorum.pending != after.quorum.pending {
         let _ = write!(text, "\nnot committed: {}", pending(after));
     }
-    if before.history.acknowledged != after.history.acknowledged {
+    if before.history.observed.acknowledged != after.history.observed.acknowledged {
         text.push_str("\nthe client receives an acknowledgement");
     }
     for violation in [after.history.metadata, after.history.violation].into_iter().flatten() {

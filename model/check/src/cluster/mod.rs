@@ -49,10 +49,11 @@ pub use state::{Budget, State};
 
 use stateright::{Model, Property};
 
+use crate::observed::{has_each_record_once, logs_agree};
 use crate::replica::{ACKNOWLEDGED, AGREE, COMPLETE, HIGH_WATERMARK, ONCE, SAME};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::metadata::{Effect, Event, Response};
-use kraft_model::{BrokerEpoch, ErrorCode, Offset};
+use kraft_model::{BrokerEpoch, ErrorCode};
 
 use quorum::{OPERATOR, alter_request};
 use state::{AlterMessage, BROKERS, Broker, LifecycleRequest, node};
@@ -78,15 +79,23 @@ impl Model for ClusterModel {
 
     fn properties(&self) -> Vec<Property<Self>> {
         let mut all = vec![
-            Property::always(ACKNOWLEDGED, |_, state: &State| acknowledged_is_electable(state)),
-            Property::always(COMPLETE, |_, state: &State| shown_is_electable(state)),
-            Property::always(SAME, |_, state: &State| consumers_agree(state)),
-            Property::always(AGREE, |_, state: &State| logs_agree(state)),
+            Property::always(ACKNOWLEDGED, |_, state: &State| {
+                electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
+            }),
+            Property::always(COMPLETE, |_, state: &State| {
+                electable(state).all(|broker| state.history.observed.shown_are_on(broker))
+            }),
+            Property::always(SAME, |_, state: &State| {
+                state.history.observed.agrees_with(&state.brokers)
+            }),
+            Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
             Property::always(METADATA, |_, state: &State| state.history.metadata.is_none()),
             Property::always(COUNTED, |_, state: &State| isr_is_counted(state)),
             Property::always(DECIDED, |_, state: &State| decisions_are_committed(state)),
             Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
-            Property::always(ONCE, |_, state: &State| producers_once(state)),
+            Property::always(ONCE, |_, state: &State| {
+                state.brokers.iter().filter_map(|it| it.disk.as_ref()).all(has_each_record_once)
+            }),
             Property::always(PREVIOUS_EPOCH, |_, state: &State| previous_epochs_are_current(state)),
             Property::always(NO_VIOLATION, |_, state: &State| state.history.violation.is_none()),
         ];
@@ -120,40 +129,6 @@ fn electable(state: &State) -> impl Iterator<Item = &Broker> {
         .map(|(_, broker)| broker)
 }
 
-fn acknowledged_is_electable(state: &State) -> bool {
-    let acknowledged = || {
-        let all = (0..).zip(&state.history.acknowledged);
-        all.filter_map(|(value, at)| at.map(|at| (value, Offset(i64::from(at)))))
-    };
-    acknowledged().next().is_none()
-        || electable(state).all(|broker| {
-            acknowledged().all(|(value, at)| {
-                invariant::ReplicaLog::record(broker, at)
-                    .is_some_and(|record| record.value == value)
-            })
-        })
-}
-
-fn shown_is_electable(state: &State) -> bool {
-    state.history.shown.is_empty()
-        || electable(state)
-            .all(|broker| invariant::has_acknowledged_records(broker, state.history.shown()))
-}
-
-fn consumers_agree(state: &State) -> bool {
-    state
-        .brokers
-        .iter()
-        .all(|broker| invariant::serves_the_same_records(&**broker, state.history.shown()))
-}
-
-fn logs_agree(state: &State) -> bool {
-    let [a, b, c] = &state.brokers;
-    [(a, b), (a, c), (b, c)]
-        .iter()
-        .all(|(one, other)| invariant::agree_below_high_watermark(&***one, &***other))
-}
-
 /// Checks the committed leader, if it has replayed its election.
 fn isr_is_counted(state: &State) -> bool {
     let partition = state.partition();
@@ -184,23 +159,16 @@ fn previous_epochs_are_current(state: &State) -> bool {
     })
 }
 
-fn producers_once(state: &State) -> bool {
-    state.brokers.iter().filter_map(|broker| broker.disk.as_ref()).all(|log| {
-        let sequences = log.records().iter().filter_map(|record| record.produced);
-        invariant::once_and_in_order(sequences.map(|(_, sequence)| i32::from(sequence)))
-    })
-}
-
 /// A condition that some state must meet.
 pub type Witness = (&'static str, fn(&ClusterModel, &State) -> bool);
 
 pub(super) const LATER_LEADER: Witness =
-    ("a later leader acknowledges", |_, state| acknowledged_after(state, 0));
+    ("a later leader acknowledges", |_, state| state.history.observed.has_record_of_later_leader());
 
 pub(super) const FAILOVER_COMMITS: Witness =
     ("after a controller failover a newly elected leader acknowledges", |model, it| {
         it.left.failovers < model.left.failovers && it.left.failovers == 0 && {
-            it.quorum.pending.is_empty() && acknowledged_after(it, 0)
+            it.quorum.pending.is_empty() && it.history.observed.has_record_of_later_leader()
         }
     });
 
@@ -275,10 +243,3 @@ pub(super) const SENT_AGAIN: Witness =
                 })
             })
     });
-
-fn acknowledged_after(state: &State, epoch: u8) -> bool {
-    let acknowledged = state.history.acknowledged.iter().flatten();
-    acknowledged
-        .filter_map(|&offset| state.history.shown.get(usize::from(offset)))
-        .any(|record| record.epoch > epoch)
-}

@@ -124,8 +124,9 @@ fn a_check_with_the_wrong_epoch_misses_a_lost_decision() {
 fn shown_is_somewhere(_: &ClusterModel, state: &State) -> bool {
     let mut electable = electable(state).peekable();
     electable.peek().is_none()
-        || electable
-            .any(|broker| invariant::has_acknowledged_records(broker, state.history.shown()))
+        || electable.any(|broker| {
+            invariant::has_acknowledged_records(broker, state.history.observed.shown())
+        })
 }
 
 #[test]

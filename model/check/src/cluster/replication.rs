@@ -182,11 +182,11 @@ impl ClusterModel {
         let broker = &brokers[index];
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
-        history.read(broker);
+        history.observed.read(&**broker);
         for effect in effects.iter() {
             match effect {
                 Effect::ProduceResponse { request, result: Ok(appended) } => {
-                    if let Some(slot) = history.acknowledged.get_mut(*request as usize) {
+                    if let Some(slot) = history.observed.acknowledged.get_mut(*request as usize) {
                         *slot = Some(appended.base.0 as u8);
                     }
                 }

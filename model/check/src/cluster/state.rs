@@ -4,8 +4,8 @@ use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
 use crate::Mutated;
+use crate::observed::Observed;
 use crate::shared::Shared;
-use kraft_model::inline::InlineVec;
 use kraft_model::invariant::replica::ReplicaLog;
 use kraft_model::log::Log;
 use kraft_model::metadata::{
@@ -16,9 +16,6 @@ use kraft_model::replica::{Replica, View};
 use kraft_model::{BrokerEpoch, ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
 pub const BROKERS: usize = 3;
-
-/// The largest number of records.
-pub const RECORDS: usize = 4;
 
 /// The one partition.
 pub const ID: TopicPartition = TopicPartition { topic: TopicId::drawn(0, 0), partition: 0 };
@@ -187,10 +184,7 @@ pub struct LateCopy {
 /// The acknowledged and the read records, and the violations so far.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct History {
-    /// The offset of each acknowledged record, by its value.
-    pub acknowledged: [Option<u8>; RECORDS],
-    /// The first record that a replica has returned to a consumer, by offset.
-    pub shown: InlineVec<SmallRecord, RECORDS>,
+    pub observed: Observed,
     /// Whether a leader's high watermark has fallen within its epoch.
     pub high_watermark_fell: bool,
     /// The first invariant that the committed metadata has violated.
@@ -289,20 +283,5 @@ impl ReplicaLog for Broker {
 
     fn record(&self, offset: Offset) -> Option<SmallRecord> {
         self.disk.as_ref()?.at(offset)
-    }
-}
-
-impl History {
-    /// Consumers read all records that the broker returns.
-    pub fn read(&mut self, broker: &Broker) {
-        let visible = broker.high_watermark();
-        while (self.shown.len() as i64) < visible.0 {
-            let Some(record) = broker.record(Offset(self.shown.len() as i64)) else { return };
-            self.shown.push(record);
-        }
-    }
-
-    pub fn shown(&self) -> impl Iterator<Item = (Offset, SmallRecord)> + '_ {
-        (0..).map(Offset).zip(self.shown.iter().copied())
     }
 }

@@ -282,10 +282,10 @@ impl ReplicaModel {
         let broker = &brokers[index];
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
-        history.read(broker);
+        history.observed.read(&**broker);
         for effect in effects.iter() {
             if let Effect::ProduceResponse { request, result: Ok(appended) } = effect
-                && let Some(slot) = history.acknowledged.get_mut(*request as usize)
+                && let Some(slot) = history.observed.acknowledged.get_mut(*request as usize)
             {
                 *slot = Some(appended.base.0 as u8);
             }

@@ -21,7 +21,7 @@ pub(super) fn step(before: &State, action: Action, after: &State) -> String {
     if was != now {
         let _ = write!(text, "\ncontroller: {was} -> {now}");
     }
-    if before.history.acknowledged != after.history.acknowledged {
+    if before.history.observed.acknowledged != after.history.observed.acknowledged {
         text.push_str("\nthe client receives an acknowledgement");
     }
     text

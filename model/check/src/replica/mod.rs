@@ -32,6 +32,7 @@ pub use state::{Budget, State};
 pub(crate) use describe::rule;
 use stateright::{Model, Property};
 
+use crate::observed::{has_each_record_once, logs_agree};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
@@ -61,16 +62,24 @@ impl Model for ReplicaModel {
 
     fn properties(&self) -> Vec<Property<Self>> {
         let mut all = vec![
-            Property::always(ACKNOWLEDGED, |_, state: &State| acknowledged_is_electable(state)),
-            Property::always(COMPLETE, |_, state: &State| shown_is_electable(state)),
-            Property::always(SAME, |_, state: &State| consumers_agree(state)),
-            Property::always(AGREE, |_, state: &State| logs_agree(state)),
+            Property::always(ACKNOWLEDGED, |_, state: &State| {
+                electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
+            }),
+            Property::always(COMPLETE, |_, state: &State| {
+                electable(state).all(|broker| state.history.observed.shown_are_on(broker))
+            }),
+            Property::always(SAME, |_, state: &State| {
+                state.history.observed.agrees_with(&state.brokers)
+            }),
+            Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
             Property::always(ACTIVE, |_, state: &State| {
                 invariant::isr_is_active(&state.controller.partition, &*state.controller)
             }),
             Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
             Property::always(TIMELY, |_, state: &State| !state.history.appended_late),
-            Property::always(ONCE, |_, state: &State| producers_once(state)),
+            Property::always(ONCE, |_, state: &State| {
+                state.brokers.iter().all(|it| has_each_record_once(&it.log))
+            }),
             Property::always(FOLLOW, |model: &Self, state: &State| {
                 model.left.resends == 0 || producers_follow_the_log(state)
             }),
@@ -105,45 +114,6 @@ fn electable(state: &State) -> impl Iterator<Item = &Broker> {
     brokers.map(|index| &*state.brokers[index]).filter(|broker| broker.is_up())
 }
 
-fn acknowledged_is_electable(state: &State) -> bool {
-    electable(state).all(|broker| {
-        (0..).zip(&state.history.acknowledged).all(|(value, acknowledged)| match acknowledged {
-            Some(offset) => broker
-                .log
-                .at(kraft_model::Offset(i64::from(*offset)))
-                .is_some_and(|record| record.value == value),
-            None => true,
-        })
-    })
-}
-
-fn shown_is_electable(state: &State) -> bool {
-    electable(state)
-        .all(|broker| invariant::has_acknowledged_records(broker, state.history.shown()))
-}
-
-fn consumers_agree(state: &State) -> bool {
-    state
-        .brokers
-        .iter()
-        .all(|broker| invariant::serves_the_same_records(&**broker, state.history.shown()))
-}
-
-fn logs_agree(state: &State) -> bool {
-    let [a, b, c] = &state.brokers;
-    [(a, b), (a, c), (b, c)]
-        .iter()
-        .all(|(one, other)| invariant::agree_below_high_watermark(&***one, &***other))
-}
-
-fn producers_once(state: &State) -> bool {
-    state.brokers.iter().all(|broker| {
-        let records = broker.log.records().iter().filter(|record| !record.is_marker());
-        let sequences = records.filter_map(|record| record.produced);
-        invariant::once_and_in_order(sequences.map(|(_, sequence)| i32::from(sequence)))
-    })
-}
-
 fn producers_follow_the_log(state: &State) -> bool {
     let mut brokers = state.brokers.iter();
     brokers.all(|it| invariant::producers_follow_the_log(it.replica.producers(), &it.log))
@@ -163,13 +133,10 @@ impl ReplicaModel {
     /// The conditions that some state must meet.
     fn witnesses(&self) -> Vec<Property<Self>> {
         let mut all = vec![Property::sometimes("a record is acknowledged", |_, state: &State| {
-            state.history.acknowledged.iter().any(Option::is_some)
+            state.history.observed.acknowledged.iter().any(Option::is_some)
         })];
         all.push(Property::sometimes("a later leader acknowledges", |_, state: &State| {
-            let acknowledged = state.history.acknowledged.iter().flatten();
-            acknowledged
-                .filter_map(|&offset| state.history.shown.get(usize::from(offset)))
-                .any(|record| record.epoch > 0)
+            state.history.observed.has_record_of_later_leader()
         }));
         all.push(Property::sometimes("the ISR shrank and grew again", |_, state: &State| {
             let partition = &state.controller.partition;

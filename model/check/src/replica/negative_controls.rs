@@ -110,8 +110,9 @@ fn a_check_that_allows_equal_sequences_misses_a_duplicate() {
 fn shown_is_somewhere(_: &ReplicaModel, state: &State) -> bool {
     let mut electable = electable(state).peekable();
     electable.peek().is_none()
-        || electable
-            .any(|broker| invariant::has_acknowledged_records(broker, state.history.shown()))
+        || electable.any(|broker| {
+            invariant::has_acknowledged_records(broker, state.history.observed.shown())
+        })
 }
 
 #[test]
@@ -123,7 +124,7 @@ fn a_check_of_one_electable_replica_misses_a_loss() {
 /// Whether the offsets of acknowledged records exist, whatever record is there.
 fn acknowledged_offsets_exist(_: &ReplicaModel, state: &State) -> bool {
     electable(state).all(|broker| {
-        let mut offsets = state.history.acknowledged.iter().flatten();
+        let mut offsets = state.history.observed.acknowledged.iter().flatten();
         offsets.all(|&at| broker.log.at(kraft_model::Offset(i64::from(at))).is_some())
     })
 }

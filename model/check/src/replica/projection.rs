@@ -31,7 +31,7 @@ use super::state::{AlterMessage, BROKERS, Broker, FetchMessage, MIN_ISR, State, 
 impl Projected for ReplicaModel {
     fn project(&self, state: &State) -> Vec<(&'static str, Value)> {
         let appended = i64::from(self.left.appends);
-        let acknowledged = (0..appended).zip(&state.history.acknowledged);
+        let acknowledged = (0..appended).zip(&state.history.observed.acknowledged);
         let acknowledged =
             acknowledged.map(|(value, at)| (value, Value::Int(at.map_or(-1, i64::from))));
         let pairs = |exchanges: &[Option<_>; BROKERS]| Value::sequence(exchanges.iter().map(fetch));
@@ -43,7 +43,7 @@ impl Projected for ReplicaModel {
             ("left", left(state)),
             ("partition", partition(&state.controller.partition)),
             ("registration", registration(state)),
-            ("shown", records(&state.history.shown)),
+            ("shown", records(&state.history.observed.shown)),
         ]
     }
 }

@@ -3,7 +3,6 @@
 
 use std::hash::{Hash, Hasher};
 
-use kraft_model::inline::InlineVec;
 use kraft_model::invariant::replica::ReplicaLog;
 use kraft_model::log::Log;
 use kraft_model::metadata::partition::{Brokers, Cause, Election, Policy, alter, change, refusal};
@@ -13,6 +12,7 @@ use kraft_model::replica::{DataLog, Fetch, Fetched, Replica, View, initial_high_
 use kraft_model::{BrokerEpoch, Bug, ErrorCode, NodeId, Offset, Rules, TopicPartition};
 
 use crate::Mutated;
+use crate::observed::Observed;
 
 use crate::shared::{Digest, Shared};
 
@@ -20,9 +20,6 @@ pub const BROKERS: usize = 3;
 
 /// `min.insync.replicas` of the topic.
 pub const MIN_ISR: i32 = 2;
-
-/// The largest number of records.
-pub const RECORDS: usize = 4;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct State {
@@ -92,10 +89,7 @@ pub enum AlterMessage {
 /// The acknowledged and the read records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct History {
-    /// The offset of each acknowledged record, by its value.
-    pub acknowledged: [Option<u8>; RECORDS],
-    /// The first record that a replica has returned to a consumer, by offset.
-    pub shown: InlineVec<SmallRecord, RECORDS>,
+    pub observed: Observed,
     /// Whether a leader's high watermark has fallen within its epoch.
     pub high_watermark_fell: bool,
     /// Whether a coordinator's record was appended in a later leader epoch than that of its
@@ -307,26 +301,15 @@ impl ReplicaLog for Broker {
 
 impl Hash for History {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let History { acknowledged, shown, high_watermark_fell, appended_late } = self;
+        let History {
+            observed: Observed { acknowledged, shown },
+            high_watermark_fell,
+            appended_late,
+        } = self;
         let fold = |all: u64, at: &Option<u8>| all << 9 | at.map_or(511, u64::from);
         let acknowledged = acknowledged.iter().fold(0, fold);
         let flags = u64::from(*high_watermark_fell) | u64::from(*appended_late) << 1;
         state.write_u64(acknowledged << 2 | flags);
         shown.hash(state);
-    }
-}
-
-impl History {
-    /// Consumers read all records that the broker returns.
-    pub fn read(&mut self, broker: &Broker) {
-        let visible = broker.high_watermark();
-        while (self.shown.len() as i64) < visible.0 {
-            let Some(record) = broker.log.at(Offset(self.shown.len() as i64)) else { return };
-            self.shown.push(record);
-        }
-    }
-
-    pub fn shown(&self) -> impl Iterator<Item = (Offset, SmallRecord)> + '_ {
-        (0..).map(Offset).zip(self.shown.iter().copied())
     }
 }

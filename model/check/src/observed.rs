@@ -1,0 +1,67 @@
+//! The records that the clients of one partition have observed, and the invariants about them. The models `replica` and
+//! `cluster` share this.
+
+use kraft_model::Offset;
+use kraft_model::inline::InlineVec;
+use kraft_model::invariant::replica::{self as invariant, ReplicaLog};
+use kraft_model::replica::small_log::{SmallLog, SmallRecord};
+
+use crate::shared::Shared;
+
+/// The largest number of records.
+const RECORDS: usize = 4;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Observed {
+    /// The offset of each acknowledged record, by its value.
+    pub acknowledged: [Option<u8>; RECORDS],
+    /// The first record that a replica has returned to a consumer, by offset.
+    pub shown: InlineVec<SmallRecord, RECORDS>,
+}
+
+impl Observed {
+    /// Consumers read all records that the replica returns.
+    pub fn read(&mut self, replica: &impl ReplicaLog<Record = SmallRecord>) {
+        let visible = replica.high_watermark();
+        while (self.shown.len() as i64) < visible.0 {
+            let Some(record) = replica.record(Offset(self.shown.len() as i64)) else { return };
+            self.shown.push(record);
+        }
+    }
+
+    pub fn shown(&self) -> impl Iterator<Item = (Offset, SmallRecord)> + '_ {
+        (0..).map(Offset).zip(self.shown.iter().copied())
+    }
+
+    pub fn acknowledged_are_on(&self, replica: &impl ReplicaLog<Record = SmallRecord>) -> bool {
+        (0..).zip(self.acknowledged).all(|(value, offset)| {
+            let found = |at: u8| replica.record(Offset(at.into()));
+            offset.is_none_or(|at| found(at).is_some_and(|record| record.value == value))
+        })
+    }
+
+    pub fn shown_are_on(&self, replica: &impl ReplicaLog<Record = SmallRecord>) -> bool {
+        invariant::has_acknowledged_records(replica, self.shown())
+    }
+
+    pub fn agrees_with<B: ReplicaLog<Record = SmallRecord>>(&self, brokers: &[Shared<B>]) -> bool {
+        brokers.iter().all(|broker| invariant::serves_the_same_records(&**broker, self.shown()))
+    }
+
+    /// Whether a leader after the first one has appended an acknowledged record.
+    pub fn has_record_of_later_leader(&self) -> bool {
+        let offsets = self.acknowledged.iter().flatten();
+        offsets.filter_map(|&at| self.shown.get(usize::from(at))).any(|record| record.epoch > 0)
+    }
+}
+
+pub fn logs_agree<B: ReplicaLog>([a, b, c]: &[Shared<B>; 3]) -> bool {
+    let pairs = [(a, b), (a, c), (b, c)];
+    pairs.into_iter().all(|(one, other)| invariant::agree_below_high_watermark(&**one, &**other))
+}
+
+pub fn has_each_record_once(log: &SmallLog) -> bool {
+    let records = log.records().iter().filter(|record| !record.is_marker());
+    let sequences = records.filter_map(|record| record.produced);
+    invariant::once_and_in_order(sequences.map(|(_, sequence)| i32::from(sequence)))
+}
