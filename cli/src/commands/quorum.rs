@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{Target, block_on, host_and_port};
+use crate::access::Access;
 use crate::admin::quorum::{QuorumAccess, Status, status};
 use crate::admin::voters::{self, Voter, VoterAction, VotersChanged};
 use crate::cluster::{Cluster, now_ms};
@@ -68,11 +69,11 @@ struct VoterArgs {
 }
 
 pub fn run(args: &QuorumArgs) -> Result<(), Failure> {
-    let controllers = controllers_to_ask(args)?;
+    let (controllers, default) = controllers_to_ask(args)?;
     let access = if controllers.is_empty() {
         QuorumAccess::Broker(args.target.client()?)
     } else {
-        QuorumAccess::Controllers(controllers, args.target.access()?)
+        QuorumAccess::Controllers(controllers, args.target.access_or(default)?)
     };
     let timeout = args.target.timeout();
     let change = |voter: &VoterArgs, action| {
@@ -100,14 +101,15 @@ impl From<&VoterArgs> for Voter {
     }
 }
 
-/// The controllers from the command line, or those of a local cluster without brokers.
-fn controllers_to_ask(args: &QuorumArgs) -> Result<Vec<String>, Failure> {
+/// The controllers from the command line, or those of a local cluster without brokers, and how to reach
+/// them without `--command-config`.
+fn controllers_to_ask(args: &QuorumArgs) -> Result<(Vec<String>, Access), Failure> {
     if !args.bootstrap_controller.is_empty() || !args.target.named_brokers()?.is_empty() {
-        return Ok(args.bootstrap_controller.clone());
+        return Ok((args.bootstrap_controller.clone(), Access::default()));
     }
     let cluster = Cluster::load_if_any(&args.target.dir.dir)?;
     let without_brokers = cluster.filter(|cluster| cluster.brokers().next().is_none());
-    Ok(without_brokers.map(|cluster| cluster.controllers()).unwrap_or_default())
+    Ok(without_brokers.map(|cluster| (cluster.controllers(), cluster.access)).unwrap_or_default())
 }
 
 fn status_table(status: &Status) -> String {

@@ -86,7 +86,12 @@ impl Target {
 
     /// What `--command-config` says.
     pub fn access(&self) -> Result<Access, Failure> {
-        self.command_config.as_deref().map_or_else(|| Ok(Access::default()), Access::read)
+        self.access_or(Access::default())
+    }
+
+    /// What `--command-config` says, or `default` without that option.
+    pub fn access_or(&self, default: Access) -> Result<Access, Failure> {
+        self.command_config.as_deref().map_or(Ok(default), Access::read)
     }
 
     pub fn client(&self) -> Result<Client, Failure> {
