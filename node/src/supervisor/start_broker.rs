@@ -183,8 +183,10 @@ fn registration(
     config: &NodeConfig,
     identity: &Identity,
     partitions: &Partitions,
-    endpoints: Vec<Endpoint>,
+    mut endpoints: Vec<Endpoint>,
 ) -> BrokerRegistration {
+    // Controllers that do not know this listener's name use the first one.
+    endpoints.sort_by_key(|at| at.listener != config.inter_broker_listener);
     BrokerRegistration {
         cluster: identity.cluster,
         broker: config.node_id,

@@ -19,6 +19,14 @@ fn add_peer_tls(node: &Node) -> String {
     node.config_path().display().to_string()
 }
 
+/// Gives a broker's listener a name that the controller's configuration does not have, as on real hosts.
+fn rename_listener(node: &Node) {
+    let text = fs::read_to_string(node.config_path()).expect("it is there");
+    let text = text.replace("PLAINTEXT://", "CLIENTS://")
+        + "listener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
+    fs::write(node.config_path(), text).expect("it is writable");
+}
+
 fn read(node: &Node, file: &str) -> String {
     fs::read_to_string(node.dir.join("tls").join(file)).expect("it is there")
 }
@@ -39,6 +47,7 @@ fn age_certificate(node: &Node, issuer: &Node) {
 fn a_broker_joins_by_a_token_renews_its_certificate_and_serves() {
     let (mut cluster, shell) = (Cluster::format(&Layout::split(1, 1)), Local::empty());
     let [first, second] = [1, 2].map(|id| add_peer_tls(cluster.node(id)));
+    rename_listener(cluster.node(2));
     cluster.node(1).replace_disk(&cluster.cluster_id, &["--new-authority"]);
     fs::remove_dir_all(cluster.node(2).data_dir()).expect("it is there");
     cluster.node_mut(1).start();

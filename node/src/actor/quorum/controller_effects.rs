@@ -5,7 +5,7 @@ use std::time::Duration;
 use actix::Context;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, parse_bool};
 use kraft_model::metadata::{
-    ControllerDefaults, Effect, Event, Fenced, Image, Request, RequestId, Timer,
+    ControllerDefaults, Effect, Endpoint, Event, Fenced, Image, Request, RequestId, Timer,
 };
 use tracing::warn;
 
@@ -93,12 +93,17 @@ impl QuorumActor {
 
     /// Passes the endpoints of the registered brokers to the links.
     pub(super) fn know_brokers(&self) {
-        let inter_broker = &self.config.inter_broker_listener;
-        let reached = self.committed().brokers.values().filter_map(|broker| {
-            let at = broker.endpoints.iter().find(|at| at.listener == *inter_broker)?;
-            Some((broker.id, (at.host.clone(), at.port)))
-        });
+        let brokers = self.committed().brokers.values();
+        let reached =
+            brokers.filter_map(|broker| Some((broker.id, self.address_among(&broker.endpoints)?)));
         self.links.know_brokers(reached.collect());
+    }
+
+    /// Where this node reaches the broker with these endpoints. A node that is only a controller seldom has
+    /// `inter.broker.listener.name`, so each broker registers that listener first.
+    fn address_among(&self, endpoints: &[Endpoint]) -> Option<(String, u16)> {
+        let named = endpoints.iter().find(|at| at.listener == self.config.inter_broker_listener);
+        named.or(endpoints.first()).map(|at| (at.host.clone(), at.port))
     }
 
     /// Connects to every unfenced broker without a link to this node. So a new controller finds
@@ -113,9 +118,7 @@ impl QuorumActor {
             .cloned()
             .collect();
         for broker in brokers {
-            let inter_broker = &self.config.inter_broker_listener;
-            if let Some(endpoint) = broker.endpoints.iter().find(|e| e.listener == *inter_broker) {
-                let address = (endpoint.host.clone(), endpoint.port);
+            if let Some(address) = self.address_among(&broker.endpoints) {
                 self.links.probe(broker.id, address, broker.incarnation);
             }
         }
