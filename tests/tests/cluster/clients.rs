@@ -28,8 +28,15 @@ fn with_acks_0_a_producer_keeps_its_connection_and_loses_no_record() {
         connection.send(PRODUCE_VERSION, &request).expect("it is sent");
     }
     for partition in 0..4 {
-        let (error, _, records) = wire::fetch(&mut connection, "t", partition, 0).expect("answers");
-        assert_eq!((error, values(&records).len()), (0, if partition < 2 { 13 } else { 12 }));
+        let sent = if partition < 2 { 13 } else { 12 };
+        // The requests of a connection run concurrently, so a fetch may not see all earlier batches yet.
+        let stored = eventually("all records can be fetched", || {
+            let (error, _, records) =
+                wire::fetch(&mut connection, "t", partition, 0).expect("answers");
+            assert_eq!(error, 0);
+            Some(values(&records).len()).filter(|stored| *stored >= sent)
+        });
+        assert_eq!(stored, sent);
     }
 }
 
