@@ -8,7 +8,8 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::binary::{binary, random_uuid};
-use crate::node::{Limits, Node};
+use crate::node::{Limits, Node, Secured};
+use crate::secure::{self, Certificates};
 use crate::wait::eventually;
 use crate::wire;
 
@@ -28,6 +29,8 @@ pub struct Layout {
     /// Settings for every node.
     pub settings: Vec<(String, String)>,
     pub is_traced: bool,
+    /// See [`Layout::secured`]. `KRAFT_TEST_SECURE=1` makes it the default.
+    pub is_secured: bool,
 }
 
 impl Layout {
@@ -39,6 +42,7 @@ impl Layout {
             spares: None,
             settings: Vec::new(),
             is_traced: false,
+            is_secured: secure::is_requested(),
         }
     }
 
@@ -55,6 +59,20 @@ impl Layout {
     #[must_use]
     pub fn traced(mut self) -> Layout {
         self.is_traced = true;
+        self
+    }
+
+    /// Nodes use mutual TLS, clients log in over TLS, and the authorizer is on. See [`secure`].
+    #[must_use]
+    pub fn secured(mut self) -> Layout {
+        self.is_secured = true;
+        self
+    }
+
+    /// Not secured, even with `KRAFT_TEST_SECURE=1`. The reason is for the reader of the test.
+    #[must_use]
+    pub fn plaintext(mut self, _reason: &str) -> Layout {
+        self.is_secured = false;
         self
     }
 
@@ -85,6 +103,8 @@ impl Layout {
 pub struct Cluster {
     pub dir: tempfile::TempDir,
     pub cluster_id: String,
+    /// Only a secured cluster has them.
+    pub certificates: Option<Certificates>,
     nodes: BTreeMap<i32, Node>,
 }
 
@@ -101,6 +121,11 @@ pub fn free_ports(count: usize) -> Vec<u16> {
     let found: Vec<u16> = ports.filter(is_free).take(count).collect();
     assert_eq!(found.len(), count, "enough free ports");
     found
+}
+
+fn secured(certificates: Certificates) -> Secured {
+    let ports = free_ports(2);
+    Secured { certificates, tunnel_port: ports[0], tunneled_port: ports[1], tunnel: None }
 }
 
 impl Cluster {
@@ -121,6 +146,8 @@ impl Cluster {
         let roles = layout.roles();
         let ports = free_ports(roles.len() * 3);
         let cluster_id = random_uuid();
+        let create = || Certificates::create(dir.path().join("secure"), &cluster_id);
+        let certificates = layout.is_secured.then(create);
         let mut nodes = BTreeMap::new();
         for (index, &(id, is_controller, is_broker)) in roles.iter().enumerate() {
             let node = Node {
@@ -133,8 +160,10 @@ impl Cluster {
                 metrics_port: ports[index * 3 + 2],
                 limits: Limits::default(),
                 process: None,
+                secured: certificates.clone().map(secured),
             };
             fs::create_dir_all(&node.dir).expect("a node's directory");
+            node.certify(&cluster_id, id);
             nodes.insert(id, node);
         }
         let voters: Vec<&Node> =
@@ -170,7 +199,7 @@ impl Cluster {
                 _ => node.format(&cluster_id, &[]),
             }
         }
-        Cluster { dir, cluster_id, nodes }
+        Cluster { dir, cluster_id, certificates, nodes }
     }
 
     pub fn node(&self, id: i32) -> &Node {
@@ -199,10 +228,16 @@ impl Cluster {
         brokers.map(|node| node.address().to_string()).collect::<Vec<_>>().join(",")
     }
 
-    /// Runs the command line for this cluster.
+    /// Runs the command line for this cluster. `kraft quorum` gets the certificate for controllers.
     pub fn kraft(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(binary());
-        command.args(arguments).current_dir(self.dir.path()).stdin(Stdio::null());
+        match (arguments, &self.certificates) {
+            (["quorum", rest @ ..], Some(certificates)) => {
+                command.args(["quorum", "--command-config"]).arg(certificates.of_tool()).args(rest)
+            }
+            _ => command.args(arguments),
+        };
+        command.current_dir(self.dir.path()).stdin(Stdio::null());
         command
     }
 

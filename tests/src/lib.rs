@@ -2,7 +2,7 @@
 //!
 //! [`Cluster`] starts, kills and pauses nodes. [`Proxy`] cuts connections. [`wire`] sends single
 //! Kafka requests without the retries of a client. [`crowd`] has clients that overload a broker.
-//! [`wait`] waits for a condition with a deadline.
+//! [`wait`] waits for a condition with a deadline. [`secure`] gives a cluster certificates and logins.
 
 pub mod binary;
 pub mod cluster;
@@ -13,6 +13,7 @@ pub mod node;
 pub mod producer;
 pub mod proxy;
 pub mod quorum;
+pub mod secure;
 pub mod tunnel;
 pub mod usage;
 pub mod wait;

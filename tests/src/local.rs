@@ -1,12 +1,16 @@
 //! A local cluster as users have it: a directory in which they run `kraft`.
 
 use std::io::{BufRead, BufReader, Write};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::OnceLock;
 
-use crate::binary::binary;
 use serde_json::Value;
+
+use crate::binary::binary;
+use crate::secure;
+use crate::tunnel::Tunnel;
 
 /// An empty directory in which to run `kraft`. Dropping it stops the cluster, if one was started
 /// there.
@@ -15,15 +19,29 @@ pub struct Local {
     pub dir: tempfile::TempDir,
     /// The cluster for the commands, if it is in another directory.
     cluster: Option<PathBuf>,
+    /// Whether the cluster has `--secure` because of `KRAFT_TEST_SECURE`, and not because the test says so.
+    is_secured: bool,
+    tunnel: OnceLock<Tunnel>,
 }
 
 /// A cluster of three combined nodes that many tests share. They must not harm it. It ends with this
 /// process, which then closes its input.
 pub fn shared() -> &'static Local {
-    static SHARED: OnceLock<(Local, Child)> = OnceLock::new();
-    let (local, _) = SHARED.get_or_init(|| {
+    shared_cluster(secure::is_requested())
+}
+
+/// The same, but not secured even with `KRAFT_TEST_SECURE=1`. The reason is for the reader of the test.
+pub fn shared_plaintext(_reason: &str) -> &'static Local {
+    shared_cluster(false)
+}
+
+fn shared_cluster(is_secured: bool) -> &'static Local {
+    static SHARED: [OnceLock<(Local, Child)>; 2] = [const { OnceLock::new() }; 2];
+    let (local, _) = SHARED[usize::from(is_secured)].get_or_init(|| {
         let mut local = Local::empty();
+        local.is_secured = is_secured;
         let mut command = local.command(&["up", "--ephemeral", "--combined", "3", "-o", "json"]);
+        command.args(is_secured.then_some("--secure"));
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut up = command.spawn().expect("kraft starts");
         let mut line = String::new();
@@ -38,7 +56,8 @@ pub fn shared() -> &'static Local {
 
 impl Local {
     pub fn empty() -> Local {
-        Local { dir: tempfile::tempdir().expect("a temporary directory"), cluster: None }
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        Local { dir, cluster: None, is_secured: false, tunnel: OnceLock::new() }
     }
 
     /// The directory of the cluster, with a folder for each node.
@@ -46,16 +65,53 @@ impl Local {
         self.cluster.clone().unwrap_or_else(|| self.dir.path().join(".kraft"))
     }
 
-    /// A running cluster on free ports.
+    /// A running cluster on free ports. `KRAFT_TEST_SECURE=1` adds `--secure`.
     pub fn up(shape: &[&str]) -> Local {
-        let local = Local::empty();
-        local.run(&[&["up", "--detach", "--port", "0"], shape].concat());
+        Local::start(shape, secure::is_requested() && !shape.contains(&"--secure"))
+    }
+
+    /// The same, but not secured even with `KRAFT_TEST_SECURE=1`. The reason is for the reader of the test.
+    pub fn plaintext(shape: &[&str], _reason: &str) -> Local {
+        Local::start(shape, false)
+    }
+
+    fn start(shape: &[&str], is_secured: bool) -> Local {
+        let mut local = Local::empty();
+        local.is_secured = is_secured;
+        let secure = is_secured.then_some("--secure");
+        local.run(&[&["up", "--detach", "--port", "0"], secure.as_slice(), shape].concat());
         local
+    }
+
+    /// Where clients reach the first broker without encryption. In a secured cluster this is a tunnel. The
+    /// brokers do not advertise it, and it stays open when its broker ends.
+    pub fn first_broker(&self) -> SocketAddr {
+        if !self.is_secured {
+            let status = self.json(&["status"]);
+            return status["bootstrap"][0]
+                .as_str()
+                .and_then(|it| it.parse().ok())
+                .expect("an address");
+        }
+        self.tunnel.get_or_init(|| self.log_in_as_admin()).address
+    }
+
+    fn log_in_as_admin(&self) -> Tunnel {
+        let files = self.cluster_dir().join("secure");
+        let profile = std::fs::read_to_string(files.join("admin.conf")).expect("a profile");
+        let value = |key| profile.lines().find_map(|line| line.strip_prefix(key)).expect("a key");
+        let first = value("bootstrap.servers=").split(',').next().and_then(|it| it.parse().ok());
+        let (user, password) = (value("sasl.username="), value("sasl.password="));
+        Tunnel::open(first.expect("an address"), &files.join("clients-ca.pem"), user, password)
     }
 
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(binary());
         command.args(arguments).current_dir(self.dir.path()).stdin(Stdio::null());
+        // A command that is given addresses does not look for certificates in the cluster's directory.
+        if self.is_secured && arguments.iter().any(|it| it.starts_with("--bootstrap-")) {
+            command.arg("--command-config").arg(self.cluster_dir().join("secure/kraft.properties"));
+        }
         for variable in ["KRAFT_DIR", "KRAFT_OUTPUT", "KRAFT_BOOTSTRAP_SERVER", "KRAFT_CLUSTER"] {
             command.env_remove(variable);
         }

@@ -8,6 +8,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, prlimit};
 
 use crate::binary::binary;
+use crate::secure::{ADMIN, Certificates};
+use crate::tunnel::Tunnel;
 use crate::wait::eventually;
 
 /// Limits of a process, as `ulimit` sets them. With `None` it has the test's own.
@@ -33,15 +35,43 @@ pub struct Node {
     /// The limits of the process from its next start on.
     pub limits: Limits,
     pub(crate) process: Option<Child>,
+    pub(crate) secured: Option<Secured>,
+}
+
+/// What only the nodes of a secured cluster have.
+#[derive(Debug)]
+pub(crate) struct Secured {
+    pub certificates: Certificates,
+    pub tunnel_port: u16,
+    /// The port of the listener behind the tunnel.
+    pub tunneled_port: u16,
+    /// Open only while a broker runs, so that the port of a dead one refuses connections.
+    pub tunnel: Option<Tunnel>,
+}
+
+fn loopback(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
 }
 
 impl Node {
+    /// Where clients connect without encryption. In a secured cluster this is the broker's tunnel.
     pub fn address(&self) -> SocketAddr {
-        (Ipv4Addr::LOCALHOST, self.client_port).into()
+        loopback(self.secured.as_ref().map_or(self.client_port, |it| it.tunnel_port))
+    }
+
+    /// The name of the listener on `client_port`, which other nodes use, too.
+    pub fn listener_name(&self) -> &'static str {
+        if self.secured.is_some() { "SASL_SSL" } else { "PLAINTEXT" }
+    }
+
+    /// The addresses on which the process itself listens for clients.
+    pub fn client_listeners(&self) -> Vec<SocketAddr> {
+        let tunneled = self.secured.as_ref().map(|it| it.tunneled_port);
+        [self.client_port].into_iter().chain(tunneled).map(loopback).collect()
     }
 
     pub fn controller_address(&self) -> SocketAddr {
-        (Ipv4Addr::LOCALHOST, self.controller_port).into()
+        loopback(self.controller_port)
     }
 
     pub fn config_path(&self) -> PathBuf {
@@ -61,7 +91,8 @@ impl Node {
         let mut listeners = Vec::new();
         if self.is_broker {
             roles.push("broker");
-            listeners.push(format!("PLAINTEXT://127.0.0.1:{}", self.client_port));
+            let named = [self.listener_name(), "TUNNELED"].into_iter().zip(self.client_listeners());
+            listeners.extend(named.map(|(name, address)| format!("{name}://{address}")));
         }
         if self.is_controller {
             roles.push("controller");
@@ -76,10 +107,35 @@ impl Node {
             listeners.join(","),
             self.metrics_port,
         );
+        text.push_str(&self.security_settings());
         for (key, value) in settings {
             text.push_str(&format!("{key}={value}\n"));
         }
         fs::write(self.config_path(), text).expect("a node's configuration");
+    }
+
+    fn security_settings(&self) -> String {
+        let Some(Secured { certificates, .. }) = &self.secured else { return String::new() };
+        let mut text = certificates.node_settings(&self.holder());
+        if self.is_broker {
+            let (own, tunnel) = (loopback(self.client_port), self.address());
+            // The tunnel is first, so that tests fail if nodes simply take the first address.
+            text.push_str(&format!("advertised.listeners=TUNNELED://{tunnel},SASL_SSL://{own}\n"));
+            text.push_str(&certificates.broker_settings());
+        }
+        text
+    }
+
+    /// The name of the files with its certificate and key.
+    fn holder(&self) -> String {
+        format!("node-{}", self.id)
+    }
+
+    /// In a secured cluster, gives it the certificate of node `id` of this cluster.
+    pub fn certify(&self, cluster_id: &str, id: i32) {
+        if let Some(Secured { certificates, .. }) = &self.secured {
+            certificates.issue(&self.holder(), &format!("kraft://{cluster_id}/node/{id}"));
+        }
     }
 
     /// Replaces the node's disk by an empty one, which is formatted with these flags.
@@ -111,6 +167,12 @@ impl Node {
         let Limits { descriptors, file_size } = self.limits;
         // The shell uses units of 512 bytes.
         let limits = set("n", descriptors) + &set("f", file_size.map(|size| size / 512));
+        // Before the process, which checks that its advertised ports are open.
+        if let Some(secured) = self.secured.as_mut().filter(|_| self.is_broker) {
+            let listener = loopback(secured.tunneled_port);
+            secured.tunnel =
+                Some(secured.certificates.tunnel(secured.tunnel_port, listener, ADMIN));
+        }
         let child = Command::new("sh")
             .arg("-c")
             .arg(format!(r#"{limits}exec "$0" node --config "$1""#))
@@ -144,6 +206,14 @@ impl Node {
             // If it has already ended, both calls do nothing.
             let _ = child.kill();
             let _ = child.wait();
+        }
+        self.close_tunnel();
+    }
+
+    /// Until the end of the process is noticed, its tunnel accepts connections and closes them at once.
+    fn close_tunnel(&mut self) {
+        if let Some(secured) = &mut self.secured {
+            secured.tunnel = None;
         }
     }
 
@@ -186,7 +256,9 @@ impl Node {
     }
 
     pub(crate) fn ended(&mut self) -> Option<ExitStatus> {
-        self.process.as_mut().and_then(|child| child.try_wait().ok().flatten())
+        let status = self.process.as_mut()?.try_wait().ok()??;
+        self.close_tunnel();
+        Some(status)
     }
 
     /// The node's whole log.

@@ -4,6 +4,7 @@
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
+use std::thread::JoinHandle;
 
 use kraft_client::Security;
 use proto_kafka::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
@@ -11,13 +12,15 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 
+use crate::wait::eventually;
 use crate::wire;
 
-/// Dropping it closes all its connections.
+/// Dropping it closes all its connections and its port.
 #[derive(Debug)]
 pub struct Tunnel {
     pub address: SocketAddr,
-    _open: oneshot::Sender<()>,
+    /// The thread ends when the sender is dropped.
+    serving: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
 }
 
 #[derive(Clone)]
@@ -30,6 +33,17 @@ struct Route {
 impl Tunnel {
     /// `authority` has issued the certificate of the listener at `target`.
     pub fn open(target: SocketAddr, authority: &Path, user: &str, password: &str) -> Tunnel {
+        Tunnel::open_on(0, target, authority, user, password)
+    }
+
+    /// The same on this port, or on any free one if it is 0.
+    pub fn open_on(
+        port: u16,
+        target: SocketAddr,
+        authority: &Path,
+        user: &str,
+        password: &str,
+    ) -> Tunnel {
         let security = Security::read(&|key| match key {
             "security.protocol" => Some("SSL".to_owned()),
             "ssl.truststore.location" => Some(authority.display().to_string()),
@@ -37,11 +51,26 @@ impl Tunnel {
         });
         let security = security.expect("a certificate");
         let route = Route { target, security, login: format!("\0{user}\0{password}") };
-        let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+        // A child that another test is starting has the port's earlier socket until it calls exec.
+        let listener = eventually("the tunnel's port is free", || {
+            std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()
+        });
         let address = listener.local_addr().expect("it is bound");
-        let (_open, closed) = oneshot::channel();
-        std::thread::spawn(move || serve(listener, &route, closed).expect("the tunnel accepts"));
-        Tunnel { address, _open }
+        let (open, closed) = oneshot::channel();
+        let thread = std::thread::spawn(move || {
+            serve(listener, &route, closed).expect("the tunnel accepts")
+        });
+        Tunnel { address, serving: Some((open, thread)) }
+    }
+}
+
+impl Drop for Tunnel {
+    fn drop(&mut self) {
+        if let Some((open, thread)) = self.serving.take() {
+            drop(open);
+            // Its panic has been printed, and its clients have failed.
+            let _ = thread.join();
+        }
     }
 }
 
