@@ -126,6 +126,8 @@ fn a_paused_leader_is_fenced_and_acknowledges_no_record_that_the_new_one_lacks()
     load.wait_for_more(100);
     let victim = leader(&brokers);
     let mut stale = Connection::open(cluster.node(victim).address()).expect("it runs");
+    // After one response the connection has passed its handshake and login, if there are any.
+    wire::latest_offset(&mut stale, "t", 0).expect("an answer");
     let paused_at = Instant::now();
     cluster.node_mut(victim).pause();
     // Sent to a paused leader, which reads this first when it continues, before it knows of the new

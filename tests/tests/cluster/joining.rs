@@ -45,7 +45,8 @@ fn age_certificate(node: &Node, issuer: &Node) {
 
 #[test]
 fn a_broker_joins_by_a_token_renews_its_certificate_and_serves() {
-    let (mut cluster, shell) = (Cluster::format(&Layout::split(1, 1)), Local::empty());
+    let layout = Layout::split(1, 1).plaintext("the controller issues the certificates");
+    let (mut cluster, shell) = (Cluster::format(&layout), Local::empty());
     let [first, second] = [1, 2].map(|id| add_peer_tls(cluster.node(id)));
     rename_listener(cluster.node(2));
     cluster.node(1).replace_disk(&cluster.cluster_id, &["--new-authority"]);

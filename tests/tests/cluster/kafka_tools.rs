@@ -4,7 +4,7 @@ use std::os::unix::fs::symlink;
 use std::process::{Command, Stdio};
 
 use kraft_tests::binary::binary;
-use kraft_tests::local::shared;
+use kraft_tests::local::{shared, shared_plaintext};
 
 /// The output of a tool, which must succeed.
 #[track_caller]
@@ -51,7 +51,7 @@ fn records_are_written_and_read_and_their_group_is_described() {
 
 #[test]
 fn a_health_check_calls_the_binary_by_the_name_of_the_tool() {
-    let local = shared();
+    let local = shared_plaintext("the health check has only an address");
     let link = local.dir.path().join("kafka-broker-api-versions.sh");
     symlink(binary(), &link).expect("the directory is ours");
     let address = local.json(&["status"])["bootstrap"][0].as_str().expect("a text").to_owned();

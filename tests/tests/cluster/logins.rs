@@ -14,6 +14,7 @@ const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 fn start() -> Cluster {
     let users = format!("{PLAIN} required user_admin=\"marked-admin\";");
     let layout = Layout::combined(1)
+        .plaintext("the test configures its own logins")
         .set("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")
         .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
         .set("listener.name.plaintext.plain.sasl.jaas.config", &users);

@@ -12,11 +12,6 @@ use kraft_tests::wire::{self, Connection};
 /// Long enough for a response on a loopback connection.
 const MOMENT: Duration = Duration::from_millis(300);
 
-fn broker(local: &Local) -> SocketAddr {
-    let status = local.json(&["status"]);
-    status["bootstrap"][0].as_str().expect("an address").parse().expect("an address")
-}
-
 /// A request of version 0 for the broker's versions.
 const VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 255, 255];
 
@@ -36,7 +31,7 @@ fn is_silent(stream: &mut TcpStream) -> bool {
 #[test]
 fn a_broker_that_is_cut_off_from_clients_is_silent_until_it_is_healed() {
     let local = Local::up(&["--combined", "1"]);
-    let address = broker(&local);
+    let address = local.first_broker();
     let mut before = asks(address);
     before.read_exact(&mut [0; 4]).expect("a response");
     local.run(&["cut", "1", "--clients"]);
@@ -83,7 +78,7 @@ fn a_leader_that_is_cut_off_is_replaced_and_comes_back() {
 #[test]
 fn requests_get_the_ordered_answer_as_often_as_ordered() {
     let local = Local::up(&["--combined", "1", "--topic", "t:2"]);
-    let mut connection = Connection::open(broker(&local)).expect("it listens");
+    let mut connection = Connection::open(local.first_broker()).expect("it listens");
     let mut produce = |partition| {
         let batch = batch(&[b"x"], Producer::NONE);
         wire::produce(&mut connection, "t", partition, -1, batch).expect("an answer").0
@@ -106,7 +101,7 @@ fn requests_get_the_ordered_answer_as_often_as_ordered() {
 #[test]
 fn everything_arrives_later_at_a_slow_node() {
     let local = Local::up(&["--combined", "1", "--topic", "t:1"]);
-    let mut connection = Connection::open(broker(&local)).expect("it listens");
+    let mut connection = Connection::open(local.first_broker()).expect("it listens");
     let mut fetch = || {
         let began = Instant::now();
         wire::latest_offset(&mut connection, "t", 0).expect("an answer");

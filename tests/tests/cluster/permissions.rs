@@ -23,7 +23,8 @@ fn may_write(local: &Local, topic: &str) -> bool {
 fn a_client_may_do_what_acls_allow_and_nothing_that_they_deny() {
     let everyone = "allow.everyone.if.no.acl.found=true";
     let shape = ["--combined", "1", "--set", AUTHORIZER, "--set", everyone];
-    let local = Local::up(&[&shape[..], &["--topic", "open", "--topic", "closed"]].concat());
+    let shape = [&shape[..], &["--topic", "open", "--topic", "closed"]].concat();
+    let local = Local::plaintext(&shape, "its clients are anonymous");
     local.run(&["acls", "allow", "ann", "read", "--topic", "closed"]);
     assert!(may_write(&local, "open") && !may_write(&local, "closed"));
     let (_, refused) = local.failure(&["consume", "closed", "--from-beginning", "--exit-at-end"]);

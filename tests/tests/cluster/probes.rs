@@ -74,5 +74,9 @@ fn a_node_among_several_hosts_must_not_advertise_a_loopback_address() {
         ["storage", "format", "-g", "-t", &cluster.cluster_id, "--set", voters, "--config"];
     let output = cluster.kraft(&format).arg(cluster.node(1).config_path()).output();
     let refusal = String::from_utf8(output.expect("kraft runs").stderr).expect("text");
-    assert!(refusal.contains("PLAINTEXT: nodes on other hosts cannot connect"), "{refusal}");
+    let listener = cluster.node(1).listener_name();
+    assert!(
+        refusal.contains(&format!("{listener}: nodes on other hosts cannot connect")),
+        "{refusal}"
+    );
 }

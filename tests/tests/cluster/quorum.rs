@@ -76,8 +76,12 @@ fn a_combined_node_votes_before_its_partitions_are_recovered() {
         wire::create_topic(client, "after", 1, 1, &[]).ok().filter(|code| *code == 0)
     });
     let log = cluster.node(2).log();
-    let starts = log.matches("listens for clients").count();
-    assert_eq!(starts, 1, "node 2 has not recovered its partitions since it was killed\n{log}");
+    let listening = log.matches("listens for clients").count();
+    let listeners = cluster.node(2).client_listeners().len();
+    assert_eq!(
+        listening, listeners,
+        "node 2 has not recovered its partitions since it was killed\n{log}"
+    );
 }
 
 #[test]

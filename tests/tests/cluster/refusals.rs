@@ -25,9 +25,14 @@ fn format(cluster: &Cluster, id: i32, cluster_id: &str) -> Output {
     format.output().expect("kraft runs")
 }
 
-/// Formats a node's directory again, with its current configuration and `cluster_id`.
+/// Formats a node's directory again, with its current configuration and `cluster_id`. In a secured
+/// cluster it gets a certificate for both.
 fn format_anew(cluster: &Cluster, id: i32, cluster_id: &str) {
-    fs::remove_dir_all(cluster.node(id).data_dir()).expect("its directory");
+    let node = cluster.node(id);
+    let config = fs::read_to_string(node.config_path()).expect("its configuration");
+    let configured = config.lines().find_map(|line| line.strip_prefix("node.id=")?.parse().ok());
+    node.certify(cluster_id, configured.expect("a node.id"));
+    fs::remove_dir_all(node.data_dir()).expect("its directory");
     let output = format(cluster, id, cluster_id);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -140,7 +145,9 @@ fn a_voter_that_runs_without_the_controller_role_is_refused_on_both_sides() {
 
 #[test]
 fn a_node_of_another_cluster_is_refused_and_both_logs_name_both_cluster_ids() {
-    let mut cluster = Cluster::format(&Layout::split(1, 2));
+    let reason =
+        "with certificates the stranger hangs up before its Hello, and only it logs the ids";
+    let mut cluster = Cluster::format(&Layout::split(1, 2).plaintext(reason));
     let other = binary::random_uuid();
     format_anew(&cluster, 3, &other);
     start(&mut cluster, &[1, 2]);

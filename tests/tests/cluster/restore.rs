@@ -4,9 +4,7 @@
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use kraft_tests::binary::binary;
 use kraft_tests::load::read_all;
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::{Cluster, Layout, eventually, wire};
@@ -40,9 +38,9 @@ fn run(cluster: &mut Cluster, id: i32, words: &[String], copies: &[PathBuf]) {
         "HOST:PORT" => first.clone(),
         word => word.to_owned(),
     };
-    let mut command = Command::new(binary());
-    let command = command.args(words.iter().map(fill)).current_dir(&cluster.node(id).dir);
-    let output = command.output().expect("kraft runs");
+    let filled: Vec<String> = words.iter().map(fill).collect();
+    let mut command = cluster.kraft(&filled.iter().map(String::as_str).collect::<Vec<_>>());
+    let output = command.current_dir(&cluster.node(id).dir).output().expect("kraft runs");
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "kraft {words:?} failed: {error}");
 }

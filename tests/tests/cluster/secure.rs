@@ -1,6 +1,7 @@
-//! Clusters that encrypt, as `kraft up --secure` makes them.
+//! Clusters that encrypt, as `kraft up --secure` and `Layout::secured` make them.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
@@ -8,8 +9,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use kraft_tests::binary::binary;
-use kraft_tests::eventually;
-use kraft_tests::local::{Local, shared};
+use kraft_tests::local::{Local, shared_plaintext};
+use kraft_tests::secure::GUEST;
+use kraft_tests::{Cluster, Layout, eventually, wire};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// All logs of the nodes.
@@ -112,7 +114,7 @@ fn controllers_of_a_secure_cluster_answer_only_with_certificates() {
 
 #[test]
 fn a_listener_without_encryption_says_so_to_a_client_with_it() {
-    let (local, files) = (shared(), Local::empty());
+    let (local, files) = (shared_plaintext("that is its subject"), Local::empty());
     let properties = files.dir.path().join("client.properties");
     fs::write(&properties, "security.protocol=SSL\n").expect("the directory is writable");
     let (server, properties) = (bootstrap(local), properties.display().to_string());
@@ -174,4 +176,33 @@ fn sighup_ends_a_node_at_a_terminal() {
         kill_process(Pid::from_child(&node), signal).expect("it is ours");
     }
     assert_eq!(node.wait().expect("it ends").signal(), Some(Signal::HUP.as_raw()));
+}
+
+/// Otherwise a run with `KRAFT_TEST_SECURE=1` would prove nothing.
+#[test]
+fn a_secured_layout_refuses_plaintext_strangers_and_users_without_permissions() {
+    const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+    let mut cluster = Cluster::start(&Layout::split(1, 1).secured());
+    let (controller, broker) = (cluster.node(1), cluster.node(2));
+    let create = |address, topic| wire::create_topic(address, topic, 1, 1, &[]);
+    assert_eq!(create(broker.address(), "t").expect("an answer"), 0);
+    let certificates = cluster.certificates.as_ref().expect("it is secured");
+    for listener in broker.client_listeners() {
+        create(listener, "u").expect_err("a client without TLS gets no answer");
+        let guest = certificates.tunnel(0, listener, GUEST);
+        assert_eq!(create(guest.address, "u").expect("an answer"), TOPIC_AUTHORIZATION_FAILED);
+    }
+
+    assert_eq!(cluster.active_controller(), Some(1));
+    let address = controller.controller_address().to_string();
+    Local::empty().failure(&["quorum", "status", "--bootstrap-controller", &address]);
+    eventually("the controller says what the stranger lacks", || {
+        controller.log().contains("it needs peer.tls.*").then_some(())
+    });
+
+    let tunnel = broker.address();
+    cluster.node_mut(2).kill();
+    eventually("the tunnel of a dead broker refuses connections", || {
+        wire::brokers(tunnel).err().filter(|error| error.kind() == ErrorKind::ConnectionRefused)
+    });
 }

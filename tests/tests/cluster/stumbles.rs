@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use kraft_tests::eventually;
-use kraft_tests::local::{Local, shared};
+use kraft_tests::local::{Local, shared, shared_plaintext};
 
 /// Commands once waited for half a minute until they said what was wrong.
 const SOON: Duration = Duration::from_secs(10);
@@ -89,7 +89,7 @@ fn records_are_written_and_read_with_the_letters_of_kcat_and_rpk() {
 
 #[test]
 fn the_brokers_can_be_named_by_a_variable() {
-    let (local, elsewhere) = (shared(), Local::empty());
+    let (local, elsewhere) = (shared_plaintext("the variable has only addresses"), Local::empty());
     local.run(&["topics", "create", "variable"]);
     let bootstrap = local.json(&["status"])["bootstrap"][0].as_str().expect("a text").to_owned();
     let mut command = elsewhere.command(&["topics", "list"]);
@@ -103,7 +103,7 @@ fn the_brokers_can_be_named_by_a_variable() {
 
 #[test]
 fn clusters_have_names_in_a_file_of_the_user() {
-    let (local, elsewhere) = (shared(), Local::empty());
+    let (local, elsewhere) = (shared_plaintext("the file has only addresses"), Local::empty());
     local.run(&["topics", "create", "named"]);
     let bootstrap = local.json(&["status"])["bootstrap"][0].as_str().expect("a text").to_owned();
     let config = elsewhere.dir.path().join("kraft");
@@ -143,9 +143,13 @@ fn status_names_the_active_controller_and_says_whether_all_is_well() {
     let local = shared();
     local.run(&["topics", "create", "well", "-p", "1"]);
     local.run(&["wait"]);
-    let status = text(&local.run(&["ps"]));
+    // A status leaves out what the nodes do not tell it at once, as on a busy machine.
+    let status = eventually("the status has the controller and the partitions", || {
+        let status = text(&local.run(&["ps"]));
+        (status.contains("controller*") && status.contains(" partitions are in sync"))
+            .then_some(status)
+    });
     assert_eq!(status.matches("controller*").count(), 1, "{status}");
-    assert!(status.contains(" partitions are in sync"), "{status}");
     let replicas = text(&local.run(&["quorum", "replicas"]));
     assert!(replicas.contains(" ms ago"), "{replicas}");
 }

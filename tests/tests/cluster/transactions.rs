@@ -1,6 +1,5 @@
 //! Transactions that hold consumers back, as administrators find and end them.
 
-use std::net::SocketAddr;
 use std::time::UNIX_EPOCH;
 
 use kraft_tests::eventually;
@@ -25,8 +24,7 @@ fn id(name: &str) -> TransactionalId {
 /// One broker, so that it leads and coordinates everything.
 fn with_topic() -> (Local, Connection) {
     let local = Local::up(&["--combined", "1", "--topic", "t"]);
-    let address = local.json(&["status"])["bootstrap"][0].as_str().expect("a text").to_owned();
-    let address: SocketAddr = address.parse().expect("an address");
+    let address = local.first_broker();
     (local, Connection::open(address).expect("it accepts clients"))
 }
 

@@ -14,7 +14,8 @@ use serde_json::Value;
 const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots=1000";
 
 fn cluster() -> (Local, Vec<SocketAddr>) {
-    let local = Local::up(&["--set", SNAPSHOTS]);
+    let reason = "the load has no TLS, and `kraft up` cannot advertise tunnels";
+    let local = Local::plaintext(&["--set", SNAPSHOTS], reason);
     let status = local.json(&["status"]);
     let bootstrap = status["bootstrap"].as_array().expect("addresses");
     let address = |at: &Value| at.as_str().expect("a text").parse().expect("an address");

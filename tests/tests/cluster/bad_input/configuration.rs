@@ -27,21 +27,20 @@ fn assert_refused(node: &mut Node, line: &str, words: &[&str]) {
 fn an_unknown_key_is_refused_with_its_place_and_the_key_that_was_meant() {
     let mut cluster = Cluster::format(&Layout::split(1, 1));
     let node = cluster.node_mut(2);
+    let place = format!("node.properties:{}", config(node).lines().count() + 1);
     assert_refused(
         node,
         "log.segmnt.bytes=1",
-        &[
-            "node.properties:8",
-            "neither Kafka nor kraft has a key 'log.segmnt.bytes'",
-            "'log.segment.bytes'",
-        ],
+        &[&place, "neither Kafka nor kraft has a key 'log.segmnt.bytes'", "'log.segment.bytes'"],
     );
     assert_refused(node, "no.such.thing.anywhere=1", &["'no.such.thing.anywhere'"]);
 }
 
 #[test]
 fn a_key_that_only_kafka_has_is_a_warning_that_names_it() {
-    let layout = Layout::split(1, 1).set("ssl.keystore.location", "/etc/keys");
+    let layout = Layout::split(1, 1)
+        .plaintext("the key has an effect on a listener that encrypts")
+        .set("ssl.keystore.location", "/etc/keys");
     let cluster = Cluster::start(&layout);
     let words = ["WARN", "node.properties:8", "ssl.keystore.location", "has no effect"];
     wait_for_line(cluster.node(2), &words);

@@ -18,7 +18,7 @@ fn a_port_in_use_is_named_with_its_listener() {
     let mut cluster = Cluster::format(&Layout::combined(1));
     let node = cluster.node_mut(1);
     for (listener, port) in [
-        ("PLAINTEXT", node.client_port),
+        (node.listener_name(), node.client_port),
         ("CONTROLLER", node.controller_port),
         ("metrics.listener", node.metrics_port),
     ] {

@@ -8,6 +8,8 @@ use kraft_tests::quorum::quorum;
 use kraft_tests::{Cluster, Layout, eventually, wire};
 use serde_json::Value;
 
+const NO_CERTIFICATE: &str = "with certificates an unknown process gets no link";
+
 const PREFACE: [u8; 4] = [0xff, b'K', b'R', b'F'];
 /// The numbers of the frame kinds.
 const HELLO: u8 = 1;
@@ -95,7 +97,7 @@ fn leads(cluster: &Cluster) -> (Value, Value) {
 
 #[test]
 fn false_claims_of_an_unknown_node_have_no_effect() {
-    let mut cluster = Cluster::start(&Layout::split(3, 1));
+    let mut cluster = Cluster::start(&Layout::split(3, 1).plaintext(NO_CERTIFICATE));
     let pids = |cluster: &Cluster| cluster.nodes().map(|node| node.pid()).collect::<Vec<_>>();
     let (before, running) = (leads(&cluster), pids(&cluster));
     let epoch = before.1.as_u64().expect("a number");
@@ -124,7 +126,7 @@ fn false_claims_of_an_unknown_node_have_no_effect() {
 
 #[test]
 fn an_unknown_node_cannot_fence_a_broker() {
-    let cluster = Cluster::start(&Layout::split(1, 1));
+    let cluster = Cluster::start(&Layout::split(1, 1).plaintext(NO_CERTIFICATE));
     let (controller, broker) = (cluster.node(1), cluster.node(2).log());
     let epoch = broker.split("registered with the controller epoch=").nth(1);
     let epoch = epoch.and_then(|rest| rest.split_whitespace().next()?.parse().ok());
