@@ -82,8 +82,9 @@ pub const TOPIC_PATTERN_LENGTH: usize = 32_767;
 /// The memory for such an expression when it is compiled: a list of some hundred topics. Usual ones take a few kilobytes.
 pub const TOPIC_PATTERN_BYTES: usize = 256 * 1024;
 
-/// The work of matching it with all names, in visited states: at most about 0.1 s. Usual ones need a few thousand.
-pub const TOPIC_PATTERN_STEPS: usize = 16_000_000;
+/// The work of matching it with all names, in visited states: at most about a second, and enough for the longest list
+/// of topics. Usual ones need a few thousand.
+pub const TOPIC_PATTERN_STEPS: usize = 256_000_000;
 
 /// The read buffer of a connection. It grows only as a longer frame arrives.
 pub const CLIENT_READ: usize = 64 * 1024;

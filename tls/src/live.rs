@@ -47,15 +47,14 @@ impl<C> Live<C> {
     /// Reads the files again if they have changed. Returns whether there is a new configuration.
     ///
     /// # Errors
-    /// Why the new files are not used. The same files are not tried again.
+    /// Why the new files are not used. The next call tries again: their owner or the time may have changed.
     pub fn reload(&self) -> Result<bool, String> {
         let files = stamps(&self.settings);
         let before = {
-            let mut made = self.made.write().unwrap_or_else(PoisonError::into_inner);
+            let made = self.made.read().unwrap_or_else(PoisonError::into_inner);
             if made.files == files {
                 return Ok(false);
             }
-            made.files = files;
             made.facts.clone()
         };
         let (config, facts) =
@@ -63,9 +62,8 @@ impl<C> Live<C> {
         if let (Some(before), Some(now)) = (before, &facts) {
             self.check(&before, now)?;
         }
-        let mut made = self.made.write().unwrap_or_else(PoisonError::into_inner);
-        made.config = Arc::new(config);
-        made.facts = facts;
+        let made = Made { config: Arc::new(config), facts, files };
+        *self.made.write().unwrap_or_else(PoisonError::into_inner) = made;
         Ok(true)
     }
 

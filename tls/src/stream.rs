@@ -5,11 +5,15 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::os::fd::OwnedFd;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::SystemTime;
 
 use kraft_platform::{Connection, Stream};
 use rustls::pki_types::CertificateDer;
+use rustls::{CertificateError, HandshakeKind};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsStream;
+
+use crate::certificate::facts;
 
 /// The certificates that the other side has shown, its own first. Empty if it has none.
 pub type PeerCertificates = Vec<CertificateDer<'static>>;
@@ -23,6 +27,13 @@ pub fn finished(stream: impl Into<TlsStream<Ahead>>) -> io::Result<(Connection, 
     let (below, session) = stream.get_ref();
     let peer = below.stream.peer_addr()?;
     let certificates = session.peer_certificates().map(<[_]>::to_vec).unwrap_or_default();
+    // A resumed session skips the verifier, and gets new tickets. So it could outlast its certificate without end.
+    let is_resumed = session.handshake_kind() == Some(HandshakeKind::Resumed);
+    let first = certificates.first().filter(|_| is_resumed).and_then(|it| facts(it).ok());
+    if first.is_some_and(|first| !first.is_valid_at(SystemTime::now())) {
+        let expired = rustls::Error::InvalidCertificate(CertificateError::Expired);
+        return Err(io::Error::new(ErrorKind::InvalidData, expired));
+    }
     Ok((Connection::Other { stream: Box::new(Encrypted(stream)), peer }, certificates))
 }
 

@@ -1,11 +1,11 @@
 //! Handshakes between this crate's two sides, over real sockets, with files as operators have them.
 
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use kraft_platform::Connection;
 use kraft_tls::issue::{Authority, Issued};
-use kraft_tls::{Client, Invalid, Opening, PeerCertificates, Server, Settings, facts};
+use kraft_tls::{Client, Invalid, Key, Opening, PeerCertificates, Server, Settings, facts};
 use p12_keystore::{KeyStore, KeyStoreEntry, PrivateKey, PrivateKeyChain};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -55,7 +55,11 @@ async fn talk(
     server: Result<Server, Invalid>,
     client: Result<Client, Invalid>,
 ) -> std::io::Result<PeerCertificates> {
-    let (server, client) = (server.expect("a server"), client.expect("a client"));
+    talk_again(&server.expect("a server"), &client.expect("a client")).await
+}
+
+/// The same for two sides that may have a session to resume.
+async fn talk_again(server: &Server, client: &Client) -> std::io::Result<PeerCertificates> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
     let serving = async {
@@ -64,7 +68,7 @@ async fn talk(
         stream.read_exact(&mut first).await?;
         assert!(kraft_tls::is_handshake(&first));
         let (mut stream, certificates) =
-            Opening::read(&first, stream).await?.accept(&server).await?;
+            Opening::read(&first, stream).await?.accept(server).await?;
         let mut received = vec![0; 300_000];
         stream.read_exact(&mut received).await?;
         stream.write_all(&received).await?;
@@ -201,6 +205,32 @@ async fn stores_in_pkcs12_work_like_pem() {
     assert!(wrong.contains("password") && !wrong.contains("other"), "{wrong}");
 }
 
+#[tokio::test]
+async fn a_session_is_not_resumed_with_an_expired_certificate() {
+    let files = Files::new();
+    let (authority, key) =
+        (Authority::new("brief").expect("random"), Key::generate().expect("random"));
+    let (now, life) = (SystemTime::now(), Duration::from_secs(3));
+    let certificate = authority.certify(("client", &[]), &key.public(), now, life).expect("valid");
+    let key = String::from_utf8_lossy(key.to_pem().expose()).into_owned();
+    files.write("client.pem", &format!("{key}{certificate}"));
+    files.write("clients.pem", &authority.certificate);
+    let side = |own: &str, trusted: &str| {
+        settings(&[
+            ("ssl.keystore.location", &files.path(own)),
+            ("ssl.truststore.location", &files.path(trusted)),
+            ("ssl.client.auth", "required"),
+        ])
+    };
+    let server = Server::new(side("server.pem", "clients.pem")).expect("a server");
+    let client = Client::new(side("client.pem", "ca.pem")).expect("a client");
+    talk_again(&server, &client).await.expect("the certificate is valid");
+    while talk_again(&server, &client).await.is_ok() {
+        assert!(SystemTime::now() < now + 3 * life, "the session outlasts its certificate");
+        tokio::time::sleep(life / 30).await;
+    }
+}
+
 /// Only a certificate that is as good as the earlier one replaces it.
 #[tokio::test]
 async fn a_renewed_certificate_is_used_without_a_restart() {
@@ -215,7 +245,7 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
     files.issue(&authority, "server", &["localhost"]);
     let refused = server.reload().expect_err("it lacks a name");
     assert!(refused.contains("127.0.0.1"), "{refused}");
-    assert_eq!(server.reload(), Ok(false), "the same file is not tried again");
+    assert_eq!(server.reload(), Err(refused), "the same file is tried again");
     files.write("server.pem", "-----BEGIN nothing");
     assert!(server.reload().is_err());
     files.issue(&authority, "server", &["localhost", "127.0.0.1", "kafka"]);

@@ -144,6 +144,9 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     cluster::end(&left, false)?;
     // Other users of the machine could use the page of a secure cluster as its super user.
     let page = (!args.no_ui && !cluster.secure).then_some(args.ui_port);
+    if cluster.secure && args.ui_port != ui::DEFAULT_PORT {
+        output::notice("a secure cluster serves no live page: use 'kraft ui --port'");
+    }
     let (program, restart) = (this_binary()?, !args.no_restart);
     let options = SupervisorOptions { dir, program, restart, set, page };
     if args.detach {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::Rules;
 use crate::coordinator::RequestId;
 use crate::limits::{MAX_GROUP_MEMBERS_BYTES, MAX_MEMBERS_BYTES};
+use crate::{ErrorCode, Rules};
 
 use super::classic::ClassicGroup;
 use super::consumer::{ConsumerGroup, Draft, Sessions};
@@ -65,17 +65,28 @@ impl Active {
         Some(group)
     }
 
-    /// Whether there is memory for so many more bytes in the group.
-    pub fn has_memory(&self, group: &str, more: usize, state: &GroupState) -> bool {
-        more == 0
-            || (self.bytes + state.subscribed() + more <= MAX_MEMBERS_BYTES
-                && self.bytes_of(group, state) + more <= MAX_GROUP_MEMBERS_BYTES)
+    /// G21: checks that there is memory for so many more bytes in the group.
+    pub fn check_memory(
+        &self,
+        group: &str,
+        more: usize,
+        state: &GroupState,
+    ) -> Result<(), ErrorCode> {
+        if more == 0 {
+            Ok(())
+        } else if self.bytes + state.subscribed() + more > MAX_MEMBERS_BYTES {
+            Err(ErrorCode::CoordinatorNotAvailable)
+        } else if self.bytes_of(group, state) + more > MAX_GROUP_MEMBERS_BYTES {
+            Err(ErrorCode::GroupMaxSizeReached)
+        } else {
+            Ok(())
+        }
     }
 
-    /// Whether there is memory for the group with the changes of the draft.
-    pub fn has_memory_for(&self, draft: &Draft, state: &GroupState) -> bool {
+    /// The same for the changes of a draft.
+    pub fn check_memory_for(&self, draft: &Draft, state: &GroupState) -> Result<(), ErrorCode> {
         let more = draft.group.bytes().saturating_sub(self.bytes_of(&draft.name, state));
-        self.has_memory(&draft.name, more, state)
+        self.check_memory(&draft.name, more, state)
     }
 
     fn bytes_of(&self, group: &str, state: &GroupState) -> usize {

@@ -30,8 +30,8 @@ impl GroupService {
         }
         let member = active.get(&join.group).and_then(|group| group.members.get(&join.member));
         let more = join.member_bytes().saturating_sub(member.map_or(0, Member::bytes));
-        if !active.has_memory(&join.group, more, step.latest()) {
-            return refuse(request, ErrorCode::CoordinatorNotAvailable, join.member, step);
+        if let Err(code) = active.check_memory(&join.group, more, step.latest()) {
+            return refuse(request, code, join.member, step);
         }
         let mut group = active.take(&join.group, step.latest());
         group.join(self, request, join, entropy, step);

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tokio::sync::Mutex;
+
 use super::budget::{Budget, Taken};
 use crate::limits::{
     ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
@@ -20,6 +22,8 @@ pub struct Memory {
     last: Arc<Budget>,
     /// An additional budget for large requests to the controller.
     controller: Arc<Budget>,
+    /// The turn for `Call::compute`, of which each user or address has one.
+    pub computing: Arc<Mutex<()>>,
 }
 
 impl Default for Memory {
@@ -37,12 +41,13 @@ impl Memory {
             waiting: Budget::new(WAITING_MEMORY),
             last: Budget::for_large(LAST_REQUEST_MEMORY),
             controller: Budget::for_large(CONTROLLER_REQUEST_MEMORY),
+            computing: Arc::default(),
         }
     }
 
     /// The part of a node's budgets for all connections of one user, or for those of one address without a login.
     pub fn share(&self) -> Memory {
-        self.part(CLIENT_SHARE, true)
+        Memory { computing: Arc::default(), ..self.part(CLIENT_SHARE, true) }
     }
 
     /// The part of such a share for one connection.
@@ -58,6 +63,7 @@ impl Memory {
             waiting: part(&self.waiting),
             last: Arc::clone(&self.last),
             controller: Arc::clone(&self.controller),
+            computing: Arc::clone(&self.computing),
         }
     }
 

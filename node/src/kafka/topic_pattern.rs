@@ -3,6 +3,7 @@
 //! A short expression can have a huge automaton. So only the transitions that the names need are computed, and
 //! their number is limited.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use kraft_model::ErrorCode;
@@ -14,9 +15,24 @@ use regex_automata::{Anchored, Input};
 
 use crate::limits::{TOPIC_PATTERN_BYTES, TOPIC_PATTERN_LENGTH, TOPIC_PATTERN_STEPS};
 
+/// The names that match the expression. This can take a second: run it by `Call::compute`. Pass only names that the client
+/// may see, because the error depends on them.
+///
+/// # Errors
+/// INVALID_REGULAR_EXPRESSION, also if the expression needs too much memory or time.
+pub fn matching(pattern: &str, names: Vec<String>) -> Result<BTreeSet<String>, Refusal> {
+    let (mut pattern, mut found) = (TopicPattern::new(pattern)?, BTreeSet::new());
+    for name in names {
+        if pattern.matches(&name)? {
+            found.insert(name);
+        }
+    }
+    Ok(found)
+}
+
 /// A regular expression for whole names. Its syntax is that of RE2, as far as names of topics need
 /// it.
-pub struct TopicPattern {
+struct TopicPattern {
     automaton: DFA,
     cache: Cache,
     /// The number of transitions that may still be computed.
@@ -28,9 +44,7 @@ fn invalid(reason: impl Display) -> Refusal {
 }
 
 impl TopicPattern {
-    /// # Errors
-    /// INVALID_REGULAR_EXPRESSION, also if the expression needs too much memory.
-    pub fn new(pattern: &str) -> Result<TopicPattern, Refusal> {
+    fn new(pattern: &str) -> Result<TopicPattern, Refusal> {
         if pattern.len() > TOPIC_PATTERN_LENGTH {
             return Err(invalid(format!(
                 "the expression has more than {TOPIC_PATTERN_LENGTH} bytes"
@@ -41,16 +55,15 @@ impl TopicPattern {
         syntax::parse_with(pattern, &syntax).map_err(invalid)?;
         let nfa = thompson::Config::new().utf8(false).nfa_size_limit(Some(TOPIC_PATTERN_BYTES));
         let whole = format!("(?:{pattern})$");
-        let automaton =
-            DFA::builder().syntax(syntax).thompson(nfa).build(&whole).map_err(invalid)?;
+        let automaton = DFA::builder().syntax(syntax).thompson(nfa).build(&whole);
+        let automaton = automaton.map_err(|_| invalid("the expression is too large"))?;
         // A transition visits each state of the expression at most once.
         let transitions_left = TOPIC_PATTERN_STEPS / automaton.get_nfa().states().len().max(1);
         Ok(TopicPattern { cache: automaton.create_cache(), automaton, transitions_left })
     }
 
-    /// # Errors
-    /// INVALID_REGULAR_EXPRESSION if this name and the earlier ones take too long.
-    pub fn matches(&mut self, name: &str) -> Result<bool, Refusal> {
+    /// Fails if this name and the earlier ones take too long.
+    fn matches(&mut self, name: &str) -> Result<bool, Refusal> {
         let TopicPattern { automaton, cache, transitions_left } = self;
         let input = Input::new(name).anchored(Anchored::Yes);
         let mut state = automaton.start_state_forward(cache, &input).map_err(invalid)?;
@@ -73,9 +86,9 @@ mod tests {
     use super::*;
 
     fn matching(pattern: &str) -> Vec<&'static str> {
-        let mut pattern = TopicPattern::new(pattern).unwrap_or_else(|error| panic!("{error:?}"));
         let topics = ["orders", "orders-eu", "payments", "order"];
-        topics.into_iter().filter(|topic| pattern.matches(topic) == Ok(true)).collect()
+        let found = super::matching(pattern, topics.map(str::to_owned).into()).expect("valid");
+        topics.into_iter().filter(|topic| found.contains(*topic)).collect()
     }
 
     #[test]
@@ -103,7 +116,7 @@ mod tests {
         let mut name =
             || (0..249).map(|_| if random.bool() { 'a' } else { 'b' }).collect::<String>();
         let matched = (0..1_000).take_while(|_| pattern.matches(&name()).is_ok()).count();
-        assert!((1..100).contains(&matched), "{matched} names were matched");
+        assert!((100..1_000).contains(&matched), "{matched} names were matched");
     }
 
     #[test]

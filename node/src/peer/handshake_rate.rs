@@ -59,7 +59,8 @@ impl HandshakeRate {
 
     /// Counts a step that has just ended, and returns its cost.
     fn charge(&self, began: Instant) -> Duration {
-        let cost = began.elapsed() * HANDSHAKE_SHARE;
+        // A longer step was a pause of the process.
+        let cost = (began.elapsed() * HANDSHAKE_SHARE).min(HANDSHAKE_BURST);
         let mut until = self.used_until();
         *until = began.max(*until) + cost;
         cost
@@ -132,6 +133,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn handshakes_of_strangers_get_a_quarter_of_the_time() {
         assert_eq!(time_of_many(false).await.as_secs(), 39);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_pause_of_the_process_does_not_use_up_the_share() {
+        let rate = HandshakeRate::new();
+        rate.turns(None).run(tokio::time::advance(Duration::from_secs(10)), |()| false).await;
+        let start = Instant::now();
+        rate.turns(None).run(async {}, |()| true).await;
+        assert_eq!(start.elapsed(), Duration::ZERO);
     }
 
     #[tokio::test(start_paused = true)]

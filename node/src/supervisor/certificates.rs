@@ -56,7 +56,7 @@ pub fn start_issuing(config: &NodeConfig, links: &Links) -> Result<(), IssuingEr
 /// Runs as long as the node. `place` is the listener's name, or `peers`.
 pub async fn follow(place: String, holder: Holder, metrics: Arc<Metrics>) {
     let mut warned: Option<Instant> = None;
-    let mut looks = Looks::new();
+    let (mut looks, mut reported) = (Looks::new(), None);
     loop {
         if let Some(facts) = holder.certificate() {
             metrics.certificate(&place, facts.ends);
@@ -79,11 +79,13 @@ pub async fn follow(place: String, holder: Holder, metrics: Arc<Metrics>) {
             Ok(true) => {
                 info!(%place, "new connections get the renewed certificate");
                 metrics.certificate_reload_failed.set(0);
-                warned = None;
+                (warned, reported) = (None, None);
             }
+            Err(why) if reported.as_ref() == Some(&why) => {}
             Err(why) => {
                 error!(%place, %why, "the renewed certificate is not used; the earlier one remains");
                 metrics.certificate_reload_failed.set(1);
+                reported = Some(why);
             }
         }
     }

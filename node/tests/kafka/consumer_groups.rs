@@ -155,6 +155,22 @@ fn a_pattern_matches_only_topics_that_the_client_may_see() {
 }
 
 #[test]
+fn a_pattern_waits_for_the_turn_of_its_user_while_other_requests_are_served() {
+    run(async {
+        let (backend, asked) = coordinated(|_| beat(None, None));
+        let limits = kraft_node::kafka::ConnectionLimits::default();
+        let turn = limits.memory.computing.clone().lock_owned().await;
+        let mut client = Client::connect_with(&backend, limits.clone());
+        let request = join().with_subscribed_topic_regex(Some(string("order.*")));
+        let id = client.send(&request, 1).await;
+        assert_eq!(Client::connect_with(&backend, limits).call(&join(), 1).await.error_code, 0);
+        assert_eq!(asked.borrow().len(), 1);
+        drop(turn);
+        assert_eq!(client.receive::<ConsumerGroupHeartbeatRequest>(id, 1).await.error_code, 0);
+    });
+}
+
+#[test]
 fn a_consumer_group_is_described_with_the_names_of_its_topics() {
     run(async {
         let (backend, _) = coordinated(|_| Response::NotCoordinator);

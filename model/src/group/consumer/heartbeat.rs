@@ -61,9 +61,7 @@ impl GroupService {
         if heartbeat.epoch >= JOIN {
             replaced = draft.admit(&heartbeat, &self.topics)?;
             draft = draft.assigned(&self.topics)?;
-            if !active.has_memory_for(&draft, step.latest()) {
-                return Err(ErrorCode::CoordinatorNotAvailable);
-            }
+            active.check_memory_for(&draft, step.latest())?;
         }
         // From here on the heartbeat is accepted.
         if let Some(classic) = active.remove(&heartbeat.group) {

@@ -33,10 +33,8 @@ impl GroupService {
         let heartbeat = self.as_heartbeat(&draft.group, &join, entropy);
         let admitted = heartbeat.and_then(|heartbeat| {
             let replaced = draft.admit(&heartbeat, &self.topics).map_err(too_large)?;
-            match active.has_memory_for(&draft, step.latest()) {
-                true => Ok((heartbeat, replaced)),
-                false => Err(too_large(ErrorCode::CoordinatorNotAvailable)),
-            }
+            active.check_memory_for(&draft, step.latest()).map_err(too_large)?;
+            Ok((heartbeat, replaced))
         });
         let (heartbeat, replaced) = match admitted {
             Ok(admitted) => admitted,

@@ -204,6 +204,10 @@ impl Api for DeleteAclsRequest {
     const SERVED: Versions = 1..=3;
     const FOR_CONTROLLER: bool = true;
 
+    fn answer_bytes(&self, call: &Call) -> usize {
+        call.cluster().acl_bytes()
+    }
+
     async fn answer(self, call: &Call) -> DeleteAclsResponse {
         let results = match delete(call, &self.filters).await {
             Ok(deleted) => {

@@ -25,7 +25,7 @@ use super::wire::{
     UNKNOWN_GROUP_BYTES, is_internal, refused, string, topic_id, topic_name, wire_id,
 };
 use super::{Api, Call, Operation, Reply, Resource, Versions};
-use crate::kafka::topic_pattern::TopicPattern;
+use crate::kafka::topic_pattern::matching;
 
 /// The first version of ConsumerGroupHeartbeat in which clients choose their member ids (KIP-1082).
 const OWN_ID_VERSION: i16 = 1;
@@ -71,6 +71,11 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         call.authorize_topic(Operation::Describe, topic)?;
     }
     check(&request, call.version)?;
+    let pattern = request.subscribed_topic_regex.as_deref().unwrap_or_default();
+    if request.member_epoch != LEAVE && !pattern.is_empty() {
+        // Refuses an invalid one.
+        resolve(call, pattern, std::iter::empty()).await?;
+    }
     let text = |text: &Option<StrBytes>| text.as_ref().map(ToString::to_string);
     let owned = request.topic_partitions.iter().flatten().flat_map(|it| {
         let topic = topic_id(it.topic_id);
@@ -96,7 +101,7 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
     };
     let mut beat = call.consumer_heartbeat(group.with(heartbeat)).await?;
     if let Some(Unresolved { pattern, among }) = beat.unresolved.take() {
-        let found = matching(call, &pattern, among.names())?;
+        let found = resolve(call, &pattern, among.names()).await?;
         // The next heartbeat brings the partitions. If the coordinator fails now, it will ask
         // again.
         let _ = call.resolve_pattern(group, pattern, found, among.version()).await;
@@ -104,26 +109,25 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
     Ok(beat)
 }
 
-/// The topics that match the pattern, and that the client may see.
-fn matching<'a>(
+/// Those of the topics that the client may see, and that match the pattern.
+async fn resolve<'a>(
     call: &Call,
     pattern: &str,
     topics: impl Iterator<Item = &'a str>,
 ) -> Result<BTreeSet<String>, Refusal> {
-    let (mut pattern, mut found) = (TopicPattern::new(pattern)?, BTreeSet::new());
-    for topic in topics.filter(|topic| !is_internal(topic)) {
-        if pattern.matches(topic)? && call.may(Operation::Describe, Resource::Topic(topic)) {
-            found.insert(topic.to_owned());
-        }
-    }
-    Ok(found)
+    let may_see = |topic: &&str| call.may(Operation::Describe, Resource::Topic(topic));
+    let prepare = || {
+        let topics = topics.filter(|topic| !is_internal(topic)).filter(may_see);
+        let (pattern, topics) = (pattern.to_owned(), topics.map(str::to_owned).collect());
+        move || matching(&pattern, topics)
+    };
+    call.compute(prepare).await
 }
 
 /// Checks the fields that the epoch of the request requires.
 fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), Refusal> {
     let epoch = request.member_epoch;
     let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.is_empty());
-    let pattern = request.subscribed_topic_regex.as_deref().unwrap_or_default();
     let has_subscription =
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
     let faults = [
@@ -152,9 +156,6 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), Re
     ];
     if let Some((_, fault)) = faults.into_iter().find(|(is_so, _)| *is_so) {
         return Err(Refusal::new(ErrorCode::InvalidRequest, fault));
-    }
-    if epoch != LEAVE && !pattern.is_empty() {
-        TopicPattern::new(pattern)?;
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ use super::repeats::{keep_first, keep_first_partitions};
 use super::wire::{UNKNOWN_GROUP_BYTES, string, topic_name};
 use super::{Api, Call, Granted, Operation, Resource, Versions};
 use crate::clock::now_ms;
-use crate::kafka::topic_pattern::TopicPattern;
+use crate::kafka::topic_pattern::matching;
 
 /// Kafka's names for the states.
 const STATES: [&str; 8] = [
@@ -57,50 +57,45 @@ impl Api for ListTransactionsRequest {
     }
 
     async fn answer(self, call: &Call) -> ListTransactionsResponse {
-        let answer = ListTransactionsResponse::default();
-        let pattern = self.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
-        let Ok(mut pattern) = pattern.map(TopicPattern::new).transpose() else {
-            return answer.with_error_code(ErrorCode::InvalidRegularExpression.code());
-        };
-        let (known, unknown): (Vec<_>, Vec<_>) =
-            self.state_filters.iter().cloned().partition(|it| STATES.contains(&it.as_str()));
-        let is_nothing_left = known.is_empty() && !unknown.is_empty();
-        let answer = answer.with_unknown_state_filters(unknown);
-        if is_nothing_left {
-            return answer;
-        }
-        let now = now_ms();
-        let known: HashSet<&str> = known.iter().map(|state| state.as_str()).collect();
-        let producers: HashSet<i64> = self.producer_id_filters.iter().map(|id| id.0).collect();
-        let is_wanted = |it: &Transaction| {
-            let has_state = known.is_empty() || known.contains(state(it.phase));
-            let is_old = it.started.is_some_and(|started| now - started >= self.duration_filter);
-            has_state
-                && (producers.is_empty() || producers.contains(&it.producer.id.0))
-                && (self.duration_filter <= 0 || is_old)
-        };
-        let states = match call.transactions().await {
-            Ok(states) => states,
+        let unknown = self.state_filters.iter().filter(|it| !STATES.contains(&it.as_str()));
+        let answer = ListTransactionsResponse::default()
+            .with_unknown_state_filters(unknown.cloned().collect());
+        match list(call, &self).await {
+            Ok(listed) => answer.with_transaction_states(listed),
             // An incomplete list would let open transactions look like hanging ones.
-            Err(error) => return answer.with_error_code(error.code()),
-        };
-        let mut listed = Vec::new();
-        for (id, it) in states.iter().flat_map(TransactionState::iter) {
-            if !is_wanted(it) || !call.may(Operation::Describe, Resource::TransactionalId(id)) {
-                continue;
-            }
-            match pattern.as_mut().map_or(Ok(true), |pattern| pattern.matches(id)) {
-                Ok(true) => listed.push((id, it)),
-                Ok(false) => {}
-                Err(refusal) => return answer.with_error_code(refusal.code.code()),
-            }
+            Err(error) => answer.with_error_code(error.code()),
         }
-        let bytes = listed.iter().map(|(id, _)| size_of::<Listed>() + id.len()).sum();
-        if !call.has_room_for(bytes) {
-            return answer.with_error_code(ErrorCode::CoordinatorLoadInProgress.code());
-        }
-        answer.with_transaction_states(listed.into_iter().map(entry).collect())
     }
+}
+
+async fn list(call: &Call, request: &ListTransactionsRequest) -> Result<Vec<Listed>, ErrorCode> {
+    let (now, states) = (now_ms(), call.transactions().await?);
+    let phases: HashSet<&str> = request.state_filters.iter().map(|state| state.as_str()).collect();
+    let producers: HashSet<i64> = request.producer_id_filters.iter().map(|id| id.0).collect();
+    let is_wanted = |&(id, it): &(&str, &Transaction)| {
+        let is_old = it.started.is_some_and(|started| now - started >= request.duration_filter);
+        (phases.is_empty() || phases.contains(state(it.phase)))
+            && (producers.is_empty() || producers.contains(&it.producer.id.0))
+            && (request.duration_filter <= 0 || is_old)
+            && call.may(Operation::Describe, Resource::TransactionalId(id))
+    };
+    let wanted = || states.iter().flat_map(TransactionState::iter).filter(is_wanted);
+    let listed: Vec<_> = match request.transactional_id_pattern.as_deref() {
+        None | Some("") => wanted().collect(),
+        Some(pattern) => {
+            let prepare = || {
+                let (pattern, ids) =
+                    (pattern.to_owned(), wanted().map(|it| it.0.to_owned()).collect());
+                move || matching(&pattern, ids)
+            };
+            let found = call.compute(prepare).await.map_err(|refusal| refusal.code)?;
+            wanted().filter(|(id, _)| found.contains(*id)).collect()
+        }
+    };
+    if !call.has_room_for(listed.iter().map(|(id, _)| size_of::<Listed>() + id.len()).sum()) {
+        return Err(ErrorCode::CoordinatorLoadInProgress);
+    }
+    Ok(listed.into_iter().map(entry).collect())
 }
 
 fn entry((id, transaction): (&str, &Transaction)) -> Listed {

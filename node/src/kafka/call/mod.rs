@@ -29,6 +29,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use kraft_model::access::{Client, Principal};
+use kraft_model::metadata::Refusal;
 use kraft_model::{ClusterId, ErrorCode};
 use tokio::sync::Mutex;
 
@@ -299,6 +300,20 @@ impl Call {
 
     pub fn room(&self) -> Option<Taken> {
         self.room.take()
+    }
+
+    /// For work whose cost the client chooses. `prepare` returns the work, which runs on another thread. Each user has one
+    /// such work at a time, so it delays only its own requests.
+    pub async fn compute<T, W>(&self, prepare: impl FnOnce() -> W) -> Result<T, Refusal>
+    where
+        T: Send + 'static,
+        W: FnOnce() -> Result<T, Refusal> + Send + 'static,
+    {
+        let turn = Arc::clone(&self.context.memory.computing).lock_owned().await;
+        let work = prepare();
+        // The turn belongs to the work, which goes on if the client disconnects.
+        let done = kraft_platform::spawn_blocking(move || (work(), turn).0).await;
+        done.map_err(|error| Refusal::new(ErrorCode::UnknownServerError, error.to_string()))?
     }
 
     /// Reserves memory for a part of the response whose size was unknown at first. Without it the client has to try
