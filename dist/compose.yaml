@@ -3,7 +3,7 @@
 x-node: &node
   image: kraft-kafka
 x-environment: &environment
-  CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qk
+  CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qg
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER

@@ -77,7 +77,7 @@ spec:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
             # Set another one for each cluster ('kraft storage random-uuid').
             - name: CLUSTER_ID
-              value: MkU3OEVBNTcwNTJENDM2Qk
+              value: MkU3OEVBNTcwNTJENDM2Qg
             - name: KAFKA_PROCESS_ROLES
               value: broker,controller
             - name: KAFKA_CONTROLLER_QUORUM_VOTERS
@@ -87,7 +87,7 @@ spec:
             - name: KAFKA_LISTENERS
               value: PLAINTEXT://:9092,CONTROLLER://:9093
             - name: KAFKA_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD).kraft:9092
+              value: PLAINTEXT://$(POD).kraft:9092,CONTROLLER://$(POD).kraft:9093
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS

@@ -271,6 +271,13 @@ pub enum ListOffset {
     StableTimestamp(i64),
 }
 
+impl ListOffset {
+    /// Whether the log has to be read for it.
+    pub fn is_search(self) -> bool {
+        !matches!(self, ListOffset::Earliest | ListOffset::Latest | ListOffset::LatestStable)
+    }
+}
+
 /// Offset and timestamp are -1 if there is no match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ListedOffset {

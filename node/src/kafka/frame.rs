@@ -58,6 +58,8 @@ struct Incoming<R> {
     /// They are ended when the client closes its sending side.
     waits: Rc<Waits>,
     is_over: bool,
+    /// The buffer's allocation has held a long frame.
+    has_grown: bool,
 }
 
 impl<R: AsyncRead + Unpin> FrameReader<R> {
@@ -69,7 +71,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         memory: Memory,
         waits: Rc<Waits>,
     ) -> FrameReader<R> {
-        let incoming = Incoming { stream, buffer: first_bytes, waits, is_over: false };
+        let incoming =
+            Incoming { stream, buffer: first_bytes, waits, is_over: false, has_grown: false };
         FrameReader { incoming, limits, memory }
     }
 
@@ -106,7 +109,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         if length > CLIENT_READ {
             self.rest(length, &mut memory, &mut pace).await?;
         }
-        Ok(Some(Frame { bytes: self.incoming.buffer.split_to(length).freeze(), memory }))
+        Ok(Some(Frame { bytes: self.incoming.take(length), memory }))
     }
 
     /// Waits for `room`, but only briefly after the client has closed its sending side.
@@ -178,6 +181,16 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
 }
 
 impl<R: AsyncRead + Unpin> Incoming<R> {
+    /// Removes a frame from the buffer. The allocation of a long frame ends with it, because no budget counts the buffer.
+    fn take(&mut self, length: usize) -> Bytes {
+        let frame = self.buffer.split_to(length).freeze();
+        self.has_grown |= length > CLIENT_READ;
+        if self.has_grown && self.buffer.len() <= CLIENT_READ {
+            (self.buffer, self.has_grown) = (BytesMut::from(&self.buffer[..]), false);
+        }
+        frame
+    }
+
     async fn read(&mut self) -> Result<usize, FrameError> {
         if self.is_over {
             return Ok(0);
@@ -228,5 +241,19 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
             return Err(FrameError::Cut);
         }
         timeout(CLIENT_CLOSED_TIME, room).await.map_err(|_| FrameError::Closed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_does_not_keep_the_allocation_of_a_long_frame() {
+        let (stream, buffer) = (tokio::io::empty(), BytesMut::zeroed(4 * CLIENT_READ + 10));
+        let mut incoming =
+            Incoming { stream, buffer, waits: Rc::default(), is_over: false, has_grown: false };
+        assert!(incoming.take(4 * CLIENT_READ).is_unique());
+        assert_eq!(incoming.buffer.len(), 10);
     }
 }

@@ -22,8 +22,8 @@ pub struct Memory {
     last: Arc<Budget>,
     /// An additional budget for large requests to the controller.
     controller: Arc<Budget>,
-    /// The turn for `Call::compute`, of which each user or address has one.
-    pub computing: Arc<Mutex<()>>,
+    /// Each user or address has one turn for patterns and searches by time, whose cost the client chooses.
+    pub slow_work: Arc<Mutex<()>>,
 }
 
 impl Default for Memory {
@@ -41,13 +41,13 @@ impl Memory {
             waiting: Budget::new(WAITING_MEMORY),
             last: Budget::for_large(LAST_REQUEST_MEMORY),
             controller: Budget::for_large(CONTROLLER_REQUEST_MEMORY),
-            computing: Arc::default(),
+            slow_work: Arc::default(),
         }
     }
 
     /// The part of a node's budgets for all connections of one user, or for those of one address without a login.
     pub fn share(&self) -> Memory {
-        Memory { computing: Arc::default(), ..self.part(CLIENT_SHARE, true) }
+        Memory { slow_work: Arc::default(), ..self.part(CLIENT_SHARE, true) }
     }
 
     /// The part of such a share for one connection.
@@ -63,7 +63,7 @@ impl Memory {
             waiting: part(&self.waiting),
             last: Arc::clone(&self.last),
             controller: Arc::clone(&self.controller),
-            computing: Arc::clone(&self.computing),
+            slow_work: Arc::clone(&self.slow_work),
         }
     }
 

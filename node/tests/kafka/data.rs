@@ -372,3 +372,26 @@ fn a_consumer_is_sent_to_the_in_sync_replica_in_its_rack() {
         assert_eq!((ask("far", 0).await, ask("", 0).await), ((-1, 0), (-1, 0)));
     });
 }
+
+#[test]
+fn a_search_by_time_waits_for_the_turn_of_its_user_and_not_for_that_of_others() {
+    run(async {
+        let backend = FakeBackend::new();
+        backend.add_topic(TOPIC, 1);
+        let by_time = list_offsets_request::ListOffsetsPartition::default().with_timestamp(5);
+        let topic = list_offsets_request::ListOffsetsTopic::default().with_name(name(TOPIC));
+        let by_time = by_time.with_current_leader_epoch(-1);
+        let request =
+            ListOffsetsRequest::default().with_topics(vec![topic.with_partitions(vec![by_time])]);
+        let own = kraft_node::kafka::ConnectionLimits::default();
+        let other =
+            kraft_node::kafka::ConnectionLimits { memory: own.memory.share(), ..own.clone() };
+        let turn = own.memory.slow_work.clone().lock_owned().await;
+        let mut client = Client::connect_with(&backend, own);
+        let id = client.send(&request, 7).await;
+        Client::connect_with(&backend, other).call(&request, 7).await;
+        assert_eq!(backend.reached().len(), 1);
+        drop(turn);
+        client.receive::<ListOffsetsRequest>(id, 7).await;
+    });
+}

@@ -205,6 +205,19 @@ fn the_messages_of_a_login_may_come_without_headers() {
 }
 
 #[test]
+fn a_later_login_has_the_same_limit_of_size_as_the_first() {
+    run(async {
+        let backend = FakeBackend::new();
+        let mut client = Client::connect(listen(&backend, Some(Duration::from_secs(3600)))).await;
+        assert_eq!(client.scram("ann", "pencil").await.1, 0);
+        client.choose(SCRAM.name()).await.expect("a response");
+        let first = format!("n,,n=ann,r={}", "x".repeat(kraft_node::limits::LOGIN_BYTES));
+        let answer = client.authenticate(first.as_bytes()).await.expect("a response");
+        assert_eq!(answer.error_code, FAILED);
+    });
+}
+
+#[test]
 fn a_client_logs_in_again_on_the_same_connection() {
     run(async {
         let backend = FakeBackend::new();

@@ -5,7 +5,7 @@ use proto_kafka::messages::*;
 use crate::client::{Client, run};
 use crate::data::fetch;
 use crate::fake::FakeBackend;
-use crate::samples::{TOPIC, name, string};
+use crate::samples::{TOPIC, TOPIC_ID, name, string};
 
 const REPEATED: usize = 1_000;
 
@@ -27,6 +27,16 @@ fn metadata_lists_a_topic_once() {
         let answer = of_two_topics().call(&request, 12).await;
         let names: Vec<_> = answer.topics.iter().filter_map(|topic| topic.name.clone()).collect();
         assert_eq!(names, [name(TOPIC), name("other")]);
+    });
+}
+
+#[test]
+fn metadata_lists_a_topic_once_if_its_id_comes_with_different_names() {
+    run(async {
+        let by_id = metadata_request::MetadataRequestTopic::default().with_topic_id(TOPIC_ID);
+        let topics = (0..REPEATED).map(|it| by_id.clone().with_name(Some(name(&it.to_string()))));
+        let request = MetadataRequest::default().with_topics(Some(topics.collect()));
+        assert_eq!(of_two_topics().call(&request, 12).await.topics.len(), 1);
     });
 }
 

@@ -211,16 +211,10 @@ impl Partitions {
         leader_epoch: Option<LeaderEpoch>,
         query: ListOffset,
     ) -> Result<ListedOffset, ErrorCode> {
-        let turn = match query {
-            ListOffset::Earliest | ListOffset::Latest | ListOffset::LatestStable => None,
-            // The client waits here, so its search is forgotten when it disconnects.
-            ListOffset::MaxTimestamp
-            | ListOffset::Timestamp(_)
-            | ListOffset::StableMaxTimestamp
-            | ListOffset::StableTimestamp(_) => {
-                // The semaphore is never closed.
-                Arc::clone(&self.0.searches).acquire_owned().await.ok()
-            }
+        let turn = match query.is_search() {
+            // The client waits here, so its search is forgotten when it disconnects. The semaphore is never closed.
+            true => Arc::clone(&self.0.searches).acquire_owned().await.ok(),
+            false => None,
         };
         self.ask(id, OffsetQuery { epoch: leader_epoch, query, turn }, Command::ListOffset).await
     }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use kraft_model::limits::{MAX_BATCH_BYTES, MAX_PRODUCERS};
 use kraft_model::replica::ProducerEntry;
 use kraft_model::transaction::{Outcome, Phase, Transaction, TransactionState};
 use kraft_model::{ErrorCode, TopicPartition};
@@ -112,8 +113,9 @@ impl Api for DescribeTransactionsRequest {
         keep_first(&mut self.transactional_ids, Clone::clone);
     }
 
+    /// For the copy of the largest transaction, which is larger in memory than in the log.
     fn answer_bytes(&self, _: &Call) -> usize {
-        UNKNOWN_GROUP_BYTES
+        4 * MAX_BATCH_BYTES
     }
 
     async fn answer(self, call: &Call) -> DescribeTransactionsResponse {
@@ -171,8 +173,9 @@ impl Api for DescribeProducersRequest {
         );
     }
 
+    /// For the copy of one partition's producers.
     fn answer_bytes(&self, _: &Call) -> usize {
-        UNKNOWN_GROUP_BYTES
+        MAX_PRODUCERS * size_of::<ProducerEntry>()
     }
 
     async fn answer(self, call: &Call) -> DescribeProducersResponse {

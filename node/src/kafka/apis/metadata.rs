@@ -33,7 +33,7 @@ impl Api for MetadataRequest {
 
     fn drop_repeats(&mut self) {
         if let Some(topics) = &mut self.topics {
-            keep_first(topics, |topic| (topic.name.clone(), topic.topic_id));
+            keep_first(topics, |topic| (name(topic).cloned(), topic.topic_id));
         }
     }
 

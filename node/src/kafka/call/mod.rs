@@ -309,7 +309,7 @@ impl Call {
         T: Send + 'static,
         W: FnOnce() -> Result<T, Refusal> + Send + 'static,
     {
-        let turn = Arc::clone(&self.context.memory.computing).lock_owned().await;
+        let turn = Arc::clone(&self.context.memory.slow_work).lock_owned().await;
         let work = prepare();
         // The turn belongs to the work, which goes on if the client disconnects.
         let done = kraft_platform::spawn_blocking(move || (work(), turn).0).await;

@@ -26,6 +26,8 @@ pub enum LoginError {
     Password,
     #[error("a later login on the same connection is by another mechanism or user")]
     Changed,
+    #[error("a message of the login is too long")]
+    TooLong,
 }
 
 /// A login that waits for the client's next message.

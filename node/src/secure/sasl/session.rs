@@ -17,6 +17,7 @@ use super::exchange::{Exchange, LoginError, Progress};
 use super::passwords::Passwords;
 use super::{FailedLogins, SaslSettings};
 use crate::audit::{Audit, Event, Subject};
+use crate::limits::LOGIN_BYTES;
 
 /// The state of a connection's logins. The default is that of a listener without SASL.
 #[derive(Debug, Default)]
@@ -185,6 +186,8 @@ impl Session {
         let exchange = self.state.borrow_mut().exchange.take();
         let passwords = Passwords { image, plain_users: &sasl.logins.settings.plain_users };
         let result = match exchange {
+            // A later login arrives in ordinary frames, which can be longer.
+            Some(_) if message.len() > LOGIN_BYTES => Err(LoginError::TooLong),
             Some(exchange) => exchange.next(message, passwords, tokens).await,
             None => Err(LoginError::Changed),
         };
