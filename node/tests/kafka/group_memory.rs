@@ -154,6 +154,7 @@ fn producers_are_described_only_if_there_is_memory_for_them() {
             .with_topics(vec![topic.with_partition_indexes(vec![0])]);
         let errors = flood_broker(&backend, request, 0, |it| it.topics[0].partitions[0].error_code);
         let full = errors.await.iter().filter(|error| **error == 0).count();
-        assert!((1..=8).contains(&full), "{full} responses were in memory");
+        // The last requests wait for memory, and get it when the client reads.
+        assert!((1..REQUESTS / 2).contains(&full), "{full} responses were in memory");
     });
 }
