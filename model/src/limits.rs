@@ -37,6 +37,9 @@ pub const MAX_WAITING_DECISIONS: usize = 10_000;
 /// their clients no longer wait, so without in-sync replicas they would grow without end.
 pub const MAX_WAITING_BYTES: usize = 16 * 1024 * 1024;
 
+/// The part of them for one group or transactional id, so that its client does not make the coordinator refuse others.
+pub const MAX_WAITING_BYTES_OF_ONE: usize = MAX_WAITING_BYTES / 4;
+
 /// Bytes of a configuration value (Kafka's figure).
 pub const MAX_CONFIG_VALUE: usize = 32_767;
 

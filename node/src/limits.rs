@@ -197,6 +197,13 @@ pub const LONGEST_TURN: Duration = Duration::from_secs(10);
 /// Commands that a shard handles before it sends its responses.
 pub const COMMANDS_PER_TURN: usize = 256;
 
+/// Compressed batches of one user or address that are checked or wait for that: enough to keep 16 threads busy. The batch
+/// of another user waits for no more of them.
+pub const INFLATING: usize = 16;
+
+/// Groups or partitions of one request that are handled at the same time. Each takes a kilobyte meanwhile.
+pub const PARTS_AT_ONCE: usize = 64;
+
 /// Searches by timestamp that a broker does at once for clients: as many as a disk can use. Clients
 /// beyond the limit wait.
 pub const SEARCHES: usize = 16;

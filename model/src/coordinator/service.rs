@@ -48,6 +48,11 @@ pub trait Service: Clone + Eq + Hash + Debug + 'static {
         false
     }
 
+    /// The name, such as a group's, whose share of the waiting bytes the request's records use.
+    fn owner(_: &Self::Request) -> Option<&str> {
+        None
+    }
+
     /// The coordinator becomes active in `epoch`. The latest state is completely committed (K3).
     fn lead<R: Rules>(&self, epoch: Epoch, step: &mut Step<'_, Self, R>) -> Self::Active;
 

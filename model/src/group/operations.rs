@@ -25,6 +25,19 @@ impl Service for GroupService {
         Response::NotCoordinator
     }
 
+    fn owner(request: &Request) -> Option<&str> {
+        match request {
+            Request::Join(join) => Some(&join.group),
+            Request::Sync(sync) => Some(&sync.caller.group),
+            Request::CommitOffsets(commit) => Some(&commit.caller.group),
+            Request::CommitInTransaction(it) => Some(&it.commit.caller.group),
+            Request::ConsumerHeartbeat(heartbeat) => Some(&heartbeat.group),
+            Request::ResolvePattern { group, .. } => Some(group),
+            // These append nothing, or only delete.
+            _ => None,
+        }
+    }
+
     fn size(record: &Record) -> usize {
         record.size()
     }

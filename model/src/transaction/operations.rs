@@ -24,6 +24,14 @@ impl Service for TransactionService {
         Response::NotCoordinator
     }
 
+    /// Only new partitions make a record large.
+    fn owner(request: &Request) -> Option<&str> {
+        match request {
+            Request::Add(add) => Some(&add.id),
+            _ => None,
+        }
+    }
+
     fn size(record: &Record) -> usize {
         record.size()
     }

@@ -82,31 +82,43 @@ impl<W: AsyncWrite + Unpin> Answers<W> {
     /// other connections.
     async fn send(&mut self, outgoing: &mut Outgoing) -> Result<(), SendError> {
         let mut pace = Pace::begin(self.patience, Instant::now());
-        while outgoing.has_remaining() {
+        loop {
             let written = tokio::select! {
                 biased;
-                written = self.write.write_buf(outgoing) => match written {
-                    Ok(0) => return Err(SendError::Write(io::ErrorKind::WriteZero.into())),
-                    written => written.map_err(SendError::Write)?,
-                },
+                written = write_or_flush(&mut self.write, outgoing) => {
+                    let Some(written) = written.map_err(SendError::Write)? else { return Ok(()) };
+                    written
+                }
                 () = self.handlers.go_on() => {
                     outgoing.fill(&mut self.handlers.finished)?;
                     continue;
                 }
                 () = sleep_until(pace.due()) => 0,
             };
-            if !outgoing.has_remaining() {
-                break;
-            }
             let now = Instant::now();
             if written > 0 {
                 pace.moved(written, now);
             }
-            if !pace.is_kept(now, || self.context.memory.is_short()) {
+            let is_written = written > 0 && !outgoing.has_remaining();
+            if !is_written && !pace.is_kept(now, || self.context.memory.is_short()) {
                 return Err(SendError::Timeout);
             }
         }
-        self.write.flush().await.map_err(SendError::Write)
+    }
+}
+
+/// Returns the number of written bytes, or `None` when all are flushed. TLS has a buffer of its own, so a flush can wait
+/// for the client, too. Cancel safe.
+async fn write_or_flush(
+    write: &mut (impl AsyncWrite + Unpin),
+    outgoing: &mut Outgoing,
+) -> io::Result<Option<usize>> {
+    if !outgoing.has_remaining() {
+        return write.flush().await.map(|()| None);
+    }
+    match write.write_buf(outgoing).await? {
+        0 => Err(io::ErrorKind::WriteZero.into()),
+        written => Ok(Some(written)),
     }
 }
 

@@ -120,6 +120,12 @@ impl TopicRules {
         }
     }
 
+    /// Whether the batch has to be decompressed or compressed.
+    pub fn needs_codec(&self, batch: &[u8]) -> bool {
+        self.compression.is_some_and(|stored| stored.codec != Codec::None)
+            || RecordBatch::read(batch).is_ok_and(|batch| batch.compression() != 0)
+    }
+
     fn at(&self, now_ms: i64) -> RecordRules {
         let times = if self.has_append_time {
             (i64::MIN, i64::MAX)

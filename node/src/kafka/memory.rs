@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 
 use super::budget::{Budget, Taken};
 use crate::limits::{
-    ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
-    REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
+    ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, INFLATING,
+    LAST_REQUEST_MEMORY, REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
 };
 
-/// The budgets of a node, of a user or an address, or of a connection.
+/// The budgets and turns of a node, of a user or an address, or of a connection.
 #[derive(Clone, Debug)]
 pub struct Memory {
     pub requests: Arc<Budget>,
@@ -24,6 +24,8 @@ pub struct Memory {
     controller: Arc<Budget>,
     /// Each user or address has one turn for patterns and searches by time, whose cost the client chooses.
     pub slow_work: Arc<Mutex<()>>,
+    /// Each also has some turns for compressed batches.
+    pub inflating: Arc<Semaphore>,
 }
 
 impl Default for Memory {
@@ -42,12 +44,14 @@ impl Memory {
             last: Budget::for_large(LAST_REQUEST_MEMORY),
             controller: Budget::for_large(CONTROLLER_REQUEST_MEMORY),
             slow_work: Arc::default(),
+            inflating: Arc::new(Semaphore::new(INFLATING)),
         }
     }
 
     /// The part of a node's budgets for all connections of one user, or for those of one address without a login.
     pub fn share(&self) -> Memory {
-        Memory { slow_work: Arc::default(), ..self.part(CLIENT_SHARE, true) }
+        let (slow_work, inflating) = (Arc::default(), Arc::new(Semaphore::new(INFLATING)));
+        Memory { slow_work, inflating, ..self.part(CLIENT_SHARE, true) }
     }
 
     /// The part of such a share for one connection.
@@ -64,6 +68,7 @@ impl Memory {
             last: Arc::clone(&self.last),
             controller: Arc::clone(&self.controller),
             slow_work: Arc::clone(&self.slow_work),
+            inflating: Arc::clone(&self.inflating),
         }
     }
 

@@ -47,6 +47,16 @@ impl Client {
 
     pub fn connect_with(backend: &FakeBackend, limits: ConnectionLimits) -> Client {
         let (stream, server) = tokio::io::duplex(1 << 20);
+        Client::connect_over(stream, server, backend, limits)
+    }
+
+    /// `server` is the broker's end of `stream`.
+    pub fn connect_over(
+        stream: DuplexStream,
+        server: impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + 'static,
+        backend: &FakeBackend,
+        limits: ConnectionLimits,
+    ) -> Client {
         let backend = Rc::new(backend.clone());
         let number = ACCEPTED.fetch_add(1, Ordering::Relaxed) + 1;
         let served = tokio::task::spawn_local(async move {

@@ -378,11 +378,7 @@ fn a_search_by_time_waits_for_the_turn_of_its_user_and_not_for_that_of_others() 
     run(async {
         let backend = FakeBackend::new();
         backend.add_topic(TOPIC, 1);
-        let by_time = list_offsets_request::ListOffsetsPartition::default().with_timestamp(5);
-        let topic = list_offsets_request::ListOffsetsTopic::default().with_name(name(TOPIC));
-        let by_time = by_time.with_current_leader_epoch(-1);
-        let request =
-            ListOffsetsRequest::default().with_topics(vec![topic.with_partitions(vec![by_time])]);
+        let request = search_by_time();
         let own = kraft_node::kafka::ConnectionLimits::default();
         let other =
             kraft_node::kafka::ConnectionLimits { memory: own.memory.share(), ..own.clone() };
@@ -394,4 +390,55 @@ fn a_search_by_time_waits_for_the_turn_of_its_user_and_not_for_that_of_others() 
         drop(turn);
         client.receive::<ListOffsetsRequest>(id, 7).await;
     });
+}
+
+/// Over TLS, as through this buffer, a write succeeds and the flush waits for the client.
+#[test]
+fn a_client_that_blocks_the_flush_of_a_response_keeps_no_turn() {
+    run(async {
+        let backend = FakeBackend::new();
+        backend.add_topic(TOPIC, 1);
+        let limits = kraft_node::kafka::ConnectionLimits::default();
+        let slow_work = limits.memory.slow_work.clone();
+        let turn = slow_work.lock().await;
+        let (stream, server) = tokio::io::duplex(16);
+        let mut client =
+            Client::connect_over(stream, tokio::io::BufWriter::new(server), &backend, limits);
+        client.send(&MetadataRequest::default(), 1).await;
+        client.send(&search_by_time(), 7).await;
+        crate::memory::settle().await;
+        drop(turn);
+        crate::memory::settle().await;
+        assert!(slow_work.try_lock().is_ok());
+    });
+}
+
+#[test]
+fn a_compressed_batch_waits_for_a_turn_of_its_user() {
+    run(async {
+        let backend = FakeBackend::new();
+        backend.add_topic(TOPIC, 1);
+        let limits = kraft_node::kafka::ConnectionLimits::default();
+        let turns = limits.memory.inflating.clone();
+        let all = turns.acquire_many(kraft_node::limits::INFLATING as u32).await;
+        let mut client = Client::connect_with(&backend, limits);
+        let mut batch = crate::client::batch(1, b"x");
+        client.call(&produce(TOPIC, 0, 1, batch.clone().freeze()), 9).await;
+        // The codec in the attributes.
+        batch[22] |= 1;
+        let id = client.send(&produce(TOPIC, 0, 1, batch.freeze()), 9).await;
+        let answered = client.receive::<ProduceRequest>(id, 9);
+        assert!(
+            tokio::time::timeout(std::time::Duration::from_millis(100), answered).await.is_err()
+        );
+        drop(all);
+        client.receive::<ProduceRequest>(id, 9).await;
+    });
+}
+
+fn search_by_time() -> ListOffsetsRequest {
+    let by_time = list_offsets_request::ListOffsetsPartition::default().with_timestamp(5);
+    let topic = list_offsets_request::ListOffsetsTopic::default().with_name(name(TOPIC));
+    let partitions = vec![by_time.with_current_leader_epoch(-1)];
+    ListOffsetsRequest::default().with_topics(vec![topic.with_partitions(partitions)])
 }

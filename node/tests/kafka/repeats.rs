@@ -67,3 +67,14 @@ fn a_fetch_reads_each_partition_once_and_omits_none() {
         assert_eq!(partitions.collect::<Vec<_>>(), [(TOPIC, 0), ("other", 0), (TOPIC, 1)]);
     });
 }
+
+#[test]
+fn the_records_of_a_partition_are_deleted_once() {
+    run(async {
+        let partitions = vec![delete_records_request::DeleteRecordsPartition::default(); REPEATED];
+        let topic = delete_records_request::DeleteRecordsTopic::default().with_name(name(TOPIC));
+        let request =
+            DeleteRecordsRequest::default().with_topics(vec![topic.with_partitions(partitions)]);
+        assert_eq!(of_two_topics().call(&request, 2).await.topics[0].partitions.len(), 1);
+    });
+}

@@ -126,6 +126,11 @@ impl Service for Group {
         Response::NotCoordinator
     }
 
+    /// Odd offsets are those of one owner.
+    fn owner(request: &Request) -> Option<&str> {
+        matches!(request, Request::CommitOffset(offset) if offset % 2 == 1).then_some("odd")
+    }
+
     /// A committed offset takes as many bytes as its number, so that tests can have large records.
     fn size(record: &GroupRecord) -> usize {
         match record {

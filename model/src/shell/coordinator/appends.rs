@@ -1,10 +1,11 @@
 //! The decisions of a coordinator on their way to its log.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::Offset;
 use crate::limits::{
-    MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MAX_WAITING_BYTES, MAX_WAITING_DECISIONS,
+    MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MAX_WAITING_BYTES, MAX_WAITING_BYTES_OF_ONE,
+    MAX_WAITING_DECISIONS,
 };
 
 #[derive(Debug)]
@@ -14,6 +15,8 @@ pub(super) struct Appends<T> {
     waiting: VecDeque<Decision<T>>,
     /// The bytes of all that wait.
     bytes: usize,
+    /// The same for each [owner](crate::coordinator::Service::owner).
+    bytes_of: BTreeMap<String, usize>,
 }
 
 /// The records of one decision stay in one batch.
@@ -25,11 +28,12 @@ struct Decision<T> {
     bytes: usize,
     /// No other decision is in the same batch.
     is_alone: bool,
+    owner: Option<String>,
 }
 
 impl<T> Default for Appends<T> {
     fn default() -> Self {
-        Appends { current: None, waiting: VecDeque::new(), bytes: 0 }
+        Appends { current: None, waiting: VecDeque::new(), bytes: 0, bytes_of: BTreeMap::new() }
     }
 }
 
@@ -39,18 +43,25 @@ impl<T: Clone> Appends<T> {
         &mut self,
         base: Offset,
         records: Vec<T>,
+        owner: Option<String>,
         size: impl Fn(&T) -> usize,
         is_alone: impl Fn(&T) -> bool,
     ) {
         let bytes = records.iter().map(size).sum();
         let is_alone = records.iter().any(is_alone);
         self.bytes += bytes;
-        self.waiting.push_back(Decision { base, records, bytes, is_alone });
+        if let Some(owner) = &owner {
+            *self.bytes_of.entry(owner.clone()).or_default() += bytes;
+        }
+        self.waiting.push_back(Decision { base, records, bytes, is_alone, owner });
     }
 
-    /// Whether too many decisions wait for the append in progress.
-    pub fn are_full(&self) -> bool {
-        self.waiting.len() >= MAX_WAITING_DECISIONS || self.bytes >= MAX_WAITING_BYTES
+    /// Whether too many decisions wait for the append in progress, of all owners or of this one.
+    pub fn are_full_for(&self, owner: Option<&str>) -> bool {
+        let own = owner.and_then(|owner| self.bytes_of.get(owner));
+        self.waiting.len() >= MAX_WAITING_DECISIONS
+            || self.bytes >= MAX_WAITING_BYTES
+            || own.is_some_and(|&own| own >= MAX_WAITING_BYTES_OF_ONE)
     }
 
     pub fn is_in_progress(&self) -> bool {
@@ -62,19 +73,31 @@ impl<T: Clone> Appends<T> {
         if self.current.is_some() {
             return None;
         }
-        let Decision { base, mut records, bytes: mut total, is_alone } =
-            self.waiting.pop_front()?;
+        let Decision { base, mut records, bytes: mut total, is_alone, .. } = self.pop()?;
         let fits = |bytes, count| bytes <= MAX_BATCH_BYTES && count <= MAX_RECORDS_PER_BATCH;
         while let Some(next) = self.waiting.front()
             && !(is_alone || next.is_alone)
             && fits(total + next.bytes, records.len() + next.records.len())
         {
             total += next.bytes;
-            records.extend(self.waiting.pop_front().into_iter().flat_map(|next| next.records));
+            records.extend(self.pop().into_iter().flat_map(|next| next.records));
         }
-        self.bytes -= total;
         self.current = Some((base, records.clone()));
         Some(records)
+    }
+
+    fn pop(&mut self) -> Option<Decision<T>> {
+        let decision = self.waiting.pop_front()?;
+        self.bytes -= decision.bytes;
+        if let Some(owner) = &decision.owner
+            && let Some(own) = self.bytes_of.get_mut(owner)
+        {
+            *own -= decision.bytes;
+            if *own == 0 {
+                self.bytes_of.remove(owner);
+            }
+        }
+        Some(decision)
     }
 
     /// The append in progress is done. Returns its records with the offset where they should be.

@@ -219,7 +219,9 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
             None => Some(ErrorCode::NotCoordinator),
             Some(led) if !led.machine.is_active() => Some(ErrorCode::CoordinatorLoadInProgress),
             // Commits are slower than requests, or have stopped. The client tries again.
-            Some(led) if led.appends.are_full() => Some(ErrorCode::CoordinatorNotAvailable),
+            Some(led) if led.appends.are_full_for(S::owner(&request)) => {
+                Some(ErrorCode::CoordinatorNotAvailable)
+            }
             Some(_) => None,
         };
         if let Some(code) = refusal {
@@ -309,12 +311,16 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
         platform: &mut impl CoordinatorPlatform<S, R, C>,
     ) {
         let Some(led) = self.led.get_mut(&partition) else { return };
+        let owner = match &event {
+            Event::Request { request, .. } => S::owner(request).map(str::to_owned),
+            _ => None,
+        };
         let mut effects = Vec::new();
         platform.step(partition, &mut led.machine, event, &mut effects);
         for effect in effects {
             match effect {
                 Effect::Append { base, records } => {
-                    led.appends.add(base, records, S::size, S::is_alone)
+                    led.appends.add(base, records, owner.clone(), S::size, S::is_alone)
                 }
                 Effect::Reply { id, response } => {
                     if let Some(sender) = self.replies.take(id) {

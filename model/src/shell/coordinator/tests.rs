@@ -182,6 +182,19 @@ fn decisions_that_wait_take_a_limited_number_of_bytes() {
 }
 
 #[test]
+fn the_decisions_of_one_owner_leave_room_for_those_of_others() {
+    const ODD: i64 = MAX_WAITING_BYTES as i64 / 4 + 1;
+    let mut broker = Broker::active();
+    // The first one is being appended, and the second waits for it.
+    (0..3).for_each(|_| broker.commit("greedy", ODD));
+    broker.commit("modest", 2);
+    assert_eq!(broker.answers(), [("greedy", Err(ErrorCode::CoordinatorNotAvailable))]);
+    broker.appended(1, Ok(Offset(0)));
+    broker.commit("again", ODD);
+    assert_eq!(broker.answers(), [("greedy", Ok(Response::Committed))]);
+}
+
+#[test]
 fn nothing_is_appended_or_answered_after_leadership_is_lost() {
     let mut broker = Broker::active();
     broker.commit("a", 1);

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::join_all;
 use kraft_model::group::{
     Beat, ConsumerGroupDescription, ConsumerHeartbeat, DescribedConsumer, Partitions, Unresolved,
 };
@@ -22,7 +21,7 @@ use proto_kafka::protocol::StrBytes;
 use super::groups::state_name;
 use super::repeats::keep_first;
 use super::wire::{
-    UNKNOWN_GROUP_BYTES, is_internal, refused, string, topic_id, topic_name, wire_id,
+    UNKNOWN_GROUP_BYTES, in_order, is_internal, refused, string, topic_id, topic_name, wire_id,
 };
 use super::{Api, Call, Operation, Reply, Resource, Versions};
 use crate::kafka::topic_pattern::matching;
@@ -196,7 +195,7 @@ impl Api for ConsumerGroupDescribeRequest {
             };
             group.with_group_id(id)
         });
-        ConsumerGroupDescribeResponse::default().with_groups(join_all(groups).await)
+        ConsumerGroupDescribeResponse::default().with_groups(in_order(groups).await)
     }
 }
 

@@ -8,11 +8,21 @@ use proto_kafka::messages::delete_records_response::{
 };
 use proto_kafka::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
+use super::repeats::keep_first_partitions;
 use super::wire::{NONE, is_internal};
 use super::{Api, Call, Granted, Operation, Versions};
 
 impl Api for DeleteRecordsRequest {
     const SERVED: Versions = 0..=2;
+
+    fn drop_repeats(&mut self) {
+        keep_first_partitions(
+            &mut self.topics,
+            |t| t.name.clone(),
+            |t| &mut t.partitions,
+            |p| p.partition_index,
+        );
+    }
 
     async fn answer(self, call: &Call) -> DeleteRecordsResponse {
         let cluster = call.cluster();

@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use kraft_model::ErrorCode;
 use kraft_model::group::{DescribedMember, GroupDescription, GroupKind, GroupPhase};
 use proto_kafka::messages::delete_groups_response::DeletableGroupResult;
@@ -16,7 +15,7 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 
 use super::repeats::keep_first;
-use super::wire::{UNKNOWN_GROUP_BYTES, error_code, string};
+use super::wire::{UNKNOWN_GROUP_BYTES, error_code, in_order, string};
 use super::{Api, Call, Operation, Versions};
 
 /// The first version of ListGroups that returns the state of each group (KIP-518).
@@ -113,7 +112,7 @@ impl Api for DescribeGroupsRequest {
             };
             answer.with_group_id(id)
         });
-        DescribeGroupsResponse::default().with_groups(join_all(groups).await)
+        DescribeGroupsResponse::default().with_groups(in_order(groups).await)
     }
 }
 
@@ -160,6 +159,6 @@ impl Api for DeleteGroupsRequest {
             };
             DeletableGroupResult::default().with_group_id(id).with_error_code(error_code(&deleted))
         });
-        DeleteGroupsResponse::default().with_results(join_all(results).await)
+        DeleteGroupsResponse::default().with_results(in_order(results).await)
     }
 }

@@ -1,6 +1,5 @@
 //! ListOffsets: offsets by time, and a log's two ends.
 
-use futures_util::future::join_all;
 use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, LeaderEpoch};
 use proto_kafka::messages::list_offsets_request::ListOffsetsPartition;
@@ -10,7 +9,7 @@ use proto_kafka::messages::list_offsets_response::{
 use proto_kafka::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::repeats::keep_first_partitions;
-use super::wire::{NONE, READ_COMMITTED, leader_epoch};
+use super::wire::{NONE, READ_COMMITTED, in_order, leader_epoch};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::backend::{ListOffset, ListedOffset};
 
@@ -51,9 +50,9 @@ impl Api for ListOffsetsRequest {
             });
             ListOffsetsTopicResponse::default()
                 .with_name(topic.name.clone())
-                .with_partitions(join_all(partitions).await)
+                .with_partitions(in_order(partitions).await)
         });
-        ListOffsetsResponse::default().with_topics(join_all(topics).await)
+        ListOffsetsResponse::default().with_topics(in_order(topics).await)
     }
 }
 

@@ -1,6 +1,5 @@
 //! OffsetFetch: up to where groups have read.
 
-use futures_util::future::join_all;
 use kraft_model::group::{Caller, Committed, FetchOffsets, FetchedOffset, TopicToFetch};
 use kraft_model::{ErrorCode, TopicId};
 use proto_kafka::messages::offset_fetch_request::{
@@ -14,7 +13,7 @@ use proto_kafka::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use proto_kafka::protocol::StrBytes;
 
 use super::repeats::{keep_first, keep_first_partitions};
-use super::wire::{NONE, UNKNOWN_GROUP_BYTES, topic_name};
+use super::wire::{NONE, UNKNOWN_GROUP_BYTES, in_order, topic_name};
 use super::{Api, Call, Operation, Resource, Versions};
 
 /// The first version with an error for the whole group.
@@ -66,7 +65,7 @@ impl Api for OffsetFetchRequest {
                     Err(error) => answer.with_error_code(error.code()),
                 }
             });
-            return OffsetFetchResponse::default().with_groups(join_all(groups).await);
+            return OffsetFetchResponse::default().with_groups(in_order(groups).await);
         }
         let topics = self.topics.map(|topics| {
             let topics = topics.into_iter().map(|topic| {

@@ -1,7 +1,6 @@
 //! OffsetForLeaderEpoch: where an epoch ends, for a client that checks whether its position was
 //! truncated away (KIP-320).
 
-use futures_util::future::join_all;
 use kraft_model::metadata::Topic;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch};
 use proto_kafka::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
@@ -11,7 +10,7 @@ use proto_kafka::messages::offset_for_leader_epoch_response::{
 use proto_kafka::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::repeats::keep_first_partitions;
-use super::wire::leader_epoch;
+use super::wire::{in_order, leader_epoch};
 use super::{Api, Call, Granted, Operation, Versions};
 
 impl Api for OffsetForLeaderEpochRequest {
@@ -36,9 +35,9 @@ impl Api for OffsetForLeaderEpochRequest {
                 .map(|wanted| async { answer(wanted.partition, end(call, found, wanted).await) });
             OffsetForLeaderTopicResult::default()
                 .with_topic(topic.topic.clone())
-                .with_partitions(join_all(partitions).await)
+                .with_partitions(in_order(partitions).await)
         });
-        OffsetForLeaderEpochResponse::default().with_topics(join_all(topics).await)
+        OffsetForLeaderEpochResponse::default().with_topics(in_order(topics).await)
     }
 }
 

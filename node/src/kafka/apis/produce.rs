@@ -67,7 +67,7 @@ impl Api for ProduceRequest {
                 let item = match &form {
                     // Each batch takes its time on the partition's thread. No client names a partition twice.
                     Ok(()) if !seen.insert(data.index) => Err(ErrorCode::InvalidRequest.into()),
-                    Ok(()) => check(found, data, call.version, room).await,
+                    Ok(()) => check(call, found, data, room).await,
                     Err(refusal) => Err(refusal.clone().into()),
                 };
                 room -= item.as_ref().map_or_else(|rejected| rejected.records.len(), |_| 0);
@@ -94,7 +94,8 @@ impl Api for ProduceRequest {
         };
         let mut is_refused = refused.iter().map(Option::is_some);
         items.retain(|_| is_refused.next() != Some(true));
-        let topics = without_frame(self.topic_data);
+        let (is_silent, patience) = (self.acks == 0, timeout(self.timeout_ms));
+        let topics = without_frame(self);
         let mut memory = call.release();
         if let Some(memory) = &mut memory {
             // For the parts of the request that remain until the answer is made.
@@ -102,7 +103,7 @@ impl Api for ProduceRequest {
             call.keep(memory.split(checked.len() * WAITING_ITEM_BYTES + names));
         }
         let order = ProduceOrder::new(order, memory);
-        let appended = call.append(items, acks, timeout(self.timeout_ms), order).await;
+        let appended = call.append(items, acks, patience, order).await;
         let mut appended = appended.into_iter();
         let nothing = Err(ErrorCode::UnknownServerError);
         let appended: Vec<_> = refused
@@ -116,7 +117,7 @@ impl Api for ProduceRequest {
                 None => Err(ErrorCode::UnknownServerError.into()),
             })
             .collect();
-        if self.acks == 0 {
+        if is_silent {
             return match outcomes.iter().all(Result::is_ok) {
                 true => Reply::Silent,
                 false => Reply::Close("a batch of a request without acknowledgement was refused"),
@@ -131,9 +132,9 @@ fn not_internal(topic: Granted<&Topic>) -> Result<Granted<&Topic>, ErrorCode> {
     if is_internal(&topic.name) { Err(ErrorCode::InvalidTopic) } else { Ok(topic) }
 }
 
-/// The names and indexes that the answer repeats, without the request's frame.
-fn without_frame(topics: Vec<TopicProduceData>) -> Vec<TopicProduceData> {
-    let topics = topics.into_iter().map(|topic| {
+/// The names and indexes that the answer repeats, without the request's frame. Each string of the request is a part of it.
+fn without_frame(request: ProduceRequest) -> Vec<TopicProduceData> {
+    let topics = request.topic_data.into_iter().map(|topic| {
         let indexes = topic.partition_data.iter().map(|data| data.index);
         let partitions = indexes.map(|index| PartitionProduceData::default().with_index(index));
         TopicProduceData::default()
@@ -179,15 +180,20 @@ fn whole_request(request: &ProduceRequest, acks: Option<Acks>) -> Result<(), Ref
 }
 
 async fn check(
+    call: &Call,
     topic: Result<(Granted<&Topic>, TopicRules), ErrorCode>,
     data: &PartitionProduceData,
-    version: i16,
     room: usize,
 ) -> Result<Granted<ProduceItem>, Rejected> {
     let (topic, rules) = topic?;
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
-    let batch = admit(batch, &rules, version, room).await?;
+    // The threads decompress one batch at a time. A user with many connections must not fill their queues.
+    let _turn = match rules.needs_codec(&batch) {
+        true => call.context.memory.inflating.acquire().await.ok(),
+        false => None,
+    };
+    let batch = admit(batch, &rules, call.version, room).await?;
     Ok(partition.with(ProduceItem { partition: *partition, batch, origin: Origin::Client }))
 }
 

@@ -1,7 +1,7 @@
 //! A request may repeat a name; its answer does not. So the size of an answer, and the work for it, are bounded by the
 //! size of the cluster: a request of 117 KiB that names one topic 20,000 times would otherwise be answered with 2 GiB.
 //!
-//! Requests that change something keep their repetitions, which the controller refuses.
+//! Requests to the controller keep their repetitions, which it refuses.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::Hash;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::stream::{self, StreamExt};
 use kraft_model::group::OFFSETS_TOPIC;
 use kraft_model::metadata::{METADATA_TOPIC, Refusal};
 use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC};
@@ -9,6 +10,8 @@ use kraft_model::{ErrorCode, LeaderEpoch, NodeId, ProducerEpoch, TopicId};
 use proto_kafka::messages::{BrokerId, ProducerId, TopicName};
 use proto_kafka::protocol::StrBytes;
 use uuid::Uuid;
+
+use crate::limits::PARTS_AT_ONCE;
 
 use crate::kafka::schema::LONGEST_STRING;
 use crate::limits::LONGEST_WAIT;
@@ -115,4 +118,9 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
 
 pub fn is_internal(name: &str) -> bool {
     matches!(name, OFFSETS_TOPIC | TRANSACTIONS_TOPIC)
+}
+
+/// The results for the parts of a request, in their order. Only a few are in progress at a time.
+pub async fn in_order<T>(parts: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
+    stream::iter(parts).buffered(PARTS_AT_ONCE).collect().await
 }

@@ -1,12 +1,24 @@
 //! The passwords against which a login is checked.
 
+use std::hash::{BuildHasher, RandomState};
+use std::sync::LazyLock;
+
 use kraft_model::Secret;
 use kraft_model::metadata::{Image, ScramCredential, ScramMechanism};
 use kraft_sasl::scram;
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
 
 /// At most so many passwords are checked at a time, so that the threads for the disk stay free.
 static CHECKS: Semaphore = Semaphore::const_new(2);
+
+/// The logins of one name wait in one of these queues first, so a user that logs in without end has one place among the
+/// checks. Failed logins wait by their address.
+static QUEUES: [Mutex<()>; 64] = [const { Mutex::const_new(()) }; 64];
+
+fn queue_of(user: &str) -> &'static Mutex<()> {
+    static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+    &QUEUES[HASHER.hash_one(user) as usize % QUEUES.len()]
+}
 
 /// Users in the metadata, and for PLAIN also those in the configuration.
 pub struct Passwords<'a> {
@@ -36,7 +48,7 @@ impl Passwords<'_> {
         let mechanism = mechanism.unwrap_or(ScramMechanism::Sha256);
         let expected = self.scram(mechanism, user);
         // The semaphore is never closed. The permit ends with the work, even if nobody waits for that any more.
-        let turn = CHECKS.acquire().await.ok();
+        let turn = (queue_of(user).lock().await, CHECKS.acquire().await.ok());
         let check = move || {
             let _turn = turn;
             let ScramCredential { salt, iterations, .. } = &expected;
