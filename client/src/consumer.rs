@@ -267,7 +267,7 @@ impl Consumer {
             let timeout = client.options().request_timeout + self.config.max_wait;
             self.busy.insert(leader);
             self.fetches.spawn(async move {
-                let result = match client.broker(leader).await {
+                let result = match client.broker_for_fetches(leader).await {
                     Ok(connection) => connection.call(&request, timeout).await,
                     Err(error) => {
                         // The broker is down: do not connect again in a tight loop.

@@ -35,12 +35,20 @@ struct Shared {
 struct State {
     brokers: BTreeMap<i32, Broker>,
     topics: BTreeMap<String, TopicMetadata>,
-    connections: BTreeMap<String, Arc<Connection>>,
-    /// Locked while an address is connected to, so that there is one connection to it: on two, requests
+    connections: BTreeMap<(Purpose, String), Arc<Connection>>,
+    /// Locked while an address is connected to, so that there is one connection for each purpose: on two, requests
     /// could overtake each other.
-    connecting: BTreeMap<String, Arc<tokio::sync::Mutex<()>>>,
+    connecting: BTreeMap<(Purpose, String), Arc<tokio::sync::Mutex<()>>>,
     /// Where the next search for any broker begins, so that one slow broker is not always first.
     rotation: usize,
+}
+
+/// A broker answers the requests of a connection in order, and a fetch can wait for records. So fetches have their own
+/// connections. Otherwise each commit of a consumer would take as long.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Purpose {
+    Requests,
+    Fetches,
 }
 
 impl Client {
@@ -72,7 +80,10 @@ impl Client {
 
     /// A connection to any broker: an open one, else the first broker or bootstrap server that accepts one.
     pub async fn any(&self) -> Result<Arc<Connection>, ClientError> {
-        if let Some(open) = self.state().connections.values().find(|open| open.is_open()) {
+        let is_usable = |((purpose, _), open): &(&(Purpose, String), &Arc<Connection>)| {
+            *purpose == Purpose::Requests && open.is_open()
+        };
+        if let Some((_, open)) = self.state().connections.iter().find(is_usable) {
             return Ok(Arc::clone(open));
         }
         let (mut tried, mut is_refusal) = (Vec::new(), true);
@@ -114,44 +125,56 @@ impl Client {
 
     /// A connection to the broker `id`, which metadata must have named.
     pub async fn broker(&self, id: i32) -> Result<Arc<Connection>, ClientError> {
+        self.connection(&self.address_of(id).await?).await
+    }
+
+    /// The same for requests that wait for records.
+    pub(crate) async fn broker_for_fetches(&self, id: i32) -> Result<Arc<Connection>, ClientError> {
+        self.connect((Purpose::Fetches, self.address_of(id).await?)).await
+    }
+
+    async fn address_of(&self, id: i32) -> Result<String, ClientError> {
         let known = self.state().brokers.get(&id).map(Broker::address);
-        let address = match known {
-            Some(address) => address,
+        match known {
+            Some(address) => Ok(address),
             None => {
                 self.refresh(Some(&[])).await?;
                 let found = self.state().brokers.get(&id).map(Broker::address);
-                found.ok_or(ClientError::UnknownBroker(id))?
+                found.ok_or(ClientError::UnknownBroker(id))
             }
-        };
-        self.connection(&address).await
+        }
     }
 
     pub(crate) async fn connection(&self, address: &str) -> Result<Arc<Connection>, ClientError> {
-        if let Some(open) = self.open_connection(address) {
+        self.connect((Purpose::Requests, address.to_owned())).await
+    }
+
+    async fn connect(&self, key: (Purpose, String)) -> Result<Arc<Connection>, ClientError> {
+        if let Some(open) = self.open_connection(&key) {
             return Ok(open);
         }
-        let lock = Arc::clone(self.state().connecting.entry(address.to_owned()).or_default());
+        let lock = Arc::clone(self.state().connecting.entry(key.clone()).or_default());
         let _connecting = lock.lock().await;
-        if let Some(open) = self.open_connection(address) {
+        if let Some(open) = self.open_connection(&key) {
             return Ok(open);
         }
-        let opened = Connection::open(address, self.options()).await;
+        let opened = Connection::open(&key.1, self.options()).await;
         let mut state = self.state();
         match opened {
             Ok(opened) => {
                 let opened = Arc::new(opened);
-                state.connections.insert(address.to_owned(), Arc::clone(&opened));
+                state.connections.insert(key, Arc::clone(&opened));
                 Ok(opened)
             }
             Err(error) => {
-                state.connections.remove(address);
+                state.connections.remove(&key);
                 Err(error)
             }
         }
     }
 
-    fn open_connection(&self, address: &str) -> Option<Arc<Connection>> {
-        let known = self.state().connections.get(address).cloned();
+    fn open_connection(&self, key: &(Purpose, String)) -> Option<Arc<Connection>> {
+        let known = self.state().connections.get(key).cloned();
         known.filter(|known| known.is_open())
     }
 

@@ -40,6 +40,9 @@ pub const MAX_WAITING_BYTES: usize = 16 * 1024 * 1024;
 /// The part of them for one group or transactional id, so that its client does not make the coordinator refuse others.
 pub const MAX_WAITING_BYTES_OF_ONE: usize = MAX_WAITING_BYTES / 4;
 
+/// Its decisions that need a batch of their own, such as offsets in transactions: a fraction of a second of replication.
+pub const MAX_WAITING_BATCHES_OF_ONE: usize = 256;
+
 /// Bytes of a configuration value (Kafka's figure).
 pub const MAX_CONFIG_VALUE: usize = 32_767;
 

@@ -201,6 +201,13 @@ pub const COMMANDS_PER_TURN: usize = 256;
 /// of another user waits for no more of them.
 pub const INFLATING: usize = 16;
 
+/// Requests of one user or address that a broker has at the controller. Heartbeats and the quorum's messages wait behind
+/// them, and the largest take some ten milliseconds.
+pub const CONTROLLER_TURNS: usize = 4;
+
+/// The time for which a request that has timed out delays the next ones of its user.
+pub const ABANDONED_REQUEST_PAUSE: Duration = Duration::from_millis(250);
+
 /// Groups or partitions of one request that are handled at the same time. Each takes a kilobyte meanwhile.
 pub const PARTS_AT_ONCE: usize = 64;
 

@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use crate::{Bug, Epoch, Machine, Offset, Rules, Shipped};
 
 use super::fold::Fold;
-use super::service::{Effect, Event, RecordOf, Service, Step, Unfinished, Waiting};
+use super::service::{Effect, Event, RecordOf, RequestId, Service, Step, Unfinished, Waiting};
 
 /// One node's coordinator over one log. It is active while its node leads the log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -46,6 +46,14 @@ impl<S: Service, R: Rules> Coordinator<S, R> {
     /// records that it has appended since. Its end is the offset of the next record.
     pub fn latest(&self) -> &S::State {
         self.leading.as_ref().map_or(&self.committed, |leading| &leading.latest)
+    }
+
+    /// The response to the latest request, if it waits for a commit.
+    pub fn waiting_response(&self, request: RequestId) -> Option<&S::Response> {
+        match &self.leading.as_ref()?.waiting.back()?.effect {
+            Effect::Reply { id, response } if *id == request => Some(response),
+            _ => None,
+        }
     }
 
     pub fn is_active(&self) -> bool {

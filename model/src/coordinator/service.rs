@@ -48,9 +48,15 @@ pub trait Service: Clone + Eq + Hash + Debug + 'static {
         false
     }
 
-    /// The name, such as a group's, whose share of the waiting bytes the request's records use.
+    /// The name, such as a group's, whose share of memory the request's records and response use while they wait
+    /// for a commit.
     fn owner(_: &Self::Request) -> Option<&str> {
         None
+    }
+
+    /// Roughly the bytes that a response has copied from the state.
+    fn copied_bytes(_: &Self::Response) -> usize {
+        0
     }
 
     /// The coordinator becomes active in `epoch`. The latest state is completely committed (K3).

@@ -26,6 +26,7 @@ mod classic;
 pub mod codec;
 mod config;
 mod consumer;
+mod copied;
 mod delete;
 mod describe;
 mod description;
@@ -65,6 +66,7 @@ pub use consumer::{
     Beat, ClassicMember, ConsumerGroup, ConsumerHeartbeat, ConsumerRecord, KnownTopic, Partitions,
     ResolvedPattern, Subscriber, Topics, Unresolved,
 };
+pub use copied::copied_bytes;
 pub use description::*;
 pub use embedded::Protocol;
 #[cfg(feature = "check")]

@@ -32,10 +32,18 @@ impl Service for GroupService {
             Request::CommitOffsets(commit) => Some(&commit.caller.group),
             Request::CommitInTransaction(it) => Some(&it.commit.caller.group),
             Request::ConsumerHeartbeat(heartbeat) => Some(&heartbeat.group),
-            Request::ResolvePattern { group, .. } => Some(group),
-            // These append nothing, or only delete.
+            Request::FetchOffsets(fetch) => Some(&fetch.caller.group),
+            Request::ResolvePattern { group, .. }
+            | Request::DescribeGroup { group }
+            | Request::DescribeConsumerGroup { group } => Some(group),
+            Request::ListGroups => Some(""),
+            // These have small responses, and append nothing or only deletions.
             _ => None,
         }
+    }
+
+    fn copied_bytes(response: &Response) -> usize {
+        super::copied::copied_bytes(response)
     }
 
     fn size(record: &Record) -> usize {

@@ -24,12 +24,18 @@ impl Service for TransactionService {
         Response::NotCoordinator
     }
 
-    /// Only new partitions make a record large.
+    /// Only partitions make a record or a response large.
     fn owner(request: &Request) -> Option<&str> {
         match request {
             Request::Add(add) => Some(&add.id),
+            Request::Describe { id } => Some(id),
             _ => None,
         }
+    }
+
+    fn copied_bytes(response: &Response) -> usize {
+        let Response::Describe(Ok(transaction)) = response else { return 0 };
+        transaction.partitions.iter().map(|(topic, _)| 64 + topic.len()).sum()
     }
 
     fn size(record: &Record) -> usize {

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use tokio::sync::{Mutex, Semaphore};
-
 use super::budget::{Budget, Taken};
+use super::turns::Turns;
 use crate::limits::{
-    ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, INFLATING,
-    LAST_REQUEST_MEMORY, REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
+    ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
+    REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
 };
 
 /// The budgets and turns of a node, of a user or an address, or of a connection.
@@ -22,10 +21,8 @@ pub struct Memory {
     last: Arc<Budget>,
     /// An additional budget for large requests to the controller.
     controller: Arc<Budget>,
-    /// Each user or address has one turn for patterns and searches by time, whose cost the client chooses.
-    pub slow_work: Arc<Mutex<()>>,
-    /// Each also has some turns for compressed batches.
-    pub inflating: Arc<Semaphore>,
+    /// Those of the user or the address.
+    pub turns: Arc<Turns>,
 }
 
 impl Default for Memory {
@@ -43,15 +40,13 @@ impl Memory {
             waiting: Budget::new(WAITING_MEMORY),
             last: Budget::for_large(LAST_REQUEST_MEMORY),
             controller: Budget::for_large(CONTROLLER_REQUEST_MEMORY),
-            slow_work: Arc::default(),
-            inflating: Arc::new(Semaphore::new(INFLATING)),
+            turns: Arc::default(),
         }
     }
 
     /// The part of a node's budgets for all connections of one user, or for those of one address without a login.
     pub fn share(&self) -> Memory {
-        let (slow_work, inflating) = (Arc::default(), Arc::new(Semaphore::new(INFLATING)));
-        Memory { slow_work, inflating, ..self.part(CLIENT_SHARE, true) }
+        Memory { turns: Arc::default(), ..self.part(CLIENT_SHARE, true) }
     }
 
     /// The part of such a share for one connection.
@@ -67,8 +62,7 @@ impl Memory {
             waiting: part(&self.waiting),
             last: Arc::clone(&self.last),
             controller: Arc::clone(&self.controller),
-            slow_work: Arc::clone(&self.slow_work),
-            inflating: Arc::clone(&self.inflating),
+            turns: Arc::clone(&self.turns),
         }
     }
 

@@ -36,6 +36,7 @@ mod request;
 mod schema;
 mod shapes;
 mod topic_pattern;
+mod turns;
 mod waits;
 
 pub use access::{Authorizer, Operation, Resource};

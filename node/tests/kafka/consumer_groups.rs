@@ -159,7 +159,7 @@ fn a_pattern_waits_for_the_turn_of_its_user_while_other_requests_are_served() {
     run(async {
         let (backend, asked) = coordinated(|_| beat(None, None));
         let limits = kraft_node::kafka::ConnectionLimits::default();
-        let turn = limits.memory.slow_work.clone().lock_owned().await;
+        let turn = limits.memory.turns.slow_work.clone().lock_owned().await;
         let mut client = Client::connect_with(&backend, limits.clone());
         let request = join().with_subscribed_topic_regex(Some(string("order.*")));
         let id = client.send(&request, 1).await;

@@ -382,7 +382,7 @@ fn a_search_by_time_waits_for_the_turn_of_its_user_and_not_for_that_of_others() 
         let own = kraft_node::kafka::ConnectionLimits::default();
         let other =
             kraft_node::kafka::ConnectionLimits { memory: own.memory.share(), ..own.clone() };
-        let turn = own.memory.slow_work.clone().lock_owned().await;
+        let turn = own.memory.turns.slow_work.clone().lock_owned().await;
         let mut client = Client::connect_with(&backend, own);
         let id = client.send(&request, 7).await;
         Client::connect_with(&backend, other).call(&request, 7).await;
@@ -399,7 +399,7 @@ fn a_client_that_blocks_the_flush_of_a_response_keeps_no_turn() {
         let backend = FakeBackend::new();
         backend.add_topic(TOPIC, 1);
         let limits = kraft_node::kafka::ConnectionLimits::default();
-        let slow_work = limits.memory.slow_work.clone();
+        let slow_work = limits.memory.turns.slow_work.clone();
         let turn = slow_work.lock().await;
         let (stream, server) = tokio::io::duplex(16);
         let mut client =
@@ -419,8 +419,8 @@ fn a_compressed_batch_waits_for_a_turn_of_its_user() {
         let backend = FakeBackend::new();
         backend.add_topic(TOPIC, 1);
         let limits = kraft_node::kafka::ConnectionLimits::default();
-        let turns = limits.memory.inflating.clone();
-        let all = turns.acquire_many(kraft_node::limits::INFLATING as u32).await;
+        let turns = limits.memory.turns.clone();
+        let all = turns.inflating.acquire_many(kraft_node::limits::INFLATING as u32).await;
         let mut client = Client::connect_with(&backend, limits);
         let mut batch = crate::client::batch(1, b"x");
         client.call(&produce(TOPIC, 0, 1, batch.clone().freeze()), 9).await;

@@ -126,9 +126,18 @@ impl Service for Group {
         Response::NotCoordinator
     }
 
-    /// Odd offsets are those of one owner.
+    /// Odd offsets and all fetches are those of one owner.
     fn owner(request: &Request) -> Option<&str> {
-        matches!(request, Request::CommitOffset(offset) if offset % 2 == 1).then_some("odd")
+        match request {
+            Request::CommitOffset(offset) => (offset % 2 == 1).then_some("odd"),
+            Request::FetchOffset => Some("odd"),
+            Request::Join => None,
+        }
+    }
+
+    /// A fetched offset is as large as a committed one.
+    fn copied_bytes(response: &Response) -> usize {
+        if let Response::Position(Some(offset)) = response { *offset as usize } else { 0 }
     }
 
     /// A committed offset takes as many bytes as its number, so that tests can have large records.

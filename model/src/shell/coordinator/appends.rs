@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::Offset;
 use crate::limits::{
-    MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MAX_WAITING_BYTES, MAX_WAITING_BYTES_OF_ONE,
-    MAX_WAITING_DECISIONS,
+    MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MAX_WAITING_BATCHES_OF_ONE, MAX_WAITING_BYTES,
+    MAX_WAITING_BYTES_OF_ONE, MAX_WAITING_DECISIONS,
 };
 
 #[derive(Debug)]
@@ -15,7 +15,7 @@ pub(super) struct Appends<T> {
     waiting: VecDeque<Decision<T>>,
     /// The bytes of all that wait.
     bytes: usize,
-    /// The same for each [owner](crate::coordinator::Service::owner).
+    /// The weights of those of each [owner](crate::coordinator::Service::owner).
     bytes_of: BTreeMap<String, usize>,
 }
 
@@ -29,6 +29,15 @@ struct Decision<T> {
     /// No other decision is in the same batch.
     is_alone: bool,
     owner: Option<String>,
+}
+
+impl<T> Decision<T> {
+    /// Its part of the owner's share. Small decisions fill the queue, too, and each batch takes a round of replication.
+    fn weight(&self) -> usize {
+        let most =
+            if self.is_alone { MAX_WAITING_BATCHES_OF_ONE } else { MAX_WAITING_DECISIONS / 4 };
+        self.bytes.max(MAX_WAITING_BYTES_OF_ONE / most)
+    }
 }
 
 impl<T> Default for Appends<T> {
@@ -50,10 +59,11 @@ impl<T: Clone> Appends<T> {
         let bytes = records.iter().map(size).sum();
         let is_alone = records.iter().any(is_alone);
         self.bytes += bytes;
-        if let Some(owner) = &owner {
-            *self.bytes_of.entry(owner.clone()).or_default() += bytes;
+        let decision = Decision { base, records, bytes, is_alone, owner };
+        if let Some(owner) = &decision.owner {
+            *self.bytes_of.entry(owner.clone()).or_default() += decision.weight();
         }
-        self.waiting.push_back(Decision { base, records, bytes, is_alone, owner });
+        self.waiting.push_back(decision);
     }
 
     /// Whether too many decisions wait for the append in progress, of all owners or of this one.
@@ -92,7 +102,7 @@ impl<T: Clone> Appends<T> {
         if let Some(owner) = &decision.owner
             && let Some(own) = self.bytes_of.get_mut(owner)
         {
-            *own -= decision.bytes;
+            *own -= decision.weight();
             if *own == 0 {
                 self.bytes_of.remove(owner);
             }

@@ -13,6 +13,7 @@
 
 mod appends;
 mod early;
+mod held;
 mod platform;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ use crate::{Epoch, ErrorCode, LeaderEpoch, Offset, Rules, TopicPartition};
 
 use appends::Appends;
 use early::{Early, Pending};
+use held::{HeldResponses, Share};
 pub use platform::{Answer, Chunk, CoordinatorPlatform, Job};
 
 /// All coordinators of one kind on a broker. `C` identifies the sender of a request.
@@ -47,6 +49,7 @@ struct Led<S: Service, R> {
     end: Offset,
     machine: Coordinator<S, R>,
     appends: Appends<RecordOf<S>>,
+    held: HeldResponses,
     /// The coordinator has decided on the append in progress when it became active.
     is_opening: bool,
     /// Such an append was refused. At once it would be refused again, so the coordinator becomes active at the next
@@ -89,6 +92,7 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
             end,
             machine: Coordinator::of(self.service.clone(), self.rules),
             appends: Appends::default(),
+            held: HeldResponses::default(),
             is_opening: false,
             is_refused: false,
         });
@@ -215,11 +219,15 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
         Pending { partition, request, entropy, sender }: Pending<S, C>,
         platform: &mut impl CoordinatorPlatform<S, R, C>,
     ) {
+        let share = Share::of::<S>(&request);
         let refusal = match self.led.get(&partition) {
             None => Some(ErrorCode::NotCoordinator),
             Some(led) if !led.machine.is_active() => Some(ErrorCode::CoordinatorLoadInProgress),
             // Commits are slower than requests, or have stopped. The client tries again.
-            Some(led) if led.appends.are_full_for(S::owner(&request)) => {
+            Some(led)
+                if led.appends.are_full_for(S::owner(&request))
+                    || share.is_some_and(|share| led.held.is_full(share)) =>
+            {
                 Some(ErrorCode::CoordinatorNotAvailable)
             }
             Some(_) => None,
@@ -229,6 +237,11 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
         }
         let id = self.replies.expect(sender);
         self.act(partition, Event::Request { id, request, entropy }, platform);
+        if let (Some(led), Some(share)) = (self.led.get_mut(&partition), share)
+            && let Some(response) = led.machine.waiting_response(id)
+        {
+            led.held.add(id, share, S::copied_bytes(response));
+        }
     }
 
     /// A timer has expired that was neither cancelled nor set again.
@@ -323,6 +336,7 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
                     led.appends.add(base, records, owner.clone(), S::size, S::is_alone)
                 }
                 Effect::Reply { id, response } => {
+                    led.held.remove(id);
                     if let Some(sender) = self.replies.take(id) {
                         platform.send(sender, Ok(response));
                     }

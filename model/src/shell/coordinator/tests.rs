@@ -2,7 +2,7 @@ use super::*;
 use crate::coordinator::tests::group::{
     Group, GroupRecord, RebalanceTimeout, Request, Response, TopicDeleted,
 };
-use crate::limits::MAX_WAITING_BYTES;
+use crate::limits::{MAX_WAITING_BYTES, MAX_WAITING_DECISIONS};
 use crate::shell::Platform;
 use crate::{Shipped, TopicId};
 
@@ -192,6 +192,28 @@ fn the_decisions_of_one_owner_leave_room_for_those_of_others() {
     broker.appended(1, Ok(Offset(0)));
     broker.commit("again", ODD);
     assert_eq!(broker.answers(), [("greedy", Ok(Response::Committed))]);
+}
+
+#[test]
+fn many_small_decisions_of_one_owner_leave_room_for_those_of_others() {
+    let mut broker = Broker::active();
+    (0..=MAX_WAITING_DECISIONS).for_each(|_| broker.commit("greedy", 1));
+    broker.commit("modest", 2);
+    let refused = broker.answers();
+    assert!(!refused.is_empty() && refused.iter().all(|(client, _)| *client == "greedy"));
+}
+
+#[test]
+fn responses_that_wait_for_a_commit_take_a_limited_number_of_bytes() {
+    let mut broker = Broker::active();
+    broker.commit("writer", MAX_WAITING_BYTES as i64 / 8);
+    (0..3).for_each(|_| broker.request("reader", Request::FetchOffset));
+    broker.commit("member", 1);
+    assert_eq!(broker.answers(), [("reader", Err(ErrorCode::CoordinatorNotAvailable))]);
+    broker.appended(1, Ok(Offset(0)));
+    assert_eq!(broker.answers().len(), 3);
+    broker.request("reader", Request::FetchOffset);
+    assert_eq!(broker.answers(), [], "it waits for the member's commit");
 }
 
 #[test]

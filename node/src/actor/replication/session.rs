@@ -52,6 +52,8 @@ struct Session {
     outstanding: usize,
     partitions: HashMap<TopicPartition, Watch>,
     ready: VecDeque<TopicPartition>,
+    /// The partition that has just left `ready`.
+    turn: Option<TopicPartition>,
     queued: Vec<FetchedPartition>,
     is_active: bool,
 }
@@ -92,6 +94,7 @@ impl Sessions {
             outstanding: 0,
             partitions: HashMap::new(),
             ready: VecDeque::new(),
+            turn: None,
             queued: Vec::new(),
             is_active: false,
         });
@@ -161,6 +164,7 @@ impl Sessions {
                     continue;
                 }
                 let (broker_epoch, position) = (session.broker_epoch, watch.position);
+                session.turn = Some(id);
                 return Some((id, Fetch { follower: key.peer, broker_epoch, position }));
             }
         }
@@ -168,11 +172,12 @@ impl Sessions {
     }
 
     /// The number of bytes that may now be read for `follower` from this partition. With 0 the
-    /// fetch waits until there is room.
+    /// fetch waits until there is room. Partitions take turns, so that those with a backlog do not starve the others.
     pub fn room(&mut self, follower: NodeId, id: TopicPartition) -> usize {
         let Some(key) = self.key_of(follower, id) else { return 0 };
-        let Some(session) = self.by_key.get(&key) else { return 0 };
-        if session.has_room() {
+        let Some(session) = self.by_key.get_mut(&key) else { return 0 };
+        let is_next = session.turn.take() == Some(id) || session.ready.is_empty();
+        if is_next && session.has_room() {
             return session.max_bytes - session.outstanding;
         }
         self.make_ready(key, id);

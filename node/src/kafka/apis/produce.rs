@@ -190,7 +190,7 @@ async fn check(
     let batch = data.records.clone().unwrap_or_default();
     // The threads decompress one batch at a time. A user with many connections must not fill their queues.
     let _turn = match rules.needs_codec(&batch) {
-        true => call.context.memory.inflating.acquire().await.ok(),
+        true => call.context.memory.turns.inflating.acquire().await.ok(),
         false => None,
     };
     let batch = admit(batch, &rules, call.version, room).await?;

@@ -16,6 +16,7 @@ use kraft_model::metadata::{
 use kraft_model::quota::QuotaChange;
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::{ErrorCode, NodeId, Secret, TopicId, TopicPartition};
+use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use super::Call;
@@ -58,6 +59,9 @@ fn refusal(response: &Response) -> Refusal {
     }
 }
 
+/// A request waits at least so long for its turn and its response.
+const SHORTEST_WAIT: Duration = Duration::from_secs(1);
+
 /// The controller's response lacks the result of an item.
 pub fn no_result() -> Refusal {
     Refusal::new(
@@ -82,7 +86,15 @@ impl Call {
             }
             _ => request,
         };
-        let response = self.context.backend.controller(request, timeout).await;
+        // With a timeout of 0 clients expect that the change is made all the same.
+        let deadline = Instant::now() + timeout.max(SHORTEST_WAIT);
+        let Ok(mut turn) = timeout_at(deadline, self.context.memory.turns.for_controller()).await
+        else {
+            return Response::NotController { leader: None };
+        };
+        let left = deadline.saturating_duration_since(Instant::now());
+        let response = self.context.backend.controller(request, left).await;
+        turn.is_answered = !matches!(response, Response::NotController { .. });
         if let Response::Denied(error) = response {
             self.audit_late_denial(error);
         }

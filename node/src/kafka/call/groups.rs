@@ -12,7 +12,6 @@ use kraft_model::group::{
 use kraft_model::metadata::{Image, Topic};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 
-use super::copied::copied_bytes;
 use super::{Call, CoordinatorKind};
 use crate::kafka::access::{Granted, Operation, Resource};
 use crate::limits::WAITING_ITEM_BYTES;
@@ -205,7 +204,7 @@ impl Call {
         request: Request,
     ) -> Result<Response, ErrorCode> {
         let response = self.context.backend.group(at, request).await?;
-        if self.has_room_for(copied_bytes(&response)) {
+        if self.has_room_for(kraft_model::group::copied_bytes(&response)) {
             return Ok(response);
         }
         Err(match response {

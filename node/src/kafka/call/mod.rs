@@ -15,7 +15,6 @@ mod audit;
 mod cluster;
 mod controller;
 mod coordinator_topics;
-mod copied;
 mod groups;
 mod logins;
 mod mutations;
@@ -309,7 +308,7 @@ impl Call {
         T: Send + 'static,
         W: FnOnce() -> Result<T, Refusal> + Send + 'static,
     {
-        let turn = Arc::clone(&self.context.memory.slow_work).lock_owned().await;
+        let turn = Arc::clone(&self.context.memory.turns.slow_work).lock_owned().await;
         let work = prepare();
         // The turn belongs to the work, which goes on if the client disconnects.
         let done = kraft_platform::spawn_blocking(move || (work(), turn).0).await;

@@ -62,7 +62,7 @@ impl Call {
     ) -> Result<ListedOffset, ErrorCode> {
         // A user with many searches delays its own, and not those of others.
         let _turn = match query.is_search() {
-            true => Some(self.context.memory.slow_work.lock().await),
+            true => Some(self.context.memory.turns.slow_work.lock().await),
             false => None,
         };
         self.context.backend.list_offset(*partition, leader_epoch, query).await

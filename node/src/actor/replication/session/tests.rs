@@ -127,3 +127,17 @@ fn watermarks_of_a_busy_partition_are_sent_alone_only_after_its_last_records() {
     assert_eq!((sessions.flush_watermarks(), queued(&mut sessions)), (true, 0));
     assert_eq!((sessions.flush_watermarks(), queued(&mut sessions)), (false, 1));
 }
+
+#[test]
+fn a_partition_with_a_backlog_does_not_overtake_one_that_waits_for_room() {
+    let mut sessions = session();
+    assert_eq!(sessions.room(FOLLOWER, id(0)), 100);
+    sessions.respond(FOLLOWER, id(0), at(0), records(Some(batch(0, 1, &[&[0; 100]]))));
+    assert_eq!(sessions.room(FOLLOWER, id(1)), 0);
+    sessions.move_position(KEY, PartitionFetch { id: id(0), position: at(1) });
+    assert_eq!(sessions.room(FOLLOWER, id(0)), 0);
+    for partition in [1, 0] {
+        assert_eq!(sessions.next_ready().map(|(id, _)| id), Some(id(partition)));
+        assert_eq!(sessions.room(FOLLOWER, id(partition)), 100);
+    }
+}

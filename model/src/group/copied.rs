@@ -1,7 +1,9 @@
 //! How much memory the response of a group's coordinator takes beyond that of its request.
 
-use kraft_model::group::{Partitions, Response, Subscriber};
-use kraft_model::limits::MAX_TOPIC_NAME;
+use crate::limits::MAX_TOPIC_NAME;
+
+use super::consumer::{Partitions, Subscriber};
+use super::request::Response;
 
 /// A struct of a response, until it is encoded.
 const ITEM_BYTES: usize = 200;

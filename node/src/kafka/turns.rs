@@ -1,0 +1,89 @@
+//! The turns of one user, or of one address without a login, for work that all users share.
+//!
+//! The queue for such work has one or a few places for each user. So a user with thousands of requests delays its own.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, sleep_until};
+
+use crate::limits::{ABANDONED_REQUEST_PAUSE, CONTROLLER_TURNS, INFLATING};
+
+#[derive(Debug)]
+pub struct Turns {
+    /// For patterns and searches by time, whose cost the client chooses.
+    pub slow_work: Arc<tokio::sync::Mutex<()>>,
+    /// For compressed batches.
+    pub inflating: Semaphore,
+    controller: Semaphore,
+    /// No request is sent to the controller before.
+    paused_until: Mutex<Option<Instant>>,
+}
+
+impl Default for Turns {
+    fn default() -> Turns {
+        Turns {
+            slow_work: Arc::default(),
+            inflating: Semaphore::new(INFLATING),
+            controller: Semaphore::new(CONTROLLER_TURNS),
+            paused_until: Mutex::default(),
+        }
+    }
+}
+
+impl Turns {
+    pub async fn for_controller(&self) -> ControllerTurn<'_> {
+        // The semaphore is never closed.
+        let _permit = self.controller.acquire().await.ok();
+        while let Some(until) = self.pause() {
+            sleep_until(until).await;
+        }
+        ControllerTurn { turns: self, _permit, is_answered: false }
+    }
+
+    fn pause(&self) -> Option<Instant> {
+        self.paused_until().filter(|&until| until > Instant::now())
+    }
+
+    fn paused_until(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.paused_until.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The controller also handles a request whose client has timed out or disconnected. So a turn that ends without a
+/// response delays the user's next ones.
+pub struct ControllerTurn<'a> {
+    turns: &'a Turns,
+    _permit: Option<SemaphorePermit<'a>>,
+    pub is_answered: bool,
+}
+
+impl Drop for ControllerTurn<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            let (mut until, now) = (self.turns.paused_until(), Instant::now());
+            *until = Some(until.map_or(now, |until| until.max(now)) + ABANDONED_REQUEST_PAUSE);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_user_has_few_requests_at_the_controller_also_if_it_abandons_them() {
+        let (turns, start) = (Turns::default(), Instant::now());
+        for _ in 0..100 {
+            turns.for_controller().await.is_answered = true;
+        }
+        let open = join_all((0..CONTROLLER_TURNS).map(|_| turns.for_controller())).await;
+        assert!(start.elapsed().is_zero() && turns.for_controller().now_or_never().is_none());
+        drop(open);
+        turns.for_controller().await;
+        assert_eq!(start.elapsed(), CONTROLLER_TURNS as u32 * ABANDONED_REQUEST_PAUSE);
+    }
+}
