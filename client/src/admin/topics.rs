@@ -63,7 +63,9 @@ impl Client {
         .await
     }
 
-    pub async fn delete_topic(&self, name: &str) -> Result<(), ClientError> {
+    /// Returns false if a repeated request did not find the topic. Usually an earlier attempt has deleted it, but
+    /// the broker that named its id may also have been behind.
+    pub async fn delete_topic(&self, name: &str) -> Result<bool, ClientError> {
         // By its id, because there may be a new topic of this name when the request is repeated.
         let id = self.existing_topic(name).await?.id;
         let state = match id.is_nil() {
@@ -88,12 +90,11 @@ impl Client {
             if result.error_code == ErrorCode::UnknownTopicId.code() {
                 return match attempts.get() {
                     1 => Err(ClientError::UnknownTopic(name.to_owned())),
-                    // An earlier attempt has deleted it.
-                    _ => Ok(()),
+                    _ => Ok(false),
                 };
             }
             let message = result.error_message.as_deref();
-            ClientError::check(ApiKey::DeleteTopics, result.error_code, message)
+            ClientError::check(ApiKey::DeleteTopics, result.error_code, message).map(|()| true)
         })
         .await
     }

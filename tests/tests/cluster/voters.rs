@@ -202,3 +202,22 @@ fn a_static_quorum_says_why_it_cannot_be_changed() {
     let broker = quorum(&cluster, &["add-voter", "2"]).expect_err("node 2 is a broker");
     assert!(broker.contains("not a controller"), "{broker}");
 }
+
+#[test]
+fn a_voter_that_was_removed_while_it_was_down_finds_the_leader() {
+    let mut cluster = Cluster::start(&Layout::dynamic(3, 1, 0));
+    let leader = eventually("a leader is known", || cluster.active_controller());
+    let removed = leader % 3 + 1;
+    cluster.node_mut(removed).kill();
+    quorum(&cluster, &["remove-voter", &removed.to_string()]).expect("it can be removed");
+    let others: Vec<i32> = (1..=3).filter(|id| *id != removed).collect();
+    // The next processes know only the present voters.
+    others.iter().for_each(|id| cluster.node_mut(*id).kill());
+    others.iter().for_each(|id| cluster.node_mut(*id).start());
+    eventually("a leader is known", || cluster.active_controller());
+    cluster.node_mut(removed).start();
+    let voters = format!("voters={others:?}");
+    eventually("it has replayed its removal", || {
+        cluster.node(removed).log().contains(&voters).then_some(())
+    });
+}

@@ -139,6 +139,11 @@ impl Judge {
         state.data.damaged.is_empty() && state.metadata.is_in_sync()
     }
 
+    /// Whether the committed metadata has the topic.
+    pub fn has_topic(&self, name: &str) -> bool {
+        self.state.borrow().metadata.image.topic_ids.contains_key(name)
+    }
+
     /// The metadata that is committed now. An administrator is about to change it.
     pub fn since(&self) -> Since {
         let state = self.state.borrow();

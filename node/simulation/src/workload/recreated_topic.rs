@@ -72,13 +72,19 @@ async fn grow(client: &Client, partitions: i32, shared: &Workload) {
 async fn delete(client: &Client, shared: &Workload) {
     let judge = Rc::clone(&shared.borrow().judge);
     let since = judge.since();
-    let is_confirmed = retry(async || match client.delete_topic(TOPIC).await {
-        // An earlier attempt has succeeded.
-        Err(error) if kraft_client::is_unknown_topic(&error) => Ok::<bool, ClientError>(false),
-        result => result.map(|()| true),
-    });
-    if is_confirmed.await {
-        judge.confirmed(since, &format!("the deletion of {TOPIC}"), |image| find(image).is_none());
+    loop {
+        let is_confirmed = retry(async || match client.delete_topic(TOPIC).await {
+            Err(error) if kraft_client::is_unknown_topic(&error) => Ok::<bool, ClientError>(false),
+            result => result,
+        });
+        if is_confirmed.await {
+            let is_gone = |image: &Image| find(image).is_none();
+            return judge.confirmed(since, &format!("the deletion of {TOPIC}"), is_gone);
+        }
+        // Either an earlier attempt has succeeded, or a broker that is behind has answered.
+        if !judge.has_topic(TOPIC) {
+            return;
+        }
     }
 }
 
