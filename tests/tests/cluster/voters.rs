@@ -206,10 +206,10 @@ fn a_static_quorum_says_why_it_cannot_be_changed() {
 #[test]
 fn a_voter_that_was_removed_while_it_was_down_finds_the_leader() {
     let mut cluster = Cluster::start(&Layout::dynamic(3, 1, 0));
-    let leader = eventually("a leader is known", || cluster.active_controller());
-    let removed = leader % 3 + 1;
+    // A follower would ask its former leader.
+    let removed = eventually("a leader is known", || cluster.active_controller());
     cluster.node_mut(removed).kill();
-    quorum(&cluster, &["remove-voter", &removed.to_string()]).expect("it can be removed");
+    eventually("it is removed", || quorum(&cluster, &["remove-voter", &removed.to_string()]).ok());
     let others: Vec<i32> = (1..=3).filter(|id| *id != removed).collect();
     // The next processes know only the present voters.
     others.iter().for_each(|id| cluster.node_mut(*id).kill());
