@@ -28,6 +28,7 @@ NOT_RUN = {
     "kraft check": "a step of .ci/run, with a report",
     "kraft check --tier full": "half an hour; .ci/long does it",
     "kraft check --report check.xml": "a step of .ci/run, with another name",
+    "target/debug/kraft-simulation --seeds *": "a step of .ci/run",
     "tests/interop/*": "steps of .ci/run",
     "docs/hosts.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
     "docs/operating.md#encryption": "tests/interop/secure.py does the same",
@@ -97,6 +98,7 @@ def run(page, lines):
         bin = pathlib.Path(work, ".local/bin")
         bin.mkdir(parents=True)
         (bin / "kraft").symlink_to(os.environ.get("KRAFT", ROOT / "target/debug/kraft"))
+        pathlib.Path(work, "target").symlink_to(ROOT / "target")
         clean = {key: value for key, value in os.environ.items() if not key.startswith("KRAFT")}
         environment = clean | {"HOME": work, "PATH": f"{bin}:{os.environ['PATH']}"}
         whole = "\n".join([BEFORE.get(page, ""), *lines, AFTER.get(page, "")])
