@@ -190,6 +190,11 @@ MayPassOver(n, m) ==
     /\ m.kind \in {"VoteResponse", "BeginResponse", "FetchResponse", "FetchSnapshotResponse"}
     /\ m.leader \in Ids(VotersOf(n))
 
+\* Q13: a node that is no voter here may be a stranger. Its pre-vote is refused and changes nothing.
+AsStranger(n, m) ==
+    IF m.kind = "Vote" /\ m.from \notin Ids(VotersOf(n))
+    THEN {IF m.preVote THEN VoteAnswer(n, m, FALSE, "") ELSE Quiet(n)} ELSE {}
+
 Received(n, l) ==
     LET m == l.message IN
     CASE IsCurrent(n, m) /\ ~asking[n.id] -> {Quiet(n)}
@@ -198,7 +203,7 @@ Received(n, l) ==
          \* It counts once it is installed; what was not asked for is passed over.
       [] m.kind = "FetchSnapshotResponse" /\ TakesSnapshot(n, m) ->
             {Quiet(n), Quiet([n EXCEPT !.fetched = TRUE])}
-      [] OTHER -> {On(n, Heard(n, m))} \cup
+      [] OTHER -> {On(n, Heard(n, m))} \cup AsStranger(n, m) \cup
             (IF MayPassOver(n, m) THEN {On(n, [Heard(n, m) EXCEPT !.leader = None])} ELSE {})
 
 \* Q11: of what is committed only.

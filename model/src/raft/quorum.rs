@@ -231,7 +231,7 @@ impl<R: Rules> Quorum<R> {
             return self.reject(io, from, why);
         }
         if !self.may_send(from, &message) {
-            return;
+            return self.refuse_stranger(io, from, &message);
         }
         match message {
             Message::Vote(vote) => self.on_vote(io, from, vote),

@@ -280,6 +280,27 @@ fn an_update_changes_a_voters_endpoints_and_not_the_set_of_voters() {
     assert!(cluster.node(2).effects.contains(&Effect::VotersChanged));
 }
 
+#[test]
+fn a_removed_voter_learns_the_leader_from_the_refusal_of_its_pre_vote() {
+    let mut cluster = led_by_one(4, 0);
+    cluster.change(1, Remove(key(4)));
+    cluster.deliver_among(&[1, 2, 3]);
+    cluster.step(1, Event::Resign);
+    for id in 1..=4 {
+        cluster.restart(id);
+    }
+    cluster.time_out(1, ELECTION);
+    cluster.deliver_among(&[1, 2, 3]);
+    assert_eq!(cluster.is(1), "Leader in 2 of 1");
+    assert_eq!(cluster.voters(4), [1, 2, 3, 4]);
+    cluster.restart(4);
+    cluster.step(4, Event::PeerGone(NodeId(1)));
+    cluster.time_out(4, ELECTION);
+    cluster.deliver();
+    assert_eq!(cluster.is(4), "Follower in 2 of 1");
+    assert_eq!(cluster.voters(4), [1, 2, 3]);
+}
+
 fn vote_for(candidate: ReplicaKey, voter: ReplicaKey) -> Vote {
     let (epoch, last_epoch, end) = (Epoch(5), Epoch(1), Offset(9));
     Vote { epoch, candidate, voter, last_epoch, end, pre_vote: false }

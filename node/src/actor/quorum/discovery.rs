@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_model::NodeId;
-use kraft_model::raft::{Event, Message};
+use kraft_model::raft::Event;
 use tracing::{debug, info};
 
 use super::timers::TimerKey;
@@ -220,14 +220,6 @@ impl QuorumActor {
                 }
                 self.add_controller(voter.id, endpoint);
             }
-        }
-        // This node was removed while it was down. The voters ignore its requests for votes (Q13), so no response names
-        // the leader. The machine checks epoch and leader like those of every other response.
-        let is_removed = self.quorum.is_voter() && view.voters.iter().all(|voter| voter.id != me);
-        if is_removed && view.leader.is_some() && !self.has_leader() {
-            let message =
-                Message::BeginQuorumEpochResponse { epoch: view.epoch, leader: view.leader };
-            self.run(Work::Quorum(Event::Received { from: by, message }, None), context);
         }
     }
 }
