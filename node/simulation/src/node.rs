@@ -215,7 +215,7 @@ impl Node {
     }
 
     /// The process is killed, and all files of a partition get lost. `pick` chooses which. Returns false if
-    /// there is none. Without a checkpoint that lists records in it, a node does not notice the loss.
+    /// there is none. Without a checkpoint that names it, no node can know that there was a log.
     pub fn lose_log(
         &mut self,
         network: &Network,
@@ -226,10 +226,8 @@ impl Node {
         let disk = Disk::insert(self.disk.clone());
         let mut logs = fs::list(Path::new(HOME))?;
         let known = Checkpoint::HighWatermark.read(Path::new(HOME)).unwrap_or_default();
-        let with_records = || known.iter().filter(|(_, watermark)| watermark.0 > 0);
-        let is_known = |path: &Path| {
-            with_records().any(|((topic, at), _)| path.ends_with(format!("{topic}-{at}")))
-        };
+        let is_known =
+            |path: &Path| known.keys().any(|(topic, at)| path.ends_with(format!("{topic}-{at}")));
         logs.retain(|path| is_known(path));
         if !logs.is_empty() {
             let log = &logs[pick(logs.len())];

@@ -8,8 +8,6 @@ use std::path::Path;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use kraft_model::Offset;
-
 use super::Background;
 use super::found::{DirectoryState, OpenError};
 use super::homes::{Home, Listing, has_records, io_error, list};
@@ -79,14 +77,11 @@ impl Directory {
         self.offsets().forget_others(&listing.homes.iter().map(Home::key).collect())
     }
 
-    /// Whether a missing log with these checkpoints is lost. After a power failure unflushed
+    /// Whether a missing log with these checkpoints is lost. After a kill it always is, because it
+    /// may have got its first records after the checkpoint. After a power failure unflushed
     /// records are expected to be missing, which may be the whole log.
     pub fn has_lost(&self, state: &OpenState) -> bool {
-        let OpenState { recovery_point, log_start, high_watermark, .. } = *state;
-        if self.is_intact {
-            return recovery_point.max(log_start).max(high_watermark) > Offset::ZERO;
-        }
-        recovery_point > log_start
+        self.is_intact || state.recovery_point > state.log_start
     }
 
     /// Makes the names of all logs durable. An earlier process may have been killed before it did that,

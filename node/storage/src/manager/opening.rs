@@ -141,7 +141,7 @@ impl LogManager {
                 let log = directory.path.join(format!("{topic}-{partition}"));
                 let log = log.display();
                 tracing::error!(%log, "a log is lost: its directory is missing, but the checkpoints \
-                     show that it had records; they will be fetched again from the other replicas");
+                     list it; its records will be fetched again from the other replicas");
                 is_damaged = true;
             }
             is_damaged |= directory.offsets().is_lost;

@@ -299,6 +299,19 @@ fn a_log_that_lacks_committed_records_is_damaged_until_the_controller_knows() {
 }
 
 #[test]
+fn a_missing_log_is_lost_also_if_it_was_empty_at_the_checkpoint() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let runtime = deletes();
+    let _within = runtime.enter();
+    let disks = running(home.path());
+    let log = create(&disks, 1);
+    let empty = Mark { high_watermark: Offset(0), ..mark(&log, 1, Offset(0)) };
+    disks.checkpoint(vec![empty]).expect("it is written");
+    fs::remove_dir_all(home.path().join("t-0")).expect("a log");
+    assert!(open(home.path(), true).1.is_damaged);
+}
+
+#[test]
 fn logs_without_partition_metadata_are_kept() {
     let (home, _) = after(|log| fs::remove_file(log.join("partition.metadata")).expect("a file"));
     let runtime = deletes();
