@@ -15,8 +15,9 @@ use serde_json::{Value, json};
 use crate::clusters::{on_all_processors, promise, start};
 use crate::totals;
 
-pub fn run(bugs: &[Bug], seeds: Range<u64>, report: Option<&Path>) -> ExitCode {
-    let results: Vec<Value> = bugs.iter().map(|bug| search(*bug, seeds.clone())).collect();
+pub fn run(bugs: &[Bug], seeds: Range<u64>, steps: Option<u64>, report: Option<&Path>) -> ExitCode {
+    let setup = |seed| Setup { steps, ..Setup::of(seed) };
+    let results: Vec<Value> = bugs.iter().map(|bug| search(*bug, seeds.clone(), setup)).collect();
     let found = results.iter().filter(|result| !result["property"].is_null()).count();
     println!("{found} of {} bugs are found", results.len());
     let written = report.map_or(Ok(()), |path| fs::write(path, Value::from(results).to_string()));
@@ -29,7 +30,7 @@ pub fn run(bugs: &[Bug], seeds: Range<u64>, report: Option<&Path>) -> ExitCode {
     }
 }
 
-fn search(bug: Bug, seeds: Range<u64>) -> Value {
+fn search(bug: Bug, seeds: Range<u64>, setup: impl Fn(u64) -> Setup + Sync) -> Value {
     let (began, next, steps) = (Instant::now(), AtomicU64::new(seeds.start), AtomicU64::new(0));
     let found: Mutex<Option<(u64, String)>> = Mutex::new(None);
     on_all_processors(|| {
@@ -38,12 +39,12 @@ fn search(bug: Bug, seeds: Range<u64>) -> Value {
             if seed >= seeds.end {
                 return;
             }
-            let run = start(&Setup::of(seed), Some(bug));
+            let run = start(&setup(seed), Some(bug));
             if run.status.success() {
                 let text = String::from_utf8_lossy(&run.stdout);
                 let counted = totals::parse(&text).filter(|(name, _)| name == "steps");
                 steps.fetch_add(counted.map(|(_, count)| count).sum(), Relaxed);
-            } else if start(&Setup::of(seed), None).status.success() {
+            } else if start(&setup(seed), None).status.success() {
                 let mut found = found.lock().unwrap_or_else(PoisonError::into_inner);
                 found.get_or_insert((seed, promise(&run)));
             }

@@ -108,7 +108,12 @@ fn main() -> ExitCode {
         (Some(setup), [] | [_]) if args.shrink => shrink::run(setup, bugs.first().copied()),
         (Some(setup), [] | [_]) => one(setup, bugs.first().copied()),
         (None, [] | [_]) if args.report.is_none() => many(&args, bugs.first().copied()),
-        _ => bug_search::run(&bugs, args.from..args.from + args.seeds, args.report.as_deref()),
+        _ => bug_search::run(
+            &bugs,
+            args.from..args.from + args.seeds,
+            args.steps,
+            args.report.as_deref(),
+        ),
     }
 }
 

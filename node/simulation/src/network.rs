@@ -46,6 +46,15 @@ struct State {
     due: BTreeMap<IpAddr, BTreeSet<Duration>>,
 }
 
+impl State {
+    fn opened(&self, from: IpAddr, to: IpAddr) -> Vec<Pipes> {
+        let is_it = |(owner, pipes): &&(IpAddr, Pipes)| {
+            *owner == from && pipes.has_connected && pipes.lead_to(to) && !pipes.is_broken()
+        };
+        self.ends.values().filter(is_it).map(|(_, pipes)| pipes.clone()).collect()
+    }
+}
+
 impl Network {
     pub fn new(random: Rng) -> Network {
         Network(Arc::new(Mutex::new(State {
@@ -118,16 +127,17 @@ impl Network {
         broken.iter().for_each(Pipes::reset);
     }
 
+    /// Whether a connection is open that the first computer has opened to the second one.
+    pub fn has_connected(&self, from: IpAddr, to: IpAddr) -> bool {
+        !self.lock().opened(from, to).is_empty()
+    }
+
     /// One connection that the first computer has opened to the second one breaks. Others between them stay.
     /// Returns false if there is none.
     pub fn reset_one(&self, from: IpAddr, to: IpAddr) -> bool {
         let mut state = self.lock();
-        let State { ends, random, .. } = &mut *state;
-        let is_it = |(owner, pipes): &&(IpAddr, Pipes)| {
-            *owner == from && pipes.has_connected && pipes.lead_to(to) && !pipes.is_broken()
-        };
-        let opened: Vec<&(IpAddr, Pipes)> = ends.values().filter(is_it).collect();
-        let broken = random.choice(opened).map(|(_, pipes)| pipes.clone());
+        let opened = state.opened(from, to);
+        let broken = state.random.choice(opened);
         drop(state);
         broken.iter().for_each(Pipes::reset);
         broken.is_some()

@@ -115,6 +115,10 @@ impl Shape {
         format_voter(Path::new(HOME), properties, &voters).map(drop)
     }
 
+    pub fn fetches_single_batches(&self) -> bool {
+        self.limits.contains(&line("replica.fetch.response.max.bytes", 0))
+    }
+
     pub fn nodes(&self) -> u8 {
         *self.controllers.end().max(self.brokers.end())
     }

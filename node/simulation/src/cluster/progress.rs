@@ -99,12 +99,20 @@ impl Cluster {
         }
     }
 
-    /// Two brokers have a link in each direction. If one of them is missing, replication goes on.
+    /// If two brokers have a link in each direction and one of them breaks, replication goes on.
     fn keep_single_link(&mut self) -> Result<(), Failure> {
-        self.wait_for_replicas(Duration::from_secs(20))?;
+        // With one batch for each round trip a follower may never catch up with the writers.
+        if !self.wait_for_replicas(Duration::from_secs(20))? && self.shape.fetches_single_batches()
+        {
+            return Ok(());
+        }
         let mut brokers: Vec<u8> = self.shape.brokers.clone().collect();
         self.random.shuffle(&mut brokers);
         let [from, to, ..] = brokers[..] else { return Ok(()) };
+        // A broker that follows no partition of the other one has no reason to connect to it.
+        if !self.network.has_connected(address(to), address(from)) {
+            return Ok(());
+        }
         tracing::info!(from, to, "has no link of its own");
         self.network.block(address(from), address(to));
         while self.network.reset_one(address(from), address(to)) {}
