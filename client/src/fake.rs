@@ -49,6 +49,8 @@ struct Log {
     leaderless: u32,
     /// ApiVersions is understood in version 0 only.
     old: bool,
+    /// Fetches wait for ever.
+    holds_fetches: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -84,6 +86,10 @@ impl FakeBroker {
         self.log().old = true;
     }
 
+    pub fn hold_fetches(&self) {
+        self.log().holds_fetches = true;
+    }
+
     pub fn voter_changes(&self) -> u32 {
         self.log().voter_changes
     }
@@ -97,6 +103,9 @@ impl FakeBroker {
             let mut frame = vec![0; size as usize];
             if socket.read_exact(&mut frame).await.is_err() {
                 return;
+            }
+            if self.log().holds_fetches && frame[..2] == (ApiKey::Fetch as i16).to_be_bytes() {
+                return std::future::pending().await;
             }
             let Some(response) = self.respond(Bytes::from(frame)) else { return };
             if socket.write_all(&response).await.is_err() {

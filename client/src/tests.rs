@@ -98,6 +98,19 @@ async fn produced_records_are_consumed_in_order() {
 }
 
 #[tokio::test]
+async fn a_fetch_that_waits_delays_no_other_request() {
+    let broker = FakeBroker::start().await;
+    broker.hold_fetches();
+    let (client, config) = (client(&broker), ConsumerConfig::default());
+    let mut consumer =
+        Consumer::open(&client, TOPIC, &[], Start::Earliest, config).await.expect("it opens");
+    let fetched = tokio::time::timeout(Duration::from_millis(100), consumer.next()).await;
+    assert!(fetched.is_err());
+    let listed = tokio::time::timeout(Duration::from_secs(5), consumer.end_offsets()).await;
+    listed.expect("it does not wait for the fetch").expect("offsets are listed");
+}
+
+#[tokio::test]
 async fn refused_and_lost_batches_are_sent_again_once_and_in_order() {
     let broker = FakeBroker::start().await;
     broker.fail_with(&[

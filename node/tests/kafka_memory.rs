@@ -5,7 +5,7 @@
 #[path = "kafka/client.rs"]
 #[allow(dead_code, reason = "tests/kafka uses the rest")]
 mod client;
-#[path = "kafka/fake.rs"]
+#[path = "kafka/fake/mod.rs"]
 #[allow(dead_code, reason = "tests/kafka uses the rest")]
 mod fake;
 #[path = "kafka/samples.rs"]

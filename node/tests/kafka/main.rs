@@ -24,5 +24,6 @@ mod repeats;
 mod samples;
 mod tokens;
 mod topics;
+mod turns;
 mod users;
 mod versions;

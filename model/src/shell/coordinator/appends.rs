@@ -1,7 +1,8 @@
 //! The decisions of a coordinator on their way to its log.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use super::shares::Shares;
 use crate::Offset;
 use crate::limits::{
     MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MAX_WAITING_BATCHES_OF_ONE, MAX_WAITING_BYTES,
@@ -16,7 +17,7 @@ pub(super) struct Appends<T> {
     /// The bytes of all that wait.
     bytes: usize,
     /// The weights of those of each [owner](crate::coordinator::Service::owner).
-    bytes_of: BTreeMap<String, usize>,
+    shares: Shares<String>,
 }
 
 /// The records of one decision stay in one batch.
@@ -42,7 +43,7 @@ impl<T> Decision<T> {
 
 impl<T> Default for Appends<T> {
     fn default() -> Self {
-        Appends { current: None, waiting: VecDeque::new(), bytes: 0, bytes_of: BTreeMap::new() }
+        Appends { current: None, waiting: VecDeque::new(), bytes: 0, shares: Shares::default() }
     }
 }
 
@@ -61,17 +62,16 @@ impl<T: Clone> Appends<T> {
         self.bytes += bytes;
         let decision = Decision { base, records, bytes, is_alone, owner };
         if let Some(owner) = &decision.owner {
-            *self.bytes_of.entry(owner.clone()).or_default() += decision.weight();
+            self.shares.add(owner.clone(), decision.weight());
         }
         self.waiting.push_back(decision);
     }
 
     /// Whether too many decisions wait for the append in progress, of all owners or of this one.
     pub fn are_full_for(&self, owner: Option<&str>) -> bool {
-        let own = owner.and_then(|owner| self.bytes_of.get(owner));
         self.waiting.len() >= MAX_WAITING_DECISIONS
             || self.bytes >= MAX_WAITING_BYTES
-            || own.is_some_and(|&own| own >= MAX_WAITING_BYTES_OF_ONE)
+            || owner.is_some_and(|owner| self.shares.is_full(owner))
     }
 
     pub fn is_in_progress(&self) -> bool {
@@ -99,13 +99,8 @@ impl<T: Clone> Appends<T> {
     fn pop(&mut self) -> Option<Decision<T>> {
         let decision = self.waiting.pop_front()?;
         self.bytes -= decision.bytes;
-        if let Some(owner) = &decision.owner
-            && let Some(own) = self.bytes_of.get_mut(owner)
-        {
-            *own -= decision.weight();
-            if *own == 0 {
-                self.bytes_of.remove(owner);
-            }
+        if let Some(owner) = &decision.owner {
+            self.shares.remove(owner, decision.weight());
         }
         Some(decision)
     }

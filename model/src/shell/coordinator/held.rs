@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
+use super::shares::Shares;
 use crate::coordinator::{RequestId, Service};
-use crate::limits::MAX_WAITING_BYTES_OF_ONE;
 use crate::trace::Digest;
 
 /// One kind of request for one owner. A flood of descriptions of a group does not affect its members.
@@ -21,26 +21,24 @@ impl Share {
 #[derive(Debug, Default)]
 pub(super) struct HeldResponses {
     responses: BTreeMap<RequestId, (Share, usize)>,
-    bytes: BTreeMap<Share, usize>,
+    shares: Shares<Share>,
 }
 
 impl HeldResponses {
     pub fn is_full(&self, share: Share) -> bool {
-        self.bytes.get(&share).is_some_and(|&bytes| bytes >= MAX_WAITING_BYTES_OF_ONE)
+        self.shares.is_full(&share)
     }
 
     pub fn add(&mut self, request: RequestId, share: Share, bytes: usize) {
         if bytes > 0 {
             self.responses.insert(request, (share, bytes));
-            *self.bytes.entry(share).or_default() += bytes;
+            self.shares.add(share, bytes);
         }
     }
 
     pub fn remove(&mut self, request: RequestId) {
-        let Some((share, bytes)) = self.responses.remove(&request) else { return };
-        match self.bytes.get_mut(&share) {
-            Some(all) if *all > bytes => *all -= bytes,
-            _ => drop(self.bytes.remove(&share)),
+        if let Some((share, bytes)) = self.responses.remove(&request) {
+            self.shares.remove(&share, bytes);
         }
     }
 }

@@ -15,6 +15,7 @@ mod appends;
 mod early;
 mod held;
 mod platform;
+mod shares;
 #[cfg(test)]
 mod tests;
 

@@ -58,3 +58,28 @@ impl Passwords<'_> {
         kraft_platform::spawn_blocking(check).await.unwrap_or_default()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_login_waits_for_earlier_ones_of_its_name_and_not_for_others() {
+        let passwords = Passwords { image: &Image::default(), plain_users: &[] };
+        let check = |user| passwords.check_plain(user, Secret::new("wrong"));
+        let mut names = (0..).map(|number| format!("user-{number}"));
+        let other = names.find(|name| !std::ptr::eq(queue_of(name), queue_of("greedy")));
+        let other = other.expect("there are several queues");
+        let earlier = queue_of("greedy").lock().await;
+        let mut waiting = Box::pin(check("greedy"));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        for _ in 0..3 {
+            assert!(!check(&other).await);
+        }
+        assert!(waiting.as_mut().now_or_never().is_none());
+        drop(earlier);
+        assert!(!waiting.await);
+    }
+}

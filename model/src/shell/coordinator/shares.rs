@@ -1,0 +1,36 @@
+//! The bytes that each owner has in a queue, so that no owner fills it alone.
+
+use std::borrow::Borrow;
+use std::collections::BTreeMap;
+
+use crate::limits::MAX_WAITING_BYTES_OF_ONE;
+
+/// An owner without bytes has no entry.
+#[derive(Debug)]
+pub(super) struct Shares<Owner>(BTreeMap<Owner, usize>);
+
+impl<Owner> Default for Shares<Owner> {
+    fn default() -> Self {
+        Shares(BTreeMap::new())
+    }
+}
+
+impl<Owner: Ord> Shares<Owner> {
+    pub fn is_full<Key: Ord + ?Sized>(&self, owner: &Key) -> bool
+    where
+        Owner: Borrow<Key>,
+    {
+        self.0.get(owner).is_some_and(|&bytes| bytes >= MAX_WAITING_BYTES_OF_ONE)
+    }
+
+    pub fn add(&mut self, owner: Owner, bytes: usize) {
+        *self.0.entry(owner).or_default() += bytes;
+    }
+
+    pub fn remove(&mut self, owner: &Owner, bytes: usize) {
+        match self.0.get_mut(owner) {
+            Some(all) if *all > bytes => *all -= bytes,
+            _ => drop(self.0.remove(owner)),
+        }
+    }
+}
