@@ -13,6 +13,7 @@ pub mod config;
 pub mod coordinator;
 pub mod date;
 mod fair;
+pub mod fair_queue;
 pub mod faults;
 pub mod held_back;
 pub mod hosts;

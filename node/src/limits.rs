@@ -175,8 +175,8 @@ pub const QUORUM_MAILBOX: usize = 8_192;
 /// Open requests of one process to the controller.
 pub const CONTROLLER_REQUESTS: usize = 4_096;
 
-/// Requests that wait for the coordinators of one thread; the connections of further ones wait.
-pub const COORDINATOR_REQUESTS: usize = 4_096;
+/// Requests of one user or address that a broker's coordinators have not received yet. Further ones wait.
+pub const COORDINATOR_REQUESTS: usize = 1_024;
 
 /// Bytes of its partition that a coordinator reads at once. All partitions of a topic may be read
 /// at the same time.

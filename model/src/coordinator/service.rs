@@ -48,14 +48,19 @@ pub trait Service: Clone + Eq + Hash + Debug + 'static {
         false
     }
 
-    /// The name, such as a group's, whose share of memory the request's records and response use while they wait
+    /// The name, such as a group's, for which the request is refused while too many of its records or responses wait
     /// for a commit.
     fn owner(_: &Self::Request) -> Option<&str> {
         None
     }
 
-    /// Roughly the bytes that a response has copied from the state.
-    fn copied_bytes(_: &Self::Response) -> usize {
+    /// The same for a record, which may also result from a timer or a notice.
+    fn record_owner(_: &RecordOf<Self>) -> Option<&str> {
+        None
+    }
+
+    /// Roughly the bytes that a response takes besides its own size.
+    fn response_bytes(_: &Self::Response) -> usize {
         0
     }
 

@@ -33,6 +33,19 @@ pub fn copied_bytes(response: &Response) -> usize {
     }
 }
 
+/// The memory for those single results. It counts while a response waits for a commit, because the request's memory is
+/// freed when its client disconnects.
+pub(super) fn result_bytes(response: &Response) -> usize {
+    match response {
+        Response::Join(Err(refused)) => refused.member.len(),
+        Response::Leave(Ok(results))
+        | Response::CommitOffsets(Ok(results))
+        | Response::DeleteOffsets(Ok(results)) => size_of_val(&results[..]),
+        Response::FetchOffsets(Ok(topics)) => total(topics, |it| size_of_val(&it.partitions[..])),
+        _ => 0,
+    }
+}
+
 fn total<T>(items: impl IntoIterator<Item = T>, bytes: impl Fn(T) -> usize) -> usize {
     items.into_iter().map(|item| ITEM_BYTES + bytes(item)).sum()
 }

@@ -5,6 +5,7 @@ use crate::{Epoch, Rules};
 
 use super::active::Active;
 use super::consumer::ResolvedPattern;
+use super::copied::{copied_bytes, result_bytes};
 use super::event::{Notice, Report, Timer, TimerKey};
 use super::record::Record;
 use super::request::{Request, Response};
@@ -33,17 +34,30 @@ impl Service for GroupService {
             Request::CommitInTransaction(it) => Some(&it.commit.caller.group),
             Request::ConsumerHeartbeat(heartbeat) => Some(&heartbeat.group),
             Request::FetchOffsets(fetch) => Some(&fetch.caller.group),
+            Request::Leave(leave) => Some(&leave.group),
             Request::ResolvePattern { group, .. }
+            | Request::DeleteOffsets { group, .. }
+            | Request::DeleteGroup { group }
             | Request::DescribeGroup { group }
             | Request::DescribeConsumerGroup { group } => Some(group),
             Request::ListGroups => Some(""),
-            // These have small responses, and append nothing or only deletions.
-            _ => None,
+            // The first appends nothing, and the second comes from a broker.
+            Request::Heartbeat(_) | Request::EndTransaction { .. } => None,
         }
     }
 
-    fn copied_bytes(response: &Response) -> usize {
-        super::copied::copied_bytes(response)
+    fn record_owner(record: &Record) -> Option<&str> {
+        match record {
+            Record::Group { group, .. }
+            | Record::Offset { group, .. }
+            | Record::Consumer { group, .. }
+            | Record::PendingOffset { group, .. } => Some(group),
+            Record::Ended { .. } | Record::Other => None,
+        }
+    }
+
+    fn response_bytes(response: &Response) -> usize {
+        copied_bytes(response) + result_bytes(response)
     }
 
     fn size(record: &Record) -> usize {

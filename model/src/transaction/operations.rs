@@ -24,16 +24,22 @@ impl Service for TransactionService {
         Response::NotCoordinator
     }
 
-    /// Only partitions make a record or a response large.
     fn owner(request: &Request) -> Option<&str> {
         match request {
-            Request::Add(add) => Some(&add.id),
+            Request::Init(init) => Some(&init.id),
+            Request::Add(add) | Request::Verify(add) => Some(&add.id),
+            Request::End(end) => Some(&end.id),
             Request::Describe { id } => Some(id),
-            _ => None,
+            // These come from brokers.
+            Request::WillEnd { .. } | Request::Committed(_) => None,
         }
     }
 
-    fn copied_bytes(response: &Response) -> usize {
+    fn record_owner(record: &Record) -> Option<&str> {
+        Some(&record.id)
+    }
+
+    fn response_bytes(response: &Response) -> usize {
         let Response::Describe(Ok(transaction)) = response else { return 0 };
         transaction.partitions.iter().map(|(topic, _)| 64 + topic.len()).sum()
     }

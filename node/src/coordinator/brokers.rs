@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 
 use super::GroupCoordinators;
 use crate::actor::shard::Partitions;
+use crate::fair_queue::Requester;
 use crate::peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
 
 /// How long another broker may take to answer. It answers a marker when that is committed.
@@ -32,6 +33,8 @@ pub struct Brokers {
     pub listener: Arc<str>,
     /// The groups' coordinators write the markers in their own topic (T31).
     pub groups: GroupCoordinators,
+    /// The sender of the requests that brokers make to coordinators.
+    pub requester: Requester,
     pub images: watch::Receiver<Arc<Image>>,
     pub partitions: Partitions,
 }
@@ -114,7 +117,7 @@ impl Brokers {
             return self.partitions.write_marker(partition, producer, marker, origin).await;
         }
         let end = group::Request::EndTransaction { producer, marker, origin };
-        match self.groups.ask(partition, end).await? {
+        match self.groups.ask(&self.requester, partition, end).await? {
             group::Response::EndTransaction(ended) => ended,
             _ => Err(ErrorCode::NotLeaderOrFollower),
         }

@@ -18,6 +18,7 @@ use kraft_model::{ErrorCode, TopicPartition};
 use super::kind::{InTransaction, KeyValue, Kind};
 use super::{Coordinators, Surroundings};
 use crate::actor::witness;
+use crate::fair_queue::Requester;
 use crate::trace::{Recorder, TraceError};
 
 pub enum Groups {}
@@ -142,6 +143,7 @@ impl GroupCoordinators {
     /// REQUEST_TIMED_OUT instead.
     pub async fn ask(
         &self,
+        from: &Requester,
         partition: TopicPartition,
         mut request: Request,
     ) -> Result<Response, ErrorCode> {
@@ -150,25 +152,27 @@ impl GroupCoordinators {
         {
             *connection = self.last.fetch_add(1, Ordering::Relaxed);
             let notice = Notice::Disconnected { group: group.clone(), connection: *connection };
-            return self.ask_and_wait(partition, request, notice).await;
+            return self.ask_and_wait(from, partition, request, notice).await;
         }
         let late = match request {
             Request::ConsumerHeartbeat(_) => ErrorCode::RequestTimedOut,
             _ => ErrorCode::CoordinatorNotAvailable,
         };
-        let answer = tokio::time::timeout(self.commit_timeout, self.all.ask(partition, request));
-        answer.await.unwrap_or(Err(late))
+        let answer = async { self.all.ask(from.place().await, partition, request).await };
+        tokio::time::timeout(self.commit_timeout, answer).await.unwrap_or(Err(late))
     }
 
     /// The response depends on other members.
     async fn ask_and_wait(
         &self,
+        from: &Requester,
         partition: TopicPartition,
         request: Request,
         end: Notice,
     ) -> Result<Response, ErrorCode> {
-        let mut waiting = Waiting { all: &self.all, partition, end: Some(end) };
-        let response = self.all.ask(partition, request).await;
+        let place = from.place().await;
+        let mut waiting = Waiting { all: &self.all, from, partition, end: Some(end) };
+        let response = self.all.ask(place, partition, request).await;
         waiting.end = None;
         response
     }
@@ -177,6 +181,7 @@ impl GroupCoordinators {
 /// A request that may wait for other members.
 struct Waiting<'a> {
     all: &'a Coordinators<Groups>,
+    from: &'a Requester,
     partition: TopicPartition,
     /// What the coordinator needs to know if the client no longer waits for the response.
     end: Option<Notice>,
@@ -185,7 +190,7 @@ struct Waiting<'a> {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         if let Some(end) = self.end.take() {
-            self.all.note(self.partition, end);
+            self.all.note(self.from, self.partition, end);
         }
     }
 }

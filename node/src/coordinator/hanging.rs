@@ -69,7 +69,10 @@ impl TransactionCoordinators {
     /// The response of each coordinator in the cluster, or `None` if it has none in time.
     async fn ask_all(&self, request: Request) -> Vec<Option<Response>> {
         let responses = self.brokers.places().into_iter().map(|(partition, leader)| {
-            timeout(QUESTION_TIME, self.ask_leader(partition, leader, request.clone()))
+            timeout(
+                QUESTION_TIME,
+                self.ask_leader(&self.brokers.requester, partition, leader, request.clone()),
+            )
         });
         join_all(responses).await.into_iter().map(|response| response.ok()?.ok()).collect()
     }

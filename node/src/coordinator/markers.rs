@@ -81,7 +81,7 @@ impl MarkerWriter {
             partition,
             result,
         };
-        self.coordinators.note(coordinator, marked);
+        self.coordinators.note(&self.brokers.requester, coordinator, marked);
     }
 }
 

@@ -36,15 +36,14 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::shard::Partitions;
 use crate::config::NodeConfig;
-use crate::limits::COORDINATOR_REQUESTS;
+use crate::fair_queue::{self, FairQueue, Place, Requester};
 use crate::trace::{Origin, Recorder, TraceError};
 use runner::Runner;
 
-/// A request for the coordinator of a partition.
-struct Asked<S: Service> {
-    partition: TopicPartition,
-    request: S::Request,
-    answer: oneshot::Sender<Answer<S>>,
+/// Both kinds share a queue, because a notice may belong to a request that was sent before it.
+enum Input<S: Service> {
+    Request(S::Request, oneshot::Sender<Answer<S>>),
+    Notice(S::Notice),
 }
 
 /// Receives the committed states of a thread's coordinators.
@@ -52,9 +51,7 @@ type Inspector<S> = oneshot::Sender<Vec<<S as Service>::State>>;
 
 /// The queues to the coordinators of one thread.
 struct Thread<S: Service> {
-    requests: mpsc::Sender<Asked<S>>,
-    /// Notices are not limited: there are never more of them than requests.
-    notices: mpsc::UnboundedSender<(TopicPartition, S::Notice)>,
+    inputs: fair_queue::Sender<(TopicPartition, Input<S>)>,
     inspectors: mpsc::Sender<Inspector<S>>,
 }
 
@@ -99,17 +96,16 @@ impl<K: Kind> Coordinators<K> {
             let Surroundings { config, origin, .. } = surroundings;
             let name = format!("{}-{shard}", K::NAME);
             let recorder = Recorder::open(config.trace.as_ref(), *origin, &name)?;
-            let (requests, asked) = mpsc::channel(COORDINATOR_REQUESTS);
-            let (notices, noticed) = mpsc::unbounded_channel();
+            let (inputs, queue) = FairQueue::new();
             let (inspectors, inspected) = mpsc::channel(1);
             let (service, outside) = (service.clone(), outside(shard));
             let surroundings = surroundings.clone();
             // The channel is only closed while the process stops.
             let _ = thread.spawn_fn(move || {
                 let runner = Runner::<K>::new(shard, service, outside, surroundings, recorder);
-                actix_rt::spawn(runner.run(asked, noticed, inspected));
+                actix_rt::spawn(runner.run(queue, inspected));
             });
-            Ok(Thread { requests, notices, inspectors })
+            Ok(Thread { inputs, inspectors })
         };
         let threads = threads.iter().enumerate().map(start).collect::<Result<_, TraceError>>()?;
         Ok(Coordinators { partitions: surroundings.partitions.clone(), threads })
@@ -122,12 +118,13 @@ impl<K: Kind> Coordinators<K> {
     /// This broker is not the partition's leader, is still loading it, or is overloaded.
     pub async fn ask(
         &self,
+        place: Place,
         partition: TopicPartition,
         request: <K::Service as Service>::Request,
     ) -> Answer<K::Service> {
         let (answer, answered) = oneshot::channel();
-        let asked = Asked { partition, request, answer };
-        let sent = self.thread(partition).requests.send(asked).await;
+        let input = (partition, Input::Request(request, answer));
+        let sent = self.thread(partition).inputs.send((place, input));
         sent.map_err(|_| ErrorCode::CoordinatorNotAvailable)?;
         answered.await.unwrap_or(Err(ErrorCode::NotCoordinator))
     }
@@ -145,10 +142,16 @@ impl<K: Kind> Coordinators<K> {
         all
     }
 
-    /// Sends a notice to the coordinator of `partition`.
-    pub fn note(&self, partition: TopicPartition, notice: <K::Service as Service>::Notice) {
+    /// Sends a notice to the coordinator of `partition`. There are never more of them than requests.
+    pub fn note(
+        &self,
+        from: &Requester,
+        partition: TopicPartition,
+        notice: <K::Service as Service>::Notice,
+    ) {
+        let input = (partition, Input::Notice(notice));
         // The channel is only closed while the process stops.
-        let _ = self.thread(partition).notices.send((partition, notice));
+        let _ = self.thread(partition).inputs.send((from.extra_place(), input));
     }
 
     fn thread(&self, partition: TopicPartition) -> &Thread<K::Service> {

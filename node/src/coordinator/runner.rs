@@ -1,10 +1,9 @@
 //! The coordinators of one worker thread, which handle one event at a time.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
-use kraft_model::coordinator::Service;
 use kraft_model::metadata::Image;
 use kraft_model::shell::coordinator::Coordinators;
 use kraft_model::{Shipped, TopicPartition};
@@ -14,14 +13,13 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use super::kind::Kind;
 use super::platform::{Client, Happened, NodePlatform};
-use super::{Asked, Inspector, Surroundings};
+use super::{Input, Inspector, Surroundings};
 use crate::actor::shard::Leadership;
+use crate::fair_queue::FairQueue;
 use crate::trace::Recorder;
 
 /// How often coordinators receive the current time, and look at their deadlines.
 const TICK: Duration = Duration::from_secs(1);
-
-type NoticeOf<K> = <<K as Kind>::Service as Service>::Notice;
 
 pub(super) struct Runner<K: Kind> {
     /// Other partitions have their coordinators on other threads.
@@ -53,8 +51,7 @@ impl<K: Kind> Runner<K> {
     /// Runs until the process ends.
     pub async fn run(
         mut self,
-        mut asked: mpsc::Receiver<Asked<K::Service>>,
-        mut noticed: mpsc::UnboundedReceiver<(TopicPartition, NoticeOf<K>)>,
+        mut queue: FairQueue<(TopicPartition, Input<K::Service>)>,
         mut inspected: mpsc::Receiver<Inspector<K::Service>>,
     ) {
         let mut leaderships = self.surroundings.partitions.leaderships(K::TOPIC);
@@ -66,17 +63,10 @@ impl<K: Kind> Runner<K> {
             tokio::select! {
                 Some(change) = leaderships.next() => self.leadership_changed(change).await,
                 happened = self.platform.next() => self.happened(happened),
-                Some(asked) = asked.recv() => self.asked(asked),
-                Some((partition, notice)) = noticed.recv() => {
-                    // The notice may belong to a request that was sent before it.
-                    for _ in 0..asked.len() {
-                        if let Ok(asked) = asked.try_recv() {
-                            self.asked(asked);
-                            yield_now().await;
-                        }
-                    }
-                    self.set_time(partition);
-                    self.shell.notice_to(partition, notice, &mut self.platform);
+                Some((partition, input)) = queue.next() => {
+                    let began = Instant::now();
+                    self.receive(partition, input);
+                    queue.charge(began.elapsed());
                 }
                 _ = ticks.tick() => {
                     self.shell.notice(&K::time(crate::clock::now_ms()), &mut self.platform);
@@ -100,9 +90,15 @@ impl<K: Kind> Runner<K> {
         }
     }
 
-    fn asked(&mut self, Asked { partition, request, answer }: Asked<K::Service>) {
+    fn receive(&mut self, partition: TopicPartition, input: Input<K::Service>) {
         self.set_time(partition);
-        self.shell.request(partition, request, fastrand::u64(..), answer, &mut self.platform);
+        let (shell, platform) = (&mut self.shell, &mut self.platform);
+        match input {
+            Input::Request(request, answer) => {
+                shell.request(partition, request, fastrand::u64(..), answer, platform);
+            }
+            Input::Notice(notice) => shell.notice_to(partition, notice, platform),
+        }
     }
 
     async fn leadership_changed(&mut self, change: Leadership) {

@@ -13,6 +13,7 @@ use super::brokers::Brokers;
 use super::markers::MarkerWriter;
 use super::transaction_kind::Transactions;
 use super::{Coordinators, GroupCoordinators, Surroundings};
+use crate::fair_queue::Requester;
 use crate::peer::{TransactionAnswer, TransactionQuestion};
 use crate::trace::TraceError;
 
@@ -39,6 +40,7 @@ impl TransactionCoordinators {
             me: surroundings.config.node_id,
             listener: surroundings.config.inter_broker_listener.as_str().into(),
             groups,
+            requester: Requester::default(),
             images: surroundings.images.clone(),
             partitions: surroundings.partitions.clone(),
         };
@@ -65,19 +67,25 @@ impl TransactionCoordinators {
     /// # Errors
     ///
     /// Those of [`Coordinators::ask`].
-    pub async fn ask(&self, id: &str, request: Request) -> Result<Response, ErrorCode> {
+    pub async fn ask(
+        &self,
+        from: &Requester,
+        id: &str,
+        request: Request,
+    ) -> Result<Response, ErrorCode> {
         let (partition, _) = self.brokers.place(id).ok_or(ErrorCode::NotCoordinator)?;
-        self.ask_partition(partition, request).await
+        self.ask_partition(from, partition, request).await
     }
 
     async fn ask_partition(
         &self,
+        from: &Requester,
         partition: TopicPartition,
         request: Request,
     ) -> Result<Response, ErrorCode> {
         let image = self.brokers.images.borrow().clone();
         check_partitions(Shipped, &image, self.brokers.me, partition, &request)?;
-        self.all.ask(partition, request).await
+        self.all.ask(from.place().await, partition, request).await
     }
 
     /// T20: sends a request to the coordinator of a transactional id, on whichever broker it is.
@@ -85,19 +93,25 @@ impl TransactionCoordinators {
     /// # Errors
     ///
     /// As [`TransactionCoordinators::ask`], and COORDINATOR_NOT_AVAILABLE if the broker does not answer.
-    pub async fn ask_anywhere(&self, id: &str, request: Request) -> Result<Response, ErrorCode> {
+    pub async fn ask_anywhere(
+        &self,
+        from: &Requester,
+        id: &str,
+        request: Request,
+    ) -> Result<Response, ErrorCode> {
         let (partition, leader) = self.brokers.place(id).ok_or(ErrorCode::NotCoordinator)?;
-        self.ask_leader(partition, leader, request).await
+        self.ask_leader(from, partition, leader, request).await
     }
 
     pub(super) async fn ask_leader(
         &self,
+        from: &Requester,
         partition: TopicPartition,
         leader: Option<NodeId>,
         request: Request,
     ) -> Result<Response, ErrorCode> {
         if leader == Some(self.brokers.me) {
-            return self.ask_partition(partition, request).await;
+            return self.ask_partition(from, partition, request).await;
         }
         let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
         let question = TransactionQuestion::Coordinator { partition, request };
@@ -124,7 +138,8 @@ impl TransactionCoordinators {
     async fn answer(&self, question: TransactionQuestion) -> TransactionAnswer {
         match question {
             TransactionQuestion::Coordinator { partition, request } => {
-                TransactionAnswer::Coordinator(self.ask_partition(partition, request).await)
+                let from = &self.brokers.requester;
+                TransactionAnswer::Coordinator(self.ask_partition(from, partition, request).await)
             }
             TransactionQuestion::Write(orders) => {
                 TransactionAnswer::Written(self.brokers.write(&orders).await)

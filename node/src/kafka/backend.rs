@@ -20,6 +20,7 @@ use super::memory::RequestMemory;
 use super::waits::Waits;
 use crate::audit::Audit;
 use crate::config::NodeConfig;
+use crate::fair_queue::Requester;
 use crate::peer::QuorumView;
 use crate::quota::Usage;
 use crate::storage::{AbortedTransaction, VoterEndpoint};
@@ -107,11 +108,12 @@ pub trait Backend: Authorizer {
     ///
     /// # Errors
     /// NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE
-    fn group(
-        &self,
+    fn group<'a>(
+        &'a self,
+        from: &'a Requester,
         partition: TopicPartition,
         request: group::Request,
-    ) -> LocalBoxFuture<'_, Result<group::Response, ErrorCode>>;
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>>;
 
     /// Sends a request to the coordinator of a transactional id on this broker.
     ///
@@ -119,6 +121,7 @@ pub trait Backend: Authorizer {
     /// As [`Backend::group`].
     fn transaction<'a>(
         &'a self,
+        from: &'a Requester,
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>>;
@@ -126,6 +129,7 @@ pub trait Backend: Authorizer {
     /// As [`Backend::transaction`], but on whichever broker the coordinator is.
     fn transaction_anywhere<'a>(
         &'a self,
+        from: &'a Requester,
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>>;

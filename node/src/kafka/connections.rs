@@ -5,7 +5,7 @@
 //! and peers send their first bytes at once, so a flood of silent connections does not lock them
 //! out. Afterwards the connection counts as a client's. Connections of peers are no longer counted.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -40,6 +40,9 @@ struct Table {
     clients: HashMap<u64, Open>,
     addresses: HashMap<IpAddr, Share>,
     users: BTreeMap<Principal, Share>,
+    /// Users whose last connection has closed. They keep their shares while their turns are in use: otherwise each new
+    /// login would get new turns.
+    departed: BTreeSet<Principal>,
     /// Until then no client can be closed for a new one: none at all (`None`), or none of an
     /// address.
     busy_until: HashMap<Option<IpAddr>, Instant>,
@@ -194,9 +197,23 @@ impl Table {
         if let Some(user) = &open.user
             && self.users.get_mut(user).is_some_and(Share::leave)
         {
-            self.users.remove(user);
+            self.departed.insert(user.clone());
         }
+        self.forget_departed();
         Some(open)
+    }
+
+    fn forget_departed(&mut self) {
+        self.departed.retain(|user| {
+            let Some(share) = self.users.get(user).filter(|it| it.clients == 0) else {
+                return false;
+            };
+            let is_kept = share.memory.turns.are_in_use();
+            if !is_kept {
+                self.users.remove(user);
+            }
+            is_kept
+        });
     }
 }
 
@@ -295,6 +312,23 @@ mod tests {
         drop(first);
         assert_eq!(connections.table().users.len(), 1);
         drop(second);
+        assert!(connections.table().users.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_user_gets_no_new_turns_by_a_new_login() {
+        let (connections, node) = (Connections::default(), Memory::default());
+        let turns_of_a_visit = || {
+            let slot = connections.open(IpAddr::from([10, 0, 0, 1]));
+            slot.for_client(&node).expect("there is room");
+            (slot.for_user(&Principal::user("ann"), &node).expect("it is open").turns, slot)
+        };
+        let (turns, slot) = turns_of_a_visit();
+        let abandoned = turns.requester.place().await;
+        drop(slot);
+        assert!(Arc::ptr_eq(&turns, &turns_of_a_visit().0));
+        drop(abandoned);
+        drop(turns_of_a_visit());
         assert!(connections.table().users.is_empty());
     }
 }

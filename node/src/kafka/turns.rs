@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
+use crate::fair_queue::Requester;
 use crate::limits::{ABANDONED_REQUEST_PAUSE, CONTROLLER_TURNS, INFLATING};
 
 #[derive(Debug)]
@@ -15,6 +16,8 @@ pub struct Turns {
     pub slow_work: Arc<tokio::sync::Mutex<()>>,
     /// For compressed batches.
     pub inflating: Semaphore,
+    /// For the coordinators of groups and transactions.
+    pub requester: Requester,
     controller: Semaphore,
     /// No request is sent to the controller before.
     paused_until: Mutex<Option<Instant>>,
@@ -25,6 +28,7 @@ impl Default for Turns {
         Turns {
             slow_work: Arc::default(),
             inflating: Semaphore::new(INFLATING),
+            requester: Requester::default(),
             controller: Semaphore::new(CONTROLLER_TURNS),
             paused_until: Mutex::default(),
         }
@@ -39,6 +43,13 @@ impl Turns {
             sleep_until(until).await;
         }
         ControllerTurn { turns: self, _permit, is_answered: false }
+    }
+
+    /// Whether requests of the user still have effects, although its connections may be closed.
+    pub fn are_in_use(&self) -> bool {
+        self.requester.has_places()
+            || self.controller.available_permits() < CONTROLLER_TURNS
+            || self.pause().is_some()
     }
 
     fn pause(&self) -> Option<Instant> {

@@ -24,6 +24,7 @@ use crate::actor::shard::Partitions;
 use crate::audit::Audit;
 use crate::config::NodeConfig;
 use crate::coordinator::{GroupCoordinators, TransactionCoordinators};
+use crate::fair_queue::Requester;
 use crate::faults::{Faults, FaultyApi};
 use crate::kafka::{
     Authorizer, Backend, FetchItem, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset,
@@ -185,31 +186,34 @@ impl Backend for BrokerBackend {
         Box::pin(self.partitions.delete_records(partition, before))
     }
 
-    fn group(
-        &self,
+    fn group<'a>(
+        &'a self,
+        from: &'a Requester,
         partition: TopicPartition,
         request: group::Request,
-    ) -> LocalBoxFuture<'_, Result<group::Response, ErrorCode>> {
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>> {
         if let Some(error) = self.faults.group_error(&request) {
             return Box::pin(ready(Err(error)));
         }
-        Box::pin(self.groups.ask(partition, request))
+        Box::pin(self.groups.ask(from, partition, request))
     }
 
     fn transaction<'a>(
         &'a self,
+        from: &'a Requester,
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
-        Box::pin(self.transactions.ask(id, request))
+        Box::pin(self.transactions.ask(from, id, request))
     }
 
     fn transaction_anywhere<'a>(
         &'a self,
+        from: &'a Requester,
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
-        Box::pin(self.transactions.ask_anywhere(id, request))
+        Box::pin(self.transactions.ask_anywhere(from, id, request))
     }
 
     fn transactions(&self) -> LocalBoxFuture<'_, Result<Vec<TransactionState>, ErrorCode>> {

@@ -135,8 +135,12 @@ impl Service for Group {
         }
     }
 
+    fn record_owner(record: &GroupRecord) -> Option<&str> {
+        matches!(record, GroupRecord::Position(Some(offset)) if offset % 2 == 1).then_some("odd")
+    }
+
     /// A fetched offset is as large as a committed one.
-    fn copied_bytes(response: &Response) -> usize {
+    fn response_bytes(response: &Response) -> usize {
         if let Response::Position(Some(offset)) = response { *offset as usize } else { 0 }
     }
 

@@ -30,10 +30,8 @@ impl HeldResponses {
     }
 
     pub fn add(&mut self, request: RequestId, share: Share, bytes: usize) {
-        if bytes > 0 {
-            self.responses.insert(request, (share, bytes));
-            self.shares.add(share, bytes);
-        }
+        self.responses.insert(request, (share, bytes));
+        self.shares.add(share, bytes);
     }
 
     pub fn remove(&mut self, request: RequestId) {

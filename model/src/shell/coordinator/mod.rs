@@ -241,7 +241,7 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
         if let (Some(led), Some(share)) = (self.led.get_mut(&partition), share)
             && let Some(response) = led.machine.waiting_response(id)
         {
-            led.held.add(id, share, S::copied_bytes(response));
+            led.held.add(id, share, size_of_val(response) + S::response_bytes(response));
         }
     }
 
@@ -325,16 +325,13 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
         platform: &mut impl CoordinatorPlatform<S, R, C>,
     ) {
         let Some(led) = self.led.get_mut(&partition) else { return };
-        let owner = match &event {
-            Event::Request { request, .. } => S::owner(request).map(str::to_owned),
-            _ => None,
-        };
         let mut effects = Vec::new();
         platform.step(partition, &mut led.machine, event, &mut effects);
         for effect in effects {
             match effect {
                 Effect::Append { base, records } => {
-                    led.appends.add(base, records, owner.clone(), S::size, S::is_alone)
+                    let owner = common_owner::<S>(&records).map(str::to_owned);
+                    led.appends.add(base, records, owner, S::size, S::is_alone);
                 }
                 Effect::Reply { id, response } => {
                     led.held.remove(id);
@@ -349,4 +346,10 @@ impl<S: Service, R: Rules, C> Coordinators<S, R, C> {
             }
         }
     }
+}
+
+/// A decision for several owners, such as an expiry, counts for none of them.
+fn common_owner<S: Service>(records: &[RecordOf<S>]) -> Option<&str> {
+    let owner = S::record_owner(records.first()?)?;
+    records.iter().all(|record| S::record_owner(record) == Some(owner)).then_some(owner)
 }

@@ -59,7 +59,7 @@ fn refusal(response: &Response) -> Refusal {
     }
 }
 
-/// A request waits at least so long for its turn and its response.
+/// A request waits at least so long for its turn, and then for its response.
 const SHORTEST_WAIT: Duration = Duration::from_secs(1);
 
 /// The controller's response lacks the result of an item.
@@ -86,13 +86,17 @@ impl Call {
             }
             _ => request,
         };
-        // With a timeout of 0 clients expect that the change is made all the same.
-        let deadline = Instant::now() + timeout.max(SHORTEST_WAIT);
+        // With a timeout of 0 clients expect that the change is made all the same, and take REQUEST_TIMED_OUT for success.
+        let (began, waits) = (Instant::now(), !timeout.is_zero());
+        let deadline = began + if waits { timeout.max(SHORTEST_WAIT) } else { CONTROLLER_TIME };
         let Ok(mut turn) = timeout_at(deadline, self.context.memory.turns.for_controller()).await
         else {
-            return Response::NotController { leader: None };
+            return match waits {
+                true => Response::NotController { leader: None },
+                false => Response::Denied(ErrorCode::NotController),
+            };
         };
-        let left = deadline.saturating_duration_since(Instant::now());
+        let left = timeout.saturating_sub(began.elapsed()).max(SHORTEST_WAIT);
         let response = self.context.backend.controller(request, left).await;
         turn.is_answered = !matches!(response, Response::NotController { .. });
         if let Response::Denied(error) = response {

@@ -13,6 +13,7 @@ use kraft_model::metadata::{Image, Topic};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 
 use super::{Call, CoordinatorKind};
+use crate::fair_queue::Requester;
 use crate::kafka::access::{Granted, Operation, Resource};
 use crate::limits::WAITING_ITEM_BYTES;
 
@@ -188,6 +189,11 @@ impl Call {
         Ok(groups)
     }
 
+    /// The client's user or address, in the queues of coordinators.
+    pub(super) fn requester(&self) -> &Requester {
+        &self.context.memory.turns.requester
+    }
+
     async fn ask(&self, group: &str, request: Request) -> Result<Response, ErrorCode> {
         let at = place(&self.context.backend.image(), group).ok_or(ErrorCode::NotCoordinator)?;
         match self.ask_coordinator(at, request).await? {
@@ -203,7 +209,7 @@ impl Call {
         at: TopicPartition,
         request: Request,
     ) -> Result<Response, ErrorCode> {
-        let response = self.context.backend.group(at, request).await?;
+        let response = self.context.backend.group(self.requester(), at, request).await?;
         if self.has_room_for(kraft_model::group::copied_bytes(&response)) {
             return Ok(response);
         }

@@ -15,6 +15,7 @@ use kraft_model::{
 };
 use kraft_node::audit::Audit;
 use kraft_node::config::NodeConfig;
+use kraft_node::fair_queue::Requester;
 use kraft_node::kafka::{
     Authorizer, Backend, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo,
     Operation, ProduceItem, Produced, Resource, Waits,
@@ -217,11 +218,12 @@ impl Backend for FakeBackend {
         })
     }
 
-    fn group(
-        &self,
+    fn group<'a>(
+        &'a self,
+        _: &'a Requester,
         partition: TopicPartition,
         request: group::Request,
-    ) -> LocalBoxFuture<'_, Result<group::Response, ErrorCode>> {
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>> {
         self.reach("group");
         let answer = (self.coordinates.borrow())(partition.partition, request);
         Box::pin(async move {
@@ -237,6 +239,7 @@ impl Backend for FakeBackend {
 
     fn transaction<'a>(
         &'a self,
+        _: &'a Requester,
         _: &'a str,
         _: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
@@ -246,10 +249,11 @@ impl Backend for FakeBackend {
 
     fn transaction_anywhere<'a>(
         &'a self,
+        from: &'a Requester,
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
-        self.transaction(id, request)
+        self.transaction(from, id, request)
     }
 
     fn transactions(
