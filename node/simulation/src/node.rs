@@ -214,13 +214,13 @@ impl Node {
         self.running.as_ref().is_some_and(|running| is_bad(running.process.device()))
     }
 
-    /// The process is killed, and all files of a partition get lost. `pick` chooses which. Returns false if
+    /// The process is killed, and all files of a partition get lost, with or without their directory. `pick` chooses. Returns false if
     /// there is none. Without a checkpoint that names it, no node can know that there was a log.
     pub fn lose_log(
         &mut self,
         network: &Network,
         starts_at: Duration,
-        pick: impl FnOnce(usize) -> usize,
+        mut pick: impl FnMut(usize) -> usize,
     ) -> std::io::Result<bool> {
         self.kill(network, starts_at);
         let disk = Disk::insert(self.disk.clone());
@@ -233,6 +233,9 @@ impl Node {
             let log = &logs[pick(logs.len())];
             tracing::info!(node = self.id, log = %log.display(), "is lost");
             fs::remove_dir_all(log)?;
+            if pick(2) == 0 {
+                fs::create_dir_all(log)?;
+            }
             self.lose_records();
             self.judge.lost_flushed_records(NodeId(self.id.into()));
             self.disk = disk.state();

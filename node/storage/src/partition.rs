@@ -58,6 +58,8 @@ impl PartitionLog {
         free_name: impl FnOnce() -> Result<(), StorageError>,
     ) -> Result<PartitionLog, StorageError> {
         let mut log = SegmentedLog::empty(dir, config, files, Offset::ZERO);
+        // Also if the log stays empty, an orderly stop must sync the name of its file.
+        log.names_changed = true;
         let fill = |unfinished: &Path| {
             fs::write(unfinished.join(METADATA), topic_text(topic))?;
             if is_named {

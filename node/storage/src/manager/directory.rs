@@ -8,6 +8,8 @@ use std::path::Path;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use kraft_model::Offset;
+
 use super::Background;
 use super::found::{DirectoryState, OpenError};
 use super::homes::{Home, Listing, has_records, io_error, list};
@@ -81,7 +83,9 @@ impl Directory {
     /// may have got its first records after the checkpoint. After a power failure unflushed
     /// records are expected to be missing, which may be the whole log.
     pub fn has_lost(&self, state: &OpenState) -> bool {
-        self.is_intact || state.recovery_point > state.log_start
+        let OpenState { recovery_point, log_start, high_watermark, .. } = *state;
+        let had_records = recovery_point.max(log_start).max(high_watermark) > Offset::ZERO;
+        if self.is_intact { had_records || !self.was_clean } else { recovery_point > log_start }
     }
 
     /// Makes the names of all logs durable. An earlier process may have been killed before it did that,

@@ -5,13 +5,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kraft_model::TopicPartition;
 use kraft_model::metadata::METADATA_TOPIC;
-use kraft_model::{Offset, TopicPartition};
 
 use super::found::OpenError;
 use super::offsets::Key;
 use crate::fs;
-use crate::{DirSuffix, OpenState, read_topic, was_partition};
+use crate::{DirSuffix, read_topic, was_partition};
 
 /// A partition's directory.
 pub(super) struct Home {
@@ -41,15 +41,13 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    /// Whether a missing log was deleted, or a power failure has left only a directory: of a new log with its name, or
-    /// of this log if it was empty, because even an orderly stop does not flush it then.
-    pub fn explains(&self, missing: &Key, state: &OpenState) -> bool {
-        let was_empty = state.recovery_point.max(state.high_watermark) == Offset::ZERO;
+    /// Whether a log that is missing was deleted, or gave its name to a new one of which a power failure has left
+    /// only the directory.
+    pub fn explains(&self, missing: &Key) -> bool {
         let (topic, partition) = missing;
         let is_there =
             |away: &[PathBuf]| away.iter().any(|path| was_partition(path, topic, *partition));
-        is_there(&self.doomed)
-            || self.empty.contains(missing) && (was_empty || is_there(&self.strays))
+        is_there(&self.doomed) || self.empty.contains(missing) && is_there(&self.strays)
     }
 }
 

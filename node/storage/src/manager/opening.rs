@@ -135,7 +135,7 @@ impl LogManager {
                 }
             }
             let lost = gone.iter().filter(|(key, state)| {
-                directory.has_lost(state) && !found.contains(*key) && !listing.explains(key, state)
+                directory.has_lost(state) && !found.contains(*key) && !listing.explains(key)
             });
             for ((topic, partition), _) in lost {
                 let log = directory.path.join(format!("{topic}-{partition}"));

@@ -299,7 +299,7 @@ fn a_log_that_lacks_committed_records_is_damaged_until_the_controller_knows() {
 }
 
 #[test]
-fn a_missing_log_is_lost_also_if_it_was_empty_at_the_checkpoint() {
+fn after_a_kill_a_missing_log_is_lost_also_if_it_was_empty_at_the_checkpoint() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let runtime = deletes();
     let _within = runtime.enter();
@@ -307,8 +307,15 @@ fn a_missing_log_is_lost_also_if_it_was_empty_at_the_checkpoint() {
     let log = create(&disks, 1);
     let empty = Mark { high_watermark: Offset(0), ..mark(&log, 1, Offset(0)) };
     disks.checkpoint(vec![empty]).expect("it is written");
-    fs::remove_dir_all(home.path().join("t-0")).expect("a log");
+    let log = home.path().join("t-0");
+    fs::remove_dir_all(&log).expect("a log");
     assert!(open(home.path(), true).1.is_damaged);
+    fs::create_dir(&log).expect("only its files are lost");
+    assert!(open(home.path(), true).1.is_damaged);
+    let stopped = DirectoryState { path: home.path().to_owned(), was_clean: true, is_intact: true };
+    let disks = LogManager::new(vec![stopped], 16, background).expect("checkpoints");
+    let opened = disks.open_all(LogConfig::default(), 1).expect("it is readable");
+    assert!(!opened.is_damaged, "after an orderly stop the checkpoints are exact");
 }
 
 #[test]
