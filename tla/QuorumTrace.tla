@@ -190,11 +190,6 @@ MayPassOver(n, m) ==
     /\ m.kind \in {"VoteResponse", "BeginResponse", "FetchResponse", "FetchSnapshotResponse"}
     /\ m.leader \in Ids(VotersOf(n))
 
-\* Q13: a node that is no voter here may be a stranger. Its pre-vote is refused and changes nothing.
-AsStranger(n, m) ==
-    IF m.kind = "Vote" /\ m.from \notin Ids(VotersOf(n))
-    THEN {IF m.preVote THEN VoteAnswer(n, m, FALSE, "") ELSE Quiet(n)} ELSE {}
-
 Received(n, l) ==
     LET m == l.message IN
     CASE IsCurrent(n, m) /\ ~asking[n.id] -> {Quiet(n)}
@@ -203,7 +198,7 @@ Received(n, l) ==
          \* It counts once it is installed; what was not asked for is passed over.
       [] m.kind = "FetchSnapshotResponse" /\ TakesSnapshot(n, m) ->
             {Quiet(n), Quiet([n EXCEPT !.fetched = TRUE])}
-      [] OTHER -> {On(n, Heard(n, m))} \cup AsStranger(n, m) \cup
+      [] OTHER -> {On(n, Heard(n, m))} \cup
             (IF MayPassOver(n, m) THEN {On(n, [Heard(n, m) EXCEPT !.leader = None])} ELSE {})
 
 \* Q11: of what is committed only.
@@ -231,6 +226,9 @@ Results(n, l) ==
       [] l.event = "Flushed" -> {Quiet(AdvanceHighWatermark(n))}
       [] l.event = "Connected" -> {Says(n, IF n.role = "Leader" THEN Announcements(n) ELSE {})}
       [] l.event = "PeerGone" -> {Quiet(IF n.leader = l.peer THEN LoseLeader(n) ELSE n)}
+         \* Q13: only a controller is believed.
+      [] l.event = "NotAmongVoters" /\ IsVoter(n) ->
+            {Quiet(n), Quiet(Learn(n, l.message.epoch, l.message.leader))}
       [] l.event = "Propose" -> {Proposed(n, l)}
       [] l.event = "Resign" -> {IF n.role = "Leader" THEN Resign(n) ELSE Quiet(n)}
       [] l.event = "SnapshotWritten" -> Written(n, l)

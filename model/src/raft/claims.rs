@@ -4,7 +4,7 @@
 //!   message ──▶ can it be true? ──no──▶ Reject: the link closes
 //!                    │ yes
 //!                    ▼
-//!               may this peer send it? ──no──▶ a pre-vote is refused, the rest is ignored
+//!               may this peer send it? ──no──▶ it is ignored
 //!                    │ yes
 //!                    ▼
 //!               the role handles it
@@ -14,7 +14,7 @@
 
 use super::quorum::{Io, Quorum};
 use super::voters::position;
-use super::{Effect, Message, RaftLog, Vote, VoteResponse};
+use super::{Effect, Message, RaftLog};
 use crate::limits::MAX_EPOCH_RISE;
 use crate::{Bug, Epoch, NodeId, Offset, Rules};
 
@@ -47,35 +47,15 @@ impl<R: Rules> Quorum<R> {
         }
     }
 
-    /// Elections are for voters: those in this node's log and, because that log may be old, also
-    /// its leader and the controllers that the shell reports as [`super::Event::Connected`].
-    pub fn is_in_elections(&self, peer: NodeId) -> bool {
-        position(&self.voters, peer).is_some()
-            || self.leader() == Some(peer)
-            || self.bootstrap_controllers.contains(&peer)
-    }
-
-    /// Whether `from` may send this message. Every node may fetch.
+    /// Whether `from` may send this message. Every node may fetch. Elections are for voters: those
+    /// in this node's log and, because that log may be old, also its leader and the controllers
+    /// that the shell reports as [`super::Event::Connected`].
     pub(super) fn may_send<B>(&self, from: NodeId, message: &Message<B>) -> bool {
         matches!(message, Message::Fetch(_) | Message::FetchSnapshot(_))
-            || self.is_in_elections(from)
+            || position(&self.voters, from).is_some()
+            || self.leader() == Some(from)
+            || self.bootstrap_controllers.contains(&from)
             || self.rules.injects(Bug::HeedStrangers)
-    }
-
-    /// A voter that was removed while it was down still asks for pre-votes, and never fetches
-    /// without a leader. The refusal names the leader, whose log has the removal.
-    pub(super) fn refuse_stranger<L: RaftLog>(
-        &self,
-        io: &mut Io<'_, L>,
-        from: NodeId,
-        message: &Message<L::Batch>,
-    ) {
-        if let Message::Vote(Vote { pre_vote: true, .. }) = message {
-            let (epoch, leader) = (self.epoch, self.leader());
-            let refusal =
-                VoteResponse { epoch, leader, granted: false, pre_vote: true, error: None };
-            io.send(from, Message::VoteResponse(refusal));
-        }
     }
 
     /// `peer` has sent something that cannot be true.

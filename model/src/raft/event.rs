@@ -30,6 +30,8 @@ pub enum Event<B> {
     /// The process of `node` is dead: the link was closed and new connections are refused. Acting
     /// on it is always safe; the models send this event at any time.
     PeerGone(NodeId),
+    /// The controller `from` has described its quorum, whose voters do not include this node.
+    NotAmongVoters { from: NodeId, epoch: Epoch, leader: NodeId },
     /// One atomic batch of records from the controller machine, to be appended by the leader. Its
     /// base offset is the log's end.
     Propose(B),
@@ -60,6 +62,9 @@ impl<B> Event<B> {
             Event::Connected(node) => Event::Connected(*node),
             Event::Disconnected(node) => Event::Disconnected(*node),
             Event::PeerGone(node) => Event::PeerGone(*node),
+            &Event::NotAmongVoters { from, epoch, leader } => {
+                Event::NotAmongVoters { from, epoch, leader }
+            }
             Event::Propose(batch) => Event::Propose(f(batch)),
             Event::SnapshotWritten(snapshot) => Event::SnapshotWritten(*snapshot),
             Event::SnapshotInstalled(snapshot) => Event::SnapshotInstalled(*snapshot),

@@ -182,6 +182,9 @@ impl<R: Rules> Quorum<R> {
             Event::Connected(node) => self.on_connected(io, node),
             Event::Disconnected(node) => self.on_disconnected(io, node),
             Event::PeerGone(node) => self.on_peer_gone(io, node),
+            Event::NotAmongVoters { from, epoch, leader } => {
+                self.on_not_among_voters(io, from, epoch, leader)
+            }
             Event::Propose(batch) => self.propose(io, batch),
             Event::SnapshotWritten(snapshot) => self.on_snapshot_written(io, snapshot),
             Event::SnapshotInstalled(snapshot) => self.on_snapshot_installed(io, snapshot),
@@ -231,7 +234,7 @@ impl<R: Rules> Quorum<R> {
             return self.reject(io, from, why);
         }
         if !self.may_send(from, &message) {
-            return self.refuse_stranger(io, from, &message);
+            return;
         }
         match message {
             Message::Vote(vote) => self.on_vote(io, from, vote),
@@ -245,6 +248,24 @@ impl<R: Rules> Quorum<R> {
             Message::FetchResponse(answer) => self.on_fetch_response(io, from, answer),
             Message::FetchSnapshot(fetch) => self.on_fetch_snapshot(io, from, fetch),
             Message::FetchSnapshotResponse(answer) => self.on_snapshot_chunk(io, from, answer),
+        }
+    }
+
+    /// Q13: a voter that was removed while it was down asks only for votes, which the voters ignore. So it follows the
+    /// leader that a controller names, whose log has the removal. Epoch and leader are checked as in any response.
+    fn on_not_among_voters<L: RaftLog>(
+        &mut self,
+        io: &mut Io<'_, L>,
+        from: NodeId,
+        epoch: Epoch,
+        leader: NodeId,
+    ) {
+        if self.is_voter() {
+            self.on_received(
+                io,
+                from,
+                Message::BeginQuorumEpochResponse { epoch, leader: Some(leader) },
+            );
         }
     }
 

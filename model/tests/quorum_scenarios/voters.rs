@@ -281,7 +281,7 @@ fn an_update_changes_a_voters_endpoints_and_not_the_set_of_voters() {
 }
 
 #[test]
-fn a_removed_voter_learns_the_leader_from_the_refusal_of_its_pre_vote() {
+fn a_removed_voter_follows_the_leader_that_a_controller_names() {
     let mut cluster = led_by_one(4, 0);
     cluster.change(1, Remove(key(4)));
     cluster.deliver_among(&[1, 2, 3]);
@@ -296,6 +296,12 @@ fn a_removed_voter_learns_the_leader_from_the_refusal_of_its_pre_vote() {
     cluster.restart(4);
     cluster.step(4, Event::PeerGone(NodeId(1)));
     cluster.time_out(4, ELECTION);
+    cluster.deliver();
+    assert_eq!(cluster.is(4), "Prospective in 1 of 1", "the voters ignore it");
+    let (epoch, leader) = (Epoch(2), NodeId(1));
+    cluster.step(4, Event::NotAmongVoters { from: NodeId(9), epoch, leader });
+    assert_eq!(cluster.is(4), "Prospective in 1 of 1", "that is no controller");
+    cluster.step(4, Event::NotAmongVoters { from: NodeId(2), epoch, leader });
     cluster.deliver();
     assert_eq!(cluster.is(4), "Follower in 2 of 1");
     assert_eq!(cluster.voters(4), [1, 2, 3]);

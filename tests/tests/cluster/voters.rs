@@ -221,3 +221,25 @@ fn a_voter_that_was_removed_while_it_was_down_finds_the_leader() {
         cluster.node(removed).log().contains(&voters).then_some(())
     });
 }
+
+#[test]
+fn a_removed_voter_finds_the_leader_also_if_all_voters_in_its_log_are_gone() {
+    let mut cluster = Cluster::start(&Layout::dynamic(3, 1, 1));
+    let change = |cluster: &Cluster, verb, id, voters: &[i64]| {
+        eventually("the change is made", || quorum(cluster, &[verb, id]).ok());
+        wait_for_voters(cluster, voters);
+    };
+    cluster.node_mut(5).start();
+    change(&cluster, "remove-voter", "3", &[1, 2]);
+    change(&cluster, "add-voter", "5", &[1, 2, 5]);
+    cluster.node_mut(1).kill();
+    change(&cluster, "remove-voter", "1", &[2, 5]);
+    change(&cluster, "add-voter", "3", &[2, 3, 5]);
+    change(&cluster, "remove-voter", "2", &[3, 5]);
+    change(&cluster, "remove-voter", "5", &[3]);
+    [2, 5].into_iter().for_each(|id| cluster.node_mut(id).kill());
+    cluster.node_mut(1).start();
+    eventually("it has replayed its removal", || {
+        cluster.node(1).log().contains("voters=[3]").then_some(())
+    });
+}

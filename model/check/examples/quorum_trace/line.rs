@@ -96,6 +96,10 @@ fn stepped(
         Event::Connected(peer) => ("Connected", "", peer.0, None),
         Event::Disconnected(peer) => ("Disconnected", "", peer.0, None),
         Event::PeerGone(peer) => ("PeerGone", "", peer.0, None),
+        Event::NotAmongVoters { from, epoch, leader } => {
+            let named = format!("[epoch |-> {epoch}, leader |-> {leader}]");
+            ("NotAmongVoters", "", from.0, Some(named))
+        }
         Event::Propose(_) => ("Propose", "", 0, None),
         Event::SnapshotWritten(id) => ("SnapshotWritten", "", 0, Some(covers(*id))),
         Event::SnapshotInstalled(id) => ("SnapshotInstalled", "", 0, Some(covers(*id))),

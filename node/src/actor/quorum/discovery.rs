@@ -221,5 +221,11 @@ impl QuorumActor {
                 self.add_controller(voter.id, endpoint);
             }
         }
+        if let Some(leader) = view.leader
+            && view.voters.iter().all(|voter| voter.id != me)
+        {
+            let event = Event::NotAmongVoters { from: by, epoch: view.epoch, leader };
+            self.run(Work::Quorum(event, None), context);
+        }
     }
 }

@@ -136,15 +136,10 @@ impl QuorumActor {
     }
 
     /// Whether a node can send this message without proving its identity. Observers can fetch, but
-    /// a voter's fetch acknowledges records. A stranger's pre-vote is only refused (Q13).
+    /// a voter's fetch acknowledges records.
     fn is_allowed_without_proof(&self, peer: NodeId, message: &Message<Records>) -> bool {
-        match message {
-            Message::Fetch(_) | Message::FetchSnapshot(_) => {
-                self.quorum.voters().iter().all(|voter| voter.id != peer)
-            }
-            Message::Vote(vote) => vote.pre_vote && !self.quorum.is_in_elections(peer),
-            _ => false,
-        }
+        matches!(message, Message::Fetch(_) | Message::FetchSnapshot(_))
+            && self.quorum.voters().iter().all(|voter| voter.id != peer)
     }
 
     /// Closes the link on which the message arrived. For a parked fetch that is any link with `peer`.
