@@ -41,7 +41,7 @@ pub const MAX_WAITING_BYTES: usize = 16 * 1024 * 1024;
 pub const MAX_WAITING_BYTES_OF_ONE: usize = MAX_WAITING_BYTES / 4;
 
 /// Its decisions that need a batch of their own, such as offsets in transactions: a fraction of a second of replication.
-pub const MAX_WAITING_BATCHES_OF_ONE: usize = 256;
+pub const MAX_WAITING_BATCHES_OF_ONE: usize = 64;
 
 /// Bytes of a configuration value (Kafka's figure).
 pub const MAX_CONFIG_VALUE: usize = 32_767;

@@ -8,26 +8,38 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-use crate::limits::COORDINATOR_REQUESTS;
+use crate::limits::{COORDINATOR_REQUEST_BYTES, COORDINATOR_REQUESTS};
 
 /// After this time the next requester has its turn.
 const TURN: Duration = Duration::from_millis(2);
 
 /// A user, an address without a login, or the brokers themselves.
 #[derive(Clone, Debug)]
-pub struct Requester(Arc<Semaphore>);
+pub struct Requester {
+    places: Arc<Semaphore>,
+    /// The places that one item takes.
+    weight: u32,
+}
 
 impl Default for Requester {
     fn default() -> Requester {
-        Requester(Arc::new(Semaphore::new(COORDINATOR_REQUESTS)))
+        Requester { places: Arc::new(Semaphore::new(COORDINATOR_REQUESTS)), weight: 1 }
     }
 }
 
 impl Requester {
+    /// The same requester, for items of this size.
+    #[must_use]
+    pub fn with_bytes(&self, bytes: usize) -> Requester {
+        let weight = bytes.div_ceil(COORDINATOR_REQUEST_BYTES).clamp(1, COORDINATOR_REQUESTS);
+        Requester { places: Arc::clone(&self.places), weight: weight as u32 }
+    }
+
     /// Waits until the requester may have another item in the queues.
     pub async fn place(&self) -> Place {
         // The semaphore is never closed.
-        Place { requester: self.clone(), _permit: self.0.clone().acquire_owned().await.ok() }
+        let _permit = Arc::clone(&self.places).acquire_many_owned(self.weight).await.ok();
+        Place { requester: self.clone(), _permit }
     }
 
     /// For an item that only follows an earlier one, so that it needs no limit of its own.
@@ -36,12 +48,12 @@ impl Requester {
     }
 
     pub fn has_places(&self) -> bool {
-        self.0.available_permits() < COORDINATOR_REQUESTS
+        self.places.available_permits() < COORDINATOR_REQUESTS
     }
 
     /// It is unique while the requester has a place.
     fn key(&self) -> usize {
-        Arc::as_ptr(&self.0).addr()
+        Arc::as_ptr(&self.places).addr()
     }
 }
 
@@ -53,20 +65,27 @@ pub struct Place {
 
 pub type Sender<T> = mpsc::UnboundedSender<(Place, T)>;
 
+/// The items of one requester.
+struct Lane<T> {
+    items: VecDeque<(Place, T)>,
+    /// The time beyond that of its earlier turns. An item that takes many turns makes it skip as many.
+    used: Duration,
+}
+
 pub struct FairQueue<T> {
     sent: mpsc::UnboundedReceiver<(Place, T)>,
-    items: HashMap<usize, VecDeque<(Place, T)>>,
+    lanes: HashMap<usize, Lane<T>>,
     /// The requesters with items. It is the turn of the first one.
     order: VecDeque<usize>,
-    /// The requester of the last item, and the time that it has used in its turn.
-    turn: (usize, Duration),
+    /// The requester of the last item.
+    last: usize,
 }
 
 impl<T> FairQueue<T> {
     pub fn new() -> (Sender<T>, FairQueue<T>) {
         let (sender, sent) = mpsc::unbounded_channel();
-        let (items, order, turn) = Default::default();
-        (sender, FairQueue { sent, items, order, turn })
+        let (lanes, order, last) = Default::default();
+        (sender, FairQueue { sent, lanes, order, last })
     }
 
     /// `None` if there are no senders any more. Dropping the future loses no item.
@@ -78,16 +97,16 @@ impl<T> FairQueue<T> {
         while let Ok(more) = self.sent.try_recv() {
             self.add(more);
         }
-        let (last, used) = self.turn;
-        if self.order.front() == Some(&last) && used >= TURN {
+        let lane = loop {
+            self.last = *self.order.front()?;
+            let lane = self.lanes.get_mut(&self.last)?;
+            let Some(rest) = lane.used.checked_sub(TURN) else { break lane };
+            lane.used = rest;
             self.order.rotate_left(1);
-        }
-        let key = *self.order.front()?;
-        self.turn = (key, if key == last { used } else { Duration::ZERO });
-        let items = self.items.get_mut(&key)?;
-        let (_place, item) = items.pop_front()?;
-        if items.is_empty() {
-            self.items.remove(&key);
+        };
+        let (_place, item) = lane.items.pop_front()?;
+        if lane.items.is_empty() {
+            self.lanes.remove(&self.last);
             self.order.pop_front();
         }
         Some(item)
@@ -95,16 +114,18 @@ impl<T> FairQueue<T> {
 
     /// The last item took this time.
     pub fn charge(&mut self, time: Duration) {
-        self.turn.1 += time;
+        if let Some(lane) = self.lanes.get_mut(&self.last) {
+            lane.used += time;
+        }
     }
 
     fn add(&mut self, (place, item): (Place, T)) {
         let key = place.requester.key();
-        let items = self.items.entry(key).or_default();
-        if items.is_empty() {
+        let lane = self.lanes.entry(key).or_insert_with(|| {
             self.order.push_back(key);
-        }
-        items.push_back((place, item));
+            Lane { items: VecDeque::new(), used: Duration::ZERO }
+        });
+        lane.items.push_back((place, item));
     }
 }
 
@@ -126,7 +147,7 @@ mod tests {
         let mut received = Vec::new();
         for _ in 0..6 {
             let item = queue.next().await.expect("there are items");
-            queue.charge(if item < 100 { TURN } else { TURN / 10 });
+            queue.charge(if item < 100 { 5 * TURN } else { TURN });
             received.push(item);
         }
         assert_eq!(received, [0, 100, 101, 102, 1, 2]);
@@ -143,5 +164,7 @@ mod tests {
         Requester::default().place().await;
         queue.next().await;
         greedy.place().await;
+        let large = greedy.with_bytes(COORDINATOR_REQUEST_BYTES + 1);
+        assert!(large.place().now_or_never().is_none(), "it needs two places");
     }
 }

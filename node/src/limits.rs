@@ -121,6 +121,10 @@ pub const ANSWER_MEMORY: usize = 512 * 1024 * 1024;
 /// Bytes of a group's name: it is part of each of the group's records, one for each offset.
 pub const GROUP_ID: usize = 1_024;
 
+/// Bytes of a name that a member chooses: its id, its instance id, its rack, its type of protocol. A coordinator copies
+/// them for short requests.
+pub const MEMBER_NAME: usize = 1_024;
+
 /// Characters of a client's name that its group remembers. Member ids begin with them.
 pub const MEMBER_CLIENT_ID: usize = 255;
 
@@ -177,6 +181,9 @@ pub const CONTROLLER_REQUESTS: usize = 4_096;
 
 /// Requests of one user or address that a broker's coordinators have not received yet. Further ones wait.
 pub const COORDINATOR_REQUESTS: usize = 1_024;
+
+/// A larger request counts as several, because it stays in the queue when its client disconnects and frees its budget.
+pub const COORDINATOR_REQUEST_BYTES: usize = 64 * 1024;
 
 /// Bytes of its partition that a coordinator reads at once. All partitions of a topic may be read
 /// at the same time.

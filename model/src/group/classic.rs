@@ -34,6 +34,8 @@ pub struct ClassicGroup {
     pub members: BTreeMap<String, Member>,
     /// Member ids that were given out, and with which no client has joined yet (G22).
     pub pending: BTreeSet<String>,
+    /// Their length together. There may be tens of thousands.
+    pending_bytes: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -73,6 +75,7 @@ impl ClassicGroup {
             leader: String::new(),
             members: BTreeMap::new(),
             pending: BTreeSet::new(),
+            pending_bytes: 0,
         };
         let Some(stored) = stored else { return group };
         group.generation = stored.generation;
@@ -95,8 +98,23 @@ impl ClassicGroup {
 
     /// Roughly the bytes that its members and the given member ids keep in memory.
     pub fn bytes(&self) -> usize {
-        let pending = self.pending.iter().map(|id| 256 + id.len());
-        self.members.values().map(Member::bytes).chain(pending).sum()
+        let pending = 256 * self.pending.len() + self.pending_bytes;
+        pending + self.members.values().map(Member::bytes).sum::<usize>()
+    }
+
+    pub fn add_pending(&mut self, id: &str) {
+        if self.pending.insert(id.to_owned()) {
+            self.pending_bytes += id.len();
+        }
+    }
+
+    /// Returns whether the id was pending.
+    pub fn remove_pending(&mut self, id: &str) -> bool {
+        let was_pending = self.pending.remove(id);
+        if was_pending {
+            self.pending_bytes -= id.len();
+        }
+        was_pending
     }
 
     /// The member with this instance id.

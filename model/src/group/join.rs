@@ -100,7 +100,7 @@ impl ClassicGroup {
             if !step.rules().injects(Bug::PendingIdNeverExpires) {
                 step.set_timer(self.session_key(&id).after(join.session_timeout));
             }
-            self.pending.insert(id.clone());
+            self.add_pending(&id);
             self.wait_for_quiet(step);
             refuse(request, ErrorCode::MemberIdRequired, id, step);
         } else {
@@ -150,7 +150,7 @@ impl ClassicGroup {
         join: Join,
         step: &mut Step<'_, R>,
     ) {
-        if join.instance.is_none() && self.pending.remove(&join.member) {
+        if join.instance.is_none() && self.remove_pending(&join.member) {
             let id = join.member.clone();
             return self.add(service, id, request, join, step);
         }

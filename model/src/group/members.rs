@@ -144,7 +144,7 @@ impl ClassicGroup {
                 if let Some(parked) = member.parked {
                     parked.refuse(ErrorCode::UnknownMemberId, "", step);
                 }
-            } else if self.pending.remove(&id) {
+            } else if self.remove_pending(&id) {
                 pending = true;
             } else {
                 continue;

@@ -63,6 +63,22 @@ pub fn only(asked: &Asked) -> Request {
     request
 }
 
+#[test]
+fn a_member_with_a_very_long_name_does_not_reach_the_coordinator() {
+    run(async {
+        let (backend, asked) = coordinated(|_| Response::NotCoordinator);
+        let mut client = Client::connect(&backend);
+        let long = string(&"x".repeat(kraft_node::limits::MEMBER_NAME + 1));
+        let join = JoinGroupRequest::sample(5).with_group_instance_id(Some(long.clone()));
+        let beat =
+            ConsumerGroupHeartbeatRequest::default().with_group_id(group_id()).with_member_id(long);
+        let codes =
+            [client.call(&join, 5).await.error_code, client.call(&beat, 1).await.error_code];
+        assert_eq!(codes, [ErrorCode::InvalidRequest.code(); 2]);
+        assert!(asked.borrow().is_empty());
+    });
+}
+
 fn caller(generation: i32) -> Caller {
     Caller {
         group: GROUP.to_owned(),

@@ -1,5 +1,7 @@
 //! Requests of classic members to a group of the consumer protocol.
 
+use std::collections::BTreeSet;
+
 use crate::coordinator::RequestId;
 use crate::group::active::Active;
 use crate::group::consumer::{Consumer, ConsumerGroup, MemberPhase, revocation};
@@ -109,10 +111,11 @@ impl GroupService {
             Some(instance) => confirm(member, statics.get(instance.as_str()).copied()),
             None => group.named(member, None),
         });
-        let found: Vec<_> = found.collect();
-        let leaving: Vec<String> = found.iter().flatten().cloned().collect();
-        self.remove_consumers(active, &leave.group, &leaving, step);
-        found.into_iter().map(|found| found.map(drop)).collect()
+        // A request may name a member any number of times.
+        let mut leaving = BTreeSet::new();
+        let results = found.map(|found| found.map(|id| _ = leaving.insert(id))).collect();
+        self.remove_consumers(active, &leave.group, &Vec::from_iter(leaving), step);
+        results
     }
 }
 

@@ -15,7 +15,7 @@ use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use super::{Call, CoordinatorKind};
 use crate::fair_queue::Requester;
 use crate::kafka::access::{Granted, Operation, Resource};
-use crate::limits::WAITING_ITEM_BYTES;
+use crate::limits::{MEMBER_NAME, WAITING_ITEM_BYTES};
 
 /// The result for one item of a request.
 type Outcome = Result<(), ErrorCode>;
@@ -46,6 +46,7 @@ impl Call {
         let bytes =
             protocols.map(|it| it.name.len() + it.metadata.len() + WAITING_ITEM_BYTES).sum();
         let refused = |code| JoinError { code, member: String::new() };
+        check_names([Some(&join.protocol_type), join.instance.as_ref()]).map_err(refused)?;
         match self.ask_and_wait(&group, Request::Join(join), bytes).await {
             Ok(Response::Join(joined)) => joined,
             Ok(_) => Err(refused(ErrorCode::UnknownServerError)),
@@ -138,6 +139,8 @@ impl Call {
         heartbeat: Granted<ConsumerHeartbeat>,
     ) -> Result<Beat, ErrorCode> {
         let heartbeat = heartbeat.into_inner();
+        let ConsumerHeartbeat { member, instance, rack, .. } = &heartbeat;
+        check_names([Some(member), instance.as_ref(), rack.as_ref()])?;
         let group = heartbeat.group.clone();
         let response = self.ask(&group, Request::ConsumerHeartbeat(heartbeat)).await;
         expect_answer!(response, ConsumerHeartbeat)
@@ -190,8 +193,8 @@ impl Call {
     }
 
     /// The client's user or address, in the queues of coordinators.
-    pub(super) fn requester(&self) -> &Requester {
-        &self.context.memory.turns.requester
+    pub(super) fn requester(&self) -> Requester {
+        self.context.memory.turns.requester.with_bytes(self.request_bytes)
     }
 
     async fn ask(&self, group: &str, request: Request) -> Result<Response, ErrorCode> {
@@ -209,7 +212,7 @@ impl Call {
         at: TopicPartition,
         request: Request,
     ) -> Result<Response, ErrorCode> {
-        let response = self.context.backend.group(self.requester(), at, request).await?;
+        let response = self.context.backend.group(&self.requester(), at, request).await?;
         if self.has_room_for(kraft_model::group::copied_bytes(&response)) {
             return Ok(response);
         }
@@ -242,6 +245,11 @@ impl Call {
             () = self.context.waits.interrupted() => Err(ErrorCode::RebalanceInProgress),
         }
     }
+}
+
+fn check_names<const N: usize>(names: [Option<&String>; N]) -> Outcome {
+    let is_too_long = names.into_iter().flatten().any(|name| name.len() > MEMBER_NAME);
+    if is_too_long { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }
 
 pub(super) fn offsets_topic(image: &Image) -> Option<&Topic> {

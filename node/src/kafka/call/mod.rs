@@ -139,6 +139,8 @@ pub struct Call {
     client_id: String,
     /// The request's memory, until the request is no longer needed.
     memory: RefCell<Option<RequestMemory>>,
+    /// The size of that memory at the beginning.
+    request_bytes: usize,
     /// The response's memory.
     room: RefCell<Option<Taken>>,
 }
@@ -151,9 +153,21 @@ impl Call {
         memory: RequestMemory,
     ) -> Call {
         let Header { api, correlation_id, version, is_newer } = header;
+        let request_bytes = memory.bytes();
         let (memory, room) = (RefCell::new(Some(memory)), RefCell::default());
         let audited = RefCell::default();
-        Call { context, correlation_id, version, is_newer, api, audited, client_id, memory, room }
+        Call {
+            context,
+            correlation_id,
+            version,
+            is_newer,
+            api,
+            audited,
+            client_id,
+            memory,
+            request_bytes,
+            room,
+        }
     }
 
     /// The client id. Only for APIs that set [`super::Api::NEEDS_CLIENT_ID`].

@@ -33,7 +33,7 @@ impl Call {
     pub async fn add_to_transaction(&self, add: Granted<Add>) -> Result<(), ErrorCode> {
         let add = add.into_inner();
         let id = add.id.clone();
-        match self.context.backend.transaction(self.requester(), &id, Request::Add(add)).await? {
+        match self.context.backend.transaction(&self.requester(), &id, Request::Add(add)).await? {
             Response::Add(added) => added,
             Response::NotCoordinator => Err(ErrorCode::NotCoordinator),
             _ => Err(ErrorCode::UnknownServerError),
@@ -56,7 +56,7 @@ impl Call {
     /// The state of a transactional id.
     pub async fn describe_transaction(&self, id: Granted<&str>) -> Result<Transaction, ErrorCode> {
         let request = Request::Describe { id: (*id).to_owned() };
-        match self.context.backend.transaction(self.requester(), &id, request).await? {
+        match self.context.backend.transaction(&self.requester(), &id, request).await? {
             Response::Describe(described) => described,
             Response::NotCoordinator => Err(ErrorCode::NotCoordinator),
             _ => Err(ErrorCode::UnknownServerError),
@@ -99,10 +99,10 @@ impl Call {
         request: impl Fn(Option<kraft_model::ProducerId>) -> Request,
     ) -> Result<Response, ErrorCode> {
         let backend = &self.context.backend;
-        let response = match backend.transaction(self.requester(), id, request(None)).await? {
+        let response = match backend.transaction(&self.requester(), id, request(None)).await? {
             Response::NeedsProducerId => {
                 let fresh = kraft_model::ProducerId(backend.producer_id().await?);
-                backend.transaction(self.requester(), id, request(Some(fresh))).await?
+                backend.transaction(&self.requester(), id, request(Some(fresh))).await?
             }
             response => response,
         };
@@ -138,7 +138,7 @@ impl Call {
         }
         let Some(request) = joining.request(&id) else { return refused };
         for (index, origin) in
-            joining.origins(backend.transaction_anywhere(self.requester(), &id, request).await)
+            joining.origins(backend.transaction_anywhere(&self.requester(), &id, request).await)
         {
             match origin {
                 Ok(origin) => {
@@ -165,14 +165,14 @@ impl Call {
         for _ in 0..JOIN_ATTEMPTS {
             let commit = CommitInTransaction { producer, joined, commit: commit.clone() };
             let request = group::Request::CommitInTransaction(commit);
-            match self.context.backend.group(self.requester(), at, request).await? {
+            match self.context.backend.group(&self.requester(), at, request).await? {
                 group::Response::CommitOffsets(results) => return results,
                 group::Response::JoinTransaction { since } => {
                     let partitions = Partitions::from([(OFFSETS_TOPIC.to_owned(), at.partition)]);
                     let add = Add { id: (*id).to_owned(), producer, partitions };
                     let backend = &self.context.backend;
                     let response = backend
-                        .transaction_anywhere(self.requester(), &id, question(add, version))
+                        .transaction_anywhere(&self.requester(), &id, question(add, version))
                         .await;
                     if !outside(response)?.is_empty() {
                         return Err(ErrorCode::TransactionAbortable);
