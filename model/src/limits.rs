@@ -74,6 +74,9 @@ pub const PRODUCER_ID_BLOCK: i64 = 1_000;
 /// Idempotent producers remembered per partition: some 2 MB. Kafka bounds them by time alone.
 pub const MAX_PRODUCERS: usize = 10_000;
 
+/// So many are forgotten at once, because finding the oldest takes a look at all of them.
+pub const FORGOTTEN_PRODUCERS: usize = MAX_PRODUCERS / 50;
+
 /// Transactions that can be open in one partition at a time. Their producers are never forgotten.
 pub const MAX_OPEN_TRANSACTIONS: usize = MAX_PRODUCERS;
 
@@ -128,6 +131,10 @@ pub const BALANCING_ROUNDS: usize = 16;
 /// Requests of one coordinator that wait for the end of a transaction: as many as the producers that
 /// a broker can serve at once. Beyond that, clients try again.
 pub const MAX_PARKED_REQUESTS: usize = 10_000;
+
+/// Requests of one group or transactional id that wait for the end of its transaction, or until their coordinator has
+/// loaded. All of them are then decided without a pause.
+pub const MAX_PARKED_REQUESTS_OF_ONE: usize = 16;
 
 /// How long such a request waits at least before the client has to repeat it, in milliseconds. A marker
 /// takes some milliseconds, unless its partition has no leader.

@@ -33,11 +33,19 @@ pub fn copied_bytes(response: &Response) -> usize {
     }
 }
 
-/// The memory for those single results. It counts while a response waits for a commit, because the request's memory is
+/// The memory for those single results, and for a few names. It counts while a response waits for a commit, because the request's memory is
 /// freed when its client disconnects.
 pub(super) fn result_bytes(response: &Response) -> usize {
     match response {
         Response::Join(Err(refused)) => refused.member.len(),
+        Response::Join(Ok(it)) => {
+            it.member.len() + it.leader.len() + it.protocol_type.len() + it.protocol.len()
+        }
+        Response::Sync(Ok(it)) => it.protocol_type.len() + it.protocol.len(),
+        Response::DescribeGroup(Ok(it)) => it.protocol_type.len() + it.protocol.len(),
+        Response::ConsumerHeartbeat(Ok(it)) => {
+            it.member.len() + it.unresolved.as_ref().map_or(0, |it| it.pattern.len())
+        }
         Response::Leave(Ok(results))
         | Response::CommitOffsets(Ok(results))
         | Response::DeleteOffsets(Ok(results)) => size_of_val(&results[..]),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::limits::MAX_GROUP_PROTOCOLS;
+use crate::limits::{MAX_GROUP_PROTOCOLS, MAX_SUBSCRIPTIONS};
 
 use super::classic::ClassicGroup;
 use super::embedded::Protocol;
@@ -57,8 +57,8 @@ impl ClassicGroup {
         let mut all = BTreeSet::new();
         for protocol in protocols {
             match topics(&protocol.metadata) {
-                Some(topics) => all.extend(topics),
-                None => return Subscription::Unknown,
+                Some(topics) if all.len() + topics.len() <= MAX_SUBSCRIPTIONS => all.extend(topics),
+                _ => return Subscription::Unknown,
             }
         }
         Subscription::Topics(all)

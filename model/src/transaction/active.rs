@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use crate::coordinator::{RequestId, Unfinished};
-use crate::limits::MAX_PARKED_REQUESTS;
+use crate::limits::{MAX_PARKED_REQUESTS, MAX_PARKED_REQUESTS_OF_ONE};
 use crate::{Epoch, ErrorCode, Offset, Rules};
 
 use super::event::Timer;
@@ -74,7 +74,10 @@ impl Active {
         step: &mut Step<'_, R>,
     ) {
         match self.ending.get_mut(name) {
-            Some(ending) if self.parked < MAX_PARKED_REQUESTS => {
+            Some(ending)
+                if self.parked < MAX_PARKED_REQUESTS
+                    && ending.parked.len() < MAX_PARKED_REQUESTS_OF_ONE =>
+            {
                 self.parked += 1;
                 ending.parked.push(Parked { id, request, since: now });
             }

@@ -27,8 +27,7 @@ impl TransactionService {
         if add.partitions.is_empty() {
             return step.reply(id, Response::Add(Ok(())));
         }
-        let mut joined = open.clone();
-        match open.phase {
+        let started = match open.phase {
             Phase::Prepare(_) => {
                 let name = add.id.clone();
                 return active.park(&name, self.now, id, Request::Add(add), step);
@@ -36,11 +35,10 @@ impl TransactionService {
             _ if open.partitions.is_superset(&add.partitions) => {
                 return step.reply(id, Response::Add(Ok(())));
             }
-            Phase::Ongoing => {}
-            Phase::Empty | Phase::Complete(_) => {
-                (joined.phase, joined.started) = (Phase::Ongoing, Some(self.now));
-            }
-        }
+            Phase::Ongoing => open.started,
+            Phase::Empty | Phase::Complete(_) => Some(self.now),
+        };
+        let mut joined = Transaction { phase: Phase::Ongoing, started, ..open.clone() };
         joined.partitions.extend(add.partitions);
         joined.updated = self.now;
         let record = Record { id: add.id, transaction: Some(joined) };

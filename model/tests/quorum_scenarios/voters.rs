@@ -293,8 +293,8 @@ fn a_removed_voter_follows_the_leader_that_a_controller_names() {
     cluster.deliver_among(&[1, 2, 3]);
     assert_eq!(cluster.is(1), "Leader in 2 of 1");
     assert_eq!(cluster.voters(4), [1, 2, 3, 4]);
-    cluster.restart(4);
     cluster.step(4, Event::PeerGone(NodeId(1)));
+    cluster.network.clear();
     cluster.time_out(4, ELECTION);
     cluster.deliver();
     assert_eq!(cluster.is(4), "Prospective in 1 of 1", "the voters ignore it");

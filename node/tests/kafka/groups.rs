@@ -68,7 +68,7 @@ fn a_member_with_a_very_long_name_does_not_reach_the_coordinator() {
     run(async {
         let (backend, asked) = coordinated(|_| Response::NotCoordinator);
         let mut client = Client::connect(&backend);
-        let long = string(&"x".repeat(kraft_node::limits::MEMBER_NAME + 1));
+        let long = string(&"x".repeat(kraft_node::limits::MEMBER_NAME * 2));
         let join = JoinGroupRequest::sample(5).with_group_instance_id(Some(long.clone()));
         let beat =
             ConsumerGroupHeartbeatRequest::default().with_group_id(group_id()).with_member_id(long);

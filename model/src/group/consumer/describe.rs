@@ -2,7 +2,7 @@
 
 use super::assignor;
 use super::group::ConsumerGroup;
-use super::record::MemberPhase;
+use super::record::{ClassicMember, MemberPhase, Subscriber};
 use crate::group::description::{ConsumerGroupDescription, DescribedConsumer, GroupPhase};
 
 /// Stable: every member has the partitions of its target.
@@ -26,7 +26,7 @@ pub fn describe(group: &ConsumerGroup) -> ConsumerGroupDescription {
     let members = group.members().map(|(id, member)| DescribedConsumer {
         member: id.to_owned(),
         epoch: member.current.epoch,
-        subscriber: member.subscriber.clone(),
+        subscriber: without_protocols(member.subscriber),
         assigned: member.current.partitions(),
         target: member.target.clone(),
     });
@@ -37,4 +37,13 @@ pub fn describe(group: &ConsumerGroup) -> ConsumerGroupDescription {
         assignor: assignor::elected(group).to_owned(),
         members: members.collect(),
     }
+}
+
+/// No description shows them, and they may have megabytes.
+fn without_protocols(subscriber: &Subscriber) -> Subscriber {
+    let mut described = subscriber.clone();
+    if let Some(ClassicMember { protocols, .. }) = &mut described.classic {
+        *protocols = Vec::new();
+    }
+    described
 }

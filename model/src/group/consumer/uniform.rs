@@ -41,7 +41,9 @@ fn share(candidates: &[Candidate<'_>], mut free: Partitions) -> Vec<Partitions> 
         while target.len() > quota {
             target.pop_last();
         }
-        free = &free - &target;
+        for partition in &target {
+            free.remove(partition);
+        }
         targets.push((quota, target));
     }
     let mut free = free.into_iter();

@@ -14,7 +14,7 @@ pub(super) struct Appends<T> {
     /// The append in progress: its records, and the offset of the first.
     current: Option<(Offset, Vec<T>)>,
     waiting: VecDeque<Decision<T>>,
-    /// The bytes of all that wait.
+    /// The bytes of all that wait, without those by which an owner's last decision exceeds its share.
     bytes: usize,
     /// The weights of those of each [owner](crate::coordinator::Service::owner).
     shares: Shares<String>,
@@ -27,6 +27,8 @@ struct Decision<T> {
     base: Offset,
     records: Vec<T>,
     bytes: usize,
+    /// The part of them that counts for all owners.
+    counted: usize,
     /// No other decision is in the same batch.
     is_alone: bool,
     owner: Option<String>,
@@ -59,11 +61,11 @@ impl<T: Clone> Appends<T> {
     ) {
         let bytes = records.iter().map(size).sum();
         let is_alone = records.iter().any(is_alone);
-        self.bytes += bytes;
-        let decision = Decision { base, records, bytes, is_alone, owner };
+        let mut decision = Decision { base, records, bytes, counted: bytes, is_alone, owner };
         if let Some(owner) = &decision.owner {
-            self.shares.add(owner.clone(), decision.weight());
+            decision.counted = bytes.min(self.shares.add(owner.clone(), decision.weight()));
         }
+        self.bytes += decision.counted;
         self.waiting.push_back(decision);
     }
 
@@ -98,7 +100,7 @@ impl<T: Clone> Appends<T> {
 
     fn pop(&mut self) -> Option<Decision<T>> {
         let decision = self.waiting.pop_front()?;
-        self.bytes -= decision.bytes;
+        self.bytes -= decision.counted;
         if let Some(owner) = &decision.owner {
             self.shares.remove(owner, decision.weight());
         }

@@ -3,9 +3,13 @@
 use std::collections::VecDeque;
 use std::mem;
 
+use super::shares::Shares;
 use crate::TopicPartition;
 use crate::coordinator::Service;
-use crate::limits::MAX_WAITING_DECISIONS;
+use crate::limits::{MAX_PARKED_REQUESTS_OF_ONE, MAX_WAITING_BYTES_OF_ONE, MAX_WAITING_DECISIONS};
+
+/// The part of its owner's share that a request takes.
+const WEIGHT: usize = MAX_WAITING_BYTES_OF_ONE / MAX_PARKED_REQUESTS_OF_ONE;
 
 /// A request that no coordinator has received yet.
 #[derive(Debug)]
@@ -17,6 +21,14 @@ pub(super) struct Pending<S: Service, C> {
     pub sender: C,
 }
 
+type Owner = (TopicPartition, Option<String>);
+
+impl<S: Service, C> Pending<S, C> {
+    fn owner(&self) -> Owner {
+        (self.partition, S::owner(&self.request).map(str::to_owned))
+    }
+}
+
 /// The requests are in the order of their arrival. Otherwise the older one of two commits could become the group's
 /// offset.
 #[derive(Debug)]
@@ -24,20 +36,23 @@ pub(super) struct Early<S: Service, C> {
     new: VecDeque<Pending<S, C>>,
     /// They have waited since before the last [`Early::expire`].
     old: VecDeque<Pending<S, C>>,
+    shares: Shares<Owner>,
 }
 
 impl<S: Service, C> Default for Early<S, C> {
     fn default() -> Self {
-        Early { new: VecDeque::new(), old: VecDeque::new() }
+        Early { new: VecDeque::new(), old: VecDeque::new(), shares: Shares::default() }
     }
 }
 
 impl<S: Service, C> Early<S, C> {
     /// Returns the request if there are too many.
     pub fn add(&mut self, request: Pending<S, C>) -> Option<Pending<S, C>> {
-        if self.new.len() + self.old.len() >= MAX_WAITING_DECISIONS {
+        let owner = request.owner();
+        if self.new.len() + self.old.len() >= MAX_WAITING_DECISIONS || self.shares.is_full(&owner) {
             return Some(request);
         }
+        self.shares.add(owner, WEIGHT);
         self.new.push_back(request);
         None
     }
@@ -53,11 +68,14 @@ impl<S: Service, C> Early<S, C> {
                 }
             }
         }
+        taken.iter().for_each(|request| self.shares.remove(&request.owner(), WEIGHT));
         taken
     }
 
     /// Takes out the requests that have waited since before the last call.
     pub fn expire(&mut self) -> VecDeque<Pending<S, C>> {
-        mem::replace(&mut self.old, mem::take(&mut self.new))
+        let expired = mem::replace(&mut self.old, mem::take(&mut self.new));
+        expired.iter().for_each(|request| self.shares.remove(&request.owner(), WEIGHT));
+        expired
     }
 }

@@ -23,8 +23,12 @@ impl<Owner: Ord> Shares<Owner> {
         self.0.get(owner).is_some_and(|&bytes| bytes >= MAX_WAITING_BYTES_OF_ONE)
     }
 
-    pub fn add(&mut self, owner: Owner, bytes: usize) {
-        *self.0.entry(owner).or_default() += bytes;
+    /// Returns the bytes that were free in the share.
+    pub fn add(&mut self, owner: Owner, bytes: usize) -> usize {
+        let all = self.0.entry(owner).or_default();
+        let free = MAX_WAITING_BYTES_OF_ONE.saturating_sub(*all);
+        *all += bytes;
+        free
     }
 
     pub fn remove(&mut self, owner: &Owner, bytes: usize) {

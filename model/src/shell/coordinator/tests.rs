@@ -195,6 +195,28 @@ fn the_decisions_of_one_owner_leave_room_for_those_of_others() {
 }
 
 #[test]
+fn one_huge_decision_leaves_room_for_those_of_others() {
+    let mut broker = Broker::active();
+    broker.commit("first", 2);
+    broker.commit("greedy", 2 * MAX_WAITING_BYTES as i64 + 1);
+    broker.commit("modest", 2);
+    assert_eq!(broker.answers(), []);
+}
+
+#[test]
+fn few_requests_of_one_owner_wait_while_the_coordinator_loads() {
+    let mut broker = Broker::new();
+    broker.led(1, 3);
+    for _ in 0..2 {
+        (0..=crate::limits::MAX_PARKED_REQUESTS_OF_ONE).for_each(|_| broker.commit("greedy", 1));
+        broker.commit("modest", 2);
+        assert_eq!(broker.answers(), [("greedy", Err(ErrorCode::CoordinatorLoadInProgress))]);
+        (0..2).for_each(|_| broker.shell.tick(&mut broker.world));
+        broker.answers();
+    }
+}
+
+#[test]
 fn many_small_decisions_of_one_owner_leave_room_for_those_of_others() {
     let mut broker = Broker::active();
     (0..=MAX_WAITING_DECISIONS).for_each(|_| broker.commit("greedy", 1));

@@ -1,7 +1,7 @@
 //! Limits of transactions and of waiting requests.
 
 use super::*;
-use crate::limits::{MAX_BATCH_BYTES, MAX_PARKED_REQUESTS};
+use crate::limits::{MAX_BATCH_BYTES, MAX_PARKED_REQUESTS_OF_ONE};
 
 #[test]
 fn a_transaction_has_as_many_partitions_as_fit_into_its_record() {
@@ -26,7 +26,8 @@ fn clients_try_again_if_too_many_wait() {
     let first = broker.init(None).expect("a producer");
     broker.add(first, 0).expect("a partition joins");
     let next = broker.end(first, Outcome::Commit).expect("a commit");
-    let waiting: Vec<_> = (0..MAX_PARKED_REQUESTS).map(|_| broker.send(add(next, 0))).collect();
+    let waiting: Vec<_> =
+        (0..MAX_PARKED_REQUESTS_OF_ONE).map(|_| broker.send(add(next, 0))).collect();
     assert!(broker.responses.is_empty());
     assert_eq!(broker.add(next, 0), Err(ErrorCode::ConcurrentTransactions));
     broker.write_markers();

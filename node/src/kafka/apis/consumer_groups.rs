@@ -87,7 +87,7 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         group: request.group_id.to_string(),
         member: request.member_id.to_string(),
         epoch: request.member_epoch,
-        client_id: call.client_id().to_owned(),
+        client_id: call.member_client_id(),
         client_host: call.client_host(),
         instance: text(&request.instance_id),
         rack: text(&request.rack_id),

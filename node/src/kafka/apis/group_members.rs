@@ -19,7 +19,6 @@ use proto_kafka::protocol::StrBytes;
 
 use super::wire::error_code;
 use super::{Api, Call, Granted, Operation, Versions};
-use crate::limits::MEMBER_CLIENT_ID;
 
 /// The first version of JoinGroup with a time-out for rebalances (KIP-62).
 const REBALANCE_TIMEOUT_VERSION: i16 = 1;
@@ -75,7 +74,7 @@ fn join(request: JoinGroupRequest, call: &Call) -> Result<Granted<Join>, JoinErr
         group: request.group_id.to_string(),
         member: text(&request.member_id),
         instance: request.group_instance_id.as_ref().map(text),
-        client_id: call.client_id().chars().take(MEMBER_CLIENT_ID).collect(),
+        client_id: call.member_client_id(),
         client_host: call.client_host(),
         session_timeout: request.session_timeout_ms,
         rebalance_timeout: match call.version >= REBALANCE_TIMEOUT_VERSION {

@@ -15,7 +15,7 @@ use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use super::{Call, CoordinatorKind};
 use crate::fair_queue::Requester;
 use crate::kafka::access::{Granted, Operation, Resource};
-use crate::limits::{MEMBER_NAME, WAITING_ITEM_BYTES};
+use crate::limits::{MEMBER_CLIENT_ID, MEMBER_NAME, WAITING_ITEM_BYTES};
 
 /// The result for one item of a request.
 type Outcome = Result<(), ErrorCode>;
@@ -39,6 +39,11 @@ impl Call {
         topic.partitions.get(&partition_of(&name, topic.partitions.len()))?.leader
     }
 
+    /// The client id as a group stores it.
+    pub fn member_client_id(&self) -> String {
+        self.client_id().chars().take(MEMBER_CLIENT_ID).collect()
+    }
+
     /// Waits until the group has a new generation.
     pub async fn join_group(&self, join: Granted<Join>) -> Result<Joined, JoinError> {
         let join = join.into_inner();
@@ -46,7 +51,9 @@ impl Call {
         let bytes =
             protocols.map(|it| it.name.len() + it.metadata.len() + WAITING_ITEM_BYTES).sum();
         let refused = |code| JoinError { code, member: String::new() };
-        check_names([Some(&join.protocol_type), join.instance.as_ref()]).map_err(refused)?;
+        let protocols = join.protocols.iter().map(|protocol| &protocol.name);
+        let names = protocols.chain([&join.protocol_type]).chain(&join.instance);
+        check_names(&join.member, names).map_err(refused)?;
         match self.ask_and_wait(&group, Request::Join(join), bytes).await {
             Ok(Response::Join(joined)) => joined,
             Ok(_) => Err(refused(ErrorCode::UnknownServerError)),
@@ -140,7 +147,7 @@ impl Call {
     ) -> Result<Beat, ErrorCode> {
         let heartbeat = heartbeat.into_inner();
         let ConsumerHeartbeat { member, instance, rack, .. } = &heartbeat;
-        check_names([Some(member), instance.as_ref(), rack.as_ref()])?;
+        check_names(member, instance.iter().chain(rack))?;
         let group = heartbeat.group.clone();
         let response = self.ask(&group, Request::ConsumerHeartbeat(heartbeat)).await;
         expect_answer!(response, ConsumerHeartbeat)
@@ -247,8 +254,11 @@ impl Call {
     }
 }
 
-fn check_names<const N: usize>(names: [Option<&String>; N]) -> Outcome {
-    let is_too_long = names.into_iter().flatten().any(|name| name.len() > MEMBER_NAME);
+/// A member id may be longer than the other names, because the coordinator appends a UUID to one of them.
+fn check_names<'a>(member: &str, mut names: impl Iterator<Item = &'a String>) -> Outcome {
+    const UUID: usize = 37;
+    let is_too_long =
+        member.len() > MEMBER_NAME + UUID || names.any(|name| name.len() > MEMBER_NAME);
     if is_too_long { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }
 
