@@ -121,7 +121,7 @@ pub const ANSWER_MEMORY: usize = 512 * 1024 * 1024;
 /// Bytes of a group's name: it is part of each of the group's records, one for each offset.
 pub const GROUP_ID: usize = 1_024;
 
-/// Bytes of a name that a member chooses: its id, its instance id, its rack, its type of protocol. A coordinator copies
+/// Bytes of a name that a member chooses: its id, its instance id, its rack, its protocols. A coordinator copies
 /// them for short requests.
 pub const MEMBER_NAME: usize = 1_024;
 
@@ -224,6 +224,10 @@ pub const SEARCHES: usize = 16;
 
 /// Waiting consumer fetches in one shard. Beyond the limit, fetches get a response at once.
 pub const HELD_FETCHES_PER_SHARD: usize = 20_000;
+
+/// Bytes that waiting fetches may read in one turn of a shard only to find that they are too few. Further ones get a
+/// response with less than their `min_bytes`.
+pub const DISCARDED_READS_PER_TURN: usize = 4 * 1024 * 1024;
 
 /// Fetch sessions of one follower: one for each of its shards, and so one for each of its cores.
 pub const FETCHERS_PER_PEER: usize = 256;

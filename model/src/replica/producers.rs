@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::inline::InlineVec;
-use crate::limits::{MAX_PRODUCERS, PRODUCER_BATCHES};
+use crate::limits::{FORGOTTEN_PRODUCERS, MAX_PRODUCERS, PRODUCER_BATCHES};
 use crate::{Offset, ProducerEpoch, ProducerId};
 
 use super::{BatchHeader, BatchKind, ProducerBatch};
@@ -210,17 +210,20 @@ impl Producers {
         self.by_id.values().any(|entry| entry.end > to)
     }
 
-    /// The number of producers is limited. Beyond the limit the one whose last batch is furthest
-    /// back in the log is forgotten, so every replica of that log forgets the same one. A producer
+    /// The number of producers is limited. Beyond the limit those whose last batches are furthest
+    /// back in the log are forgotten, so every replica of that log forgets the same ones. A producer
     /// with an open transaction is never forgotten (T30): consumers could then read its records.
     fn make_room_for(&mut self, id: ProducerId) {
         if self.by_id.len() < MAX_PRODUCERS || self.by_id.contains_key(&id) {
             return;
         }
         let others = self.by_id.values().filter(|entry| entry.transaction.is_none());
-        let idle = others.min_by_key(|entry| entry.end).map(|entry| entry.id);
-        if let Some(idle) = idle {
-            self.by_id.remove(&idle);
+        let mut idle: Vec<_> = others.map(|entry| (entry.end, entry.id)).collect();
+        if idle.len() > FORGOTTEN_PRODUCERS {
+            idle.select_nth_unstable(FORGOTTEN_PRODUCERS);
+        }
+        for (_, id) in idle.iter().take(FORGOTTEN_PRODUCERS) {
+            self.by_id.remove(id);
         }
     }
 }
@@ -276,8 +279,8 @@ pub(super) mod tests {
             let producer = ProducerBatch { id: ProducerId(id), ..batch(0, 0, 0) };
             producers.replay(&at(id, producer));
         }
-        assert_eq!(producers.len(), MAX_PRODUCERS);
-        assert!(producers.entries().all(|entry| entry.id != ProducerId(0)));
+        let kept = producers.entries().map(|entry| entry.id.0 as usize);
+        assert!(kept.eq(FORGOTTEN_PRODUCERS..=MAX_PRODUCERS));
     }
 
     #[test]

@@ -90,6 +90,9 @@ impl NodeSupervisor {
         stop: mpsc::UnboundedSender<Stop>,
         on_ready: OnReady,
     ) -> Result<(Addr<NodeSupervisor>, Option<Broker>), NodeError> {
+        // With ordered faults a client's socket has two descriptors.
+        let clients = descriptors.clients / if config.faults.is_some() { 2 } else { 1 };
+        let descriptors = Descriptors { clients, ..descriptors };
         let metrics = Arc::new(Metrics::new(config.roles, on_ready));
         serve_metrics(&config, &metrics).await?;
 

@@ -67,6 +67,9 @@ impl Default for LogConfig {
 /// Positions in a segment and in its index entries have 31 bits.
 const MAX_SEGMENT_BYTES: u64 = i32::MAX as u64;
 
+/// After a truncation, the state of producers is replayed from the headers of a whole segment. So many take about a second.
+const MAX_SEGMENT_BATCHES: u32 = 1 << 21;
+
 /// How much of the log's end is assumed to be in the page cache.
 const TAIL_BYTES: u64 = 16 << 20;
 
@@ -282,7 +285,8 @@ impl SegmentedLog {
             .first_timestamp
             .is_some_and(|time| roll_time(first).saturating_sub(time) > self.config.segment_ms);
         let is_wide = end.since(active.base) > i64::from(i32::MAX);
-        if active.size + bytes > limit || is_old || is_wide {
+        if active.size + bytes > limit || active.batches >= MAX_SEGMENT_BATCHES || is_old || is_wide
+        {
             self.roll();
         }
     }
@@ -344,5 +348,21 @@ impl SegmentedLog {
         let after = self.sealed.partition_point(|segment| segment.base <= offset);
         let segment = self.sealed[after.saturating_sub(1)];
         (segment, segment.floor(&self.home, offset))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_segment_has_a_limited_number_of_batches() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut log =
+            SegmentedLog::empty(dir.path(), LogConfig::default(), OpenFiles::new(8), Offset::ZERO);
+        let batch = Records::build(Offset::ZERO, 0, 1_000, false, [&b"a"[..]].into_iter());
+        log.active.batches = MAX_SEGMENT_BATCHES - 2;
+        (0..3).for_each(|_| log.append_as_leader(0, &batch));
+        assert_eq!((log.sealed.len(), log.active.base), (1, Offset(2)));
     }
 }

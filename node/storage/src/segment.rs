@@ -182,6 +182,8 @@ pub(super) struct ActiveSegment {
     pub base: Offset,
     pub size: u64,
     pub end: Offset,
+    /// The batches that this process has written to it or read at its start.
+    pub batches: u32,
     /// [`roll_time`] of the first batch, from which `segment.ms` is counted.
     pub first_timestamp: Option<i64>,
     pub largest: Option<MaxTimestamp>,
@@ -201,6 +203,7 @@ impl ActiveSegment {
             base,
             size: 0,
             end: base,
+            batches: 0,
             first_timestamp: None,
             largest: None,
             offsets: GrowingIndex::default(),
@@ -222,6 +225,7 @@ impl ActiveSegment {
             self.bytes_since_entry = 0;
         }
         self.bytes_since_entry += batch.size as u64;
+        self.batches += 1;
         self.size = position + batch.size as u64;
         self.end = batch.end();
     }

@@ -99,6 +99,8 @@ impl TimestampPlan {
         for segment in &self.segments {
             largest = largest.max(largest_of(segment)?);
         }
+        // -1 means that no record has a timestamp. A search for it would decompress every batch.
+        let largest = largest.filter(|&timestamp| timestamp >= 0);
         largest.map_or(Ok(None), |timestamp| self.first_from(timestamp))
     }
 

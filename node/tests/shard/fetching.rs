@@ -3,7 +3,10 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use crate::shard_support::{Cluster, asks, eventually, fetch, only, produce, run, wanted};
+use crate::shard_support::{
+    Cluster, asks, eventually, fetch, only, produce, produce_batch, run, wanted,
+};
+use futures_util::future::select_all;
 use kraft_model::ErrorCode;
 use kraft_model::replica::Acks;
 use kraft_node::kafka::{Budget, FetchItem, FetchSpec, Waits};
@@ -29,6 +32,27 @@ fn a_fetch_that_waits_for_many_bytes_reads_them_once() {
         assert!(bytes >= 50 * value.len());
         let read = leader.metrics().bytes_read.load(Relaxed) as usize;
         assert!(read < 2 * bytes, "{read} bytes were read for an answer of {bytes}");
+    });
+}
+
+/// The index makes the shard expect the first batch, too. So each fetch reads, and finds too little.
+#[test]
+fn many_fetches_that_wait_do_not_read_their_records_again_and_again() {
+    run(async {
+        let cluster = Cluster::start(1, &[]).await;
+        cluster.create_topic(1, &[1]);
+        let (leader, large) = (cluster.broker(1), "x".repeat(500_000));
+        for values in [&[&*large][..], &["a", "b"], &[&large]] {
+            produce_batch(&leader, 0, values, Acks::All).await.expect("it is written");
+        }
+        let waits = Waits::default();
+        let spec =
+            || FetchSpec { min_bytes: 900_000, ..asks(wanted(0, 1), Duration::from_secs(60)) };
+        let fetches = select_all((0..40).map(|_| Box::pin(leader.fetch(spec(), &waits))));
+        let began = Instant::now();
+        let ((fetched, ..), _) = tokio::join!(fetches, produce(&leader, 0, "c", Acks::All));
+        assert!(began.elapsed() < Duration::from_secs(30));
+        assert!(!only(fetched).expect("it is read").records.is_empty());
     });
 }
 

@@ -11,7 +11,17 @@ pub async fn produce(
     value: &str,
     acks: Acks,
 ) -> Result<Produced, ErrorCode> {
-    let batch = Records::build(Offset::ZERO, 0, 1_000, false, [value.as_bytes()].into_iter());
+    produce_batch(broker, partition, &[value], acks).await
+}
+
+pub async fn produce_batch(
+    broker: &Partitions,
+    partition: i32,
+    values: &[&str],
+    acks: Acks,
+) -> Result<Produced, ErrorCode> {
+    let batch =
+        Records::build(Offset::ZERO, 0, 1_000, false, values.iter().map(|it| it.as_bytes()));
     let item = ProduceItem { partition: id(partition), batch: batch.bytes, origin: Origin::Client };
     let turn = ProduceOrder::new(Arc::new(tokio::sync::Mutex::new(())).lock_owned().await, None);
     let results = broker.append(vec![item], acks, Duration::from_secs(10), turn).await;

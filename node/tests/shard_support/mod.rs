@@ -38,7 +38,7 @@ use kraft_node::trace::Origin;
 use kraft_records::Records;
 use tempfile::TempDir;
 
-pub use client::{asks, fetch, only, produce, values, wanted};
+pub use client::{asks, fetch, only, produce, produce_batch, values, wanted};
 use surroundings::{Granting, Watch, Wire};
 
 pub const TOPIC: TopicId = TopicId(7);

@@ -12,7 +12,7 @@ use super::Shard;
 use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
 use crate::kafka::{Budget, FetchItem, FetchRead, FetchedItem, Taken};
-use crate::limits::{BUDGET_SMALL, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT};
+use crate::limits::{BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT};
 use kraft_records::BatchIter;
 
 /// The part of a client's fetch for one shard, with the positions in the request.
@@ -71,6 +71,8 @@ pub(super) struct HeldFetches {
     waiting_for: HashMap<TopicPartition, HashSet<u64>>,
     /// Fetches with a changed partition in this turn.
     woken: BTreeSet<u64>,
+    /// The bytes that fetches have read in this turn, and dropped in order to wait for more.
+    discarded: usize,
     /// The number of waiting fetches in the metrics.
     reported: usize,
 }
@@ -136,6 +138,7 @@ impl Shard {
                 self.try_complete(held, false);
             }
         }
+        self.held.discarded = 0;
         let now = self.held.by_number.len();
         let before = std::mem::replace(&mut self.held.reported, now);
         self.metrics.fetches_waiting.fetch_add(now as i64 - before as i64, Ordering::Relaxed);
@@ -164,9 +167,13 @@ impl Shard {
         let is_full = readable >= held.part.max_bytes;
         let is_enough = held.part.gathered.update(held.counted, readable);
         held.counted = readable;
+        // Only a response keeps its memory, which limits the reads of one user.
+        let read: usize = reads.iter().map(Planned::size).sum();
+        let is_over = is_over || read > 0 && self.held.discarded >= DISCARDED_READS_PER_TURN;
         if is_over || must_answer || is_full || is_enough || (room.is_short && readable > 0) {
             return answer(held.part, reads, room, Arc::clone(&self.metrics));
         }
+        self.held.discarded += read;
         if room.is_short {
             // No event shows when there is memory for the records again.
             held.part.deadline = held.part.deadline.min(self.now + NO_ROOM_WAIT);

@@ -273,6 +273,14 @@ fn a_timestamp_is_found_in_every_segment_even_with_a_damaged_index() {
 }
 
 #[test]
+fn a_log_without_timestamps_has_no_latest_record() {
+    let home = Home::new(small());
+    let mut log = home.create();
+    append(&mut log, 1, batch(2, 20, -1));
+    assert!(log.largest_timestamp().run().unwrap().is_none());
+}
+
+#[test]
 fn the_latest_record_is_not_a_deleted_one() {
     let home = Home::new(small());
     let mut log = home.create();
