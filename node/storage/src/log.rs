@@ -316,7 +316,12 @@ impl SegmentedLog {
         let file = self.home.open(FileKind::Log, segment.base)?;
         let is_tail =
             segment.base == self.active.base && floor.position + TAIL_BYTES >= self.active.size;
-        Ok(ReadPlan::new(file, segment.size, floor, from).bounded(below, max_bytes, is_tail))
+        Ok(ReadPlan::new(file, segment.size, floor, from).bounded(
+            below,
+            self.end(),
+            max_bytes,
+            is_tail,
+        ))
     }
 
     /// Records a truncation before it happens: the checkpoints of the log directory are no longer

@@ -114,6 +114,8 @@ pub struct ReadPlan {
     below: Offset,
     max_bytes: usize,
     is_tail: bool,
+    /// The log has no batch at or above `below`.
+    is_to_end: bool,
 }
 
 #[derive(Debug)]
@@ -126,16 +128,22 @@ struct Source {
 impl ReadPlan {
     /// A plan that reads nothing.
     pub(super) fn nothing(at: Offset) -> ReadPlan {
-        ReadPlan { source: None, from: at, below: at, max_bytes: 0, is_tail: true }
+        ReadPlan { source: None, from: at, below: at, max_bytes: 0, is_tail: true, is_to_end: true }
     }
 
     pub(super) fn new(file: Arc<File>, size: u64, floor: Floor, from: Offset) -> ReadPlan {
         let source = Some(Source { file, floor, size });
-        ReadPlan { source, from, below: from, max_bytes: 0, is_tail: false }
+        ReadPlan { source, from, below: from, max_bytes: 0, is_tail: false, is_to_end: false }
     }
 
-    pub(super) fn bounded(self, below: Offset, max_bytes: usize, is_tail: bool) -> ReadPlan {
-        ReadPlan { below, max_bytes, is_tail, ..self }
+    pub(super) fn bounded(
+        self,
+        below: Offset,
+        end: Offset,
+        max_bytes: usize,
+        is_tail: bool,
+    ) -> ReadPlan {
+        ReadPlan { below, max_bytes, is_tail, is_to_end: below >= end, ..self }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -179,7 +187,10 @@ impl ReadPlan {
             return nothing;
         }
         let left = (size - position) as usize;
-        let mut bytes = file.read_at(position, self.max_bytes.max(HEADER).min(left))?;
+        let limit = self.max_bytes.max(HEADER).min(left);
+        let is_all_wanted = self.is_to_end && limit == left;
+        let mut bytes =
+            file.read_at(position, if is_all_wanted { limit } else { step(0, limit) })?;
         let first = RecordBatch::read_header(&bytes).map_err(not_a_batch)?;
         // C11: where another replica has a border between batches, this one may have a gap. A
         // follower that ends there gets the rest of the gap.
@@ -189,7 +200,7 @@ impl ReadPlan {
         if first.base >= self.below {
             return nothing;
         }
-        if first.size > bytes.len() {
+        if first.size > limit {
             if first.size > left {
                 return Err(not_a_batch(BatchError::Short { have: left }));
             }
@@ -198,11 +209,37 @@ impl ReadPlan {
             }
             return Ok(Some(file.read_at(position, first.size)?.into()));
         }
-        let end = whole_batches(&bytes, self.below);
-        let mut bytes = Bytes::from(bytes);
+        let mut end = 0;
+        loop {
+            end += whole_batches(&bytes[end..], self.below);
+            let needed = match RecordBatch::read_header(&bytes[end..]) {
+                Ok(next) if next.base < self.below => end + next.size,
+                Err(BatchError::Short { .. }) => end + HEADER,
+                _ => break,
+            };
+            if needed > limit || needed <= bytes.len() {
+                break;
+            }
+            file.read_on(&mut bytes, position, step(needed, limit))?;
+        }
         bytes.truncate(end);
-        Ok(Some(bytes))
+        // Budgets count only the length.
+        if bytes.capacity() > 2 * end {
+            bytes.shrink_to_fit();
+        }
+        Ok(Some(bytes.into()))
     }
+}
+
+/// How far to read if `needed` bytes are certain to be returned. Records are read in growing steps, because an open
+/// transaction or a large batch can end the result anywhere: otherwise a client could cause large reads for tiny responses.
+fn step(needed: usize, limit: usize) -> usize {
+    const GROWTH: usize = 8;
+    let mut size = limit;
+    while size / GROWTH >= needed.max(2048) {
+        size /= GROWTH;
+    }
+    size
 }
 
 /// The end of the last whole batch in `bytes` that begins below `below`.

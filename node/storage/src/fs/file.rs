@@ -83,14 +83,21 @@ impl File {
 
     /// Exactly `count` bytes at `position`. Their memory is not zeroed first.
     pub fn read_at(&self, position: u64, count: usize) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::with_capacity(count);
+        let mut bytes = Vec::new();
+        self.read_on(&mut bytes, position, count)?;
+        Ok(bytes)
+    }
+
+    /// Extends `bytes`, which are those at `position`, to exactly `count`.
+    pub fn read_on(&self, bytes: &mut Vec<u8>, position: u64, count: usize) -> io::Result<()> {
+        bytes.reserve_exact(count.saturating_sub(bytes.len()));
         while bytes.len() < count {
-            if self.read_more(&mut bytes, position)? == 0 {
+            if self.read_more(bytes, position)? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
         bytes.truncate(count);
-        Ok(bytes)
+        Ok(())
     }
 
     /// The whole file. Files of the kernel do not know their size.

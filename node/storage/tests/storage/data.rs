@@ -272,6 +272,31 @@ fn a_timestamp_is_found_in_every_segment_even_with_a_damaged_index() {
     }
 }
 
+/// The bytes that this thread has read from files.
+#[cfg(target_os = "linux")]
+fn bytes_read() -> usize {
+    let counts = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counts.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok()).unwrap()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_small_result_takes_neither_a_large_read_nor_a_large_buffer() {
+    let home = Home::new(LogConfig::default());
+    let mut log = home.create();
+    [20, 900_000, 900_000].into_iter().for_each(|size| append(&mut log, 1, batch(1, size, 1)));
+    // The next batch does not fit, or belongs to an open transaction.
+    for (max_bytes, below) in [(800_000, 3), (2_000_000, 1)] {
+        let before = bytes_read();
+        let bytes = log.read(Offset(0), max_bytes, Offset(below)).unwrap().run().unwrap();
+        assert!(bytes_read() - before < 50_000);
+        assert!((20..200).contains(&bytes.len()));
+        assert!(bytes.try_into_mut().unwrap().capacity() < 400);
+    }
+    let bytes = log.read(Offset(0), 2_000_000, Offset(2)).unwrap().run().unwrap();
+    assert_eq!(Records::parse(bytes).unwrap().end, Offset(2));
+}
+
 #[test]
 fn a_log_without_timestamps_has_no_latest_record() {
     let home = Home::new(small());
