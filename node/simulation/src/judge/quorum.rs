@@ -111,7 +111,6 @@ impl Elections {
         let is_ascending = log.last_epoch() <= epoch.0;
         ensure(is_ascending, ASCEND, || format!("node {node} in epoch {epoch}: {layout:?}"))?;
         ensure(layout.matches(&mut self.beginnings), MATCH, || format!("node {node}: {layout:?}"))?;
-        self.votes.judge(quorum, log);
         if is_new_leader {
             self.elected(quorum, &layout)?;
         }

@@ -3,11 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::invariant::quorum as invariant;
-use kraft_model::log::Log;
 use kraft_model::raft::{Message, Quorum};
 use kraft_model::{Epoch, NodeId, Offset, Shipped};
 use kraft_records::Records;
-use kraft_storage::MetadataLog;
 
 use super::layout::Layout;
 use super::verdict::{Verdict, Violation, ensure};
@@ -22,7 +20,7 @@ pub struct Votes {
     last: BTreeMap<NodeId, (Epoch, Option<NodeId>)>,
     /// Those who have voted for a candidate in an epoch.
     voters: BTreeMap<(Epoch, NodeId), BTreeSet<NodeId>>,
-    /// The last epoch and the end of each candidate's log.
+    /// The last epoch and the end of each candidate's log, in its first request for a vote.
     logs: BTreeMap<(Epoch, NodeId), (i32, Offset)>,
 }
 
@@ -35,7 +33,10 @@ impl Votes {
         message: &Message<Records>,
     ) -> Result<bool, Violation> {
         let (epoch, candidate) = match message {
-            Message::Vote(vote) if !vote.pre_vote => (vote.epoch, from),
+            Message::Vote(vote) if !vote.pre_vote => {
+                self.logs.entry((vote.epoch, from)).or_insert((vote.last_epoch.0, vote.end));
+                (vote.epoch, from)
+            }
             Message::VoteResponse(answer) if answer.granted && !answer.pre_vote => {
                 (answer.epoch, to)
             }
@@ -66,13 +67,6 @@ impl Votes {
     /// The disk of this node has failed.
     pub fn lost_disk(&mut self, node: NodeId) {
         self.last.remove(&node);
-    }
-
-    pub fn judge(&mut self, quorum: &Quorum<Shipped>, log: &MetadataLog) {
-        if quorum.role() == "Candidate" {
-            let candidate = (quorum.epoch(), quorum.me().id);
-            self.logs.entry(candidate).or_insert((log.last_epoch(), log.end()));
-        }
     }
 
     /// Q3, Q5: this node has become the leader.

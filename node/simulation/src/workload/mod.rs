@@ -138,8 +138,8 @@ async fn create(client: &Client, topic: &NewTopic, shared: &Workload) {
     let since = judge.since();
     let topic = NewTopic { replication_factor: Some(3), ..topic.clone() };
     retry(async || match client.create_topic(&topic, false).await {
-        // TOPIC_ALREADY_EXISTS: an earlier attempt has succeeded.
-        Err(ClientError::Response { code: 36, .. }) => Ok(()),
+        // TOPIC_ALREADY_EXISTS: an earlier attempt has succeeded, or a replaced controller has answered (K2).
+        Err(ClientError::Response { code: 36, .. }) if judge.has_topic(&topic.name) => Ok(()),
         result => result,
     })
     .await;
