@@ -4,7 +4,6 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use actix::{Actor, ActorContext, AsyncContext, Context, StreamHandler};
-use futures_util::stream;
 use kraft_model::BrokerEpoch;
 use kraft_model::replica::Event;
 
@@ -12,27 +11,22 @@ use super::Shard;
 use super::command::Command;
 use super::handle::Envelope;
 use super::metrics::add;
-use crate::limits::COMMANDS_PER_TURN;
+use super::turn::{Turn, turns};
 
 impl Actor for Shard {
     type Context = Context<Shard>;
 
     fn started(&mut self, context: &mut Context<Shard>) {
-        let Some(mut commands) = self.commands.take() else { return };
-        // All commands that have arrived form one turn.
-        context.add_stream(stream::poll_fn(move |waker| {
-            let mut turn = Vec::new();
-            let polled = commands.poll_recv_many(waker, &mut turn, COMMANDS_PER_TURN);
-            polled.map(|count| (count > 0).then_some(turn))
-        }));
+        let Some(commands) = self.commands.take() else { return };
+        context.add_stream(turns(commands));
         self.set_wake(context);
     }
 }
 
-impl StreamHandler<Vec<Envelope>> for Shard {
-    fn handle(&mut self, turn: Vec<Envelope>, context: &mut Context<Shard>) {
+impl StreamHandler<Turn<Envelope>> for Shard {
+    fn handle(&mut self, mut turn: Turn<Envelope>, context: &mut Context<Shard>) {
         self.now = Instant::now();
-        for envelope in turn {
+        for envelope in &mut turn {
             if let Command::Shutdown(done) = envelope.command {
                 self.shut_down(done);
                 context.stop();

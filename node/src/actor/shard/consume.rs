@@ -12,7 +12,9 @@ use super::Shard;
 use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
 use crate::kafka::{Budget, FetchItem, FetchRead, FetchedItem, Taken};
-use crate::limits::{BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT};
+use crate::limits::{
+    BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT, SHARD_TURN,
+};
 use kraft_records::BatchIter;
 
 /// The part of a client's fetch for one shard, with the positions in the request.
@@ -71,6 +73,8 @@ pub(super) struct HeldFetches {
     waiting_for: HashMap<TopicPartition, HashSet<u64>>,
     /// Fetches with a changed partition in this turn.
     woken: BTreeSet<u64>,
+    /// A turn had no time for the woken fetches from this number on, and ended at this time.
+    postponed: Option<(u64, Instant)>,
     /// The bytes that fetches have read in this turn, and dropped in order to wait for more.
     discarded: usize,
     /// The number of waiting fetches in the metrics.
@@ -91,7 +95,8 @@ impl HeldFetches {
     }
 
     pub fn next_due(&self) -> Option<Instant> {
-        self.deadlines.first().map(|&(deadline, _)| deadline)
+        let deadline = self.deadlines.first().map(|&(deadline, _)| deadline);
+        self.postponed.map(|(_, at)| at).or(deadline)
     }
 
     fn hold(&mut self, held: Held) {
@@ -133,10 +138,8 @@ impl Shard {
 
     /// Handles the fetches with changed partitions again.
     pub(super) fn wake_fetches(&mut self) {
-        for number in std::mem::take(&mut self.held.woken) {
-            if let Some(held) = self.held.release(number) {
-                self.try_complete(held, false);
-            }
+        if !self.held.woken.is_empty() {
+            self.complete_woken();
         }
         self.held.discarded = 0;
         let now = self.held.by_number.len();
@@ -144,9 +147,25 @@ impl Shard {
         self.metrics.fetches_waiting.fetch_add(now as i64 - before as i64, Ordering::Relaxed);
     }
 
+    /// Begins where the last turn has stopped, so that fetches that are woken again and again starve no others.
+    fn complete_woken(&mut self) {
+        let (began, mut earlier) = (Instant::now(), std::mem::take(&mut self.held.woken));
+        let later = earlier.split_off(&self.held.postponed.take().map_or(0, |(first, _)| first));
+        let mut numbers = later.into_iter().chain(earlier).peekable();
+        while let Some(number) = numbers.next_if(|_| began.elapsed() < SHARD_TURN) {
+            if let Some(held) = self.held.release(number) {
+                self.try_complete(held, false);
+            }
+        }
+        self.held.postponed = numbers.peek().map(|&first| (first, self.now));
+        self.held.woken.extend(numbers);
+    }
+
     pub(super) fn expire_fetches(&mut self, now: Instant) {
+        let mut began = None;
         while let Some(&(deadline, number)) = self.held.deadlines.first()
             && deadline <= now
+            && began.get_or_insert_with(Instant::now).elapsed() < SHARD_TURN
         {
             self.complete_now(number);
         }

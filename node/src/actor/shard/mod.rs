@@ -46,6 +46,7 @@ mod threads;
 mod throttle;
 mod timers;
 mod transactions;
+mod turn;
 mod watermarks;
 
 use std::collections::{BTreeSet, HashMap};
