@@ -10,6 +10,9 @@ use super::log::SegmentedLog;
 use super::producers;
 use super::segment::MaxTimestamp;
 
+/// Renaming the files of so many takes half a second. A producer's timestamps can make segments of one batch each.
+const SEGMENTS_AT_ONCE: usize = 10_000;
+
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
     /// `high_watermark` are deleted. The caller passes the result to
@@ -24,7 +27,7 @@ impl SegmentedLog {
         if by_time > self.sealed.len() {
             self.roll();
         }
-        let first_kept = by_time.max(self.first_within_size());
+        let first_kept = by_time.max(self.first_within_size()).min(SEGMENTS_AT_ONCE);
         let kept_base = self.sealed.get(first_kept).map_or(self.active.base, |kept| kept.base);
         let mut bases = self.sealed.iter().map(|segment| segment.base).chain([self.active.base]);
         let allowed = bases.rfind(|base| *base <= kept_base && *base <= high_watermark);

@@ -25,6 +25,10 @@ impl Actor for Shard {
 
 impl StreamHandler<Turn<Envelope>> for Shard {
     fn handle(&mut self, mut turn: Turn<Envelope>, context: &mut Context<Shard>) {
+        // actix delivers some more turns after `stop`. New metadata would replace the logs that are being closed.
+        if !context.state().alive() {
+            return turn.for_each(drop);
+        }
         self.now = Instant::now();
         for envelope in &mut turn {
             if let Command::Shutdown(done) = envelope.command {
@@ -139,5 +143,28 @@ impl Shard {
             shard.end_turn(context);
         });
         self.wake = Some((next, handle));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::super::testing::shard;
+    use super::*;
+
+    #[test]
+    fn no_command_is_handled_after_the_shutdown() {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        actix_rt::System::new().block_on(async {
+            let (mut shard, commands) = shard(home.path());
+            shard.commands = Some(commands);
+            let ((done, is_done), (answer, answered)) = (oneshot::channel(), oneshot::channel());
+            shard.handle.deliver(Command::Shutdown(done));
+            shard.handle.deliver(Command::LogDirs(answer));
+            let _running = shard.start();
+            is_done.await.expect("it stops");
+            assert!(answered.await.is_err());
+        });
     }
 }

@@ -73,7 +73,7 @@ pub(super) struct HeldFetches {
     waiting_for: HashMap<TopicPartition, HashSet<u64>>,
     /// Fetches with a changed partition in this turn.
     woken: BTreeSet<u64>,
-    /// A turn had no time for the woken fetches from this number on, and ended at this time.
+    /// A turn had no time for the woken fetches from this number on. The time is that of its beginning.
     postponed: Option<(u64, Instant)>,
     /// The bytes that fetches have read in this turn, and dropped in order to wait for more.
     discarded: usize,

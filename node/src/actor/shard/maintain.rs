@@ -11,6 +11,7 @@ use super::dependencies::DiskFailure;
 use super::durability::Durability;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
+use crate::limits::SHARD_TURN;
 use crate::storage::{Mark, PartitionLog, StorageError};
 
 #[cfg(test)]
@@ -98,7 +99,14 @@ impl Shard {
                 Err(error) => tracing::warn!(?id, %error, "cannot determine a log's age"),
             }
         }
-        due.into_iter().for_each(|(id, start)| self.move_start(id, start));
+        let began = Instant::now();
+        for (id, start) in due {
+            self.move_start(id, start);
+            if began.elapsed() >= SHARD_TURN {
+                self.maintenance.retention_at = Instant::now() + SHARD_TURN;
+                break;
+            }
+        }
         self.disks.delete_doomed();
     }
 

@@ -12,6 +12,7 @@ use super::command::AppendPart;
 use super::metrics::add;
 use crate::clock::now_ms;
 use crate::kafka::{ProduceItem, Produced};
+use crate::limits::SHARD_TURN;
 use kraft_records::{RecordBatch, Records};
 
 /// Requests with batches that have no result yet.
@@ -22,6 +23,8 @@ pub(super) struct Produces {
     deadlines: BTreeSet<(Instant, u64)>,
     /// When to remove requests whose clients no longer wait.
     look_at: Option<Instant>,
+    /// Expired batches for which the turn that began at this time had no time left.
+    overdue: Option<(Instant, Vec<(TopicPartition, RequestId)>)>,
 }
 
 /// The longest time for which a batch waits after its client has disconnected.
@@ -98,6 +101,9 @@ impl Produces {
 
     /// The batches of requests whose timeout is over, or whose clients have disconnected.
     fn expired(&mut self, now: Instant) -> Vec<(TopicPartition, RequestId)> {
+        if let Some((_, overdue)) = self.overdue.take() {
+            return overdue;
+        }
         let mut expired = Vec::new();
         if self.look_at.is_some_and(|at| at <= now) {
             let gone = self.open.iter().filter(|(_, produce)| produce.answer.is_closed());
@@ -133,7 +139,8 @@ impl Produces {
 
     pub fn next_due(&self) -> Option<Instant> {
         let deadline = self.deadlines.first().map(|&(deadline, _)| deadline);
-        deadline.into_iter().chain(self.look_at).min()
+        let overdue = self.overdue.as_ref().map(|&(since, _)| since);
+        deadline.into_iter().chain(self.look_at).chain(overdue).min()
     }
 
     fn item(&mut self, request: RequestId) -> Option<&mut Item> {
@@ -213,10 +220,15 @@ impl Shard {
     }
 
     pub(super) fn expire_produces(&mut self, now: Instant) {
-        for (id, request) in self.produces.expired(now) {
+        let (mut expired, mut began) = (self.produces.expired(now).into_iter(), None);
+        while let Some((id, request)) = expired.next() {
             self.step(id, Event::RequestExpired(request));
             // The replica may not know the batch any more, but its request needs a response.
             self.produces.reply(request, Err(ErrorCode::RequestTimedOut));
+            if began.get_or_insert_with(Instant::now).elapsed() >= SHARD_TURN {
+                self.produces.overdue = Some((now, expired.collect()));
+                break;
+            }
         }
     }
 
