@@ -109,10 +109,11 @@ pub struct Cluster {
 }
 
 /// Ports that were free a moment ago. They are below the kernel's range for outgoing connections,
-/// which could otherwise take one before its node starts, and are used only once in a process.
+/// which could otherwise take one before its node starts, and below that of `kraft up`, which could
+/// take that of a killed node. A process uses one again only after all others.
 pub fn free_ports(count: usize) -> Vec<u16> {
-    const FIRST: u32 = 10_240;
-    const COUNT: u32 = 22_000;
+    const FIRST: u32 = 2_048;
+    const COUNT: u32 = 7_000;
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let start = std::process::id().wrapping_mul(7_919);
     let next = || FIRST + start.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % COUNT;
