@@ -49,7 +49,7 @@ struct Log {
     leaderless: u32,
     /// ApiVersions is understood in version 0 only.
     old: bool,
-    /// Fetches wait for ever.
+    /// Fetch requests get no response.
     holds_fetches: bool,
 }
 

@@ -205,7 +205,7 @@ pub const LONGEST_TURN: Duration = Duration::from_secs(10);
 pub const COMMANDS_PER_TURN: usize = 256;
 
 /// After this time for its commands, its waiting requests or retention, a shard leaves the rest for its next turn.
-pub const SHARD_TURN: Duration = Duration::from_millis(100);
+pub const TIME_SLICE: Duration = Duration::from_millis(100);
 
 /// Compressed batches of one user or address that are checked or wait for that: enough to keep 16 threads busy. The batch
 /// of another user waits for no more of them.

@@ -23,7 +23,7 @@ pub use listener::{Incoming, Listener, Socket};
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Another computer than this one.
-pub trait Platform {
+pub trait Host {
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Connection>>;
     /// Port 0 means that the platform chooses one.
     fn bind(&self, at: SocketAddr) -> io::Result<Arc<dyn Incoming>>;
@@ -32,11 +32,11 @@ pub trait Platform {
 }
 
 thread_local! {
-    static REPLACED: RefCell<Option<Rc<dyn Platform>>> = const { RefCell::new(None) };
+    static REPLACED: RefCell<Option<Rc<dyn Host>>> = const { RefCell::new(None) };
 }
 
 /// For tests: this thread uses another platform from now on, or its computer again.
-pub fn replace(other: Option<Rc<dyn Platform>>) {
+pub fn replace(other: Option<Rc<dyn Host>>) {
     REPLACED.set(other);
 }
 
@@ -45,6 +45,6 @@ pub fn is_replaced() -> bool {
     REPLACED.with_borrow(Option::is_some)
 }
 
-fn replaced<T>(ask: impl FnOnce(&dyn Platform) -> T) -> Option<T> {
+fn replaced<T>(ask: impl FnOnce(&dyn Host) -> T) -> Option<T> {
     REPLACED.with_borrow(|replaced| replaced.as_deref().map(ask))
 }

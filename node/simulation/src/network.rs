@@ -11,7 +11,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use fastrand::Rng;
-use kraft_platform::{Boxed, Connection, Incoming, Platform};
+use kraft_platform::{Boxed, Connection, Host, Incoming};
 use tokio::time::sleep;
 
 use crate::clock;
@@ -274,7 +274,7 @@ impl Computer {
     }
 }
 
-impl Platform for Computer {
+impl Host for Computer {
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Connection>> {
         let (network, from) = (self.network.clone(), self.address);
         Box::pin(async move {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use actix_rt::{System, SystemRunner};
 use kraft_node::supervisor::{Worker, simulate};
-use kraft_platform::Platform;
+use kraft_platform::Host;
 use kraft_storage::fs::{self, FileSystem};
 
 use crate::clock;
@@ -30,7 +30,7 @@ pub struct Process {
     disk: Disk,
     files: Rc<dyn FileSystem>,
     computer: Rc<Computer>,
-    platform: Rc<dyn Platform>,
+    platform: Rc<dyn Host>,
     busy_until: Duration,
     last_turn: Duration,
 }

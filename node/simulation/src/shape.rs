@@ -38,6 +38,9 @@ pub struct Shape {
     pub is_crowded: bool,
     /// The writers rest this many times as long as in the busiest clusters.
     pub slowness: u64,
+    /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
+    /// slices never end.
+    has_short_slices: bool,
     /// More lines of the configuration.
     limits: Vec<String>,
 }
@@ -70,6 +73,7 @@ impl Shape {
             longest_lag,
             is_crowded,
             slowness,
+            has_short_slices: setup.seed % 8 == 7,
             limits,
         }
     }
@@ -103,7 +107,11 @@ impl Shape {
         ];
         set.extend(self.limits.iter().cloned());
         let sources = Sources { set, ..Sources::default() };
-        NodeConfig::load(&sources).expect("the configuration is valid").0
+        let (mut config, _) = NodeConfig::load(&sources).expect("the configuration is valid");
+        if self.has_short_slices {
+            config.time_slice = Duration::ZERO;
+        }
+        config
     }
 
     /// Formats the directory of a new node.

@@ -15,7 +15,7 @@ use super::{
     Directories, FlushPolicy, NodeConfig, Roles, Voter, access, cleaner, container, coordinators,
     endpoint, listeners, tls,
 };
-use crate::limits::CLIENT_FRAME;
+use crate::limits::{CLIENT_FRAME, TIME_SLICE};
 use crate::trace::TraceConfig;
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
@@ -128,6 +128,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         retention_check_interval: reader.millis("log.retention.check.interval.ms"),
         watermark_checkpoint_interval: reader
             .millis("replica.high.watermark.checkpoint.interval.ms"),
+        time_slice: TIME_SLICE,
         producer_id_expiration: reader.millis("producer.id.expiration.ms"),
         cleaner: cleaner::read(reader),
         groups: coordinators::read_groups(reader),

@@ -116,6 +116,8 @@ pub struct NodeConfig {
     pub(crate) default_replication_factor: i16,
     pub(crate) retention_check_interval: Duration,
     pub(crate) watermark_checkpoint_interval: Duration,
+    /// [`crate::limits::TIME_SLICE`]. It has no key: tests and the simulator shorten it.
+    pub time_slice: Duration,
     pub(crate) producer_id_expiration: Duration,
     pub(crate) cleaner: CleanerConfig,
     pub(crate) groups: GroupConfig,

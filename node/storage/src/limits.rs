@@ -15,3 +15,8 @@ pub const CLEANER_READ: usize = 1024 * 1024;
 /// The full segments of a log that one background flush opens. With `segment.ms=1` a log gets thousands between two
 /// flushes, and each has up to four files.
 pub const FLUSH_SEGMENTS: usize = 8;
+
+/// A log with so many segments begins the next one only when the last is full, whatever `segment.ms` says. Otherwise a
+/// producer's timestamps could make a segment of each batch, and one deletion or truncation would block the thread for
+/// minutes: renaming the files of so many takes half a second. Retention also deletes no more at once.
+pub const MANY_SEGMENTS: usize = 10_000;

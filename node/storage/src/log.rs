@@ -23,6 +23,7 @@ use super::cleaner::Grant;
 use super::error::StorageError;
 use super::files::{FileKind, OpenFiles};
 use super::flush_limit::FlushLimits;
+use super::limits::MANY_SEGMENTS;
 use super::log_path::LogPath;
 use super::read::{Floor, ReadPlan};
 use super::segment::{ActiveSegment, LogFiles, Segment, roll_time};
@@ -281,9 +282,8 @@ impl SegmentedLog {
             return;
         }
         let limit = self.config.segment_bytes.min(MAX_SEGMENT_BYTES);
-        let is_old = active
-            .first_timestamp
-            .is_some_and(|time| roll_time(first).saturating_sub(time) > self.config.segment_ms);
+        let age = active.first_timestamp.map_or(0, |time| roll_time(first).saturating_sub(time));
+        let is_old = age > self.config.segment_ms && self.sealed.len() < MANY_SEGMENTS;
         let is_wide = end.since(active.base) > i64::from(i32::MAX);
         if active.size + bytes > limit || active.batches >= MAX_SEGMENT_BATCHES || is_old || is_wide
         {
@@ -369,5 +369,17 @@ mod tests {
         log.active.batches = MAX_SEGMENT_BATCHES - 2;
         (0..3).for_each(|_| log.append_as_leader(0, &batch));
         assert_eq!((log.sealed.len(), log.active.base), (1, Offset(2)));
+    }
+
+    #[test]
+    fn timestamps_make_a_limited_number_of_segments() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let config = LogConfig { segment_ms: 1, ..LogConfig::default() };
+        let mut log = SegmentedLog::empty(dir.path(), config, OpenFiles::new(8), Offset::ZERO);
+        for time in (0..).step_by(2).take(MANY_SEGMENTS + 5) {
+            let batch = Records::build(Offset::ZERO, 0, time, false, [&b"a"[..]].into_iter());
+            log.append_as_leader(0, &batch);
+        }
+        assert_eq!((log.sealed.len(), log.active.batches), (MANY_SEGMENTS, 5));
     }
 }

@@ -1,17 +1,15 @@
 //! A partition's log: the directory `<topic>-<partition>/` with its segments and
 //! `partition.metadata`.
 
+mod machine;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_model::cleaner::Dirt;
-use kraft_model::epochs::EpochCache;
-use kraft_model::log::{Log, flushed_after_restart};
-use kraft_model::raft::SnapshotId;
-use kraft_model::replica::{BatchHeader, DataLog, EndedTransaction, Producers};
-use kraft_model::trace::{BatchSummary, RecordedLog};
-use kraft_model::{EpochEnd, LeaderEpoch, Offset, TopicId};
+use kraft_model::replica::EndedTransaction;
+use kraft_model::{LeaderEpoch, Offset, TopicId};
 
 use super::aborted::AbortedTransaction;
 use super::cleaner::{CleanJob, Cleaned, CleaningOrder};
@@ -26,7 +24,6 @@ use super::recovery::{OpenState, Recovery};
 use super::timestamp::TimestampPlan;
 use super::truncation_notes::{DeleteTruncationNotes, TruncationNote};
 use crate::fs;
-use kraft_records::Records;
 
 /// The log of a replica machine. Its methods only copy memory or rename files. Work that waits for
 /// the disk is returned as a job or a plan.
@@ -299,6 +296,16 @@ impl PartitionLog {
         self.log.set_config(config);
     }
 
+    /// T27: the transactions whose markers are in the log from this offset on.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read.
+    pub fn ended_from(&self, from: Offset) -> Result<Vec<EndedTransaction>, StorageError> {
+        let ended = self.log.ended_from(from)?;
+        Ok(ended.into_iter().map(|(transaction, _)| transaction).collect())
+    }
+
     fn sync_metadata(&mut self) {
         if std::mem::take(&mut self.metadata_is_unsynced) {
             self.log.extra_sync = Some(METADATA);
@@ -319,105 +326,4 @@ pub fn read_topic(dir: &Path) -> Result<Option<TopicId>, StorageError> {
     let content = durable::read_if_there(&path).context("read", &path)?.unwrap_or_default();
     let topic = |line: &str| line.strip_prefix("topic_id: ")?.trim().parse().ok();
     Ok(String::from_utf8_lossy(&content).lines().find_map(topic))
-}
-
-impl Log for PartitionLog {
-    type Batch = Records;
-
-    fn start(&self) -> Offset {
-        self.log.start()
-    }
-
-    fn end(&self) -> Offset {
-        self.log.end()
-    }
-
-    fn flushed(&self) -> Offset {
-        self.unsynced_start.map_or(self.log.flushed(), flushed_after_restart)
-    }
-
-    fn last_epoch(&self) -> i32 {
-        self.log.last_epoch().unwrap_or(0)
-    }
-
-    fn end_of_epoch(&self, epoch: i32) -> EpochEnd {
-        self.log.end_of_epoch(epoch)
-    }
-
-    fn append(&mut self, batch: Records) {
-        self.log.append(&batch);
-    }
-
-    fn truncate(&mut self, to: Offset) {
-        if to < self.log.end() {
-            // The batch is removed whole, so the log may end below `to`, but in the same segment.
-            let recovery_point = self.log.segment_base(to.max(self.log.start()));
-            self.log
-                .note_truncation(TruncationNote { recovery_point, log_start: Offset(i64::MAX) });
-        }
-        self.log.truncate(to);
-    }
-
-    fn restart_at(&mut self, start: Offset) {
-        self.log.note_truncation(TruncationNote { recovery_point: start, log_start: start });
-        self.log.restart_at(start);
-        self.unsynced_start = Some(start);
-    }
-}
-
-impl RecordedLog for PartitionLog {
-    fn extents(batch: &Records) -> BatchSummary {
-        batch.extents()
-    }
-
-    fn chunk(bytes: &Records) -> BatchSummary {
-        bytes.chunk_extents()
-    }
-
-    fn epochs(&self) -> EpochCache {
-        self.log.epochs().clone()
-    }
-
-    fn latest_snapshot(&self) -> Option<SnapshotId> {
-        None
-    }
-
-    fn has_failed(&self) -> bool {
-        self.log.failure().is_some()
-    }
-}
-
-impl PartitionLog {
-    /// T27: the transactions whose markers are in the log from this offset on.
-    ///
-    /// # Errors
-    ///
-    /// The log cannot be read.
-    pub fn ended_from(&self, from: Offset) -> Result<Vec<EndedTransaction>, StorageError> {
-        let ended = self.log.ended_from(from)?;
-        Ok(ended.into_iter().map(|(transaction, _)| transaction).collect())
-    }
-}
-
-impl DataLog for PartitionLog {
-    fn append_as_leader(&mut self, epoch: LeaderEpoch, batch: Records) {
-        self.log.append_as_leader(epoch.0, &batch);
-    }
-
-    fn headers(batch: &Records) -> impl Iterator<Item = BatchHeader> + '_ {
-        batch.batches().map(|(_, batch)| batch.header())
-    }
-
-    fn producers_at(&self, to: Offset) -> Producers {
-        self.log.producers_at(to)
-    }
-
-    fn note_aborted(&mut self, aborted: &EndedTransaction, stable: Offset) {
-        self.log.note_aborted(aborted, stable);
-    }
-
-    fn advance_start(&mut self, start: Offset) {
-        self.log.advance_start(start);
-        self.unsynced_start.take_if(|restart| *restart < self.log.start());
-    }
 }

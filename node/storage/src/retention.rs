@@ -6,12 +6,10 @@ use kraft_model::Offset;
 
 use super::error::StorageError;
 use super::files::FileKind;
+use super::limits::MANY_SEGMENTS;
 use super::log::SegmentedLog;
 use super::producers;
 use super::segment::MaxTimestamp;
-
-/// Renaming the files of so many takes half a second. A producer's timestamps can make segments of one batch each.
-const SEGMENTS_AT_ONCE: usize = 10_000;
 
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
@@ -27,7 +25,7 @@ impl SegmentedLog {
         if by_time > self.sealed.len() {
             self.roll();
         }
-        let first_kept = by_time.max(self.first_within_size()).min(SEGMENTS_AT_ONCE);
+        let first_kept = by_time.max(self.first_within_size()).min(MANY_SEGMENTS);
         let kept_base = self.sealed.get(first_kept).map_or(self.active.base, |kept| kept.base);
         let mut bases = self.sealed.iter().map(|segment| segment.base).chain([self.active.base]);
         let allowed = bases.rfind(|base| *base <= kept_base && *base <= high_watermark);

@@ -1,5 +1,6 @@
 //! The actions of the model.
 
+use kraft_model::Epoch;
 use kraft_model::raft::Timer;
 
 use super::state::BlockedLinks;
@@ -37,6 +38,12 @@ pub enum Action {
     PeerGone {
         at: usize,
         gone: usize,
+    },
+    /// A controller's description of the quorum in this epoch arrives, and does not list the receiver as a voter.
+    Describe {
+        from: usize,
+        to: usize,
+        epoch: Epoch,
     },
     /// The longest wait of a parked fetch is over.
     ParkExpired {

@@ -1,5 +1,6 @@
 //! The actions that are possible in a state.
 
+use kraft_model::Epoch;
 use kraft_model::raft::{ElectionDelay, Timer};
 
 use super::keys::index;
@@ -37,6 +38,7 @@ impl<const N: usize> QuorumModel<N> {
             }
             self.snapshots(state, at, actions);
             self.voter_changes(state, at, actions);
+            self.descriptions(state, at, actions);
             self.faults(state, at, actions);
         }
         self.partitions(state, actions);
@@ -98,6 +100,18 @@ impl<const N: usize> QuorumModel<N> {
         }
         if spent.removes < bounds.removes {
             actions.extend(voters.members().map(|voter| Action::Remove { at, voter }));
+        }
+    }
+
+    /// A description may be old, so it names the leader of any epoch that its sender has reached.
+    fn descriptions(&self, state: &State<N>, from: usize, actions: &mut Vec<Action>) {
+        if state.spent.descriptions >= self.bounds.descriptions {
+            return;
+        }
+        let reached = (1..=state.nodes[from].packed.epoch().0).map(Epoch);
+        for epoch in reached.filter(|&epoch| state.history.leader_of(epoch).is_some()) {
+            let others = (0..N).filter(|&to| to != from);
+            actions.extend(others.map(|to| Action::Describe { from, to, epoch }));
         }
     }
 

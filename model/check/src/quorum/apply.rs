@@ -51,6 +51,10 @@ impl<const N: usize> QuorumModel<N> {
                 turn.break_link(at, gone);
                 turn.run(at, Event::PeerGone(id(gone)));
             }
+            Action::Describe { from, to, epoch } => {
+                let leader = turn.state.history.leader_of(epoch).expect("the epoch had a leader");
+                turn.run(to, Event::NotAmongVoters { from: id(from), epoch, leader });
+            }
             Action::ParkExpired { at, from } => {
                 let parked = std::mem::take(&mut turn.state.nodes[at].parked[from]);
                 if let Message::Fetch(fetch) = parked.unpack(from) {
@@ -124,6 +128,7 @@ impl<const N: usize> QuorumModel<N> {
             Action::Timeout(..) if self.bounds.timeouts == ANY_NUMBER => {}
             Action::Timeout(..) => spent.timeouts += 1,
             Action::PeerGone { .. } => spent.peers_gone += 1,
+            Action::Describe { .. } => spent.descriptions += 1,
             Action::BreakLink(..) => spent.breaks += 1,
             Action::Lose { .. } => spent.losses += 1,
             Action::Duplicate { .. } => spent.duplicates += 1,

@@ -26,6 +26,8 @@ pub struct Bounds {
     pub duplicates: u8,
     /// Times that a follower considers its leader dead, rightly or wrongly.
     pub peers_gone: u8,
+    /// Times that a voter reads, rightly or wrongly, that it is none in the quorum of a present or earlier leader.
+    pub descriptions: u8,
     /// Leaders that are asked to resign.
     pub resigns: u8,
     /// Snapshots that nodes write.
@@ -133,6 +135,7 @@ impl Bounds {
             (self.partitions, "partitions"),
             (self.adds, "voters added"),
             (self.removes, "voters removed"),
+            (self.descriptions, "descriptions of a quorum without the receiver"),
             (self.wipes, "disks wiped"),
             (if self.strangers { ANY_NUMBER } else { 0 }, "messages from a stranger"),
             (self.lies, "false messages of a voter"),

@@ -16,6 +16,7 @@ pub(super) const NO_FAULTS: Bounds = Bounds {
     losses: 0,
     duplicates: 0,
     peers_gone: 0,
+    descriptions: 0,
     resigns: 0,
     snapshots: 0,
     partitions: 0,
@@ -130,6 +131,16 @@ pub(super) const RECONFIG: Bounds = Bounds {
 /// The same with a crash.
 const RECONFIG_FULL: Bounds = Bounds { name: "quorum-reconfig-wide", crashes: 1, ..RECONFIG };
 
+/// A voter is removed, and another leader is elected. A controller's description of the quorum reaches a voter at any time.
+const DESCRIBED: Bounds = Bounds {
+    name: "quorum-described",
+    records: 0,
+    removes: 1,
+    descriptions: 1,
+    observers: Some(0),
+    ..NO_FAULTS
+};
+
 pub(super) const ELECTION: Timer = Timer::Election(ElectionDelay::Full);
 
 /// Four voters and an observer. The first leader has appended a voter set with the observer, and
@@ -214,6 +225,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(PREVOTE), Tier::Quick),
         configuration!(QuorumModel::<3>::new(SNAPSHOT), Tier::Quick),
         configuration!(QuorumModel::<4>::new(RECONFIG), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(DESCRIBED), Tier::Quick),
         configuration!(QuorumModel::<3>::new(WIDE), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_LOSS), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_TWICE), Tier::Full),

@@ -164,6 +164,14 @@ fn sentence<const N: usize>(before: &State<N>, action: &Action) -> String {
         }
         Action::Ask { at, .. } => format!("{} asks a controller for the leader", name(at)),
         Action::PeerGone { at, gone } => format!("{} considers {} dead", name(at), name(gone)),
+        Action::Describe { from, to, epoch } => {
+            format!(
+                "{} describes epoch {} to {} without it as a voter",
+                name(from),
+                epoch.0,
+                name(to)
+            )
+        }
         Action::ParkExpired { at, from } => {
             format!("{} answers the parked fetch of {} without records", name(at), name(from))
         }

@@ -69,6 +69,7 @@ pub(super) struct Spent {
     pub(super) removes: u8,
     pub(super) wipes: u8,
     pub(super) lies: u8,
+    pub(super) descriptions: u8,
     /// Finished actions of the prologue.
     pub(super) prologue: u8,
 }

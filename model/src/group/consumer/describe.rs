@@ -41,9 +41,19 @@ pub fn describe(group: &ConsumerGroup) -> ConsumerGroupDescription {
 
 /// No description shows them, and they may have megabytes.
 fn without_protocols(subscriber: &Subscriber) -> Subscriber {
-    let mut described = subscriber.clone();
-    if let Some(ClassicMember { protocols, .. }) = &mut described.classic {
-        *protocols = Vec::new();
+    let classic = subscriber.classic.as_ref().map(|classic| ClassicMember {
+        session_timeout: classic.session_timeout,
+        protocols: Vec::new(),
+    });
+    Subscriber {
+        instance: subscriber.instance.clone(),
+        rack: subscriber.rack.clone(),
+        client_id: subscriber.client_id.clone(),
+        client_host: subscriber.client_host.clone(),
+        topics: subscriber.topics.clone(),
+        pattern: subscriber.pattern.clone(),
+        rebalance_timeout: subscriber.rebalance_timeout,
+        assignor: subscriber.assignor.clone(),
+        classic,
     }
-    described
 }

@@ -112,7 +112,7 @@ pub const TOPIC_KEYS: &[TopicKey] = &[
         "segments end exactly after segment.ms"),
     key("segment.ms", Kind::Long(1, ANY), "604800000",
         &[unset("log.roll.ms", 1, Kind::Long(1, ANY)), coarse("log.roll.hours", Kind::Int(1, INT), "168")],
-        "The age after which the next segment begins, even if this one is not full."),
+        "The age after which the next segment begins, even if this one is not full. Ignored while a log has 10,000 segments."),
     key(UNCLEAN_LEADER_ELECTION, Kind::Bool, "false", &[from(UNCLEAN_LEADER_ELECTION)],
         "Whether a replica outside the ISR can become the leader if no other can. This can lose records."),
 ];

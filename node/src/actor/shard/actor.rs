@@ -11,6 +11,7 @@ use super::Shard;
 use super::command::Command;
 use super::handle::Envelope;
 use super::metrics::add;
+use super::time_slice::TimeSlice;
 use super::turn::{Turn, turns};
 
 impl Actor for Shard {
@@ -18,7 +19,7 @@ impl Actor for Shard {
 
     fn started(&mut self, context: &mut Context<Shard>) {
         let Some(commands) = self.commands.take() else { return };
-        context.add_stream(turns(commands));
+        context.add_stream(turns(commands, self.config.time_slice));
         self.set_wake(context);
     }
 }
@@ -45,6 +46,10 @@ impl StreamHandler<Turn<Envelope>> for Shard {
 impl Shard {
     pub fn broker_epoch(&self) -> BrokerEpoch {
         BrokerEpoch(self.registration.load(Ordering::Acquire))
+    }
+
+    pub(super) fn time_slice(&self) -> TimeSlice {
+        TimeSlice::of(self.config.time_slice)
     }
 
     fn work_on(&mut self, command: Command) {

@@ -12,10 +12,11 @@ use super::Shard;
 use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
 use crate::kafka::{Budget, FetchItem, FetchRead, FetchedItem, Taken};
-use crate::limits::{
-    BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT, SHARD_TURN,
-};
+use crate::limits::{BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT};
 use kraft_records::BatchIter;
+
+#[cfg(test)]
+mod tests;
 
 /// The part of a client's fetch for one shard, with the positions in the request.
 pub(crate) struct FetchPart {
@@ -149,10 +150,10 @@ impl Shard {
 
     /// Begins where the last turn has stopped, so that fetches that are woken again and again starve no others.
     fn complete_woken(&mut self) {
-        let (began, mut earlier) = (Instant::now(), std::mem::take(&mut self.held.woken));
+        let (mut slice, mut earlier) = (self.time_slice(), std::mem::take(&mut self.held.woken));
         let later = earlier.split_off(&self.held.postponed.take().map_or(0, |(first, _)| first));
         let mut numbers = later.into_iter().chain(earlier).peekable();
-        while let Some(number) = numbers.next_if(|_| began.elapsed() < SHARD_TURN) {
+        while let Some(number) = numbers.next_if(|_| slice.allows_more()) {
             if let Some(held) = self.held.release(number) {
                 self.try_complete(held, false);
             }
@@ -162,10 +163,10 @@ impl Shard {
     }
 
     pub(super) fn expire_fetches(&mut self, now: Instant) {
-        let mut began = None;
+        let mut slice = self.time_slice();
         while let Some(&(deadline, number)) = self.held.deadlines.first()
             && deadline <= now
-            && began.get_or_insert_with(Instant::now).elapsed() < SHARD_TURN
+            && slice.allows_more()
         {
             self.complete_now(number);
         }

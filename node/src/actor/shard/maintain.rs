@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use kraft_model::TopicPartition;
 use kraft_model::replica::Event;
-use kraft_model::{Offset, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::Shard;
@@ -11,7 +11,6 @@ use super::dependencies::DiskFailure;
 use super::durability::Durability;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
-use crate::limits::SHARD_TURN;
 use crate::storage::{Mark, PartitionLog, StorageError};
 
 #[cfg(test)]
@@ -26,6 +25,8 @@ pub(super) struct Maintenance {
     checkpoint_interval: Duration,
     retention_at: Instant,
     retention_interval: Duration,
+    /// The partitions that the present round of retention has not reached yet.
+    unchecked: Vec<TopicPartition>,
 }
 
 impl Maintenance {
@@ -37,6 +38,7 @@ impl Maintenance {
             checkpoint_interval,
             retention_at: now + FIRST_RETENTION.min(retention_interval),
             retention_interval,
+            unchecked: Vec::new(),
         }
     }
 
@@ -53,7 +55,6 @@ impl Shard {
             self.checkpoint();
         }
         if self.now >= self.maintenance.retention_at {
-            self.maintenance.retention_at = self.now + self.maintenance.retention_interval;
             self.apply_retention();
         }
     }
@@ -80,34 +81,33 @@ impl Shard {
         }));
     }
 
-    /// Deletes committed records by age and size, in whole segments.
+    /// Begins or continues a round over all partitions. It takes at most half of the thread's time.
     fn apply_retention(&mut self) {
-        let now_ms = now_ms();
-        let mut due: Vec<(TopicPartition, Offset)> = Vec::new();
-        let expiration = self.live.producer_id_expiration.as_millis() as i64;
-        let known: Vec<TopicPartition> = self.slots.keys().copied().collect();
-        for id in known {
-            self.step(id, Event::ProducersChecked { now: now_ms, expiration });
+        let (mut slice, mut unchecked) =
+            (self.time_slice(), std::mem::take(&mut self.maintenance.unchecked));
+        if unchecked.is_empty() {
+            unchecked.extend(self.slots.keys());
         }
-        for (&id, slot) in &mut self.slots {
-            if slot.is_offline {
-                continue;
-            }
-            match slot.log.retention_start(now_ms, slot.replica.high_watermark()) {
-                Ok(start) if start > slot.start() => due.push((id, start)),
-                Ok(_) => {}
-                Err(error) => tracing::warn!(?id, %error, "cannot determine a log's age"),
-            }
+        while let Some(id) = unchecked.pop_if(|_| slice.allows_more()) {
+            self.delete_expired(id);
         }
-        let began = Instant::now();
-        for (id, start) in due {
-            self.move_start(id, start);
-            if began.elapsed() >= SHARD_TURN {
-                self.maintenance.retention_at = Instant::now() + SHARD_TURN;
-                break;
-            }
-        }
+        self.maintenance.retention_at = match unchecked.is_empty() {
+            true => self.now + self.maintenance.retention_interval,
+            false => Instant::now() + self.config.time_slice,
+        };
+        self.maintenance.unchecked = unchecked;
         self.disks.delete_doomed();
+    }
+
+    /// Forgets old producers, and deletes committed records by age and size, in whole segments.
+    fn delete_expired(&mut self, id: TopicPartition) {
+        let (now, expiration) = (now_ms(), self.live.producer_id_expiration.as_millis() as i64);
+        self.step(id, Event::ProducersChecked { now, expiration });
+        let Some(slot) = self.slots.get_mut(&id).filter(|slot| !slot.is_offline) else { return };
+        match slot.log.retention_start(now, slot.replica.high_watermark()) {
+            Ok(start) => self.move_start(id, start),
+            Err(error) => tracing::warn!(?id, %error, "cannot determine a log's age"),
+        }
     }
 
     /// The orderly stop: flushes all logs, so that the next start need not read them. The machines

@@ -44,6 +44,7 @@ mod strays;
 pub(crate) mod testing;
 mod threads;
 mod throttle;
+mod time_slice;
 mod timers;
 mod transactions;
 mod turn;

@@ -12,7 +12,6 @@ use super::command::AppendPart;
 use super::metrics::add;
 use crate::clock::now_ms;
 use crate::kafka::{ProduceItem, Produced};
-use crate::limits::SHARD_TURN;
 use kraft_records::{RecordBatch, Records};
 
 /// Requests with batches that have no result yet.
@@ -220,16 +219,14 @@ impl Shard {
     }
 
     pub(super) fn expire_produces(&mut self, now: Instant) {
-        let (mut expired, mut began) = (self.produces.expired(now).into_iter(), None);
-        while let Some((id, request)) = expired.next() {
+        let mut expired = self.produces.expired(now).into_iter().peekable();
+        let mut slice = self.time_slice();
+        while let Some((id, request)) = expired.next_if(|_| slice.allows_more()) {
             self.step(id, Event::RequestExpired(request));
             // The replica may not know the batch any more, but its request needs a response.
             self.produces.reply(request, Err(ErrorCode::RequestTimedOut));
-            if began.get_or_insert_with(Instant::now).elapsed() >= SHARD_TURN {
-                self.produces.overdue = Some((now, expired.collect()));
-                break;
-            }
         }
+        self.produces.overdue = expired.peek().is_some().then(|| (now, expired.collect()));
     }
 
     /// The partition was removed from this shard, so its producers must find the new leader.
@@ -237,5 +234,28 @@ impl Shard {
         for request in self.produces.of(id) {
             self.produces.reply(request, Err(error));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::{ID, shard_with_short_slices};
+    use super::*;
+
+    #[test]
+    fn expired_batches_continue_in_the_next_turn() {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        let mut shard = shard_with_short_slices(home.path());
+        let item = |place| Item { place, id: ID, append_time_ms: -1, result: None };
+        let (now, (answer, mut answered)) = (shard.now, oneshot::channel());
+        shard.produces.open(vec![item(0), item(1)], Some(now), answer, now);
+        shard.expire_produces(now);
+        assert!(answered.is_empty());
+        assert_eq!(shard.produces.next_due(), Some(now));
+        shard.expire_produces(now);
+        let results = answered.try_recv().expect("both batches have expired");
+        assert!(
+            results.iter().all(|(_, result)| matches!(result, Err(ErrorCode::RequestTimedOut)))
+        );
     }
 }

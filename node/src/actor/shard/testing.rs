@@ -4,6 +4,7 @@ use std::future::Future;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use actix::ArbiterHandle;
 use kraft_model::metadata::{Broker, Endpoint, Image, Request, Response};
@@ -77,6 +78,13 @@ pub(super) fn shard(home: &Path) -> (Shard, UnboundedReceiver<Envelope>) {
     let common = ShardBuilder::new(Arc::new(config), outside(), Arc::new(disks), router);
     let shard = common.shard(0, found, Recorder::default(), handle);
     (shard, commands)
+}
+
+/// A shard that handles one piece of work of each kind in a turn.
+pub(super) fn shard_with_short_slices(home: &Path) -> Shard {
+    let (mut shard, _) = shard(home);
+    Arc::make_mut(&mut shard.config).time_slice = Duration::ZERO;
+    shard
 }
 
 fn outside() -> Dependencies {

@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 use futures_util::{Stream, stream};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use crate::limits::{COMMANDS_PER_TURN, SHARD_TURN};
+use super::time_slice::TimeSlice;
+use crate::limits::{COMMANDS_PER_TURN, TIME_SLICE};
 
 /// Shorter turns need no pause: at most a thousand of them follow each other.
 const SHORT: Duration = Duration::from_millis(2);
@@ -28,12 +29,16 @@ struct Shared<T> {
 pub(super) struct Turn<T> {
     shared: Rc<Shared<T>>,
     began: Instant,
+    slice: TimeSlice,
 }
 
-pub(super) fn turns<T>(commands: UnboundedReceiver<T>) -> impl Stream<Item = Turn<T>> {
+pub(super) fn turns<T>(
+    commands: UnboundedReceiver<T>,
+    slice: Duration,
+) -> impl Stream<Item = Turn<T>> {
     let shared = Rc::new(Shared { taken: RefCell::default(), busy: Cell::default() });
-    stream::unfold((commands, shared), |(mut commands, shared)| async move {
-        if shared.busy.get() >= SHARD_TURN {
+    stream::unfold((commands, shared), move |(mut commands, shared)| async move {
+        if shared.busy.get() >= TIME_SLICE {
             shared.busy.set(Duration::ZERO);
             tokio::time::sleep(PAUSE).await;
         }
@@ -44,7 +49,8 @@ pub(super) fn turns<T>(commands: UnboundedReceiver<T>) -> impl Stream<Item = Tur
             }
             shared.taken.replace(arrived.into());
         }
-        let turn = Turn { shared: Rc::clone(&shared), began: Instant::now() };
+        let (began, slice) = (Instant::now(), TimeSlice::of(slice));
+        let turn = Turn { shared: Rc::clone(&shared), began, slice };
         Some((turn, (commands, shared)))
     })
 }
@@ -54,7 +60,7 @@ impl<T> Iterator for Turn<T> {
 
     fn next(&mut self) -> Option<T> {
         let mut taken = self.shared.taken.borrow_mut();
-        if taken.is_empty() || self.began.elapsed() >= SHARD_TURN {
+        if taken.is_empty() || !self.slice.allows_more() {
             return None;
         }
         taken.pop_front()
@@ -80,10 +86,10 @@ mod tests {
     async fn a_long_turn_leaves_its_other_commands_until_after_a_pause() {
         let (sender, commands) = tokio::sync::mpsc::unbounded_channel();
         (0..3).for_each(|command| sender.send(command).expect("it is open"));
-        let mut turns = Box::pin(turns(commands));
+        let mut turns = Box::pin(turns(commands, Duration::ZERO));
         let mut turn = turns.next().await.expect("there are commands");
         assert_eq!(turn.next(), Some(0));
-        turn.began -= SHARD_TURN;
+        turn.began -= TIME_SLICE;
         assert_eq!(turn.next(), None);
         drop(turn);
         assert!(turns.next().now_or_never().is_none(), "other tasks come first");

@@ -3,11 +3,11 @@
 use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
 use kraft_model::{LeaderEpoch, Offset, TopicId};
-use kraft_records::{BatchBuilder, Codec, Identity, RecordBatch, Records};
+use kraft_records::Records;
 use kraft_storage::{LogConfig, OpenState, PartitionLog, StorageError};
 
 use crate::support::{
-    Home, TOPIC, append, bases, batch, directory, from_producer, open_files, small,
+    Home, TOPIC, append, bases, batch, directory, from_producer, last_end, open_files, small,
 };
 
 #[test]
@@ -105,75 +105,6 @@ fn a_flush_after_a_truncation_counts_completely_while_an_earlier_one_still_waits
 }
 
 #[test]
-fn retention_deletes_whole_segments_below_the_high_watermark() {
-    let mut config = small();
-    config.retention_bytes = 3 * 4096;
-    config.retention_ms = 1_000;
-    let home = Home::new(config);
-    let mut log = home.create();
-    (0..100).for_each(|i| append(&mut log, 1, batch(1, 300, i)));
-    let segments = log.segment_count();
-    assert!(segments > 6);
-
-    assert_eq!(
-        log.retention_start(0, Offset(5)).unwrap(),
-        Offset(0),
-        "nothing above the high watermark is deleted"
-    );
-    let start = log.retention_start(0, log.end()).unwrap();
-    assert!(start > Offset(50), "{start}");
-    log.advance_start(start);
-    assert_eq!(bases(&log).first(), Some(&start.0));
-    assert!(log.size() <= 4 * 4096);
-    log.take_garbage().expect("files to delete").run().unwrap();
-    assert!(home.files(".deleted").is_empty());
-
-    let end = log.end();
-    assert_eq!(log.retention_start(10_000, end).unwrap(), end, "all of it is too old");
-    log.advance_start(end);
-    assert_eq!((log.start(), log.size()), (end, 0));
-    assert_eq!(log.last_epoch(), 1, "the epoch is still known");
-    // A kill before the log's start was recorded in a checkpoint.
-    let (mut log, recovery) = home.crash();
-    assert_eq!((log.start(), log.end(), recovery.damage), (end, end, None));
-    append(&mut log, 2, batch(1, 10, 1));
-    assert_eq!(bases(&log), [end.0], "no offset is used twice");
-}
-
-#[test]
-fn segments_without_a_valid_timestamp_expire_by_their_files_modification_time() {
-    let hour = 3_600_000;
-    let now = std::time::UNIX_EPOCH.elapsed().expect("a clock of our times").as_millis() as i64;
-    // No timestamp, and timestamps that only earlier versions accepted. They must not keep a
-    // segment for ever.
-    for timestamp in [-1, now + 9_000 * hour, i64::MAX] {
-        let mut config = small();
-        config.retention_ms = 24 * hour;
-        let home = Home::new(config);
-        let mut log = home.create();
-        (0..30).for_each(|_| append(&mut log, 1, batch(1, 300, timestamp)));
-        assert!(log.segment_count() > 2);
-        let end = log.end();
-        let mut start = |now| log.retention_start(now, end).unwrap();
-        assert_eq!(start(now + hour), Offset(0), "written an hour ago, at {timestamp}");
-        assert_eq!(start(now + 25 * hour), end, "written a day ago, at {timestamp}");
-    }
-}
-
-#[test]
-fn records_without_a_timestamp_do_not_end_segments() {
-    let home = Home::new(LogConfig { segment_ms: 86_400_000, ..small() });
-    let mut log = home.create();
-    let now = std::time::UNIX_EPOCH.elapsed().expect("a clock of our times").as_millis() as i64;
-    [-1, now, -1, now].into_iter().for_each(|time| append(&mut log, 1, batch(1, 10, time)));
-    assert_eq!(log.segment_count(), 1);
-    home.close(log);
-    let (mut log, _) = home.reopen(OpenState::default());
-    append(&mut log, 1, batch(1, 10, now));
-    assert_eq!(log.segment_count(), 1);
-}
-
-#[test]
 fn an_interrupted_restart_of_a_log_is_completed() {
     for start in [0, 30, 500] {
         let home = Home::new(small());
@@ -210,68 +141,6 @@ fn a_truncation_during_a_flush_invalidates_the_producer_snapshot_without_an_erro
     }
 }
 
-/// The end of the last batch in the producer state.
-fn last_end(log: &PartitionLog) -> Option<Offset> {
-    log.producers_at(log.end()).entries().map(|entry| entry.end).max()
-}
-
-#[test]
-fn producer_snapshots_are_deleted_with_their_segments() {
-    let home = Home::new(small());
-    let mut log = home.create();
-    (0..200).for_each(|i| append(&mut log, 1, from_producer(1, i64::from(i % 3), i / 3)));
-    let flushed = log.flush_job().run().unwrap();
-    log.flushed_up_to(flushed);
-    let all = home.files(".snapshot");
-    assert!(all.len() > 2);
-    log.advance_start(Offset(150));
-    let first = home.files(".log")[0].file_stem().unwrap().to_owned();
-    let left = home.files(".snapshot");
-    assert!(!left.is_empty() && left.len() < all.len(), "{left:?}");
-    assert!(left.iter().all(|path| path.file_stem() >= Some(&*first)), "{left:?}");
-    assert_eq!(last_end(&log), Some(log.end()));
-    // A snapshot that a running flush has written too late is deleted at the next start.
-    std::fs::write(&all[0], "").unwrap();
-    let (log, _) = home.open(OpenState { log_start: Offset(150), ..OpenState::default() });
-    assert_eq!((home.files(".snapshot"), log.start()), (left, Offset(150)));
-}
-
-#[test]
-fn a_timestamp_is_found_in_every_segment_even_with_a_damaged_index() {
-    let home = Home::new(small());
-    let mut log = home.create();
-    (0..100).for_each(|i| append(&mut log, 3, batch(2, 150, i * 10)));
-    assert!(log.segment_count() > 3);
-    let find = |log: &PartitionLog, time| {
-        let hit = log.offset_for_timestamp(time).run().unwrap();
-        hit.map(|hit| (hit.offset.0, hit.timestamp))
-    };
-    let all = |log: &PartitionLog| (0..101).map(|i| find(log, i * 10 - 5)).collect::<Vec<_>>();
-    let right: Vec<_> = (0..100).map(|i| Some((i * 2, i * 10))).chain([None]).collect();
-    assert_eq!(all(&log), right);
-    assert_eq!(log.largest_timestamp().run().unwrap().map(|hit| hit.offset), Some(Offset(198)));
-
-    for path in home.files(".timeindex").into_iter().chain(home.files(".index")) {
-        let whole = std::fs::read(&path).unwrap();
-        for at in 0..whole.len() {
-            let mut flipped = whole.clone();
-            flipped[at] ^= 0x06;
-            std::fs::write(&path, flipped).unwrap();
-            let probes = [1, 250, 495, 990];
-            for time in probes {
-                let expected = right[(time as usize).div_ceil(10)];
-                assert_eq!(find(&log, time), expected, "{} byte {at}", path.display());
-            }
-            for offset in (0..200).step_by(2) {
-                let read = log.read(Offset(offset), 1, log.end()).unwrap().run().unwrap();
-                let first = RecordBatch::read(&read).unwrap();
-                assert_eq!(first.base.0, offset, "{} byte {at}", path.display());
-            }
-        }
-        std::fs::write(&path, whole).unwrap();
-    }
-}
-
 /// The bytes that this thread has read from files.
 #[cfg(target_os = "linux")]
 fn bytes_read() -> usize {
@@ -295,62 +164,6 @@ fn a_small_result_takes_neither_a_large_read_nor_a_large_buffer() {
     }
     let bytes = log.read(Offset(0), 2_000_000, Offset(2)).unwrap().run().unwrap();
     assert_eq!(Records::parse(bytes).unwrap().end, Offset(2));
-}
-
-#[test]
-fn a_log_without_timestamps_has_no_latest_record() {
-    let home = Home::new(small());
-    let mut log = home.create();
-    append(&mut log, 1, batch(2, 20, -1));
-    assert!(log.largest_timestamp().run().unwrap().is_none());
-}
-
-#[test]
-fn the_latest_record_is_not_a_deleted_one() {
-    let home = Home::new(small());
-    let mut log = home.create();
-    let mut builder = BatchBuilder::new(1_000);
-    [900, 100, 300, 150].into_iter().for_each(|time| builder.append(time, None, Some(b"v")));
-    let sealed = builder.seal(Codec::None, Identity::NONE).unwrap();
-    append(&mut log, 1, Records::parse(sealed.bytes).unwrap());
-    append(&mut log, 1, batch(1, 20, 200));
-    for (start, latest) in [(0, Some(0)), (1, Some(2)), (3, Some(4)), (4, Some(4)), (5, None)] {
-        log.advance_start(Offset(start));
-        let found = log.largest_timestamp().run().unwrap();
-        assert_eq!(found.map(|hit| hit.offset.0), latest, "from {start} on");
-    }
-}
-
-#[test]
-fn a_timestamp_is_found_inside_a_batch_with_every_codec() {
-    for codec in Codec::ALL {
-        let home = Home::new(small());
-        let mut log = home.create();
-        append(&mut log, 1, batch(5, 20, 10));
-        let mut builder = BatchBuilder::new(1_000);
-        [100, 300, 200, 300].into_iter().for_each(|time| builder.append(time, None, Some(b"v")));
-        let sealed = builder.seal(codec, Identity::NONE).unwrap();
-        append(&mut log, 1, Records::parse(sealed.bytes).unwrap());
-        let find = |time| log.offset_for_timestamp(time).run().unwrap().map(|hit| hit.offset.0);
-        let found = [10, 11, 101, 201, 300, 301].map(find);
-        assert_eq!(found, [Some(0), Some(5), Some(6), Some(6), Some(6), None], "{codec}");
-        let largest = log.largest_timestamp().run().unwrap().unwrap();
-        assert_eq!((largest.offset, largest.timestamp), (Offset(6), 300), "{codec}");
-    }
-}
-
-#[test]
-fn a_search_by_timestamp_survives_a_batch_that_cannot_be_decompressed() {
-    let home = Home::new(small());
-    let mut log = home.create();
-    let mut bytes = batch(1, 20, 100).bytes.to_vec();
-    bytes[22] = Codec::Zstd.id() as u8;
-    let crc = crc32c::crc32c(&bytes[21..]);
-    bytes[17..21].copy_from_slice(&crc.to_be_bytes());
-    append(&mut log, 1, Records::parse(bytes.into()).unwrap());
-    append(&mut log, 1, batch(1, 20, 200));
-    let find = |time| log.offset_for_timestamp(time).run().unwrap().map(|hit| hit.offset.0);
-    assert_eq!([50, 150].map(find), [Some(0), Some(1)]);
 }
 
 #[test]

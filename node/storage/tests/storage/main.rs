@@ -10,6 +10,8 @@ mod directory;
 mod metadata;
 mod model;
 mod recovery;
+mod retention;
 mod support;
 mod threads;
+mod timestamps;
 mod transactions;

@@ -133,3 +133,8 @@ impl Random {
 pub fn open_files(capacity: usize) -> Arc<OpenFiles> {
     OpenFiles::new(capacity)
 }
+
+/// The end of the last batch in the producer state.
+pub fn last_end(log: &PartitionLog) -> Option<Offset> {
+    log.producers_at(log.end()).entries().map(|entry| entry.end).max()
+}

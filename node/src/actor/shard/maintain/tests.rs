@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use kraft_model::NodeId;
 use kraft_model::log::Log;
+use kraft_model::{NodeId, Offset};
 
 use super::super::command::Command;
-use super::super::testing::{ID, batch, create, shard};
+use super::super::testing::{ID, batch, create, shard, shard_with_short_slices};
 use super::*;
 use crate::storage::Checkpoint;
 
@@ -131,6 +131,26 @@ fn the_first_retention_is_soon_after_a_start_but_not_at_once() {
     let now = Instant::now();
     assert_eq!(Maintenance::new(now, &config).next_due(false), Some(now + FIRST_RETENTION));
     assert!(config.retention_check_interval > FIRST_RETENTION);
+}
+
+#[tokio::test]
+async fn a_round_of_retention_continues_where_its_time_slice_has_ended() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let mut shard = shard_with_short_slices(home.path());
+    let settings = create(&mut shard).settings.clone();
+    let other = TopicPartition { partition: 1, ..ID };
+    shard.create(other, "t".into(), &settings).expect("it is created");
+    for slot in shard.slots.values_mut() {
+        // Its timestamp is of 1970, so retention ends its segment.
+        slot.log.append(batch(0, 1, &[b"a"]));
+    }
+    for checked in 1..=2 {
+        shard.now = shard.maintenance.retention_at;
+        shard.maintain();
+        let rolled = shard.slots.values().filter(|slot| slot.log.segment_count() == 2);
+        assert_eq!(rolled.count(), checked);
+        assert_eq!(shard.maintenance.retention_at <= Instant::now(), checked == 1);
+    }
 }
 
 #[tokio::test]

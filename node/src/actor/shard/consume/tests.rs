@@ -1,0 +1,59 @@
+//! Waiting fetches for which a turn has too little time.
+
+use std::time::Duration;
+
+use super::super::testing::{ID, shard_with_short_slices};
+use super::*;
+
+/// Lets a fetch wait for a partition that the shard does not have, so that its next attempt ends it.
+fn hold(shard: &mut Shard, number: u64, deadline: Instant) -> oneshot::Receiver<FetchedPart> {
+    let item = FetchItem {
+        partition: ID,
+        offset: Offset::ZERO,
+        leader_epoch: None,
+        last_epoch: None,
+        max_bytes: 1,
+        from_leader_only: false,
+        only_check: false,
+        committed_only: false,
+    };
+    let (answer, answered) = oneshot::channel();
+    let (items, memory, gathered) = (vec![(0, item)], Budget::new(1), Arc::new(Gathered::new(1)));
+    let part = FetchPart { number, items, max_bytes: 1, deadline, memory, gathered, answer };
+    shard.held.hold(Held { part, counted: 0 });
+    answered
+}
+
+fn answered<const N: usize>(fetches: &[oneshot::Receiver<FetchedPart>; N]) -> [bool; N] {
+    fetches.each_ref().map(|fetch| !fetch.is_empty())
+}
+
+#[test]
+fn woken_fetches_continue_in_the_next_turn_before_those_that_are_woken_again() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let mut shard = shard_with_short_slices(home.path());
+    let later = shard.now + Duration::from_secs(60);
+    let fetches = [1, 2].map(|number| hold(&mut shard, number, later));
+    shard.held.changed(ID);
+    shard.wake_fetches();
+    assert_eq!(answered(&fetches), [true, false]);
+    assert_eq!(shard.held.next_due(), Some(shard.now));
+
+    let [_, second] = fetches;
+    let fetches = [hold(&mut shard, 1, later), second];
+    shard.held.changed(ID);
+    shard.wake_fetches();
+    assert_eq!(answered(&fetches), [false, true]);
+}
+
+#[test]
+fn expired_fetches_continue_in_the_next_turn() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let mut shard = shard_with_short_slices(home.path());
+    let now = shard.now;
+    let fetches = [1, 2].map(|number| hold(&mut shard, number, now));
+    shard.expire_fetches(now);
+    assert_eq!((answered(&fetches), shard.held.next_due()), ([true, false], Some(now)));
+    shard.expire_fetches(now);
+    assert_eq!((answered(&fetches), shard.held.next_due()), ([true, true], None));
+}
