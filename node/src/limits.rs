@@ -211,6 +211,15 @@ pub const TIME_SLICE: Duration = Duration::from_millis(100);
 /// of another user waits for no more of them.
 pub const INFLATING: usize = 16;
 
+/// Batches of one user or address that are compressed again, as `compression.type` requires. Each takes a thread.
+pub const RECOMPRESSING: usize = 4;
+
+/// In these two limits a batch counts once more for each time that it has this size.
+pub const CODEC_TURN_BYTES: usize = 2 * 1024 * 1024;
+
+/// The largest effective `index.interval.bytes`. Each read walks the batches from an index entry to its offset.
+pub const INDEX_INTERVAL: i64 = 64 * 1024;
+
 /// Requests of one user or address that a broker has at the controller. Heartbeats and the quorum's messages wait behind
 /// them, and the largest take some ten milliseconds.
 pub const CONTROLLER_TURNS: usize = 4;

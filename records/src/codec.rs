@@ -10,10 +10,16 @@ use flate2::write::GzEncoder;
 use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 
 pub(super) mod lz4;
+mod ration;
 mod xerial;
+
+use ration::Rationed;
 
 /// The size of a decompressed piece. It fits into the processor's cache.
 const PIECE: usize = 64 * 1024;
+
+/// Higher levels need up to 700 MB, and windows that not every consumer accepts.
+const MAX_ZSTD_LEVEL: i32 = 19;
 
 /// A compression codec.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -64,10 +70,10 @@ pub struct Inflater<'a> {
 
 enum Stream<'a> {
     Plain(&'a [u8]),
-    Gzip(Box<GzDecoder<&'a [u8]>>),
+    Gzip(Box<GzDecoder<Rationed<'a>>>),
     Snappy(xerial::Blocks<'a>),
     Lz4(Box<FrameDecoder<&'a [u8]>>),
-    Zstd(zstd::stream::read::Decoder<'static, &'a [u8]>),
+    Zstd(zstd::stream::read::Decoder<'static, Rationed<'a>>),
 }
 
 impl Codec {
@@ -126,7 +132,14 @@ impl Compression {
                 encoder.write_all(plain)?;
                 encoder.finish().map_err(io::Error::other)?;
             }
-            Codec::Zstd => zstd::stream::copy_encode(plain, out, self.level.unwrap_or(3))?,
+            Codec::Zstd => {
+                let level = self.level.unwrap_or(3).min(MAX_ZSTD_LEVEL);
+                let mut encoder = zstd::stream::Encoder::new(out, level)?;
+                // Otherwise it allocates the tables for an endless stream.
+                encoder.set_pledged_src_size(Some(plain.len() as u64))?;
+                encoder.write_all(plain)?;
+                encoder.finish()?;
+            }
         }
         Ok(())
     }
@@ -155,37 +168,50 @@ impl<'a> Inflater<'a> {
     pub fn new(codec: Codec, packed: &'a [u8], bound: usize) -> Result<Inflater<'a>, InflateError> {
         let stream = match codec {
             Codec::None => Stream::Plain(packed),
-            Codec::Gzip => Stream::Gzip(Box::new(GzDecoder::new(packed))),
+            Codec::Gzip => Stream::Gzip(Box::new(GzDecoder::new(Rationed::new(packed)))),
             Codec::Snappy => Stream::Snappy(xerial::Blocks::new(packed)?),
             Codec::Lz4 => Stream::Lz4(Box::new(FrameDecoder::new(packed))),
-            Codec::Zstd => Stream::Zstd(zstd::stream::read::Decoder::with_buffer(packed)?),
+            Codec::Zstd => {
+                Stream::Zstd(zstd::stream::read::Decoder::with_buffer(Rationed::new(packed))?)
+            }
         };
         Ok(Inflater { stream, left: bound })
     }
 
-    /// Appends the next piece to `out`. False at the end.
+    /// Appends the next piece to `out`. It may be empty. False at the end.
     pub fn read(&mut self, out: &mut Vec<u8>) -> Result<bool, InflateError> {
         let before = out.len();
-        match &mut self.stream {
-            Stream::Plain(rest) => out.extend_from_slice(std::mem::take(rest)),
-            Stream::Gzip(decoder) => read_piece(decoder, out)?,
-            Stream::Snappy(blocks) => blocks.read(out, self.left)?,
-            Stream::Lz4(decoder) => read_piece(decoder, out)?,
-            Stream::Zstd(decoder) => read_piece(decoder, out)?,
+        let read = match &mut self.stream {
+            Stream::Plain(rest) => out.write_all(std::mem::take(rest)),
+            Stream::Gzip(decoder) => {
+                decoder.get_mut().renew();
+                read_piece(decoder, out)
+            }
+            Stream::Snappy(blocks) => Ok(blocks.read(out, self.left)?),
+            Stream::Lz4(decoder) => read_piece(decoder, out),
+            Stream::Zstd(decoder) => {
+                decoder.get_mut().renew();
+                read_piece(decoder, out)
+            }
+        };
+        let has_paused = match read {
+            Ok(()) => false,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => true,
+            Err(error) => return Err(error.into()),
         };
         let more = out.len() - before;
         self.left = self.left.checked_sub(more).ok_or(InflateError::TooLarge)?;
-        Ok(more > 0)
+        Ok(more > 0 || has_paused)
     }
 
     /// Compressed bytes after the end of the stream. Clients disagree about their meaning.
     pub fn rest(&self) -> &'a [u8] {
         match &self.stream {
             Stream::Plain(rest) => rest,
-            Stream::Gzip(decoder) => decoder.get_ref(),
+            Stream::Gzip(decoder) => decoder.get_ref().rest,
             Stream::Snappy(blocks) => blocks.rest(),
             Stream::Lz4(decoder) => decoder.get_ref(),
-            Stream::Zstd(decoder) => decoder.get_ref(),
+            Stream::Zstd(decoder) => decoder.get_ref().rest,
         }
     }
 }
@@ -218,6 +244,36 @@ mod tests {
             let back = inflate(codec, &packed, plain.len()).expect("our own output is well-formed");
             assert!(back == plain, "{codec} changed the bytes");
         }
+    }
+
+    /// The end of a ration falls on each byte of the header and the trailer once.
+    #[test]
+    fn a_decoder_continues_wherever_its_ration_ends() {
+        let mut random = 1u32;
+        let mut byte = || {
+            random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            (random >> 24) as u8
+        };
+        let plain: Vec<u8> = (0..3 * ration::RATION).map(|_| byte()).collect();
+        for codec in [Codec::Gzip, Codec::Zstd] {
+            for length in (ration::RATION - 60..=ration::RATION).chain([plain.len()]) {
+                let mut packed = Vec::new();
+                codec.deflate(&plain[..length], &mut packed).expect("memory takes every write");
+                assert!(inflate(codec, &packed, length).is_ok_and(|back| back == plain[..length]));
+                let cut = &packed[..packed.len() - 1];
+                assert!(inflate(codec, cut, length).is_err(), "{codec} {length}");
+            }
+        }
+    }
+
+    #[test]
+    fn zstd_has_a_window_that_fits_the_batch_at_every_level() {
+        let mut packed = Vec::new();
+        let highest = Compression { codec: Codec::Zstd, level: Some(22) };
+        highest.deflate(b"tiny", &mut packed).expect("memory takes every write");
+        let mut decoder = zstd::stream::Decoder::new(&packed[..]).expect("it has memory");
+        decoder.window_log_max(10).expect("that is the smallest window");
+        assert_eq!(io::read_to_string(decoder).expect("the window is enough"), "tiny");
     }
 
     #[test]

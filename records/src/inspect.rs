@@ -77,6 +77,7 @@ pub struct Inspection<'a> {
     reader: RecordReader<'a>,
     bound: usize,
     largest_timestamp: i64,
+    record_bytes: usize,
     faults: Vec<Fault>,
     /// The largest number of faults to list.
     room: usize,
@@ -109,6 +110,7 @@ impl<'a> Inspection<'a> {
             reader,
             bound,
             largest_timestamp: -1,
+            record_bytes: 0,
             faults: Vec::new(),
             room,
             count: 0,
@@ -134,14 +136,26 @@ impl<'a> Inspection<'a> {
         Ok(None)
     }
 
+    /// The decompressed size of the records that were checked.
+    pub fn record_bytes(&self) -> usize {
+        self.record_bytes
+    }
+
     #[inline]
     fn step(&mut self) -> Result<Step, Refused> {
-        self.reader.step().map_err(|error| refused(error, self.bound))
+        let step = match self.reader.step() {
+            Ok(Step::End) => {
+                self.reader.read_beyond().map(|more| if more { Step::Piece } else { Step::End })
+            }
+            other => other,
+        };
+        step.map_err(|error| refused(error, self.bound))
     }
 
     #[inline]
     fn look_at(&mut self, body: Range<usize>) -> Result<(), Refused> {
         let index = self.reader.count() - 1;
+        self.record_bytes += body.len();
         let record = self.reader.record(body)?;
         if !record.headers_fit() {
             return Err(Refused::Unreadable("a record's headers do not match its length"));
@@ -172,8 +186,7 @@ impl<'a> Inspection<'a> {
     }
 
     fn judge(&mut self) -> Result<i64, Refused> {
-        let is_at_end = self.reader.is_at_end().map_err(|error| refused(error, self.bound))?;
-        if !is_at_end {
+        if !self.reader.is_at_end() {
             return Err(Refused::Unreadable("there is data after the last record of the batch"));
         }
         match self.worst {

@@ -119,14 +119,18 @@ impl<'a> RecordReader<'a> {
         self.count
     }
 
-    /// Whether there is no more data after the last record, compressed or not.
-    pub(super) fn is_at_end(&mut self) -> Result<bool, RecordError> {
-        while self.at == self.bytes().len() && self.more()? {}
-        Ok(self.at == self.bytes().len()
+    /// Decompresses a piece behind the last record. False at the end of the stream, or if data has been found there.
+    pub(super) fn read_beyond(&mut self) -> Result<bool, RecordError> {
+        Ok(self.at == self.bytes().len() && self.more()?)
+    }
+
+    /// Whether there is no more data after the last record, compressed or not. [`Self::read_beyond`] comes first.
+    pub(super) fn is_at_end(&self) -> bool {
+        self.at == self.bytes().len()
             && match &self.source {
                 Source::Plain(_) => true,
                 Source::Packed { inflater, .. } => inflater.rest().is_empty(),
-            })
+            }
     }
 
     #[inline]

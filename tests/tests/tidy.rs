@@ -101,6 +101,7 @@ fn logs_use_files_only_through_the_module_fs() {
     let sources = sources("node/storage/src").into_iter();
     let is_exempt = |path: &Path| {
         ["linux.rs", "file.rs", "free_space.rs", "tests.rs"].iter().any(|it| path.ends_with(it))
+            || path.parent().is_some_and(|folder| folder.ends_with("tests"))
     };
     for (path, text) in sources.filter(|(path, _)| !is_exempt(path)) {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();

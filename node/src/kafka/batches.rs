@@ -15,9 +15,10 @@ use kraft_records::{
     BatchError, Codec, Compression, Fault, Inspection, Reason, RecordBatch, RecordError,
     RecordRules, Refused,
 };
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
 use super::effective::Effective;
+use super::turns::Turns;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
 
@@ -120,12 +121,6 @@ impl TopicRules {
         }
     }
 
-    /// Whether the batch has to be decompressed or compressed.
-    pub fn needs_codec(&self, batch: &[u8]) -> bool {
-        self.compression.is_some_and(|stored| stored.codec != Codec::None)
-            || RecordBatch::read(batch).is_ok_and(|batch| batch.compression() != 0)
-    }
-
     fn at(&self, now_ms: i64) -> RecordRules {
         let times = if self.has_append_time {
             (i64::MIN, i64::MAX)
@@ -147,12 +142,15 @@ pub async fn admit(
     rules: &TopicRules,
     version: i16,
     room: usize,
+    turns: &Turns,
 ) -> Result<Bytes, Rejected> {
     let batch = check_header(&bytes, rules.max_bytes, version)?;
-    let largest = inspect(batch, &bytes, rules.at(now_ms()), room).await.map_err(rejected)?;
+    let inspected = inspect(batch, &bytes, rules.at(now_ms()), room, turns).await;
+    let Inspected { largest, record_bytes } = inspected.map_err(rejected)?;
     let other = rules.compression.filter(|other| other.codec.id() != batch.compression());
     if let Some(other) = other {
-        return Ok(recompress(batch, bytes, other, rules.max_bytes).await?);
+        let turn = turns.for_recompressing(record_bytes).await;
+        return Ok(recompress(batch, bytes, other, rules.max_bytes, turn).await?);
     }
     if largest == batch.max_timestamp {
         return Ok(bytes);
@@ -166,22 +164,18 @@ async fn recompress(
     bytes: Bytes,
     compression: Compression,
     limit: i64,
+    turn: Option<OwnedSemaphorePermit>,
 ) -> Result<Bytes, Refusal> {
-    // Each thread has at most one decompressed batch here, too. The buffer belongs to the work, which
-    // goes on if the client disconnects.
-    let mut scratch = SCRATCH.with(Arc::clone).lock_owned().await;
-    let work = move || {
-        let done = batch.recompress(&bytes, &mut scratch, compression);
-        trim(&mut scratch);
-        done
-    };
+    // The turn belongs to the work, which goes on if the client disconnects.
+    let work = move || (batch.recompress(&bytes, &mut Vec::new(), compression), turn).0;
     let done: Result<Vec<u8>, RecordError> = kraft_platform::spawn_blocking(work)
         .await
         .map_err(|error| Refusal::new(ErrorCode::UnknownServerError, error.to_string()))?;
     let whole = done
         .map_err(|error| Refusal::new(ErrorCode::UnsupportedCompressionType, error.to_string()))?;
     check_size(whole.len(), limit)?;
-    Ok(whole.into())
+    // Budgets count only the length.
+    Ok(whole.into_boxed_slice().into())
 }
 
 fn check_size(size: usize, limit: i64) -> Result<(), Refusal> {
@@ -239,35 +233,42 @@ fn broken(error: BatchError) -> Refusal {
     Refusal::new(code, error.to_string())
 }
 
-/// Checks every record, and returns the maximum timestamp.
+struct Inspected {
+    /// The largest timestamp.
+    largest: i64,
+    record_bytes: usize,
+}
+
+/// Checks every record.
 async fn inspect(
     batch: RecordBatch,
     bytes: &Bytes,
     rules: RecordRules,
     room: usize,
-) -> Result<i64, Refused> {
+    turns: &Turns,
+) -> Result<Inspected, Refused> {
     if batch.compression() == 0 {
         return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?).await;
     }
+    // A user with many connections must not fill the queues of the threads.
+    let _turn = turns.for_inflating(bytes.len()).await;
     let mut scratch = SCRATCH.with(Arc::clone).lock_owned().await;
     let result = match Inspection::new(batch, bytes, rules, room, &mut scratch) {
         Ok(inspection) => finish(inspection).await,
         Err(refused) => Err(refused),
     };
-    trim(&mut scratch);
-    result
-}
-
-fn trim(scratch: &mut Vec<u8>) {
     if scratch.capacity() > KEPT_SCRATCH {
         *scratch = Vec::new();
     }
+    result
 }
 
-async fn finish(mut inspection: Inspection<'_>) -> Result<i64, Refused> {
+async fn finish(mut inspection: Inspection<'_>) -> Result<Inspected, Refused> {
     loop {
         match inspection.advance()? {
-            Some(largest) => return Ok(largest),
+            Some(largest) => {
+                return Ok(Inspected { largest, record_bytes: inspection.record_bytes() });
+            }
             None => tokio::task::yield_now().await,
         }
     }

@@ -4,11 +4,13 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
 use crate::fair_queue::Requester;
-use crate::limits::{ABANDONED_REQUEST_PAUSE, CONTROLLER_TURNS, INFLATING};
+use crate::limits::{
+    ABANDONED_REQUEST_PAUSE, CODEC_TURN_BYTES, CONTROLLER_TURNS, INFLATING, RECOMPRESSING,
+};
 
 #[derive(Debug)]
 pub struct Turns {
@@ -16,6 +18,8 @@ pub struct Turns {
     pub slow_work: Arc<tokio::sync::Mutex<()>>,
     /// For compressed batches.
     pub inflating: Semaphore,
+    /// For batches that their topic stores with another compression.
+    pub recompressing: Arc<Semaphore>,
     /// For the coordinators of groups and transactions.
     pub requester: Requester,
     controller: Semaphore,
@@ -28,6 +32,7 @@ impl Default for Turns {
         Turns {
             slow_work: Arc::default(),
             inflating: Semaphore::new(INFLATING),
+            recompressing: Arc::new(Semaphore::new(RECOMPRESSING)),
             requester: Requester::default(),
             controller: Semaphore::new(CONTROLLER_TURNS),
             paused_until: Mutex::default(),
@@ -35,7 +40,21 @@ impl Default for Turns {
     }
 }
 
+/// How many of `all` turns a batch of this size takes.
+fn weight(bytes: usize, all: usize) -> u32 {
+    (1 + bytes / CODEC_TURN_BYTES).min(all) as u32
+}
+
 impl Turns {
+    pub async fn for_inflating(&self, bytes: usize) -> Option<SemaphorePermit<'_>> {
+        self.inflating.acquire_many(weight(bytes, INFLATING)).await.ok()
+    }
+
+    pub async fn for_recompressing(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let turns = Arc::clone(&self.recompressing);
+        turns.acquire_many_owned(weight(bytes, RECOMPRESSING)).await.ok()
+    }
+
     pub async fn for_controller(&self) -> ControllerTurn<'_> {
         // The semaphore is never closed.
         let _permit = self.controller.acquire().await.ok();
@@ -49,6 +68,7 @@ impl Turns {
     pub fn are_in_use(&self) -> bool {
         self.requester.has_places()
             || self.controller.available_permits() < CONTROLLER_TURNS
+            || self.recompressing.available_permits() < RECOMPRESSING
             || self.pause().is_some()
     }
 

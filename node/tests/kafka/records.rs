@@ -2,12 +2,15 @@
 
 use kraft_model::ErrorCode;
 use kraft_model::metadata::ResourceKind;
+use kraft_node::kafka::ConnectionLimits;
+use kraft_node::limits::RECOMPRESSING;
 use kraft_records::{Codec, RecordBatch};
 use proto_kafka::messages::*;
 
 use crate::client::{Client, batch, batch_of, run};
 use crate::data::{one_topic, produce, produced};
 use crate::fake::FakeBackend;
+use crate::memory::{settle, stage};
 use crate::samples::{Sample, TOPIC};
 
 fn now_ms() -> i64 {
@@ -133,5 +136,39 @@ fn a_leader_compresses_records_as_their_topic_requires() {
         assert_eq!(answered(&mut client, Codec::Gzip, &records).await, (0, vec![]));
         let batch = backend.submitted().pop().expect("the batch is appended");
         assert_eq!(RecordBatch::read(&batch).expect("a batch").codec(), Ok(Codec::Gzip));
+    });
+}
+
+#[test]
+fn a_batch_that_its_topic_stores_uncompressed_needs_memory_for_that() {
+    run(async {
+        let (backend, limits) = stage(1 << 20, 64 << 10);
+        configure(&backend, "compression.type", "uncompressed");
+        let mut client = Client::connect_with(&backend, limits);
+        for (size, error) in [(500_000, ErrorCode::RequestTimedOut.code()), (5_000, 0)] {
+            let zeros = vec![0; size];
+            let batch = batch_of(Codec::Gzip, [(None, &zeros[..], 0)].into_iter());
+            let request = produce(TOPIC, 0, 1, batch.freeze());
+            assert_eq!(produced(&mut client, &request, 8).await.error_code, error);
+        }
+    });
+}
+
+#[test]
+fn a_batch_is_compressed_again_in_a_turn_of_its_user_while_those_of_others_are_served() {
+    run(async {
+        let (backend, own) = stage(1 << 20, 1 << 20);
+        configure(&backend, "compression.type", "zstd");
+        let other = ConnectionLimits { memory: own.memory.share(), ..own.clone() };
+        let all =
+            own.memory.turns.recompressing.clone().acquire_many_owned(RECOMPRESSING as u32).await;
+        let mut client = Client::connect_with(&backend, own);
+        let id = client.send(&produce(TOPIC, 0, 1, batch(1, b"x").freeze()), 9).await;
+        settle().await;
+        let mut other = Client::connect_with(&backend, other);
+        assert_eq!(answered(&mut other, Codec::Gzip, &[(None, 0)]).await, (0, vec![]));
+        assert_eq!(backend.submitted().len(), 1);
+        drop(all);
+        client.receive::<ProduceRequest>(id, 9).await;
     });
 }

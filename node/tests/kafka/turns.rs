@@ -5,9 +5,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kraft_node::kafka::ConnectionLimits;
 use kraft_node::limits::{CONTROLLER_TURNS, INFLATING};
+use kraft_records::Codec;
 use proto_kafka::messages::*;
 
-use crate::client::{Client, batch, run};
+use crate::client::{Client, batch, batch_of, run};
 use crate::data::produce;
 use crate::fake::FakeBackend;
 use crate::memory::settle;
@@ -61,11 +62,9 @@ fn a_compressed_batch_waits_for_a_turn_of_its_user() {
         let turns = limits.memory.turns.clone();
         let all = turns.inflating.acquire_many(INFLATING as u32).await;
         let mut client = Client::connect_with(&backend, limits);
-        let mut batch = batch(1, b"x");
-        client.call(&produce(TOPIC, 0, 1, batch.clone().freeze()), 9).await;
-        // The codec in the attributes.
-        batch[22] |= 1;
-        let id = client.send(&produce(TOPIC, 0, 1, batch.freeze()), 9).await;
+        client.call(&produce(TOPIC, 0, 1, batch(1, b"x").freeze()), 9).await;
+        let compressed = batch_of(Codec::Gzip, [(None, &b"x"[..], 0)].into_iter());
+        let id = client.send(&produce(TOPIC, 0, 1, compressed.freeze()), 9).await;
         let answered = client.receive::<ProduceRequest>(id, 9);
         assert!(tokio::time::timeout(Duration::from_millis(100), answered).await.is_err());
         drop(all);

@@ -49,12 +49,17 @@ impl<'a> Blocks<'a> {
         self.rest
     }
 
-    /// Appends the next block to `out`, if it has at most `bound` bytes. At the end it appends
-    /// nothing.
+    /// Appends the next blocks to `out`, if they have at most `bound` bytes: one of the usual size, or several small
+    /// ones. At the end it appends nothing.
     pub fn read(&mut self, out: &mut Vec<u8>, bound: usize) -> Result<(), InflateError> {
-        if self.rest.is_empty() {
-            return Ok(());
+        let before = out.len();
+        while !self.rest.is_empty() && out.len() - before < BLOCK {
+            self.read_block(out, bound - (out.len() - before))?;
         }
+        Ok(())
+    }
+
+    fn read_block(&mut self, out: &mut Vec<u8>, bound: usize) -> Result<(), InflateError> {
         if self.is_bare {
             return inflate(std::mem::take(&mut self.rest), bound, out);
         }

@@ -225,3 +225,30 @@ fn timestamps_must_be_within_the_topics_limits_or_absent() {
         assert!(matches!(seen(time), Err(Refused::Records { .. })), "{time}");
     }
 }
+
+#[test]
+fn the_check_pauses_in_blocks_without_output_before_and_after_the_records() {
+    let packed = |codec: Codec, plain: &[u8]| {
+        let mut packed = Vec::new();
+        codec.deflate(plain, &mut packed).expect("memory takes every write");
+        packed
+    };
+    let record = plain(&[at(0)]);
+    // Four empty blocks of ten bits, behind the header.
+    let (gzip, empty_blocks) = (packed(Codec::Gzip, &record), [0x02, 0x08, 0x20, 0x80, 0x00]);
+    let gzip = [&gzip[..10], &empty_blocks.repeat(200_000), &gzip[10..]].concat();
+    let (zstd, empty_frames) =
+        (packed(Codec::Zstd, &record), packed(Codec::Zstd, b"").repeat(100_000));
+    let (before, after) = ([&empty_frames[..], &zstd].concat(), [zstd, empty_frames].concat());
+    for (codec, payload) in [(Codec::Gzip, gzip), (Codec::Zstd, before), (Codec::Zstd, after)] {
+        let (bytes, mut scratch) = (batch(codec.id(), 1, &payload), Vec::new());
+        let header = RecordBatch::read(&bytes).expect("the header is as it should be");
+        let mut inspection =
+            Inspection::new(header, &bytes, PLAIN, 2, &mut scratch).expect("it has a codec");
+        let mut pauses = 0;
+        while inspection.advance().expect("the batch is valid").is_none() {
+            pauses += 1;
+        }
+        assert!(pauses >= 4, "{codec}: {pauses}");
+    }
+}

@@ -350,6 +350,9 @@ fn answer(part: FetchPart, planned: Vec<Planned>, mut room: Room, metrics: Arc<M
     let FetchPart { items, gathered, answer, .. } = part;
     let waits_for_device = planned.iter().any(|plan| matches!(plan, Planned::Later(_)));
     let finish = move || {
+        if answer.is_closed() {
+            return;
+        }
         let mut fetched = Vec::with_capacity(items.len());
         let mut bytes = 0;
         for ((place, item), plan) in items.into_iter().zip(planned) {

@@ -14,6 +14,7 @@ use super::throttle::Throttled;
 use crate::config::{FlushPolicy, NodeConfig};
 use crate::kafka::FetchItem;
 use crate::kafka::effective::Effective;
+use crate::limits::INDEX_INTERVAL;
 use crate::storage::{AbortedTransaction, LogConfig, Mark, PartitionLog, ReadPlan};
 
 /// A replica with its log and the data that its shell needs. A broker may have ten thousand of
@@ -176,7 +177,8 @@ impl Settings {
             log: LogConfig {
                 segment_bytes: number("segment.bytes", standard.segment_bytes as i64) as u64,
                 segment_ms: number("segment.ms", standard.segment_ms).min(longest),
-                index_interval_bytes: number("index.interval.bytes", 4096) as u32,
+                index_interval_bytes: number("index.interval.bytes", 4096).min(INDEX_INTERVAL)
+                    as u32,
                 retention_ms: forever(number("retention.ms", standard.retention_ms)),
                 retention_bytes: forever(number("retention.bytes", standard.retention_bytes)),
                 timestamp_after_max_ms: number(
@@ -242,6 +244,12 @@ mod tests {
         TopicRules::read(ask);
         let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none()).map(|key| key.name);
         assert_eq!(asked.into_inner(), used.collect());
+    }
+
+    #[test]
+    fn no_configuration_leaves_a_segment_without_an_index() {
+        let settings = Settings::read(FlushPolicy::PageCache, |_| i32::MAX.to_string());
+        assert_eq!(i64::from(settings.log.index_interval_bytes), INDEX_INTERVAL);
     }
 
     #[test]

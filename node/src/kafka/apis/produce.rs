@@ -188,12 +188,14 @@ async fn check(
     let (topic, rules) = topic?;
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
-    // The threads decompress one batch at a time. A user with many connections must not fill their queues.
-    let _turn = match rules.needs_codec(&batch) {
-        true => call.context.memory.turns.inflating.acquire().await.ok(),
-        false => None,
-    };
-    let batch = admit(batch, &rules, call.version, room).await?;
+    let (memory, size) = (&call.context.memory, batch.len());
+    let batch = admit(batch, &rules, call.version, room, &memory.turns).await?;
+    // The request's memory covers only the batch as it was sent.
+    if batch.len() > size && !call.try_more_room(&memory.answers, batch.len() - size) {
+        let message =
+            "the broker has no memory for the batch with the topic's compression.type now";
+        return Err(Refusal::new(ErrorCode::RequestTimedOut, message).into());
+    }
     Ok(partition.with(ProduceItem { partition: *partition, batch, origin: Origin::Client }))
 }
 

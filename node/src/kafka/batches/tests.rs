@@ -16,13 +16,15 @@ fn a_batch_that_is_compressed_for_a_client_that_left_still_counts() {
         builder.append(0, None, Some(b"value"));
         let sealed = builder.seal(Codec::None, Identity::NONE).expect("memory takes every write");
         let batch = RecordBatch::read(&sealed.bytes).expect("a batch");
-        let work = recompress(batch, sealed.bytes, Codec::Gzip.into(), i64::MAX);
+        let turns = Turns::default();
+        let turn = turns.for_recompressing(usize::MAX).await;
+        let work = recompress(batch, sealed.bytes, Codec::Gzip.into(), i64::MAX, turn);
         assert!(work.now_or_never().is_none(), "the client leaves before the work begins");
 
-        let scratch = SCRATCH.with(Arc::clone);
-        assert!(scratch.try_lock().is_err(), "nothing else may be decompressed meanwhile");
+        assert!(turns.are_in_use(), "a new login gets no new turns");
+        assert!(turns.for_recompressing(0).now_or_never().is_none(), "a large batch takes all");
         free.send(()).expect("the thread waits for it");
         busy.await.expect("no panic").expect("the sender was there");
-        drop(scratch.lock().await);
+        drop(turns.for_recompressing(0).await);
     });
 }
