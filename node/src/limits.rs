@@ -207,15 +207,11 @@ pub const COMMANDS_PER_TURN: usize = 256;
 /// After this time for its commands, its waiting requests or retention, a shard leaves the rest for its next turn.
 pub const TIME_SLICE: Duration = Duration::from_millis(100);
 
-/// Compressed batches of one user or address that are checked or wait for that: enough to keep 16 threads busy. The batch
-/// of another user waits for no more of them.
-pub const INFLATING: usize = 16;
-
 /// Batches of one user or address that are compressed again, as `compression.type` requires. Each takes a thread.
 pub const RECOMPRESSING: usize = 4;
 
-/// In these two limits a batch counts once more for each time that it has this size.
-pub const CODEC_TURN_BYTES: usize = 2 * 1024 * 1024;
+/// A batch takes one more of the [`RECOMPRESSING`] turns for each multiple of this size that it has decompressed.
+pub const RECOMPRESSING_BYTES: usize = 2 * 1024 * 1024;
 
 /// The largest effective `index.interval.bytes`. Each read walks the batches from an index entry to its offset.
 pub const INDEX_INTERVAL: i64 = 64 * 1024;

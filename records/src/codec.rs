@@ -64,6 +64,7 @@ impl From<io::Error> for InflateError {
 /// Decompresses a batch piece by piece.
 pub struct Inflater<'a> {
     stream: Stream<'a>,
+    bound: usize,
     /// How many more bytes are allowed.
     left: usize,
 }
@@ -175,7 +176,7 @@ impl<'a> Inflater<'a> {
                 Stream::Zstd(zstd::stream::read::Decoder::with_buffer(Rationed::new(packed))?)
             }
         };
-        Ok(Inflater { stream, left: bound })
+        Ok(Inflater { stream, bound, left: bound })
     }
 
     /// Appends the next piece to `out`. It may be empty. False at the end.
@@ -202,6 +203,11 @@ impl<'a> Inflater<'a> {
         let more = out.len() - before;
         self.left = self.left.checked_sub(more).ok_or(InflateError::TooLarge)?;
         Ok(more > 0 || has_paused)
+    }
+
+    /// The size of all pieces so far.
+    pub fn inflated(&self) -> usize {
+        self.bound - self.left
     }
 
     /// Compressed bytes after the end of the stream. Clients disagree about their meaning.

@@ -77,7 +77,6 @@ pub struct Inspection<'a> {
     reader: RecordReader<'a>,
     bound: usize,
     largest_timestamp: i64,
-    record_bytes: usize,
     faults: Vec<Fault>,
     /// The largest number of faults to list.
     room: usize,
@@ -110,7 +109,6 @@ impl<'a> Inspection<'a> {
             reader,
             bound,
             largest_timestamp: -1,
-            record_bytes: 0,
             faults: Vec::new(),
             room,
             count: 0,
@@ -136,9 +134,9 @@ impl<'a> Inspection<'a> {
         Ok(None)
     }
 
-    /// The decompressed size of the records that were checked.
-    pub fn record_bytes(&self) -> usize {
-        self.record_bytes
+    /// The bytes that were decompressed so far, or all if the batch is not compressed.
+    pub fn inflated(&self) -> usize {
+        self.reader.inflated()
     }
 
     #[inline]
@@ -155,7 +153,6 @@ impl<'a> Inspection<'a> {
     #[inline]
     fn look_at(&mut self, body: Range<usize>) -> Result<(), Refused> {
         let index = self.reader.count() - 1;
-        self.record_bytes += body.len();
         let record = self.reader.record(body)?;
         if !record.headers_fit() {
             return Err(Refused::Unreadable("a record's headers do not match its length"));

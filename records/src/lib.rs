@@ -27,7 +27,7 @@ pub use batch::{BatchError, HEADER, LENGTH_END, RecordBatch, Records, STAMP};
 pub use build::{BatchBuilder, Identity, MARKER_BATCH, NewRecord, SealedBatch, marker_batch};
 pub use codec::{Codec, Compression, InflateError, UnknownCodec};
 pub use inspect::{Fault, Inspection, Reason, RecordRules, Refused};
-pub use read::{MAX_INFLATED, RecordError, RecordReader, records, values};
+pub use read::{MAX_INFLATED, RecordError, RecordReader, USUAL_INFLATED, records, values};
 pub use record::Record;
 pub use retain::Retained;
 pub use view::{BatchIter, BatchView};

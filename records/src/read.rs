@@ -11,6 +11,9 @@ use super::varint;
 /// consumers accept no more.
 pub const MAX_INFLATED: usize = 100_000_000;
 
+/// Few batches decompress to more. Those that do take turns, because each may need [`MAX_INFLATED`] bytes.
+pub const USUAL_INFLATED: usize = 8 * 1024 * 1024;
+
 /// Why the records of a batch cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
@@ -119,12 +122,21 @@ impl<'a> RecordReader<'a> {
         self.count
     }
 
+    /// The bytes that were decompressed so far, or all if the batch is not compressed.
+    pub(super) fn inflated(&self) -> usize {
+        match &self.source {
+            Source::Plain(bytes) => bytes.len(),
+            Source::Packed { inflater, .. } => inflater.inflated(),
+        }
+    }
+
     /// Decompresses a piece behind the last record. False at the end of the stream, or if data has been found there.
     pub(super) fn read_beyond(&mut self) -> Result<bool, RecordError> {
         Ok(self.at == self.bytes().len() && self.more()?)
     }
 
-    /// Whether there is no more data after the last record, compressed or not. [`Self::read_beyond`] comes first.
+    /// Whether there is no more data after the last record, compressed or not. Call [`Self::read_beyond`] before,
+    /// until it returns false.
     pub(super) fn is_at_end(&self) -> bool {
         self.at == self.bytes().len()
             && match &self.source {

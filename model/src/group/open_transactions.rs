@@ -68,11 +68,19 @@ impl OpenTransactions {
     /// O6: the order in the log decides. A record at this position replaces all earlier offsets of the
     /// partition, also those that are still pending.
     pub fn overtake(&mut self, key: &Key, at: Offset) {
-        for producer in self.by_group.get(&key.0).into_iter().flatten() {
-            let Some(pending) = self.pending.get_mut(producer) else { continue };
-            if pending.get(key).is_some_and(|pending| pending.at < at) {
-                pending.remove(key);
+        let group = &key.0;
+        let Some(producers) = self.by_group.get_mut(group) else { return };
+        producers.retain(|producer| {
+            let Some(pending) = self.pending.get_mut(producer) else { return false };
+            if pending.get(key).is_none_or(|pending| pending.at >= at) {
+                return true;
             }
+            pending.remove(key);
+            let mut others = pending.range((group.clone(), String::new(), i32::MIN)..);
+            others.next().is_some_and(|(other, _)| other.0 == *group)
+        });
+        if producers.is_empty() {
+            self.by_group.remove(group);
         }
     }
 

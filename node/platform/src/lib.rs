@@ -25,7 +25,7 @@ pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// Another computer than this one.
 pub trait Host {
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Connection>>;
-    /// Port 0 means that the platform chooses one.
+    /// Port 0 means that the host chooses one.
     fn bind(&self, at: SocketAddr) -> io::Result<Arc<dyn Incoming>>;
     /// The time after which the next slow work runs.
     fn job_delay(&self) -> Duration;
@@ -35,12 +35,12 @@ thread_local! {
     static REPLACED: RefCell<Option<Rc<dyn Host>>> = const { RefCell::new(None) };
 }
 
-/// For tests: this thread uses another platform from now on, or its computer again.
+/// For tests: this thread uses another host from now on, or its computer again.
 pub fn replace(other: Option<Rc<dyn Host>>) {
     REPLACED.set(other);
 }
 
-/// Whether this thread uses another platform. It then has no other threads.
+/// Whether this thread uses another host. It then has no other threads.
 pub fn is_replaced() -> bool {
     REPLACED.with_borrow(Option::is_some)
 }

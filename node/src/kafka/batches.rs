@@ -3,7 +3,7 @@
 //! This runs on the connection's thread, which also serves a shard. The check of a large batch
 //! therefore yields regularly.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use kraft_model::shared_map::SharedMap;
 use kraft_model::{ErrorCode, Offset, TopicId};
 use kraft_records::{
     BatchError, Codec, Compression, Fault, Inspection, Reason, RecordBatch, RecordError,
-    RecordRules, Refused,
+    RecordRules, Refused, USUAL_INFLATED,
 };
 use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
@@ -33,9 +33,10 @@ const KNOWN_TOPICS: usize = 256;
 const KEPT_SCRATCH: usize = 1024 * 1024;
 
 thread_local! {
-    /// The decompression buffer. Each thread decompresses one batch at a time, which limits the
-    /// memory. A slow batch delays only other compressed batches.
-    static SCRATCH: Arc<Mutex<Vec<u8>>> = Arc::default();
+    /// A decompression buffer that is not in use.
+    static SCRATCH: Cell<Vec<u8>> = Cell::default();
+    /// The turn for a batch that decompresses to more than [`USUAL_INFLATED`]. This limits the memory of all users together.
+    static LARGE_BATCH: Arc<Mutex<()>> = Arc::default();
 }
 
 /// What a topic's configuration requires of clients' batches.
@@ -166,15 +167,18 @@ async fn recompress(
     limit: i64,
     turn: Option<OwnedSemaphorePermit>,
 ) -> Result<Bytes, Refusal> {
-    // The turn belongs to the work, which goes on if the client disconnects.
-    let work = move || (batch.recompress(&bytes, &mut Vec::new(), compression), turn).0;
+    let work = move || {
+        // The turn ends with the work, which goes on if the client disconnects.
+        let _turn = turn;
+        batch.recompress(&bytes, &mut Vec::new(), compression)
+    };
     let done: Result<Vec<u8>, RecordError> = kraft_platform::spawn_blocking(work)
         .await
         .map_err(|error| Refusal::new(ErrorCode::UnknownServerError, error.to_string()))?;
     let whole = done
         .map_err(|error| Refusal::new(ErrorCode::UnsupportedCompressionType, error.to_string()))?;
     check_size(whole.len(), limit)?;
-    // Budgets count only the length.
+    // Frees the spare capacity, which no budget counts.
     Ok(whole.into_boxed_slice().into())
 }
 
@@ -248,29 +252,30 @@ async fn inspect(
     turns: &Turns,
 ) -> Result<Inspected, Refused> {
     if batch.compression() == 0 {
-        return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?).await;
+        return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?, usize::MAX)
+            .await;
     }
-    // A user with many connections must not fill the queues of the threads.
-    let _turn = turns.for_inflating(bytes.len()).await;
-    let mut scratch = SCRATCH.with(Arc::clone).lock_owned().await;
-    let result = match Inspection::new(batch, bytes, rules, room, &mut scratch) {
-        Ok(inspection) => finish(inspection).await,
-        Err(refused) => Err(refused),
-    };
-    if scratch.capacity() > KEPT_SCRATCH {
-        *scratch = Vec::new();
+    let _turn = turns.for_inflating().await;
+    let mut scratch = SCRATCH.take();
+    let inspection = Inspection::new(batch, bytes, rules, room, &mut scratch)?;
+    let result = finish(inspection, USUAL_INFLATED).await;
+    if scratch.capacity() <= KEPT_SCRATCH {
+        SCRATCH.set(scratch);
     }
     result
 }
 
-async fn finish(mut inspection: Inspection<'_>) -> Result<Inspected, Refused> {
+/// Beyond `usual` bytes of records the check waits for the thread's turn for large batches.
+async fn finish(mut inspection: Inspection<'_>, usual: usize) -> Result<Inspected, Refused> {
+    let mut turn = None;
     loop {
-        match inspection.advance()? {
-            Some(largest) => {
-                return Ok(Inspected { largest, record_bytes: inspection.record_bytes() });
-            }
-            None => tokio::task::yield_now().await,
+        if let Some(largest) = inspection.advance()? {
+            return Ok(Inspected { largest, record_bytes: inspection.inflated() });
         }
+        if turn.is_none() && inspection.inflated() > usual {
+            turn = Some(LARGE_BATCH.with(Arc::clone).lock_owned().await);
+        }
+        tokio::task::yield_now().await;
     }
 }
 

@@ -3,13 +3,14 @@
 //! The queue for such work has one or a few places for each user. So a user with thousands of requests delays its own.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::ThreadId;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
 use crate::fair_queue::Requester;
 use crate::limits::{
-    ABANDONED_REQUEST_PAUSE, CODEC_TURN_BYTES, CONTROLLER_TURNS, INFLATING, RECOMPRESSING,
+    ABANDONED_REQUEST_PAUSE, CONTROLLER_TURNS, RECOMPRESSING, RECOMPRESSING_BYTES,
 };
 
 #[derive(Debug)]
@@ -17,7 +18,7 @@ pub struct Turns {
     /// For patterns and searches by time, whose cost the client chooses.
     pub slow_work: Arc<tokio::sync::Mutex<()>>,
     /// For compressed batches.
-    pub inflating: Semaphore,
+    inflating: Mutex<Vec<(ThreadId, Arc<tokio::sync::Mutex<()>>)>>,
     /// For batches that their topic stores with another compression.
     pub recompressing: Arc<Semaphore>,
     /// For the coordinators of groups and transactions.
@@ -31,7 +32,7 @@ impl Default for Turns {
     fn default() -> Turns {
         Turns {
             slow_work: Arc::default(),
-            inflating: Semaphore::new(INFLATING),
+            inflating: Mutex::default(),
             recompressing: Arc::new(Semaphore::new(RECOMPRESSING)),
             requester: Requester::default(),
             controller: Semaphore::new(CONTROLLER_TURNS),
@@ -40,19 +41,25 @@ impl Default for Turns {
     }
 }
 
-/// How many of `all` turns a batch of this size takes.
-fn weight(bytes: usize, all: usize) -> u32 {
-    (1 + bytes / CODEC_TURN_BYTES).min(all) as u32
-}
-
 impl Turns {
-    pub async fn for_inflating(&self, bytes: usize) -> Option<SemaphorePermit<'_>> {
-        self.inflating.acquire_many(weight(bytes, INFLATING)).await.ok()
+    /// Each thread decompresses one batch of the user at a time, alternating with those of other users.
+    pub async fn for_inflating(&self) -> OwnedMutexGuard<()> {
+        let thread = std::thread::current().id();
+        let turn = {
+            let mut turns = self.inflating.lock().unwrap_or_else(PoisonError::into_inner);
+            let at = turns.iter().position(|(id, _)| *id == thread).unwrap_or_else(|| {
+                turns.push((thread, Arc::default()));
+                turns.len() - 1
+            });
+            Arc::clone(&turns[at].1)
+        };
+        turn.lock_owned().await
     }
 
+    /// For a batch with this size when it is decompressed.
     pub async fn for_recompressing(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
-        let turns = Arc::clone(&self.recompressing);
-        turns.acquire_many_owned(weight(bytes, RECOMPRESSING)).await.ok()
+        let count = (1 + bytes / RECOMPRESSING_BYTES).min(RECOMPRESSING);
+        Arc::clone(&self.recompressing).acquire_many_owned(count as u32).await.ok()
     }
 
     pub async fn for_controller(&self) -> ControllerTurn<'_> {

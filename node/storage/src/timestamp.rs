@@ -12,9 +12,11 @@ use super::log::SegmentedLog;
 use super::read::{HeaderWalk, locate};
 use super::segment::{LogFiles, Segment};
 use crate::fs::File;
-use kraft_records::{MAX_INFLATED, RecordBatch, RecordError, RecordReader};
+use kraft_records::{
+    InflateError, MAX_INFLATED, RecordBatch, RecordError, RecordReader, USUAL_INFLATED,
+};
 
-/// Searches decompress one batch at a time, because each may take [`MAX_INFLATED`] bytes.
+/// Searches decompress one batch above [`USUAL_INFLATED`] at a time, because each may take [`MAX_INFLATED`] bytes.
 static INFLATING: Mutex<()> = Mutex::new(());
 
 /// A record that was found by its timestamp.
@@ -220,9 +222,25 @@ impl TimestampPlan {
         bytes: &[u8],
         mut is_wanted: impl FnMut(i64) -> bool,
     ) -> Result<Option<(Offset, i64)>, RecordError> {
-        let _turn = INFLATING.lock().unwrap_or_else(PoisonError::into_inner);
+        match self.first_within(USUAL_INFLATED, batch, bytes, &mut is_wanted) {
+            Err(RecordError::Inflate { reason: InflateError::TooLarge, .. }) => {
+                let _turn = INFLATING.lock().unwrap_or_else(PoisonError::into_inner);
+                self.first_within(MAX_INFLATED, batch, bytes, is_wanted)
+            }
+            found => found,
+        }
+    }
+
+    /// The same, in a batch that decompresses to at most `bound` bytes.
+    fn first_within(
+        &self,
+        bound: usize,
+        batch: &RecordBatch,
+        bytes: &[u8],
+        mut is_wanted: impl FnMut(i64) -> bool,
+    ) -> Result<Option<(Offset, i64)>, RecordError> {
         let mut scratch = Vec::new();
-        let mut reader = RecordReader::new(*batch, bytes, MAX_INFLATED, &mut scratch)?;
+        let mut reader = RecordReader::new(*batch, bytes, bound, &mut scratch)?;
         while let Some(record) = reader.next()? {
             if record.offset >= self.start && is_wanted(record.timestamp_ms) {
                 return Ok(Some((record.offset, record.timestamp_ms)));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use kraft_node::kafka::ConnectionLimits;
-use kraft_node::limits::{CONTROLLER_TURNS, INFLATING};
+use kraft_node::limits::CONTROLLER_TURNS;
 use kraft_records::Codec;
 use proto_kafka::messages::*;
 
@@ -60,14 +60,17 @@ fn a_compressed_batch_waits_for_a_turn_of_its_user() {
         backend.add_topic(TOPIC, 1);
         let limits = ConnectionLimits::default();
         let turns = limits.memory.turns.clone();
-        let all = turns.inflating.acquire_many(INFLATING as u32).await;
+        let turn = turns.for_inflating().await;
+        let other = ConnectionLimits { memory: limits.memory.share(), ..limits.clone() };
         let mut client = Client::connect_with(&backend, limits);
         client.call(&produce(TOPIC, 0, 1, batch(1, b"x").freeze()), 9).await;
         let compressed = batch_of(Codec::Gzip, [(None, &b"x"[..], 0)].into_iter());
-        let id = client.send(&produce(TOPIC, 0, 1, compressed.freeze()), 9).await;
+        let request = produce(TOPIC, 0, 1, compressed.freeze());
+        let id = client.send(&request, 9).await;
+        Client::connect_with(&backend, other).call(&request, 9).await;
         let answered = client.receive::<ProduceRequest>(id, 9);
         assert!(tokio::time::timeout(Duration::from_millis(100), answered).await.is_err());
-        drop(all);
+        drop(turn);
         client.receive::<ProduceRequest>(id, 9).await;
     });
 }

@@ -33,9 +33,11 @@ fn after_frame(packed: &[u8]) -> Option<&[u8]> {
     rest = rest.get(size_if(CONTENT_SIZE, 8) + header_checksum..)?;
     loop {
         let (size, after) = rest.split_first_chunk()?;
-        match u32::from_le_bytes(*size) & SIZE {
+        match u32::from_le_bytes(*size) {
             0 => return after.get(size_if(CONTENT_CHECKSUM, 4)..),
-            size => rest = after.get(size as usize + size_if(BLOCK_CHECKSUMS, 4)..)?,
+            // An empty block, which only Java's consumers take for the end mark.
+            size if size & SIZE == 0 => return None,
+            size => rest = after.get((size & SIZE) as usize + size_if(BLOCK_CHECKSUMS, 4)..)?,
         }
     }
 }
@@ -54,6 +56,15 @@ mod tests {
         let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
         encoder.write_all(&[7; 200_000]).expect("memory takes every write");
         encoder.finish().expect("memory takes every write")
+    }
+
+    #[test]
+    fn a_frame_with_an_empty_uncompressed_block_is_not_plain() {
+        let mut frame = frame(BlockMode::Independent, false);
+        *frame.last_mut().expect("it has an end mark") = 0x80;
+        assert!(!is_plain_frame(&frame));
+        frame.extend([0; 4]);
+        assert!(!is_plain_frame(&frame), "consumers disagree about the end");
     }
 
     #[test]

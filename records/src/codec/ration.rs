@@ -4,7 +4,7 @@
 use std::io::{self, BufRead, Read};
 
 /// A few milliseconds of work in the worst case.
-pub const RATION: usize = 32 * 1024;
+pub const RATION: usize = 16 * 1024;
 
 /// Fails with `WouldBlock` when the ration is used up. The decoders of gzip and zstd can continue after that.
 pub struct Rationed<'a> {

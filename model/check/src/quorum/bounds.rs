@@ -26,7 +26,7 @@ pub struct Bounds {
     pub duplicates: u8,
     /// Times that a follower considers its leader dead, rightly or wrongly.
     pub peers_gone: u8,
-    /// Times that a voter reads, rightly or wrongly, that it is none in the quorum of a present or earlier leader.
+    /// Times that a node receives a description of the quorum that does not list it as a voter. It may be old or wrong.
     pub descriptions: u8,
     /// Leaders that are asked to resign.
     pub resigns: u8,

@@ -77,7 +77,7 @@ impl GroupService {
                 Beat::gone(heartbeat)
             }
             PAUSE => {
-                self.pause(draft, &heartbeat, step);
+                self.pause(&mut active.sessions, draft, &heartbeat, step);
                 Beat::gone(heartbeat)
             }
             _ => self.beat(&mut active.sessions, draft, &heartbeat, step),
@@ -175,6 +175,7 @@ impl GroupService {
     /// N5: a static member stops. Its partitions remain assigned to it until its session ends.
     fn pause<R: Rules>(
         &self,
+        sessions: &mut Sessions,
         mut draft: Draft,
         heartbeat: &ConsumerHeartbeat,
         step: &mut Step<'_, R>,
@@ -185,6 +186,9 @@ impl GroupService {
             (member.current.assigned.clone(), self.session_timer(group, id, member));
         let current = Current { epoch: PAUSE, previous: PAUSE, assigned, ..Current::default() };
         draft.set_current(id, current);
+        if let Some(session) = sessions.get_mut(group, id) {
+            session.held.pause();
+        }
         step.cancel_timer(revocation(group, id).after(0));
         step.set_timer(timer);
         step.append(draft.into_records());

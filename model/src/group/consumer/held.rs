@@ -34,6 +34,12 @@ impl Held {
         Held { accepted, reported, ..Held::default() }
     }
 
+    /// A static member that has stopped reads nothing. Others get the partitions that it had to give up, so keeping them
+    /// here would let each member of a group take the memory for all partitions.
+    pub fn pause(&mut self) {
+        *self = Held { accepted: self.accepted, is_asked: self.is_asked, ..Held::default() };
+    }
+
     pub fn accepted(&self) -> u64 {
         self.accepted
     }

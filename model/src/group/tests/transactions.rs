@@ -97,3 +97,14 @@ fn an_answer_of_the_transactions_coordinator_counts_only_until_the_next_marker()
     let late = ask(&mut broker, Some((since, TransactionVersion::One)));
     assert_eq!(late, Response::JoinTransaction { since: Offset(1) });
 }
+
+#[test]
+fn a_group_can_be_deleted_after_a_later_commit_has_replaced_the_offset_of_a_transaction() {
+    let mut broker = Broker::new();
+    broker.commit_in(PRODUCER, 5).expect("it is the owner");
+    broker.ask(Request::CommitOffsets(commit(nobody(), 6)));
+    broker.end(PRODUCER, true).expect("it is open");
+    assert_eq!(broker.fetch_offset(), Some(6));
+    broker.ask(Request::DeleteGroup { group: GROUP.to_owned() });
+    assert_eq!(broker.phase(), None);
+}

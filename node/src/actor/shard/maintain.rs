@@ -81,7 +81,7 @@ impl Shard {
         }));
     }
 
-    /// Begins or continues a round over all partitions. It takes at most half of the thread's time.
+    /// Begins or continues a round over all partitions. After each time slice it pauses for as long.
     fn apply_retention(&mut self) {
         let (mut slice, mut unchecked) =
             (self.time_slice(), std::mem::take(&mut self.maintenance.unchecked));

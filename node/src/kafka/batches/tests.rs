@@ -28,3 +28,24 @@ fn a_batch_that_is_compressed_for_a_client_that_left_still_counts() {
         drop(turns.for_recompressing(0).await);
     });
 }
+
+#[tokio::test]
+async fn a_large_batch_of_one_user_delays_only_the_large_batches_of_others() {
+    let check = async |size: usize| {
+        let mut builder = BatchBuilder::new(0);
+        // It may decompress to a hundred times its size.
+        let noise: Vec<u8> = std::iter::repeat_with(|| fastrand::u8(..)).take(size / 50).collect();
+        builder.append(0, Some(&noise), Some(&vec![0; size]));
+        let bytes =
+            builder.seal(Codec::Zstd, Identity::NONE).expect("memory takes every write").bytes;
+        let batch = RecordBatch::read(&bytes).expect("a batch");
+        let rules = RecordRules { needs_keys: false, times: (0, 0), max_bytes: 1 << 20 };
+        inspect(batch, &bytes, rules, 0, &Turns::default()).await.expect("it is valid");
+    };
+    let other_user = LARGE_BATCH.with(Arc::clone).lock_owned().await;
+    check(USUAL_INFLATED / 2).await;
+    let mut large = Box::pin(check(2 * USUAL_INFLATED));
+    assert!((0..1_000).all(|_| large.as_mut().now_or_never().is_none()));
+    drop(other_user);
+    large.await;
+}

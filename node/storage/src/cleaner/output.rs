@@ -83,6 +83,10 @@ impl Output {
 
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         let batch = RecordBatch::read(bytes).map_err(not_a_batch)?;
+        // Records can be larger when they are compressed again, and the index has no larger positions.
+        if self.segment.size > i32::MAX as u64 {
+            return Err(io::Error::other("the compacted segment would have more than 2 GiB"));
+        }
         self.segment.note(self.segment.size, &batch, self.interval_bytes);
         self.buffer.extend_from_slice(bytes);
         if self.buffer.len() >= CLEANER_READ { self.write_buffer() } else { Ok(()) }

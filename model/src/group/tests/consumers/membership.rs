@@ -150,6 +150,19 @@ fn the_next_process_of_a_static_member_takes_the_place_of_one_that_has_stopped()
 }
 
 #[test]
+fn a_static_member_that_has_stopped_keeps_no_memory_for_the_partitions_of_others() {
+    let mut broker = Broker::with_orders();
+    let mut alice = Client::new("alice");
+    alice.receive(&broker.beat(named(&alice, "a-1")).expect("a new member"));
+    let nothing = ConsumerHeartbeat { topics: Some(Vec::new()), ..named(&alice, "a-1") };
+    broker.beat(nothing.clone()).expect("it has to give up its partitions");
+    broker.beat(ConsumerHeartbeat { epoch: -2, ..nothing }).expect("it stops");
+    let active = broker.coordinator.active().expect("it is active");
+    let session = active.sessions.get(GROUP, "a-1").expect("it is still a member");
+    assert_eq!(*session.held.reported(), orders(&[]));
+}
+
+#[test]
 fn a_group_without_members_can_always_change_its_protocol() {
     let migration = MigrationPolicy::Disabled;
     let mut broker = Broker::with(GroupConfig { migration, ..GroupConfig::default() });
