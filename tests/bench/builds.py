@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Two builds of kraft under the same load without encryption: is the second one slower?
 
-    tests/bench/builds.py BEFORE AFTER [--clusters 6] [--pairs 5] [--least 0.98]
+    tests/bench/builds.py BEFORE AFTER [--clusters 12] [--pairs 25] [--least 0.98]
 
 Each build runs three nodes that are controller and broker at once. Both clusters are up at the same time and take turns
 in short runs, so that a change of the machine's speed affects both. The client is always AFTER's: three partitions,
@@ -21,7 +21,10 @@ import subprocess
 import sys
 import tempfile
 
-RECORDS = 200_000
+# The speed of a virtual machine changes within seconds, so many short runs say more than a few long ones.
+RECORDS = 30_000
+# Latency takes a second, and is measured in every fifth pair.
+LATENCY_EVERY = 5
 
 
 def run(program, *arguments):
@@ -45,15 +48,17 @@ def processor_time(status):
     return sum(int(path.read_text().split()[0]) for path in threads)
 
 
-def measure(client, status, topic):
+def measure(client, status, number):
     """Figures that are better if they are higher."""
     def bench(kind, *arguments):
-        return json.loads(run(client, "bench", kind, topic, "--bootstrap-server", ",".join(status["bootstrap"]), *arguments))
+        return json.loads(run(client, "bench", kind, f"load-{number}", "--bootstrap-server", ",".join(status["bootstrap"]), *arguments))
 
     load, before = ["--size", 1000, "--partitions", 3, "--replication-factor", 3], processor_time(status)
     figures = {"produce": bench("produce", *load, "--records", RECORDS)["records_per_second"]}
     figures["consume"] = bench("consume")["records_per_second"]
     figures["processor_time"] = 1 / (processor_time(status) - before)
+    if number % LATENCY_EVERY:
+        return figures
     latency = bench("latency", *load, "--rate", 2000, "--seconds", 1, "--warmup", 0, "--linger-ms", 0)["latency_ms"]
     return figures | {"latency_p50": 1 / latency["p50"]}
 
@@ -68,8 +73,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("before")
     parser.add_argument("after")
-    parser.add_argument("--clusters", type=int, default=6)
-    parser.add_argument("--pairs", type=int, default=5, help="in each two clusters")
+    parser.add_argument("--clusters", type=int, default=12)
+    parser.add_argument("--pairs", type=int, default=25, help="in each two clusters")
     parser.add_argument("--least", type=float, default=0.98)
     options = parser.parse_args()
     pairs = []
@@ -77,10 +82,10 @@ def main():
         with cluster(options.before) as before, cluster(options.after) as after:
             for number in range(options.pairs):
                 order = [0, 1] if len(pairs) % 2 else [1, 0]
-                halves = {half: measure(options.after, [before, after][half], f"load-{number}") for half in order}
+                halves = {half: measure(options.after, [before, after][half], number) for half in order}
                 pairs.append({figure: round(halves[1][figure] / halves[0][figure], 3) for figure in halves[0]})
                 print(json.dumps(pairs[-1]), file=sys.stderr, flush=True)
-    result = {figure: summary(pair[figure] for pair in pairs) for figure in pairs[0]}
+    result = {figure: summary(pair[figure] for pair in pairs if figure in pair) for figure in pairs[0]}
     print(json.dumps(result))
     slower = [figure for figure, ratio in result.items() if ratio["interval"][1] < options.least]
     if slower:
