@@ -1,4 +1,4 @@
-//! Makes certificates, for local clusters and for nodes that join. Keys have rcgen's default algorithm, ECDSA P-384.
+//! Makes certificates, for local clusters and for nodes that join.
 
 use std::time::{Duration, SystemTime};
 
@@ -43,7 +43,7 @@ impl Authority {
     /// # Errors
     /// If this computer has no random numbers.
     pub fn new(name: &str) -> Result<Authority> {
-        let (params, key) = (params_of_authority(name), KeyPair::generate()?);
+        let (params, key) = (params_of_authority(name), Key::generate()?.into_pair());
         let own = params.self_signed(&key)?;
         Ok(Authority { issuer: Issuer::new(params, key), certificate: own.pem(), own: own.into() })
     }
@@ -81,7 +81,7 @@ impl Authority {
     /// # Errors
     /// If a name is invalid.
     pub fn issue(&self, subject: &str, names: &[String]) -> Result<Issued> {
-        let key = KeyPair::generate()?;
+        let key = Key::generate()?.into_pair();
         let certificate = params_of_holder(subject, names)?.signed_by(&key, &self.issuer)?.pem();
         Ok(Issued { certificate, key: Secret::new(key.serialize_pem()) })
     }

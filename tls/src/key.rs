@@ -7,10 +7,12 @@ use crate::Secret;
 pub struct Key(KeyPair);
 
 impl Key {
+    /// An ECDSA P-256 key. With rcgen's default, P-384, handshakes would take half of the processor time of a cluster's start.
+    ///
     /// # Errors
     /// If this computer has no random numbers.
     pub fn generate() -> Result<Key, Error> {
-        KeyPair::generate().map(Key)
+        KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map(Key)
     }
 
     /// # Errors

@@ -35,7 +35,7 @@ const KEPT_SCRATCH: usize = 1024 * 1024;
 thread_local! {
     /// A decompression buffer that is not in use.
     static SCRATCH: Cell<Vec<u8>> = Cell::default();
-    /// The turn for a batch that decompresses to more than [`USUAL_INFLATED`]. This limits the memory of all users together.
+    /// The turn for a batch that decompresses to more than [`USUAL_INFLATED`]. So a thread has only one of the largest size.
     static LARGE_BATCH: Arc<Mutex<()>> = Arc::default();
 }
 
