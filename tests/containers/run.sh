@@ -33,7 +33,7 @@ finish() {
   kill $(jobs -p) 2> /dev/null || true
   wait
   # podman mounts its directory on itself, which would prevent `cargo clean`.
-  umount "$work/images/overlay" 2> /dev/null || true
+  umount --lazy "$work/images/overlay" 2> /dev/null || true
   rm storage.conf
 }
 
