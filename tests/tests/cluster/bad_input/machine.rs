@@ -67,7 +67,10 @@ fn a_directory_that_cannot_be_written_is_refused_by_name() {
         // Root may write everywhere, so the node runs as another user, with a binary that this user
         // can read.
         let copy = cluster.dir.path().join("kraft");
-        fs::copy(binary::binary(), &copy).expect("room for a copy");
+        // The child of another test could inherit a descriptor of this process, and a file that is open for writing
+        // cannot be executed.
+        let copied = Command::new("cp").arg(binary::binary()).arg(&copy).status();
+        assert!(copied.expect("cp runs").success(), "room for a copy");
         fs::set_permissions(cluster.dir.path(), Permissions::from_mode(0o755)).expect("ours");
         command = Command::new(copy);
         command.uid(NOBODY);
