@@ -105,7 +105,8 @@ fn a_request_with_a_timeout_of_zero_is_sent_also_after_a_long_wait_for_its_turn(
         let id = client.send(&CreateTopicsRequest::sample(7).with_timeout_ms(0), 7).await;
         settle().await;
         tokio::time::pause();
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        tokio::time::advance(Duration::from_secs(5)).await;
+        settle().await;
         all.drain(..).for_each(|mut turn| turn.is_answered = true);
         client.receive::<CreateTopicsRequest>(id, 7).await;
         assert_eq!(backend.reached(), ["controller"]);

@@ -47,8 +47,8 @@ fn retention_deletes_whole_segments_below_the_high_watermark() {
 fn segments_without_a_valid_timestamp_expire_by_their_files_modification_time() {
     let hour = 3_600_000;
     let now = std::time::UNIX_EPOCH.elapsed().expect("a clock of our times").as_millis() as i64;
-    // No timestamp, and timestamps that only earlier versions accepted. They must not keep a
-    // segment for ever.
+    // Retention deletes segments without a timestamp, and those with a timestamp far in the future, which
+    // earlier versions accepted.
     for timestamp in [-1, now + 9_000 * hour, i64::MAX] {
         let mut config = small();
         config.retention_ms = 24 * hour;
