@@ -24,3 +24,17 @@ impl TimeSlice {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slice_allows_work_until_its_time_is_over() {
+        let length = Duration::from_secs(60);
+        let mut slice = TimeSlice::of(length);
+        assert!((0..3).all(|_| slice.allows_more()));
+        slice.began = slice.began.map(|began| began - length);
+        assert!(!slice.allows_more());
+    }
+}
