@@ -10,6 +10,8 @@ needs a coordinator that starts slowly.
 Needs the Python package confluent-kafka, Java and Maven.
 """
 
+import copy
+import itertools
 import pathlib
 import struct
 import sys
@@ -31,7 +33,7 @@ class Group:
     """A group of the consumer protocol, and the epochs of its members. All partitions are those of one topic."""
 
     def __init__(self, system, name, partitions):
-        self.name, self.admin, self.bootstrap = name, system.admin, system.bootstrap
+        self.name, self.topic_name, self.admin, self.bootstrap = name, name, system.admin, system.bootstrap
         self.admin.create_topics([NewTopic(name, partitions, 1)])[name].result()
         # Connections have an order: the first one is the oldest.
         self.connections = [Connection(system.bootstrap) for _ in range(2)]
@@ -40,6 +42,18 @@ class Group:
             time.sleep(0.1)
         self.topic = self.uuid(self.admin.describe_topics(TopicCollection([name]))[name].result().topic_id)
         self.committed(0)  # creates the coordinator's topic
+        self.await_topic(partitions)
+
+    def await_topic(self, partitions):
+        """Waits until the coordinator knows the topic. In Apache Kafka that is later than the broker's metadata has it."""
+        probe = copy.copy(self)
+        deadline = time.monotonic() + 60
+        for attempt in itertools.count():
+            probe.name, probe.epochs = f"{self.name}-probe-{attempt}", {}
+            if probe.beat("probe", []) == list(range(partitions)):
+                return
+            if time.monotonic() > deadline:
+                raise SystemExit(f"{self.name}: the coordinator does not assign the topic")
 
     @staticmethod
     def uuid(topic_id):
@@ -54,8 +68,8 @@ class Group:
             owned = [self.topic + array(partitions) + b"\0"] if partitions else []
         body = b"".join([
             text(self.name), text(member), struct.pack(">i", 0 if joins else self.epochs[member]), text(None), text(None),
-            struct.pack(">i", 300_000 if joins else -1), array([text(self.name)] if joins else None), text(None),
-            text(None), array(owned),
+            struct.pack(">i", 300_000 if joins else -1), array([text(self.topic_name)] if joins else None),
+            text(None), text(None), array(owned),
         ])
         deadline = time.monotonic() + 60
         while True:
@@ -85,7 +99,7 @@ class Group:
 
     def commit(self, member, epoch, partition, offset):
         partition = struct.pack(">iqi", partition, offset, -1) + text("") + b"\0"
-        topic = text(self.name) + array([partition]) + b"\0"
+        topic = text(self.topic_name) + array([partition]) + b"\0"
         self.connections[1].call(COMMIT, text(self.name) + struct.pack(">i", epoch) + text(member) + text(None) +
                                  array([topic]))
 
@@ -94,7 +108,7 @@ class Group:
         deadline = time.monotonic() + 60
         while True:
             try:
-                [found] = consumer.committed([TopicPartition(self.name, partition)], 10)
+                [found] = consumer.committed([TopicPartition(self.topic_name, partition)], 10)
                 break
             except KafkaException:  # the coordinator is starting
                 if time.monotonic() > deadline:
@@ -181,8 +195,10 @@ def judge(sequences, kraft, kafka):
 
 
 def main():
-    settings = ["group.consumer.assignment.interval.ms=0", "offsets.topic.replication.factor=1"]
-    kraft, kafka = run(Kraft(nodes=1)), run(ApacheKafka(nodes=1, settings=settings))
+    # All groups have the same coordinator, for `await_topic`.
+    both = ["offsets.topic.num.partitions=1"]
+    settings = [*both, "group.consumer.assignment.interval.ms=0", "offsets.topic.replication.factor=1"]
+    kraft, kafka = run(Kraft(nodes=1, settings=both)), run(ApacheKafka(nodes=1, settings=settings))
     judge(SEQUENCES, kraft, kafka)
 
 
