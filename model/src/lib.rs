@@ -8,23 +8,8 @@
 //! them through its effects. Three shells drive the same machines: the node, also in simulations, the exhaustive
 //! checker (crate `kraft-check`), and the replay of recorded traces.
 //!
-//! Where to read on:
-//!
-//! * [`Machine`]: what all of them have in common.
-//! * [`raft`]: the controller quorum. Its border is [`raft::Event`] and [`raft::Effect`].
-//! * [`coordinator`]: what the controller has in common with every coordinator over a replicated log.
-//! * [`group`]: the coordinator of consumer groups.
-//! * [`transaction`]: the coordinator of transactions.
-//! * [`metadata`]: records, the image that they fold into, and the controller's decisions.
-//! * [`broker`]: the life of a broker as the broker sees it: register, heartbeat, shut down.
-//! * [`access`]: which operations a client may perform on which resources.
-//! * [`quota`]: how much of a broker a client may use.
-//! * [`replica`]: one partition on one broker: leader, follower, ISR, high watermark, producers.
-//! * [`cleaner`]: which records compaction removes from a log.
-//! * [`trace`]: recordings of what a node's machines did, and how they are replayed.
-//! * [`invariant`]: what must always hold, as named functions. Checker, simulation and node
-//!   call them.
-//! * [`shell`]: the parts of the node that order the work of a machine.
+//! Begin with [`Machine`], the contract of all machines, and with [`broker`], the smallest one. [`invariant`] has the
+//! conditions that the checkers, the simulation and the node test. ARCHITECTURE.md lists all modules.
 //!
 //! Rules are cited by name (`Q7`, `P3`, `L2` ...); docs/rules.md defines them.
 

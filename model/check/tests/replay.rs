@@ -1,11 +1,9 @@
 //! Replaying a trace leads to the same digests, unless the trace or the rules have changed.
 
 use kraft_check::Mutated;
-use kraft_model::group::{self, GroupConfig, GroupCoordinator, GroupService, TimerKey};
 use kraft_model::inline::{InlineVec, Nodes};
 use kraft_model::metadata::{
-    self, BrokerRegistration, Controller, ControllerDefaults, Endpoint, HeartbeatReply, Partition,
-    SecurityProtocol,
+    self, BrokerRegistration, Controller, ControllerDefaults, Endpoint, Partition, SecurityProtocol,
 };
 use kraft_model::replica::small_log::{SmallBatch, SmallLog};
 use kraft_model::replica::{Acks, Event, Fetch, FetchPosition, Origin, Producers, Replica, View};
@@ -13,12 +11,8 @@ use kraft_model::trace::{
     self, AnyMachine, DivergenceKind, Header, ReadError, Recorded, RecordedLog, Recording, Replay,
     ReplayedEntry, RunError, StepRecorder, Track, WithLog,
 };
-use kraft_model::transaction::{
-    self, TransactionConfig, TransactionCoordinator, TransactionService,
-};
 use kraft_model::{
-    BrokerEpoch, Bug, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerId, Shipped, TopicId,
-    TopicPartition, broker, replica,
+    BrokerEpoch, Bug, LeaderEpoch, NodeId, Offset, PartitionEpoch, Shipped, TopicPartition, replica,
 };
 
 fn header(file: u32, entries_before: u64) -> Header {
@@ -268,130 +262,6 @@ fn a_recording_continues_in_another_file_and_a_missing_file_is_detected() {
     assert_eq!(all, [(1, 1_001), (2, 1_011), (3, 5_010)]);
     let missing = Recorded::new(vec![second]);
     assert!(matches!(missing, Err(RunError::Missing { wanted: 0, found: 1 })));
-}
-
-#[test]
-fn replaying_a_broker_leads_to_the_same_state() {
-    let mut bytes = Vec::new();
-    trace::begin_file(&mut bytes, &header(0, 0)).expect("a header");
-    let mut recording = Recording::default();
-    let (me, previous_epoch) = (NodeId(4), broker::PreviousEpoch::Known);
-    let mut track = recording.begin(1, &(), broker::Start { me, previous_epoch }).expect("a start");
-    let mut machine = broker::Broker::new(me, previous_epoch);
-    let reply = HeartbeatReply { is_caught_up: true, fenced: false, should_shut_down: false };
-    let events = [
-        broker::Event::Started,
-        broker::Event::Controller(Some(NodeId(1))),
-        broker::Event::RegisterResponse(Some(Ok(BrokerEpoch(3)))),
-        broker::Event::HeartbeatResponse(Some(Ok(reply))),
-        broker::Event::Metadata { end: Offset(4), fenced: Some(false) },
-    ];
-    for event in events {
-        let step_recorder = StepRecorder { recording: &mut recording, track: &mut track, at: 2 };
-        step_recorder.step(&mut machine, &mut (), event, &mut Vec::new());
-    }
-    bytes.extend_from_slice(recording.bytes());
-    let recorded = Recorded::new(vec![bytes]).expect("a recording");
-    assert_eq!(replay_all(recorded), None);
-    assert_eq!(machine.state(), broker::State::Running);
-}
-
-/// One consumer joins a group, commits an offset, and its coordinator resigns.
-#[test]
-fn replaying_a_coordinator_of_groups_leads_to_the_same_digests() {
-    let mut bytes = Vec::new();
-    trace::begin_file(&mut bytes, &header(0, 0)).expect("a header");
-    let mut recording = Recording::default();
-    let service = GroupService::new(GroupConfig::default(), 1_000);
-    let mut track = recording.begin(1, &(), service.start(7)).expect("a start");
-    let mut machine = GroupCoordinator::of(service, Shipped);
-    let caller = group::Caller {
-        group: "readers".to_owned(),
-        member: String::new(),
-        instance: None,
-        generation: -1,
-    };
-    let offset = group::OffsetToCommit {
-        topic: "orders".to_owned(),
-        topic_id: TopicId(3),
-        partition: 0,
-        offset: Offset(42),
-        leader_epoch: None,
-        metadata: String::new(),
-    };
-    let commit = group::CommitOffsets {
-        accepted: 1,
-        caller,
-        version: 9,
-        retention: None,
-        offsets: vec![offset],
-    };
-    let join = group::Join {
-        connection: 1,
-        accepted: 1,
-        group: "writers".to_owned(),
-        member: String::new(),
-        instance: None,
-        client_id: "alice".to_owned(),
-        client_host: "/127.0.0.1".to_owned(),
-        session_timeout: 10_000,
-        rebalance_timeout: 10_000,
-        protocol_type: "consumer".to_owned(),
-        protocols: vec![group::Protocol { name: "range".to_owned(), metadata: vec![1] }],
-        knows_member_id_required: false,
-        knows_skip_assignment: false,
-    };
-    let ask = |id, request| group::Event::Request { id, request, entropy: id };
-    let quiet = TimerKey::Quiet { group: "writers".to_owned() };
-    let events = [
-        group::Event::Lead { epoch: kraft_model::Epoch(1), next: Offset(0) },
-        ask(1, group::Request::CommitOffsets(commit)),
-        ask(2, group::Request::Join(join)),
-        group::Event::Notice(group::Notice::Clock(2_000)),
-        group::Event::Timeout(group::Timer { key: quiet, after: 100 }),
-        group::Event::LostLeadership,
-    ];
-    for event in events {
-        let step_recorder = StepRecorder { recording: &mut recording, track: &mut track, at: 2 };
-        step_recorder.step(&mut machine, &mut (), event, &mut Vec::new());
-    }
-    bytes.extend_from_slice(recording.bytes());
-    let recorded = Recorded::new(vec![bytes]).expect("a recording");
-    assert_eq!(replay_all(recorded), None);
-}
-
-/// A producer gets its id, and another broker takes over.
-#[test]
-fn replaying_a_coordinator_of_transactions_leads_to_the_same_digests() {
-    let mut bytes = Vec::new();
-    trace::begin_file(&mut bytes, &header(0, 0)).expect("a header");
-    let mut recording = Recording::default();
-    let service = TransactionService::new(TransactionConfig::default(), 1_000);
-    let mut track = recording.begin(1, &(), service.start(7)).expect("a start");
-    let mut machine = TransactionCoordinator::of(service, Shipped);
-    let init = transaction::Init {
-        id: "payments".to_owned(),
-        timeout_ms: 60_000,
-        expected: None,
-        fresh: Some(ProducerId(5)),
-    };
-    let events = [
-        transaction::Event::Lead { epoch: kraft_model::Epoch(1), next: Offset(0) },
-        transaction::Event::Request {
-            id: 1,
-            request: transaction::Request::Init(init),
-            entropy: 0,
-        },
-        transaction::Event::Notice(transaction::Notice::Clock(2_000)),
-        transaction::Event::LostLeadership,
-    ];
-    for event in events {
-        let step_recorder = StepRecorder { recording: &mut recording, track: &mut track, at: 2 };
-        step_recorder.step(&mut machine, &mut (), event, &mut Vec::new());
-    }
-    bytes.extend_from_slice(recording.bytes());
-    let recorded = Recorded::new(vec![bytes]).expect("a recording");
-    assert_eq!(replay_all(recorded), None);
 }
 
 /// A controller that becomes active, registers a broker, commits the records, loses the leadership,

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::metadata::{BrokerHeartbeat, HeartbeatReply};
+use crate::trace::assert_replays;
 use crate::{BrokerEpoch, ErrorCode, NodeId, Offset};
 
 const EPOCH: BrokerEpoch = BrokerEpoch(40);
@@ -297,4 +298,19 @@ fn a_stopping_broker_does_not_report_that_it_has_caught_up() {
     let caught_up = scenario.on(beat(fenced()));
     assert_eq!(heartbeat(&caught_up), None);
     assert!(caught_up.contains(&Effect::SetTimer(SOON)));
+}
+
+#[test]
+fn a_replay_has_the_same_effects_and_states() {
+    let (me, previous_epoch) = (NodeId(4), PreviousEpoch::Known);
+    let reply = HeartbeatReply { is_caught_up: true, fenced: false, should_shut_down: false };
+    let events = [
+        Event::Started,
+        Event::Controller(Some(NodeId(1))),
+        Event::RegisterResponse(Some(Ok(BrokerEpoch(3)))),
+        Event::HeartbeatResponse(Some(Ok(reply))),
+        Event::Metadata { end: Offset(4), fenced: Some(false) },
+    ];
+    let (start, broker) = (Start { me, previous_epoch }, Broker::new(me, previous_epoch));
+    assert_eq!(assert_replays(start, broker, events).state(), State::Running);
 }

@@ -6,13 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::traced::digest_state;
 use super::{Answer, BatchSummary, ExtentLog, LogState, Mark, Replayable, Traced};
-use crate::broker::{self, Broker};
-use crate::group::{self, GroupCoordinator};
-use crate::metadata::{self, Controller};
-use crate::raft::{self, Quorum};
-use crate::replica::{self, Replica};
-use crate::transaction::{self, TransactionCoordinator};
-use crate::{Rules, machine::Machine};
+use crate::*;
 
 /// Each machine with its start values, events and effects, as a trace contains them.
 macro_rules! machines {
@@ -90,12 +84,12 @@ macro_rules! machines {
 
 // Append new machines at the end: a trace contains the machine's index in this list.
 machines! {
-    Quorum: Quorum<R>, raft::Start, raft::Event<BatchSummary>, raft::Effect<BatchSummary>;
-    Controller: Controller<R>, metadata::Start, metadata::Event, metadata::Effect;
-    Broker: Broker, broker::Start, broker::Event, broker::Effect;
-    Replica: Replica<R>, replica::Start, replica::Event<BatchSummary>, replica::Effect;
-    Groups: GroupCoordinator<R>, group::Start, group::Event, group::Effect;
-    Transactions: TransactionCoordinator<R>, transaction::Start, transaction::Event, transaction::Effect;
+    Quorum: raft::Quorum<R>, raft::Start, raft::Event<BatchSummary>, raft::Effect<BatchSummary>;
+    Controller: metadata::Controller<R>, metadata::Start, metadata::Event, metadata::Effect;
+    Broker: broker::Broker, broker::Start, broker::Event, broker::Effect;
+    Replica: replica::Replica<R>, replica::Start, replica::Event<BatchSummary>, replica::Effect;
+    Groups: group::GroupCoordinator<R>, group::Start, group::Event, group::Effect;
+    Transactions: transaction::TransactionCoordinator<R>, transaction::Start, transaction::Event, transaction::Effect;
 }
 
 /// A machine with the state of its log, which is empty for a machine without one.

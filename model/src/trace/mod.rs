@@ -31,6 +31,8 @@ mod machines;
 mod merge;
 mod record;
 mod recording_log;
+#[cfg(test)]
+mod round_trip;
 mod run;
 mod summary;
 #[cfg(test)]
@@ -47,6 +49,8 @@ pub use machines::{AnyMachine, Input, Output, Start, WithLog};
 pub use merge::Merged;
 pub use record::{Recordable, Recording, StepRecorder, Track};
 pub use recording_log::{OptionalLog, RecordedLog};
+#[cfg(test)]
+pub(crate) use round_trip::assert_replays;
 pub use run::{Divergence, DivergenceKind, Recorded, Replay, Replayed, ReplayedEntry, RunError};
 pub use summary::BatchSummary;
 pub use traced::{Replayable, Traced};

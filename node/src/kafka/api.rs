@@ -1,5 +1,6 @@
 //! [`Api`]: the trait that the request type of each API implements, in a file of `apis`.
 
+use std::fmt::Debug;
 use std::future::Future;
 use std::ops::RangeInclusive;
 
@@ -12,7 +13,7 @@ use super::call::Call;
 pub type Versions = RangeInclusive<i16>;
 
 /// A request whose response can report the pause of its connection (KIP-219). The list of APIs implements this.
-pub trait Throttled: Request {
+pub trait Throttled: Request<Response: Debug> {
     fn set_throttle_time(_response: &mut Self::Response, _millis: i32) {}
 }
 

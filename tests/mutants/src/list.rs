@@ -8,9 +8,6 @@ use serde::Deserialize;
 
 use crate::Result;
 
-/// The machines.
-const MACHINES: [&str; 7] =
-    ["raft", "coordinator", "metadata", "replica", "broker", "group", "transaction"];
 /// Code that is built only for the checkers and traces, which they test themselves: their states,
 /// and how they access machines.
 const CHECKERS: [&str; 5] = ["checked.rs", "projected.rs", "small_log.rs", "packed/*", "traced.rs"];
@@ -59,11 +56,20 @@ pub struct Mutant {
     pub replacement: String,
 }
 
+/// The folders of the machines, from entries of their list such as `Quorum: raft::Quorum<R>, ...`.
+fn folders(machines: &str) -> impl Iterator<Item = &str> {
+    let entries = machines.lines().skip_while(|line| *line != "machines! {");
+    let entries = entries.take_while(|line| *line != "}");
+    let folders = entries.filter_map(|entry| entry.split_once(": ")?.1.split("::").next());
+    folders.chain(["coordinator"])
+}
+
 pub fn all(root: &Path) -> Result<Vec<Mutant>> {
     let mut command = Command::new("cargo");
     command.args(["mutants", "--list", "--json", "-p", "kraft-model"]).current_dir(root);
-    for machine in MACHINES {
-        command.args(["-f", &format!("model/src/{machine}/**")]);
+    let machines = std::fs::read_to_string(root.join("model/src/trace/machines.rs"))?;
+    for folder in folders(&machines) {
+        command.args(["-f", &format!("model/src/{folder}/**")]);
     }
     for checkers in CHECKERS {
         command.args(["-e", &format!("model/src/**/{checkers}")]);

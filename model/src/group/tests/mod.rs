@@ -6,6 +6,7 @@ mod joining;
 mod life;
 mod log;
 mod offsets;
+mod replay;
 mod statics;
 mod syncing;
 mod transactions;

@@ -7,6 +7,7 @@ mod hanging;
 mod joining;
 mod life;
 mod owners;
+mod replay;
 mod time;
 
 use std::collections::BTreeMap;

@@ -1,9 +1,9 @@
-//! The permissions that each API needs in Kafka.
+//! The permissions that each API needs, from the table in docs/apis.md.
 
 use std::fmt::Debug;
 
 use bytes::Bytes;
-use kraft_node::kafka::{Row, TABLE};
+use kraft_node::kafka::{Api, Row, TABLE, Visitor, decode};
 use proto_kafka::messages::*;
 use proto_kafka::protocol::{Decodable, HeaderVersion, Request};
 
@@ -12,34 +12,64 @@ use crate::samples::{Sample, TOPIC, TOPIC_ID, filled, name, string};
 
 const BROKER: i8 = 4;
 
-/// One form of a request.
+/// The versions of a request in one form, with the permissions from its row.
 pub struct Need {
     pub api: &'static Row,
-    /// Alternatives are separated by `|`. Permissions that are needed together are joined by `+`, in the order of
-    /// their errors.
+    /// Permissions that are needed together are joined by `and`, in the order of their errors, and alternatives by `, or`.
     pub permissions: &'static str,
+    pub requests: Requests,
+}
+
+pub struct Requests {
     /// The request in each version that has this form.
     pub frames: Vec<(i16, Bytes)>,
     /// Decodes a response to text.
     pub show: fn(Bytes, i16) -> String,
 }
 
-impl Need {
-    fn since(mut self, first: i16) -> Need {
+impl Requests {
+    fn since(mut self, first: i16) -> Requests {
         self.frames.retain(|(version, _)| *version >= first);
         self
     }
 }
 
-fn of<R: Request<Response: Debug>>(permissions: &'static str) -> Need {
-    edited::<R>(permissions, |_, _| {})
+/// The rows of the page. Each names a served API with its key and its versions.
+pub fn table() -> Vec<Need> {
+    let lines = include_str!("../../../../docs/apis.md").lines();
+    lines.filter(|line| line.starts_with('|')).skip(2).map(need).collect()
 }
 
-fn sampled<R: Sample + Request<Response: Debug>>(permissions: &'static str) -> Need {
-    edited::<R>(permissions, |request, version| *request = R::sample(version))
+fn need(row: &'static str) -> Need {
+    let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+    let ["", key, form, versions, permissions, ""] = cells[..] else {
+        panic!("a row has four cells: {row}")
+    };
+    let api = TABLE.iter().find(|api| Some(api.schema.name) == form.split(' ').next());
+    let api = api.unwrap_or_else(|| panic!("this API is not served: {row}"));
+    let requests = requests(api, form);
+    let first = requests.frames[0].0;
+    let served = if first == api.max { first.to_string() } else { format!("{first}-{}", api.max) };
+    assert_eq!((key, versions), (&*api.key.to_string(), &*served), "key and versions of {form}");
+    Need { api, permissions, requests }
 }
 
-fn edited<R: Request<Response: Debug>>(permissions: &'static str, edit: fn(&mut R, i16)) -> Need {
+/// A request that is generated from its schema, with a value in each field.
+struct Generated;
+
+impl Visitor for Generated {
+    type Output = Requests;
+
+    fn visit<A: Api>(self, _: A) -> Requests {
+        edited::<A>(|_, _| {})
+    }
+}
+
+fn sampled<R: Sample + Request<Response: Debug>>() -> Requests {
+    edited::<R>(|request, version| *request = R::sample(version))
+}
+
+fn edited<R: Request<Response: Debug>>(edit: fn(&mut R, i16)) -> Requests {
     let api = TABLE.iter().find(|api| api.key == R::KEY).expect("a served API");
     let frames = (api.min..=api.max).map(|version| {
         let mut request = R::decode(&mut filled(api, version), version).expect("a request");
@@ -50,77 +80,34 @@ fn edited<R: Request<Response: Debug>>(permissions: &'static str, edit: fn(&mut 
         ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("a header");
         format!("{:?}", R::Response::decode(&mut frame, version).expect("a response"))
     };
-    Need { api, permissions, frames: frames.collect(), show }
+    Requests { frames: frames.collect(), show }
 }
 
+/// Most rows need no entry here.
 #[rustfmt::skip]
-pub fn table() -> Vec<Need> {
-    vec![
-        of::<AddOffsetsToTxnRequest>("Write id + Read group"),
-        of::<AddPartitionsToTxnRequest>("Write id + Write topic"),
-        of::<AddRaftVoterRequest>("Alter cluster"),
-        of::<AlterClientQuotasRequest>("AlterConfigs cluster"),
-        of::<AlterConfigsRequest>("AlterConfigs topic"),
-        edited::<AlterConfigsRequest>("AlterConfigs cluster", |it, _| it.resources[0].resource_type = BROKER),
-        of::<AlterPartitionReassignmentsRequest>("Alter cluster"),
-        of::<AlterUserScramCredentialsRequest>("Alter cluster"),
-        of::<ApiVersionsRequest>(""),
-        of::<ConsumerGroupDescribeRequest>("Describe group"),
-        of::<ConsumerGroupHeartbeatRequest>("Read group + Describe topic"),
-        of::<CreateAclsRequest>("Alter cluster"),
-        of::<CreatePartitionsRequest>("Alter topic"),
-        sampled::<CreateTopicsRequest>("Create cluster | Create topic"),
-        of::<DeleteAclsRequest>("Alter cluster"),
-        of::<DeleteGroupsRequest>("Delete group"),
-        of::<DeleteRecordsRequest>("Delete topic"),
-        of::<DeleteTopicsRequest>("Delete cluster | Delete topic"),
-        edited::<DeleteTopicsRequest>("Delete cluster | Delete topic", by_id).since(6),
-        of::<DescribeAclsRequest>("Describe cluster"),
-        of::<DescribeClientQuotasRequest>("DescribeConfigs cluster"),
-        of::<DescribeClusterRequest>(""),
-        of::<DescribeConfigsRequest>("DescribeConfigs topic"),
-        edited::<DescribeConfigsRequest>("DescribeConfigs cluster", |it, _| it.resources[0].resource_type = BROKER),
-        of::<DescribeGroupsRequest>("Describe group"),
-        of::<DescribeLogDirsRequest>("Describe cluster"),
-        of::<DescribeProducersRequest>("Read topic"),
-        sampled::<DescribeQuorumRequest>("Describe cluster"),
-        of::<DescribeTopicPartitionsRequest>("Describe topic"),
-        of::<DescribeTransactionsRequest>("Describe id"),
-        of::<DescribeUserScramCredentialsRequest>("Describe cluster"),
-        sampled::<ElectLeadersRequest>("Alter cluster"),
-        of::<EndTxnRequest>("Write id"),
-        sampled::<FetchRequest>("Read topic"),
-        sampled::<FindCoordinatorRequest>("Describe group"),
-        edited::<FindCoordinatorRequest>("Describe id", |it, version| it.key_type = (version > 0).into()).since(1),
-        of::<HeartbeatRequest>("Read group"),
-        sampled::<IncrementalAlterConfigsRequest>("AlterConfigs topic"),
-        edited::<IncrementalAlterConfigsRequest>("AlterConfigs cluster", |it, _| it.resources[0].resource_type = BROKER),
-        of::<InitProducerIdRequest>("Write id"),
-        sampled::<InitProducerIdRequest>("Write topic | IdempotentWrite cluster"),
-        sampled::<JoinGroupRequest>("Read group"),
-        of::<LeaveGroupRequest>("Read group"),
-        of::<ListConfigResourcesRequest>("DescribeConfigs cluster"),
-        of::<ListGroupsRequest>(""),
-        of::<ListOffsetsRequest>("Describe topic"),
-        of::<ListPartitionReassignmentsRequest>("Describe cluster"),
-        of::<ListTransactionsRequest>(""),
-        edited::<MetadataRequest>("Describe topic", |it, _| ask_for(it, TOPIC)),
-        edited::<MetadataRequest>("Describe topic", ask_for_id).since(12),
-        edited::<MetadataRequest>("Describe topic + Create cluster | Describe topic + Create topic", |it, _| ask_for(it, "missing")),
-        of::<OffsetCommitRequest>("Read group + Read topic"),
-        of::<OffsetDeleteRequest>("Delete group + Read topic"),
-        of::<OffsetFetchRequest>("Describe group + Describe topic"),
-        of::<OffsetForLeaderEpochRequest>("Describe topic"),
-        sampled::<ProduceRequest>("Write topic"),
-        edited::<ProduceRequest>("Write id + Write topic", transactional),
-        of::<RemoveRaftVoterRequest>("Alter cluster"),
-        of::<SaslAuthenticateRequest>(""),
-        of::<SaslHandshakeRequest>(""),
-        of::<SyncGroupRequest>("Read group"),
-        of::<TxnOffsetCommitRequest>("Write id + Read group + Read topic"),
-        of::<UnregisterBrokerRequest>("Alter cluster"),
-        of::<WriteTxnMarkersRequest>("ClusterAction cluster | Alter cluster"),
-    ]
+fn requests(api: &Row, form: &str) -> Requests {
+    match form {
+        "AlterConfigs for a broker" => edited::<AlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
+        "CreateTopics" => sampled::<CreateTopicsRequest>(),
+        "DeleteTopics for topic ids" => edited::<DeleteTopicsRequest>(by_id).since(6),
+        "DescribeConfigs for a broker" => edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
+        "DescribeQuorum" => sampled::<DescribeQuorumRequest>(),
+        "ElectLeaders" => sampled::<ElectLeadersRequest>(),
+        "Fetch" => sampled::<FetchRequest>(),
+        "FindCoordinator" => sampled::<FindCoordinatorRequest>(),
+        "FindCoordinator for a transactional id" => edited::<FindCoordinatorRequest>(|it, version| it.key_type = (version > 0).into()).since(1),
+        "IncrementalAlterConfigs" => sampled::<IncrementalAlterConfigsRequest>(),
+        "IncrementalAlterConfigs for a broker" => edited::<IncrementalAlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
+        "InitProducerId for an idempotent producer" => sampled::<InitProducerIdRequest>(),
+        "JoinGroup" => sampled::<JoinGroupRequest>(),
+        "Metadata" => edited::<MetadataRequest>(|it, _| ask_for(it, TOPIC)),
+        "Metadata for topic ids" => edited::<MetadataRequest>(ask_for_id).since(12),
+        "Metadata for a topic that it creates" => edited::<MetadataRequest>(|it, _| ask_for(it, "missing")),
+        "Produce" => sampled::<ProduceRequest>(),
+        "Produce for a transaction" => edited::<ProduceRequest>(transactional),
+        _ if form != api.schema.name => panic!("needs.rs has no request for '{form}'"),
+        _ => decode(api.key, api.max, &mut filled(api, api.max), Generated).expect("a request"),
+    }
 }
 
 fn by_id(request: &mut DeleteTopicsRequest, _: i16) {

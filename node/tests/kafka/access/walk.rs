@@ -25,8 +25,8 @@ const TYPES: [(&str, i16); 4] = [("topic", 29), ("group", 30), ("cluster", 31), 
 type Permissions = BTreeSet<String>;
 
 fn alternatives(need: &Need) -> impl Iterator<Item = Vec<String>> {
-    let parts = |all: &str| all.split_terminator(" + ").map(str::to_owned).collect();
-    need.permissions.split(" | ").map(parts)
+    let parts = |all: &str| all.split_terminator(" and ").map(str::to_owned).collect();
+    need.permissions.split(", or ").map(parts)
 }
 
 fn expected_error(need: &Need, granted: &Permissions) -> Option<i16> {
@@ -66,7 +66,7 @@ async fn check(need: &Need, (version, frame): &(i16, Bytes), granted: Permission
     let backend = broker(granted.clone(), Rc::clone(&asked));
     let mut client = Client::connect(&backend);
     client.stream.write_all(frame).await.expect("the server takes the request");
-    let response = (need.show)(client.frame().await.expect("a response"), *version);
+    let response = (need.requests.show)(client.frame().await.expect("a response"), *version);
     // A topic is created even if its configuration is hidden.
     let response = response.replace("topic_config_error_code", "").replace(',', " ");
     let mut errors = TYPES.into_iter().map(|(_, error)| error);
@@ -91,7 +91,7 @@ fn every_api_needs_exactly_its_permissions() {
     let table = table();
     for api in TABLE {
         let has_row = table.iter().any(|need| need.api.key == api.key);
-        assert!(has_row, "{} needs a row in needs.rs", api.schema.name);
+        assert!(has_row, "{} needs a row in docs/apis.md", api.schema.name);
     }
     let all = Operation::ALL.iter().flat_map(|it| TYPES.map(|(of, _)| format!("{it:?} {of}")));
     let all: Permissions = all.collect();
@@ -99,7 +99,7 @@ fn every_api_needs_exactly_its_permissions() {
         let mut starts = BTreeSet::from([Permissions::new(), all.clone()]);
         starts.extend(alternatives(need).map(Permissions::from_iter));
         run(async {
-            for frame in &need.frames {
+            for frame in &need.requests.frames {
                 for start in &starts {
                     let mut relevant = check(need, frame, start.clone()).await;
                     relevant.extend(alternatives(need).flatten());
