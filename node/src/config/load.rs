@@ -108,6 +108,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         quorum_election_timeout: reader.millis("controller.quorum.election.timeout.ms"),
         quorum_fetch_timeout: reader.millis("controller.quorum.fetch.timeout.ms"),
         quorum_fetch_max_wait: reader.millis("controller.quorum.fetch.max.wait.ms"),
+        quorum_fetch_max_bytes: reader.count("controller.quorum.fetch.max.bytes"),
         replica_lag_time_max: reader.millis("replica.lag.time.max.ms"),
         replica_fetch_wait_max: reader.millis("replica.fetch.wait.max.ms"),
         replica_fetch_max_bytes: reader.count("replica.fetch.max.bytes"),

@@ -221,7 +221,8 @@ fn bind_all<'a>(
 fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), NodeError> {
     let dir = config.metadata_log_dir.join(METADATA_LOG);
     let fault = |source| NodeError::MetadataLog { path: dir.display().to_string(), source };
-    let (log, recovery) = MetadataLog::open(&dir, LogConfig::default()).map_err(fault)?;
+    let (mut log, recovery) = MetadataLog::open(&dir, LogConfig::default()).map_err(fault)?;
+    log.limit_reads(config.quorum_fetch_max_bytes);
     if recovery.log.truncated_bytes > 0 {
         warn!(
             bytes = recovery.log.truncated_bytes,

@@ -68,7 +68,7 @@ pub(super) const UNUSED: &[Unused] = &[
     Unused { why: "all addresses have the same limit", names: &["max.connections.per.ip.overrides"] },
     Unused { why: "kraft chooses its threads, buffers and delays itself", names: &[
         "background.threads", "controller.performance.", "controller.quorum.append.linger.ms",
-        "controller.quorum.election.backoff.max.ms", "controller.quorum.fetch.max.bytes",
+        "controller.quorum.election.backoff.max.ms",
         "controller.quorum.fetch.snapshot.max.bytes", "controller.quorum.request.timeout.ms",
         "controller.quorum.retry.backoff.", "controller.socket.timeout.ms",
         "delete.records.purgatory.purge.interval.requests", "fetch.purgatory.purge.interval.requests", "group.coordinator.",

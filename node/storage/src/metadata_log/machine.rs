@@ -94,7 +94,7 @@ impl RecordedLog for MetadataLog {
 }
 
 impl RaftLog for MetadataLog {
-    /// Usually from memory. Older records are read from disk, at most 1 MiB. If that fails, the
+    /// Usually from memory. Older records are read from disk. If that fails, the
     /// result is empty, and [`MetadataLog::failure`] returns the error.
     fn read(&self, from: Offset) -> Records {
         if let Some(records) = self.read_tail(from) {

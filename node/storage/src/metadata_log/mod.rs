@@ -64,6 +64,7 @@ pub struct MetadataLog {
     /// The latest appends in order, up to the log's end.
     tail: VecDeque<Records>,
     tail_bytes: usize,
+    read_bytes: usize,
     snapshots: Snapshots,
     latest: Option<SnapshotId>,
     damaged: Option<Offset>,
@@ -103,6 +104,7 @@ impl MetadataLog {
             recovery_point,
             tail: VecDeque::new(),
             tail_bytes: 0,
+            read_bytes: READ_BYTES,
             snapshots,
             latest,
             damaged,
@@ -113,6 +115,11 @@ impl MetadataLog {
         opened.recover_voters()?;
         let recovery = MetadataRecovery { log: recovery, damaged, damaged_snapshots };
         Ok((opened, recovery))
+    }
+
+    /// Lowers the size of a read. It still returns all batches of one append.
+    pub fn limit_reads(&mut self, bytes: usize) {
+        self.read_bytes = bytes.min(READ_BYTES);
     }
 
     /// Cuts the log to the latest snapshot, because a crash may have happened between the two
@@ -303,7 +310,7 @@ impl MetadataLog {
             .range(first + 1..)
             .take_while(|records| {
                 total += records.bytes.len();
-                total <= READ_BYTES
+                total <= self.read_bytes
             })
             .collect();
         if let Some(last) = more.last() {
@@ -316,7 +323,7 @@ impl MetadataLog {
     }
 
     fn read_disk(&self, from: Offset) -> std::io::Result<Records> {
-        let bytes = self.log.read(from, READ_BYTES, self.log.end())?.run()?;
+        let bytes = self.log.read(from, self.read_bytes, self.log.end())?.run()?;
         Records::parse(bytes).map_err(not_a_batch)
     }
 }

@@ -394,3 +394,19 @@ fn the_epoch_cannot_be_set_below_that_of_a_record_and_the_vote_is_removed() {
     let expected = StoredState { epoch: Epoch(5), ..StoredState::default() };
     assert_eq!(read_quorum_state(&home.dir()).unwrap(), expected);
 }
+
+#[test]
+fn a_limited_read_returns_at_least_one_batch_from_memory_and_from_disk() {
+    let home = Home::new();
+    let (mut log, _) = home.open();
+    (0..5).for_each(|i| propose(&mut log, 1, &[i; 200]));
+    flush(&mut log);
+    let ends = |mut log: MetadataLog| {
+        [1, 600, usize::MAX].map(|bytes| {
+            log.limit_reads(bytes);
+            log.read(Offset(1)).end.0
+        })
+    };
+    assert_eq!(ends(log), [2, 3, 5]);
+    assert_eq!(ends(home.open().0), [2, 3, 5]);
+}
