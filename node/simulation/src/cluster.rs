@@ -1,6 +1,8 @@
 //! A cluster, the time of its faults, and its end.
 
 mod injection;
+mod messages;
+mod moments;
 mod progress;
 mod quiet;
 mod resources;
@@ -24,8 +26,12 @@ use crate::setup::Setup;
 use crate::shape::{MORE_NODES, Shape, address};
 use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
+use messages::SentMessages;
+use moments::Plan;
 
 const STEP: Duration = Duration::from_millis(1);
+/// With so many steps of the machines in one `STEP`, a run would not end.
+const STORM: u64 = 50_000;
 /// The host of all clients.
 const CLIENTS: u8 = 100;
 
@@ -47,6 +53,9 @@ struct Cluster {
     shape: Shape,
     faults: Faults,
     counts: BTreeMap<Fault, u64>,
+    /// With their times.
+    plans: Vec<(Duration, Plan)>,
+    sent: SentMessages,
     network: Network,
     nodes: Vec<Node>,
     /// Until the end of the workload.
@@ -71,7 +80,7 @@ impl Cluster {
             network.slow_down(address(*shape.brokers.start()));
         }
         let judge = Rc::new(Judge::new(shape.fetch_timeout, shape.flushes));
-        let workload = Shared::new(Rc::clone(&judge), shape.slowness);
+        let workload = Shared::new(Rc::clone(&judge), &shape);
         witness::show_to(Some(judge.clone()));
         let nodes = (1..=shape.nodes()).map(|id| Node::new(id, &shape, judge.clone())).collect();
         let brokers = shape.brokers.clone().map(|id| SocketAddr::new(address(id), 9092)).collect();
@@ -84,6 +93,8 @@ impl Cluster {
             shape,
             faults,
             counts,
+            plans: Vec::new(),
+            sent: SentMessages::default(),
             network,
             nodes,
             clients,
@@ -98,23 +109,23 @@ impl Cluster {
         let end = clock::elapsed() + time;
         while clock::elapsed() < end {
             clock::advance(STEP);
+            let steps = self.judge.steps();
             for node in &mut self.nodes {
                 let id = node.id;
                 let run = node.run(&self.network);
                 run.map_err(|error| Failure(format!("node {id} has ended: {error}")))?;
+            }
+            if self.judge.steps() > steps + STORM {
+                return Err(Failure(format!(
+                    "messages do not multiply: over {STORM} steps in {STEP:?}"
+                )));
             }
             self.clients.iter_mut().for_each(Process::run);
             if clock::elapsed().as_millis().is_multiple_of(16) {
                 self.judge_descriptors()?;
             }
             self.judge_disks().map_err(Failure)?;
-            let voter = self.judge.take_voter();
-            if let Some(voter) = voter.filter(|_| self.faults.kills_after_vote(&mut self.random)) {
-                self.kill_after_vote(voter);
-            }
-            if self.faults.loses_power_after_truncation(&mut self.random) {
-                self.lose_power_after_truncation();
-            }
+            self.use_moments();
             let broken = self.judge.broken();
             let broken = broken.or_else(|| self.workload.borrow().history.broken.clone());
             let error = errors::error().filter(|_| !self.has_faulty_disk());
@@ -192,6 +203,8 @@ impl Cluster {
     fn finish(&mut self) -> Result<(), Failure> {
         tracing::info!("the faults are over");
         self.faults.end();
+        self.plans.clear();
+        self.workload.borrow_mut().has_busy_administrators = false;
         self.network.heal();
         self.network.end_slow_disks();
         self.nodes.iter().for_each(Node::repair_disk);

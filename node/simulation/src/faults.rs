@@ -26,6 +26,12 @@ faults! {
     Kill = "kills",
     /// A node is killed right after it has voted for another one.
     KillAfterVote = "kills after votes",
+    /// A broker is killed after its registration, before it has stored its epoch.
+    KillAfterRegistration = "kills after registrations",
+    /// A leader of the quorum is killed or cut off soon after its election.
+    NewLeaderFails = "failures of new leaders",
+    /// A follower restarts or is fenced while its leader asks to add it to the ISR.
+    JoinFails = "failures of joining followers",
     Stop = "orderly stops",
     Pause = "pauses",
     PowerLoss = "power failures",
@@ -36,6 +42,8 @@ faults! {
     FullDisk = "full disks",
     BadDisk = "failed fsyncs",
     LostLog = "lost logs",
+    /// A node starts with an empty disk, and so with another directory id.
+    NewDisk = "replaced disks",
     SlowDisk = "slow disks",
     /// A disk completes no flush for a while.
     StalledDisk = "stalled disks",
@@ -51,7 +59,25 @@ faults! {
     Reset = "reset connections",
     /// A firewall drops new connections in one direction.
     Block = "blocked directions",
+    /// A message of the quorum or an AlterPartition request arrives again, after later ones.
+    LateCopy = "late copies",
+    /// A node sends a message of the quorum that it has no right to send, or that cannot be true.
+    Forgery = "forged messages",
+    /// The controller fences a broker that runs.
+    Fence = "fenced brokers",
+    /// An administrator unregisters a broker that runs.
+    Unregister = "unregistered brokers",
 }
+
+/// These follow certain steps (`cluster/moments.rs`). The others happen at random times.
+const AFTER_STEPS: [Fault; 6] = [
+    Fault::KillAfterVote,
+    Fault::KillAfterRegistration,
+    Fault::NewLeaderFails,
+    Fault::JoinFails,
+    Fault::PowerLossAfterTruncation,
+    Fault::LateCopy,
+];
 
 /// The faults of a run.
 #[derive(Clone, Debug)]
@@ -86,7 +112,8 @@ impl Faults {
 
     /// The next fault.
     pub fn next(&self, random: &mut Rng) -> Option<Fault> {
-        random.choice(self.kinds.iter().copied())
+        let kinds = self.kinds.iter().copied().filter(|kind| !AFTER_STEPS.contains(kind));
+        random.choice(kinds.collect::<Vec<_>>())
     }
 
     /// Whether all cuts end now.
@@ -94,13 +121,7 @@ impl Faults {
         random.u8(..self.cuts) == 0
     }
 
-    /// Whether a node that has just voted is killed now.
-    pub fn kills_after_vote(&self, random: &mut Rng) -> bool {
-        self.kinds.contains(&Fault::KillAfterVote) && random.u8(..4) == 0
-    }
-
-    /// Whether a broker that has just truncated a log loses its power in this millisecond.
-    pub fn loses_power_after_truncation(&self, random: &mut Rng) -> bool {
-        self.kinds.contains(&Fault::PowerLossAfterTruncation) && random.u16(..300) == 0
+    pub fn has(&self, fault: Fault) -> bool {
+        self.kinds.contains(&fault)
     }
 }

@@ -88,6 +88,15 @@ impl Network {
         self.lock().cuts.insert((from, to));
     }
 
+    pub fn end_cut(&self, from: IpAddr, to: IpAddr) {
+        self.change(|state| state.cuts.retain(|cut| *cut != (from, to)));
+    }
+
+    /// The process on this computer has work that has not come over the network.
+    pub fn expect_work(&self, at: IpAddr) {
+        self.lock().expect(at, Duration::ZERO);
+    }
+
     /// No new connections in this direction.
     pub fn block(&self, from: IpAddr, to: IpAddr) {
         self.lock().blocked.insert((from, to));

@@ -18,7 +18,7 @@ use crate::disk::{Disk, State};
 use crate::judge::Judge;
 use crate::network::Network;
 use crate::process::Process;
-use crate::shape::{HOME, Shape, address};
+use crate::shape::{HOME, Shape, address, format_new_disk};
 
 /// The time in which an operator repairs a disk.
 const DISK_REPLACED: Duration = Duration::from_millis(500);
@@ -43,6 +43,8 @@ pub struct Node {
     starts_at: Duration,
     /// Whether its disk has ever failed.
     pub had_faulty_disk: bool,
+    /// Whether its disk was replaced.
+    pub has_new_disk: bool,
 }
 
 struct Running {
@@ -68,9 +70,19 @@ impl Node {
         let (disk, address) = (Disk::insert(State::new()), address(id));
         shape.format(id).expect("the disk is empty");
         let (config, disk) = (shape.config(id), disk.state());
-        let (running, starts_at, had_faulty_disk) = (None, Duration::ZERO, false);
         let span = tracing::error_span!("node", id);
-        Node { id, address, span, config, judge, disk, running, starts_at, had_faulty_disk }
+        Node {
+            id,
+            address,
+            span,
+            config,
+            judge,
+            disk,
+            running: None,
+            starts_at: Duration::ZERO,
+            had_faulty_disk: false,
+            has_new_disk: false,
+        }
     }
 
     /// Runs its process until the present time.
@@ -169,6 +181,16 @@ impl Node {
         self.lose_records();
         self.disk = self.disk.after_power_failure(pick);
         self.starts_at = starts_at;
+    }
+
+    /// The process is killed, and the next one has an empty disk.
+    pub fn replace_disk(&mut self, network: &Network, starts_at: Duration) {
+        self.kill(network, starts_at);
+        let disk = Disk::insert(State::new());
+        format_new_disk(self.id).expect("the disk is empty");
+        (self.disk, self.had_faulty_disk, self.has_new_disk) = (disk.state(), true, true);
+        self.judge.lost_disk(NodeId(self.id.into()));
+        self.lose_records();
     }
 
     /// Controllers flush their log before anything depends on it.

@@ -21,6 +21,11 @@ pub const MORE_NODES: &str = "more nodes";
 /// The controllers that vote at first.
 const VOTERS: RangeInclusive<u8> = 1..=3;
 
+/// The controllers of a quorum whose voters change.
+pub const DYNAMIC_CONTROLLERS: RangeInclusive<u8> = 1..=5;
+
+const CLUSTER: ClusterId = ClusterId(1);
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Shape {
     pub controllers: RangeInclusive<u8>,
@@ -38,6 +43,8 @@ pub struct Shape {
     pub is_crowded: bool,
     /// The writers rest this many times as long as in the busiest clusters.
     pub slowness: u64,
+    /// During the faults, administrators change voters, replicas and configurations many times a second.
+    pub has_busy_administrators: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
     /// slices never end.
     has_short_slices: bool,
@@ -48,12 +55,12 @@ pub struct Shape {
 impl Shape {
     pub fn pick(random: &mut Rng, setup: &Setup) -> Shape {
         let has_more = setup.has(MORE_NODES);
-        let is_dynamic = random.u8(..5) == 0 && has_more;
+        let is_dynamic = random.u8(..4) == 0 && has_more;
         let (controllers, brokers) = match random.u8(..4) {
             // Controllers are nodes of their own.
             0 if !is_dynamic && has_more => (VOTERS, 4..=6),
-            // One of them is no broker, and does not vote at first.
-            _ if is_dynamic => (1..=4, 1..=3),
+            // Two of them are no brokers, and do not vote at first.
+            _ if is_dynamic => (DYNAMIC_CONTROLLERS, 1..=3),
             _ => (VOTERS, 1..=3),
         };
         let flushes = random.u8(..3) == 0;
@@ -73,6 +80,7 @@ impl Shape {
             longest_lag,
             is_crowded,
             slowness,
+            has_busy_administrators: random.bool(),
             has_short_slices: setup.seed % 8 == 7,
             limits,
         }
@@ -119,7 +127,7 @@ impl Shape {
         let ReplicaKey { id: node, directory } = key(id);
         let is_voter = self.is_dynamic && VOTERS.contains(&id);
         let voters: Vec<_> = VOTERS.filter(|_| is_voter).map(voter).collect();
-        let properties = MetaProperties { cluster: ClusterId(1), node, directory };
+        let properties = MetaProperties { cluster: CLUSTER, node, directory };
         format_voter(Path::new(HOME), properties, &voters).map(drop)
     }
 
@@ -136,8 +144,19 @@ pub fn address(host: u8) -> IpAddr {
     Ipv4Addr::new(10, 0, 0, host).into()
 }
 
-/// The identity of a controller.
-pub fn key(id: u8) -> ReplicaKey {
+pub fn address_of(node: NodeId) -> IpAddr {
+    address(node.0 as u8)
+}
+
+/// Formats the disk that replaces a node's first one.
+pub fn format_new_disk(id: u8) -> Result<(), StorageError> {
+    let (node, directory) = (NodeId(id.into()), DirectoryId(2_000 + u128::from(id)));
+    format_voter(Path::new(HOME), MetaProperties { cluster: CLUSTER, node, directory }, &[])
+        .map(drop)
+}
+
+/// The identity of a node with its first disk.
+fn key(id: u8) -> ReplicaKey {
     ReplicaKey { id: NodeId(id.into()), directory: DirectoryId(1_000 + u128::from(id)) }
 }
 
@@ -188,6 +207,9 @@ fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
     }
     if random.u8(..4) == 0 {
         set("message.max.bytes", 300);
+    }
+    if random.u8(..4) == 0 {
+        set("controller.quorum.fetch.max.bytes", random.u64(1..1_000));
     }
     if random.u8(..8) == 0 {
         // One batch at a time.

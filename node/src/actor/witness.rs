@@ -11,6 +11,7 @@ use kraft_model::replica::{self, Replica};
 use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_records::Records;
 
+use crate::peer::Links;
 use crate::storage::{MetadataLog, PartitionLog};
 
 /// Judges what all nodes do together. Methods with an event come before the step, the others after it.
@@ -49,6 +50,9 @@ pub trait Witness {
     fn groups_event(&self, partition: TopicPartition, event: &group::Event);
 
     fn groups(&self, partition: TopicPartition, coordinator: &GroupCoordinator);
+
+    /// A process has started its links. A simulation sends wrong and repeated messages on them.
+    fn linked(&self, links: &Links);
 
     /// A broker begins to serve its listeners. `memory` returns the bytes that its clients have reserved.
     fn listens(&self, broker: NodeId, memory: Box<dyn Fn() -> usize>);

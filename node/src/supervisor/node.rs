@@ -28,6 +28,7 @@ use crate::actor::controller_client::{ControllerClient, ControllerEvent, Control
 use crate::actor::post;
 use crate::actor::quorum::{self, Input, QuorumActor};
 use crate::actor::shard::ShardThreads;
+use crate::actor::witness;
 use crate::config::NodeConfig;
 use crate::descriptors::Descriptors;
 use crate::faults::Faults;
@@ -114,6 +115,7 @@ impl NodeSupervisor {
         let credentials = peer_credentials(&config, &metrics)?;
         let links =
             start_links(&config, &identity, endpoint, credentials, &workers, faults, dispatcher);
+        witness::with(|witness| witness.linked(&links));
         certificates::start_issuing(&config, &links)?;
         let requests = ControllerRequests::new(config.node_id, links.clone()).start();
         let (leader, leader_seen) = watch::channel(None);

@@ -7,7 +7,6 @@ use kraft_model::NodeId;
 use super::Cluster;
 use crate::clock;
 use crate::faults::Fault;
-use crate::node::Node;
 use crate::shape::address;
 
 impl Cluster {
@@ -22,26 +21,9 @@ impl Cluster {
         self.nodes[at].kill(&self.network, back);
     }
 
-    pub(super) fn kill_after_vote(&mut self, node: NodeId) {
-        let back = self.later();
-        let node = self.nodes.iter_mut().find(|other| i32::from(other.id) == node.0);
-        if let Some(node) = node {
-            node.kill(&self.network, back);
-            *self.counts.entry(Fault::KillAfterVote).or_default() += 1;
-        }
-    }
-
-    pub(super) fn lose_power_after_truncation(&mut self) {
-        let Some(id) = self.judge.take_truncated() else { return };
-        let has_bad_disk = self.nodes.iter().any(Node::has_bad_disk);
-        if has_bad_disk || !self.judge.may_lose(id) {
-            return;
-        }
-        let back = self.later();
-        let Cluster { random, network, nodes, .. } = self;
-        if let Some(node) = nodes.iter_mut().find(|node| i32::from(node.id) == id.0) {
-            node.lose_power(network, back, &mut |versions| random.usize(..versions));
-            *self.counts.entry(Fault::PowerLossAfterTruncation).or_default() += 1;
+    pub(super) fn count_if(&mut self, has_happened: bool, fault: Fault) {
+        if has_happened {
+            *self.counts.entry(fault).or_default() += 1;
         }
     }
 
@@ -56,25 +38,43 @@ impl Cluster {
     pub(super) fn fault(&mut self) {
         let fault = self.faults.next(&mut self.random);
         let (Some(fault), at) = (fault, self.victim()) else { return };
-        if !self.nodes[at].has_failed() && self.inject(fault, at) {
-            *self.counts.entry(fault).or_default() += 1;
+        let other = self.random.usize(..self.nodes.len());
+        let has_happened = !self.nodes[at].has_failed()
+            && (self.inject_process_fault(fault, at)
+                || self.inject_disk_fault(fault, at)
+                || self.inject_network_fault(fault, at, other)
+                || self.inject_message(fault, at, other));
+        if has_happened {
+            tracing::info!(fault = fault.name(), node = at + 1, other = other + 1, "happens");
         }
+        self.count_if(has_happened, fault);
     }
 
-    /// Returns whether the fault is possible now.
-    fn inject(&mut self, fault: Fault, at: usize) -> bool {
+    /// This and the next methods return false if the fault is of another kind, or impossible now.
+    fn inject_process_fault(&mut self, fault: Fault, at: usize) -> bool {
+        let back = self.later();
+        match fault {
+            Fault::Kill => self.nodes[at].kill(&self.network, back),
+            Fault::Stop => self.nodes[at].stop(back),
+            Fault::Pause => self.nodes[at].pause(back),
+            _ => return false,
+        }
+        true
+    }
+
+    fn inject_disk_fault(&mut self, fault: Fault, at: usize) -> bool {
         let back = self.later();
         let may_lose = self.judge.is_whole() && !self.nodes.iter().any(|node| node.has_bad_disk());
         let is_first = !self.has_faulty_disk();
         let may_lose_all = self.shape.flushes && is_first;
         let is_broker = self.shape.brokers.contains(&self.nodes[at].id);
+        // A quorum survives one voter without its log.
+        let has_all_logs = !self.nodes.iter().any(|node| node.has_new_disk);
+        let is_replaceable =
+            self.shape.is_dynamic || !self.shape.controllers.contains(&self.nodes[at].id);
         let Cluster { random, network, nodes, .. } = self;
         let here = nodes[at].address;
-        let other = nodes[random.usize(..nodes.len())].address;
         match fault {
-            Fault::Kill => nodes[at].kill(network, back),
-            Fault::Stop => nodes[at].stop(back),
-            Fault::Pause => nodes[at].pause(back),
             Fault::PowerLoss if may_lose || may_lose_all => {
                 nodes[at].lose_power(network, back, &mut |versions| random.usize(..versions));
             }
@@ -85,15 +85,28 @@ impl Cluster {
             }
             Fault::FullDisk => nodes[at].fill_disk(random.usize(..200)),
             // Only a broker shows by its registration that it has its metadata again.
-            Fault::BadDisk if may_lose && (is_broker || is_first) => {
+            Fault::BadDisk if may_lose && has_all_logs && (is_broker || is_first) => {
                 return nodes[at].fail_sync_after(random.usize(..50));
             }
             Fault::LostLog if may_lose && is_broker => {
                 let lost = nodes[at].lose_log(network, back, |logs| random.usize(..logs));
                 self.has_lost_log |= lost.expect("the disk works otherwise");
             }
+            Fault::NewDisk if may_lose && is_first && is_replaceable => {
+                nodes[at].replace_disk(network, back);
+                self.sent.forget(NodeId(nodes[at].id.into()));
+            }
             Fault::SlowDisk => network.slow_down(here),
             Fault::StalledDisk => network.stall(here, back),
+            _ => return false,
+        }
+        true
+    }
+
+    fn inject_network_fault(&self, fault: Fault, at: usize, other: usize) -> bool {
+        let (network, here, other) =
+            (&self.network, self.nodes[at].address, self.nodes[other].address);
+        match fault {
             Fault::Cut if here != other => {
                 network.cut(here, other);
                 network.cut(other, here);
@@ -113,7 +126,16 @@ impl Cluster {
             }
             _ => return false,
         }
-        tracing::info!(fault = fault.name(), node = at + 1, %other, "happens");
         true
+    }
+
+    fn inject_message(&mut self, fault: Fault, at: usize, other: usize) -> bool {
+        let [node, other] = [at, other].map(|at| NodeId(self.nodes[at].id.into()));
+        match fault {
+            Fault::Forgery => self.forge(node, other),
+            Fault::Fence => self.fence(node),
+            Fault::Unregister if self.judge.is_whole() => self.unregister(other, node),
+            _ => false,
+        }
     }
 }

@@ -1,10 +1,8 @@
 //! A change that a response confirms to an administrator is committed. Committed metadata never changes,
 //! so the change stays.
 
-use std::collections::BTreeSet;
-
 use kraft_model::metadata::Image;
-use kraft_model::raft::VotersRecord;
+use kraft_model::raft::{Voters, VotersRecord};
 use kraft_model::{NodeId, Offset};
 
 use super::metadata::Metadata;
@@ -14,7 +12,7 @@ const CONFIRMED: &str = "an administrator's confirmed change is committed";
 
 /// All voter sets that were ever committed, with the offsets of their records.
 #[derive(Default)]
-pub struct VoterSets(Vec<(Offset, BTreeSet<NodeId>)>);
+pub struct VoterSets(Vec<VotersRecord>);
 
 /// The committed metadata at the time of a request.
 #[derive(Clone, Copy, Debug)]
@@ -26,10 +24,12 @@ pub struct Since {
 impl VoterSets {
     /// `last` is the last committed set in a node's log.
     pub fn follow(&mut self, last: Option<VotersRecord>) {
-        let is_new = |last: &VotersRecord| self.0.last().is_none_or(|(at, _)| *at < last.offset);
-        if let Some(last) = last.filter(is_new) {
-            self.0.push((last.offset, last.voters.iter().map(|voter| voter.id).collect()));
-        }
+        let is_new = |last: &VotersRecord| self.0.last().is_none_or(|it| it.offset < last.offset);
+        self.0.extend(last.filter(is_new));
+    }
+
+    pub fn latest(&self) -> Voters {
+        self.0.last().map(|last| last.voters).unwrap_or_default()
     }
 
     pub fn now(&self, metadata: &Metadata) -> Since {
@@ -39,7 +39,7 @@ impl VoterSets {
     /// A voter was added or removed.
     pub fn confirmed(&self, since: Since, voter: NodeId, is_added: bool) -> Verdict {
         let mut later = self.0[since.voters..].iter();
-        let is_committed = later.any(|(_, voters)| voters.contains(&voter) == is_added);
+        let is_committed = later.any(|it| it.voters.iter().any(|key| key.id == voter) == is_added);
         ensure(is_committed, CONFIRMED, || {
             let what = if is_added { "added to" } else { "removed from" };
             format!("node {voter} was {what} the voters {:?}", self.0.last())

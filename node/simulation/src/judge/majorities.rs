@@ -14,6 +14,7 @@ use kraft_model::{Epoch, NodeId, Offset, Shipped};
 use kraft_storage::MetadataLog;
 
 use super::verdict::{Verdict, ensure};
+use super::voters::is_same_disk;
 
 const ELECTABLE: &str = "any majority can elect one of its members";
 
@@ -40,7 +41,10 @@ impl Majorities {
         if before.is_some_and(|before| before.end == end) {
             return Ok(());
         }
-        let voters = quorum.voters().iter().map(|voter| self.0.get(&voter.id));
+        let voters = quorum
+            .voters()
+            .iter()
+            .map(|voter| self.0.get(&voter.id).filter(|it| is_same_disk(voter, it.quorum.me())));
         let voters: Option<Vec<&Voter>> = voters.collect();
         let Some(voters) = voters.filter(|voters| !voters.iter().any(|it| it.is_damaged)) else {
             return Ok(());

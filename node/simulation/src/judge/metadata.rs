@@ -138,6 +138,11 @@ impl Metadata {
         ensure(may_stop, STOPS, || format!("{:?}", self.image.broker(broker)))
     }
 
+    /// A partition in the metadata that this node has replayed.
+    pub fn replayed(&self, node: NodeId, id: TopicPartition) -> Option<&Partition> {
+        self.images.get(self.replayed.get(&node)?)?.partition(id)
+    }
+
     /// What was committed at `since`, and after each later batch.
     pub fn images_since(&self, since: Offset) -> impl Iterator<Item = &Image> {
         self.images.range(since..).map(|(_, image)| image)

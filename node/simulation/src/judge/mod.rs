@@ -11,6 +11,7 @@ mod layout;
 mod leadership;
 mod majorities;
 mod metadata;
+mod moment;
 mod quorum;
 mod readers;
 mod replicas;
@@ -28,8 +29,9 @@ use kraft_model::log::Log;
 use kraft_model::metadata::{Controller, Image, Record};
 use kraft_model::raft::{self, Message, Quorum, RaftLog};
 use kraft_model::replica::{self, Replica};
-use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
+use kraft_model::{BrokerEpoch, Epoch, NodeId, Offset, ReplicaKey, Shipped, TopicPartition};
 use kraft_node::actor::witness::Witness;
+use kraft_node::peer::Links;
 use kraft_records::Records;
 use kraft_storage::{MetadataLog, PartitionLog};
 
@@ -50,6 +52,7 @@ use verdict::{Verdict, Violation, ensure};
 pub use durable::{Found, FoundLog};
 pub use groups::{COPIERS, READERS};
 pub use layout::Layout;
+pub use moment::Moment;
 
 pub struct Judge {
     /// The longest time for which a leader of the quorum leads without a majority.
@@ -76,8 +79,8 @@ struct State {
     memory: BTreeMap<NodeId, Box<dyn Fn() -> usize>>,
     broken: Option<Violation>,
     steps: u64,
-    /// The node that has just voted for another one.
-    voter: Option<NodeId>,
+    moments: Vec<Moment>,
+    links: BTreeMap<NodeId, Links>,
 }
 
 impl Judge {
@@ -110,9 +113,34 @@ impl Judge {
         self.state.borrow().elections.leader()
     }
 
-    /// A node that has voted for another one since the last call.
-    pub fn take_voter(&self) -> Option<NodeId> {
-        self.state.borrow_mut().voter.take()
+    /// The latest epoch of the quorum that has a leader.
+    pub fn epoch(&self) -> Epoch {
+        self.state.borrow().elections.epoch()
+    }
+
+    /// The committed voters.
+    pub fn voters(&self) -> raft::Voters {
+        self.state.borrow().voters.latest()
+    }
+
+    /// The identity of a node's last process.
+    pub fn key(&self, node: NodeId) -> Option<ReplicaKey> {
+        self.state.borrow().elections.key(node)
+    }
+
+    /// The epoch of a broker's committed registration.
+    pub fn broker_epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
+        self.state.borrow().metadata.image.broker(broker).map(|it| it.epoch)
+    }
+
+    /// The links of a running process.
+    pub fn links(&self, node: NodeId) -> Option<Links> {
+        self.state.borrow().links.get(&node).cloned()
+    }
+
+    /// The moments since the last call.
+    pub fn take_moments(&self) -> Vec<Moment> {
+        std::mem::take(&mut self.state.borrow_mut().moments)
     }
 
     /// A broker that has truncated a log since the last call.
@@ -180,6 +208,7 @@ impl Judge {
         state.replicas.ended(node);
         state.turns.ended(node);
         state.memory.remove(&node);
+        state.links.remove(&node);
     }
 
     /// The process of this node is paused until then.
@@ -269,7 +298,11 @@ impl Witness for Judge {
 
     fn quorum(&self, quorum: &Quorum<Shipped>, log: &MetadataLog) {
         self.judge_step(|state| {
+            let epoch = state.elections.epoch();
             state.elections.judge(quorum, log)?;
+            if state.elections.epoch() > epoch {
+                state.moments.push(Moment::Elected(quorum.me().id));
+            }
             state.majorities.judge(quorum, log)?;
             voters::judge(quorum, log, state.elections.committed())?;
             state.voters.follow(log.voters_below(quorum.high_watermark()));
@@ -281,8 +314,9 @@ impl Witness for Judge {
         self.judge(|state| {
             state.leadership.sends(from, to, message);
             if state.elections.votes.sends(from, to, message)? {
-                state.voter = Some(from);
+                state.moments.push(Moment::Voted(from));
             }
+            state.moments.push(Moment::Sent { from, to, message: message.clone() });
             Ok(())
         });
     }
@@ -291,6 +325,7 @@ impl Witness for Judge {
         self.judge(|state| {
             for registered in state.metadata.committed(node, base, records)? {
                 state.data.damaged.remove(&registered);
+                state.moments.push(Moment::Registered(registered));
             }
             state.durable.changed(&state.metadata, records);
             Ok(())
@@ -329,6 +364,7 @@ impl Witness for Judge {
     ) {
         self.judge_step(|state| {
             state.replicas.judge(&state.metadata, place, replica, log)?;
+            state.moments.extend(state.replicas.proposes(place, replica, log)?);
             if self.flushes {
                 state.turns.after_step(place, log.end());
             }
@@ -343,6 +379,10 @@ impl Witness for Judge {
 
     fn groups(&self, partition: TopicPartition, coordinator: &GroupCoordinator) {
         self.judge_step(|state| state.groups.judge(partition, coordinator));
+    }
+
+    fn linked(&self, links: &Links) {
+        self.state.borrow_mut().links.insert(links.local().node, links.clone());
     }
 
     fn listens(&self, broker: NodeId, memory: Box<dyn Fn() -> usize>) {

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
 use kraft_model::raft::Quorum;
-use kraft_model::{Epoch, NodeId, Offset, Shipped};
+use kraft_model::{Epoch, NodeId, Offset, ReplicaKey, Shipped};
 use kraft_storage::MetadataLog;
 
 use super::layout::{Beginnings, Layout};
 use super::verdict::{Verdict, ensure};
+use super::voters::is_same_disk;
 use super::votes::Votes;
 
 const NO_ROLE: &str = "a restarted node is neither leader nor candidate";
@@ -20,6 +21,9 @@ const ONE_LEADER: &str = "one leader per epoch";
 const COMPLETE: &str = "a leader has every committed record";
 const OWN: &str = "a record of an earlier epoch is not committed by counting";
 const IMMUTABLE: &str = "committed records never change";
+const FOLLOWS: &str = "a node follows only the elected leader of its epoch";
+const LEADER_COMMITS: &str = "only a leader commits records";
+const NOT_TRUNCATED: &str = "a node does not truncate committed records";
 const DURABLE: &str = "committed records are on a majority's disks";
 
 #[derive(Default)]
@@ -36,6 +40,7 @@ pub struct Elections {
 /// A node after its last step.
 #[derive(Default)]
 struct Seen {
+    key: ReplicaKey,
     has_started: bool,
     leads: Option<Epoch>,
     high_watermark: Offset,
@@ -79,6 +84,15 @@ impl Elections {
         (self.committed.end(), self.committed_in)
     }
 
+    /// The latest epoch that has a leader.
+    pub fn epoch(&self) -> Epoch {
+        self.leaders.keys().next_back().copied().unwrap_or_default()
+    }
+
+    pub fn key(&self, node: NodeId) -> Option<ReplicaKey> {
+        self.nodes.get(&node).map(|seen| seen.key)
+    }
+
     /// The leader of the latest epoch that has one.
     pub fn leader(&self) -> Option<NodeId> {
         self.leaders.values().next_back().copied()
@@ -89,6 +103,11 @@ impl Elections {
             (quorum.me().id, quorum.epoch(), quorum.high_watermark());
         let offsets = [log.start(), log.end(), log.flushed(), high_watermark];
         let mark = (epoch, log.last_epoch(), offsets, quorum.role());
+        let followed = quorum.leader().filter(|_| !quorum.is_leader());
+        let is_elected = followed.is_none() || followed.as_ref() == self.leaders.get(&epoch);
+        ensure(is_elected, FOLLOWS, || {
+            format!("node {node} follows {followed:?} in epoch {epoch}")
+        })?;
         let seen = self.nodes.entry(node).or_default();
         if seen.has_started && seen.mark == mark {
             return Ok(());
@@ -102,12 +121,26 @@ impl Elections {
                 format!("node {node} had {:?}, and has {layout:?}", seen.flushed)
             })?;
         }
+        // The leader of an earlier epoch may lack records that were committed after it.
+        let kept = seen.flushed.shared_with(&self.committed);
+        ensure(epoch < self.committed_in || layout.contains(&kept), NOT_TRUNCATED, || {
+            format!("node {node} had {kept:?}, and has {layout:?}")
+        })?;
         let is_new_leader = leads.is_some() && seen.leads != leads;
         let has_committed = high_watermark > seen.high_watermark;
-        let has_counted = has_committed && leads.is_some() && seen.leads == leads;
+        // A leader that commits its own removal resigns in the same step.
+        let has_counted = has_committed && seen.leads == Some(epoch);
         let flushed = layout.below(log.flushed());
         let lost = seen.lost.take();
-        *seen = Seen { has_started: true, leads, high_watermark, flushed, lost, mark };
+        *seen = Seen {
+            key: quorum.me(),
+            has_started: true,
+            leads,
+            high_watermark,
+            flushed,
+            lost,
+            mark,
+        };
         let is_ascending = log.last_epoch() <= epoch.0;
         ensure(is_ascending, ASCEND, || format!("node {node} in epoch {epoch}: {layout:?}"))?;
         ensure(layout.matches(&mut self.beginnings), MATCH, || format!("node {node}: {layout:?}"))?;
@@ -122,7 +155,7 @@ impl Elections {
             })?;
         }
         if has_committed {
-            self.commits(quorum, leads.is_some(), layout.below(high_watermark))?;
+            self.commits(quorum, has_counted || leads.is_some(), layout.below(high_watermark))?;
         }
         Ok(())
     }
@@ -148,13 +181,17 @@ impl Elections {
         if now.end() <= self.committed.end() {
             return Ok(());
         }
+        ensure(counts, LEADER_COMMITS, || format!("node {node} commits {now:?}"))?;
         let voters = quorum.voters();
         let has_all = |log: &Layout| log.end() >= now.end() && log.contains(&now);
-        let has_flushed =
-            |seen: &Seen| has_all(&seen.flushed) || seen.lost.as_ref().is_some_and(has_all);
-        let holds = |voter: NodeId| self.nodes.get(&voter).is_some_and(has_flushed);
-        let holders = voters.iter().filter(|voter| holds(voter.id)).count();
-        ensure(!counts || holders * 2 > voters.len(), DURABLE, || {
+        let holds = |voter: &&ReplicaKey| {
+            self.nodes.get(&voter.id).is_some_and(|seen| {
+                is_same_disk(voter, seen.key) && has_all(&seen.flushed)
+                    || seen.lost.as_ref().is_some_and(has_all)
+            })
+        };
+        let holders = voters.iter().filter(holds).count();
+        ensure(holders * 2 > voters.len(), DURABLE, || {
             format!("the records below {} are on {holders} disks", now.end())
         })?;
         (self.committed, self.committed_in) = (now, self.committed_in.max(epoch));

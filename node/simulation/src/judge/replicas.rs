@@ -13,21 +13,26 @@ use kraft_records::Records;
 use kraft_storage::PartitionLog;
 
 use super::metadata::Metadata;
-use super::verdict::{Verdict, ensure};
+use super::moment::Moment;
+use super::verdict::{Verdict, Violation, ensure};
 
 const REFUSED: &str = "acks=all is refused while the ISR is below min.insync.replicas";
 const IN_EPOCH: &str = "a coordinator's record is appended in the leader epoch of its decision";
 const OWN_EPOCH: &str = "a new leader only uses fetches of its own epoch";
 const COUNTED: &str = "a leader counts every member of the ISR";
 const DECIDED: &str = "a leader waits only for decisions that are committed";
+const REPLAYED: &str = "a leader uses an ISR only after its broker has replayed it";
+const EARLIER_EPOCHS: &str = "a follower joins the ISR with all records of earlier leader epochs";
 const PRODUCERS: &str = "a replica's producer state matches its log";
 
 type Place = (NodeId, TopicPartition);
 
 #[derive(Default)]
 pub struct Replicas {
-    /// The leader epoch with which each follower has last fetched from a replica.
-    fetched: BTreeMap<(Place, NodeId), LeaderEpoch>,
+    /// The highest leader epoch with which each follower has fetched from a replica, and the highest offset in it.
+    fetched: BTreeMap<(Place, NodeId), (LeaderEpoch, Offset)>,
+    /// The last proposal of each leader.
+    proposals: BTreeMap<Place, IsrProposal>,
     /// The end of each log.
     ends: BTreeMap<Place, Offset>,
     /// The broker that has truncated a log last.
@@ -68,9 +73,9 @@ impl Replicas {
                 self.append = Some(Append { has_too_few_replicas, decided_in });
             }
             Event::Fetch(fetch) if fetch.position.leader_epoch <= replica.leader_epoch() => {
-                let known = self.fetched.entry((place, fetch.follower));
-                let known = known.or_insert(fetch.position.leader_epoch);
-                *known = fetch.position.leader_epoch.max(*known);
+                let position = (fetch.position.leader_epoch, fetch.position.offset);
+                let known = self.fetched.entry((place, fetch.follower)).or_insert(position);
+                *known = position.max(*known);
             }
             Event::AlterPartitionResponse {
                 leader_epoch,
@@ -113,12 +118,17 @@ impl Replicas {
             return Ok(());
         }
         let is_new = |follower: &NodeId| {
-            let fetched = self.fetched.get(&(place, *follower)).copied();
+            let fetched = self.fetched.get(&(place, *follower)).map(|(epoch, _)| *epoch);
             invariant::fetched_in_this_epoch(fetched, epoch)
         };
         let old = replica.known_followers().find(|follower| !is_new(follower));
         ensure(old.is_none(), OWN_EPOCH, || {
             format!("node {node} knows node {old:?} in epoch {epoch} of {id:?} from before")
+        })?;
+        let used = replica.partition().partition_epoch;
+        let replayed = metadata.replayed(node, id).map(|it| it.partition_epoch);
+        ensure(replayed.is_none_or(|replayed| used <= replayed), REPLAYED, || {
+            format!("node {node}, {id:?}: partition epoch {used}, replayed is {replayed:?}")
         })?;
         let partition = metadata.image.partition(id).filter(|it| it.leader_epoch == epoch);
         let Some(partition) = partition else { return Ok(()) };
@@ -130,5 +140,27 @@ impl Replicas {
             member == node || replica.may_be_in_sync(member)
         });
         ensure(counts, COUNTED, || format!("node {node}, {id:?}: {:?}", partition.isr))
+    }
+
+    /// L1, after a step. Returns the proposal that a leader has made in it.
+    pub fn proposes(
+        &mut self,
+        place: Place,
+        replica: &Replica<Shipped>,
+        log: &PartitionLog,
+    ) -> Result<Option<Moment>, Violation> {
+        let Some(proposal) = replica.open_proposal() else { return Ok(None) };
+        if self.proposals.insert(place, proposal) == Some(proposal) {
+            return Ok(None);
+        }
+        let start = log.end_of_epoch(replica.leader_epoch().0 - 1).end;
+        let mut joining = proposal.isr.iter().copied().filter(|it| !replica.isr().contains(it));
+        for follower in joining.clone() {
+            let fetched = self.fetched.get(&(place, follower));
+            ensure(fetched >= Some(&(replica.leader_epoch(), start)), EARLIER_EPOCHS, || {
+                format!("{place:?}: the epoch begins at {start}, node {follower} has {fetched:?}")
+            })?;
+        }
+        Ok(Some(Moment::Proposed { leader: place.0, proposal, joining: joining.next() }))
     }
 }

@@ -3,7 +3,7 @@
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
 use kraft_model::raft::{Quorum, RaftLog};
-use kraft_model::{Epoch, Offset, Shipped};
+use kraft_model::{Epoch, Offset, ReplicaKey, Shipped};
 use kraft_storage::MetadataLog;
 
 use super::verdict::{Verdict, ensure};
@@ -12,6 +12,11 @@ const FOLLOW: &str = "a node uses the latest voter set of its log";
 const ONE_SET: &str = "a log has at most one uncommitted voter set";
 const COMMIT_FIRST: &str = "voters change only after a commit in the leader's epoch";
 const COVERS: &str = "a snapshot covers all records before the log's start";
+
+/// Q3: a node with another disk is not this voter. Voters from the configuration have no directory id.
+pub fn is_same_disk(voter: &ReplicaKey, node: ReplicaKey) -> bool {
+    voter.directory.is_zero() || *voter == node
+}
 
 /// `committed` is the end of the committed metadata, and the last epoch in which it grew.
 pub fn judge(quorum: &Quorum<Shipped>, log: &MetadataLog, committed: (Offset, Epoch)) -> Verdict {

@@ -59,6 +59,7 @@ pub struct Shared {
     judge: Rc<Judge>,
     /// A factor for the rests of writers.
     slowness: u64,
+    pub has_busy_administrators: bool,
     pub history: History,
     /// No new records.
     pub is_over: bool,
@@ -73,10 +74,11 @@ pub struct Shared {
 pub type Workload = Rc<RefCell<Shared>>;
 
 impl Shared {
-    pub fn new(judge: Rc<Judge>, slowness: u64) -> Workload {
+    pub fn new(judge: Rc<Judge>, shape: &Shape) -> Workload {
         Rc::new(RefCell::new(Shared {
             judge,
-            slowness,
+            slowness: shape.slowness,
+            has_busy_administrators: shape.has_busy_administrators,
             history: History::default(),
             is_over: false,
             waiting: BTreeMap::new(),
@@ -104,6 +106,12 @@ fn start(shared: &Workload, client: impl Future<Output = ()> + 'static) {
 /// A writer rests, in the busiest clusters for up to `most_ms`.
 async fn pause(shared: &Workload, most_ms: u64) {
     let most_ms = most_ms * shared.borrow().slowness;
+    sleep(Duration::from_millis(fastrand::u64(0..most_ms))).await;
+}
+
+/// An administrator rests, usually for up to `most_ms`.
+async fn administrator_pause(shared: &Workload, most_ms: u64) {
+    let most_ms = if shared.borrow().has_busy_administrators { 40 } else { most_ms };
     sleep(Duration::from_millis(fastrand::u64(0..most_ms))).await;
 }
 
@@ -178,7 +186,10 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
         start(&shared, crowded_topic::run(client("crowd"), Rc::clone(&shared)));
     }
     if shape.is_dynamic && setup.has("voters") {
-        start(&shared, voters::run(client("quorum"), Rc::clone(&shared)));
+        let permanent = voters::pick_permanent();
+        for name in ["quorum", "other quorum"] {
+            start(&shared, voters::run(client(name), permanent.clone(), Rc::clone(&shared)));
+        }
     }
     let has_group = is_chosen("groups");
     if has_group {

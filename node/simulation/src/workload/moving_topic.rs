@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use std::time::Duration;
 
 use kraft_client::{AlterOp, Client, ClientError, NewTopic, ResourceKind};
 use kraft_model::TopicPartition;
@@ -16,16 +15,15 @@ use proto_kafka::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest, TopicName,
 };
 use proto_kafka::protocol::StrBytes;
-use tokio::time::sleep;
 
-use super::{Workload, consumer, create, pause, producer, retry};
+use super::{Workload, administrator_pause, consumer, create, pause, producer, retry};
 use crate::history::History;
 use crate::judge::Judge;
 
 const TOPIC: &str = "nomads";
 const PARTITIONS: i32 = 2;
-/// Replicas of these topics change only their order, and so their leaders.
-const OTHERS: [&str; 2] = [super::TOPIC, "__consumer_offsets"];
+/// Their replicas move, too. Those of the first one only change their order, and so their leaders.
+const OTHERS: [&str; 3] = [super::TOPIC, "__consumer_offsets", "__transaction_state"];
 
 /// Writes until the run is over, then judges what is there.
 pub async fn write(client: Client, shared: Workload) {
@@ -55,7 +53,7 @@ pub async fn rearrange(client: Client, shared: Workload) {
     let brokers = topic.partitions.first().map(|first| first.replicas.clone()).unwrap_or_default();
     let judge = Rc::clone(&shared.borrow().judge);
     while !shared.borrow().is_over {
-        sleep(Duration::from_millis(fastrand::u64(0..400))).await;
+        administrator_pause(&shared, 400).await;
         // If this fails, the next change comes soon.
         let _ = change(&client, &judge, brokers.clone()).await;
     }
@@ -65,12 +63,16 @@ pub async fn rearrange(client: Client, shared: Workload) {
 async fn change(client: &Client, judge: &Judge, mut brokers: Vec<i32>) -> Result<(), ClientError> {
     fastrand::shuffle(&mut brokers);
     let other = OTHERS[fastrand::usize(..OTHERS.len())];
-    match fastrand::u8(..10) {
+    match fastrand::u8(..12) {
         0 | 1 => require(client, judge, fastrand::i32(2..=3)).await,
         2 => reassign(client, judge, TOPIC, None).await,
         3 => elect(client, TOPIC).await,
         4 | 5 => elect(client, other).await,
-        6 | 7 => reassign(client, judge, other, Some(brokers)).await,
+        6..10 => {
+            // A removal begins a new leader epoch, also if the leader stays.
+            brokers.truncate(if other == super::TOPIC { 3 } else { fastrand::usize(2..=3) });
+            reassign(client, judge, other, Some(brokers)).await
+        }
         _ => {
             brokers.truncate(fastrand::usize(2..=3));
             reassign(client, judge, TOPIC, Some(brokers)).await

@@ -1,46 +1,53 @@
-//! Controllers that join the voters of the quorum and leave them.
+//! Administrators who add controllers to the voters of the quorum, and remove them.
 
 use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_client::{Client, VoterListener};
 use kraft_model::NodeId;
-use tokio::time::sleep;
 use uuid::Uuid;
 
-use super::Workload;
+use super::{Workload, administrator_pause};
 use crate::judge::Judge;
-use crate::shape::{address, key};
+use crate::shape::{DYNAMIC_CONTROLLERS, address_of};
 
-const CONTROLLERS: u8 = 4;
 const PATIENCE: Duration = Duration::from_secs(3);
 
-pub async fn run(client: Client, shared: Workload) {
+/// Three controllers stay once they are voters. So the quorum survives the loss of a disk, in whatever order the
+/// requests of several administrators arrive.
+pub fn pick_permanent() -> Vec<NodeId> {
+    fastrand::choose_multiple(DYNAMIC_CONTROLLERS.map(|id| NodeId(id.into())), 3)
+}
+
+pub async fn run(client: Client, permanent: Vec<NodeId>, shared: Workload) {
     while !shared.borrow().is_over {
-        sleep(Duration::from_millis(fastrand::u64(0..1_000))).await;
+        administrator_pause(&shared, 2_000).await;
         let judge = Rc::clone(&shared.borrow().judge);
         // If this fails, the next change comes soon.
-        let _ = change(&client, &judge).await;
+        let _ = change(&client, &permanent, &judge).await;
     }
 }
 
-async fn change(client: &Client, judge: &Judge) -> Option<()> {
+async fn change(client: &Client, permanent: &[NodeId], judge: &Judge) -> Option<()> {
     let since = judge.since();
-    let quorum = client.describe_quorum().await.ok()?;
-    let voters = &quorum.topics.first()?.partitions.first()?.current_voters;
-    let is_voter = |id: u8| voters.iter().any(|voter| voter.replica_id.0 == i32::from(id));
-    let (id, is_whole) = (fastrand::u8(1..=CONTROLLERS), voters.len() == usize::from(CONTROLLERS));
-    let directory = Uuid::from_u128(key(id).directory.0);
-    let is_added = !is_voter(id);
-    if !is_added && is_whole {
-        client.remove_voter(id.into(), directory).await.ok()?;
-    } else if is_added {
-        let (name, host) = ("CONTROLLER".to_owned(), address(id).to_string());
-        let listener = VoterListener { name, host, port: 9093 };
-        client.add_voter(id.into(), directory, &[listener], PATIENCE).await.ok()?;
+    // A request for the voters would wait until a new leader has committed a record. This one can come earlier.
+    let voters = judge.voters();
+    let id = NodeId(fastrand::u8(DYNAMIC_CONTROLLERS).into());
+    let is_voter = |id: &NodeId| judge.key(*id).is_some_and(|key| voters.contains(&key));
+    let found = voters.iter().find(|voter| voter.id == id);
+    if let Some(voter) = found {
+        let has_new_disk = !is_voter(&id);
+        let is_spare = !permanent.contains(&id) && permanent.iter().all(is_voter);
+        if !has_new_disk && !is_spare {
+            return None;
+        }
+        client.remove_voter(id.0, Uuid::from_u128(voter.directory.0)).await.ok()?;
     } else {
-        return None;
+        let directory = Uuid::from_u128(judge.key(id)?.directory.0);
+        let (name, host) = ("CONTROLLER".to_owned(), address_of(id).to_string());
+        let listener = VoterListener { name, host, port: 9093 };
+        client.add_voter(id.0, directory, &[listener], PATIENCE).await.ok()?;
     }
-    judge.voter_confirmed(since, NodeId(id.into()), is_added);
+    judge.voter_confirmed(since, id, found.is_none());
     Some(())
 }
