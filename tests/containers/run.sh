@@ -22,6 +22,8 @@ engine() {
   }
   dpkg -s busybox-static bash-static > /dev/null 2>&1 || apt-get install -qq -y busybox-static bash-static
   printf '[storage]\ndriver = "overlay"\ngraphroot = "%s"\nrunroot = "%s"\n' "$work/images" "$work/run" > storage.conf
+  # Otherwise podman mounts its directory on itself, which would prevent `cargo clean`.
+  printf '[storage.options.overlay]\nskip_mount_home = "true"\n' >> storage.conf
   "$top/dist/image/build.py" "$kraft" image.tar
   podman load --quiet --input image.tar > /dev/null
 }
@@ -32,8 +34,6 @@ finish() {
   podman ps --all --quiet | xargs -r podman rm --force --time 0 > /dev/null
   kill $(jobs -p) 2> /dev/null || true
   wait
-  # podman mounts its directory on itself, which would prevent `cargo clean`.
-  umount --lazy "$work/images/overlay" 2> /dev/null || true
   rm storage.conf
 }
 
