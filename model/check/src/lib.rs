@@ -225,6 +225,25 @@ macro_rules! mutated {
 }
 use mutated;
 
+/// The [`Mutation`] for a bug in this model. By default the model must find the bug.
+macro_rules! mutation {
+    ($bug:ident, $model:expr) => {
+        $crate::mutation!($bug, Killed, $model)
+    };
+    ($bug:ident, $expected:ident, $model:expr) => {
+        $crate::mutated!(
+            $bug,
+            $expected,
+            const {
+                let mut model = $model;
+                model.rules = $crate::Mutated(Some(kraft_model::Bug::$bug));
+                model
+            }
+        )
+    };
+}
+use mutation;
+
 /// All configurations that must hold, by model, the smaller ones first.
 pub fn models() -> Vec<Configuration> {
     let families = [

@@ -17,7 +17,7 @@ use stateright::{Expectation, Model, Property};
 
 use super::{Checked, Outcome, SearchLimits, search_within};
 
-/// What a search checks instead of all the model's invariants.
+/// The property that a search checks instead of all the model's invariants.
 pub(crate) enum Check<M: Model> {
     /// Only this invariant of the model.
     Invariant(&'static str),

@@ -1,10 +1,12 @@
-//! The records that the clients of one partition have observed, and the invariants about them. The models `replica` and
-//! `cluster` share this.
+//! The common parts of the models `replica` and `cluster`: the records that the clients of one partition have observed,
+//! the invariants about them, and the messages of a replica.
 
-use kraft_model::Offset;
 use kraft_model::inline::InlineVec;
 use kraft_model::invariant::replica::{self as invariant, ReplicaLog};
-use kraft_model::replica::small_log::{SmallLog, SmallRecord};
+use kraft_model::metadata::IsrProposal;
+use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
+use kraft_model::replica::{Effect, Event, FetchOutcome};
+use kraft_model::{ErrorCode, Offset};
 
 use crate::shared::Shared;
 
@@ -20,8 +22,15 @@ pub struct Observed {
 }
 
 impl Observed {
-    /// Consumers read all records that the replica returns.
-    pub fn read(&mut self, replica: &impl ReplicaLog<Record = SmallRecord>) {
+    /// After a step, producers receive their responses, and consumers read all records that the replica returns.
+    pub fn note(&mut self, replica: &impl ReplicaLog<Record = SmallRecord>, effects: &[Effect]) {
+        for effect in effects {
+            if let Effect::ProduceResponse { request, result: Ok(appended) } = effect
+                && let Some(slot) = self.acknowledged.get_mut(*request as usize)
+            {
+                *slot = Some(appended.base.0 as u8);
+            }
+        }
         let visible = replica.high_watermark();
         while (self.shown.len() as i64) < visible.0 {
             let Some(record) = replica.record(Offset(self.shown.len() as i64)) else { return };
@@ -64,4 +73,18 @@ pub fn has_each_record_once(log: &SmallLog) -> bool {
     let records = log.records().iter().filter(|record| !record.is_marker());
     let sequences = records.filter_map(|record| record.produced);
     invariant::once_and_in_order(sequences.map(|(_, sequence)| i32::from(sequence)))
+}
+
+/// The response to a fetch, among the effects of the leader's step.
+pub fn fetch_outcome(effects: &[Effect]) -> Option<&FetchOutcome<Offset>> {
+    effects.iter().find_map(|effect| match effect {
+        Effect::FetchResponse { outcome, .. } => Some(outcome),
+        _ => None,
+    })
+}
+
+/// A leader receives the controller's response to its proposal.
+pub fn alter_response(proposal: IsrProposal, answer: Result<(), ErrorCode>) -> Event<SmallBatch> {
+    let IsrProposal { leader_epoch, partition_epoch, .. } = proposal;
+    Event::AlterPartitionResponse { leader_epoch, partition_epoch, answer: Some(answer) }
 }

@@ -1,7 +1,6 @@
 //! The configurations of the model, and their bounds.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
-use kraft_model::Bug;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 use super::{
@@ -233,16 +232,6 @@ const TWO_REPLICAS: ClusterModel = ClusterModel { replicas: &[0, 1], ..NO_FAULTS
 /// A partition with one replica, whose broker loses power.
 const ALONE: ClusterModel =
     ClusterModel { replicas: &[0], min_isr: 1, left: ONE_LOST, ..NO_FAULTS };
-
-macro_rules! mutation {
-    ($bug:ident, $model:expr) => {
-        mutation!($bug, Killed, $model)
-    };
-    ($bug:ident, $expected:ident, $model:expr) => {{
-        const MODEL: ClusterModel = ClusterModel { rules: Mutated(Some(Bug::$bug)), ..$model };
-        mutated!($bug, $expected, MODEL)
-    }};
-}
 
 /// A broker stops in an orderly way, and the leader is fenced while it is down.
 const BACK_FROM_THE_ELR: ClusterModel =

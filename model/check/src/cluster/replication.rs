@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use crate::memo::Memo;
+use crate::observed::{alter_response, fetch_outcome};
 use crate::shared::Shared;
 use kraft_model::LeaderEpoch;
 use kraft_model::invariant::replica::leaders_high_watermark_never_falls;
@@ -21,30 +22,20 @@ thread_local! {
 }
 
 impl ClusterModel {
-    fn batch(&self, value: u8) -> SmallBatch {
-        SmallBatch::new(value, self.is_idempotent.then_some((1, value)))
+    fn produce(&self, state: &mut State, leader: usize, value: u8) {
+        let batch = SmallBatch::new(value, self.is_idempotent.then_some((1, value)));
+        let (request, acks, origin) = (u64::from(value), Acks::All, Origin::Client);
+        self.step(state, leader, Event::Append { request, batch, acks, origin });
     }
 
     pub(super) fn append(&self, state: &mut State, leader: usize) {
-        let value = self.left.appends - state.left.appends;
         state.left.appends -= 1;
-        let (request, batch) = (u64::from(value), self.batch(value));
-        self.step(
-            state,
-            leader,
-            Event::Append { request, batch, acks: Acks::All, origin: Origin::Client },
-        );
+        self.produce(state, leader, self.left.appends - state.left.appends - 1);
     }
 
     pub(super) fn resend(&self, state: &mut State, leader: usize) {
-        let value = self.left.appends - state.left.appends - 1;
         state.left.resends -= 1;
-        let (request, batch) = (u64::from(value), self.batch(value));
-        self.step(
-            state,
-            leader,
-            Event::Append { request, batch, acks: Acks::All, origin: Origin::Client },
-        );
+        self.produce(state, leader, self.left.appends - state.left.appends - 1);
     }
 
     /// A fetch and its response, as one step. The response can be lost.
@@ -56,7 +47,7 @@ impl ClusterModel {
         let fetch = Fetch { follower: node(index), broker_epoch, position };
         let at = leader.0 as usize;
         let effects = self.step(state, at, Event::Fetch(fetch));
-        let answered = effects.iter().find_map(answer);
+        let answered = fetch_outcome(&effects);
         let (Some(outcome), Some(log), false) = (answered, state.brokers[at].disk, lost) else {
             return;
         };
@@ -139,12 +130,7 @@ impl ClusterModel {
             return;
         };
         state.alters[index] = None;
-        let event = Event::AlterPartitionResponse {
-            leader_epoch: proposal.leader_epoch,
-            partition_epoch: proposal.partition_epoch,
-            answer: Some(answer),
-        };
-        self.step(state, index, event);
+        self.step(state, index, alter_response(proposal, answer));
     }
 
     /// The link breaks, and the request is sent again. The first copy is lost or late, or the
@@ -182,18 +168,10 @@ impl ClusterModel {
         let broker = &brokers[index];
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
-        history.observed.read(&**broker);
+        history.observed.note(&**broker, &effects);
         for effect in effects.iter() {
-            match effect {
-                Effect::ProduceResponse { request, result: Ok(appended) } => {
-                    if let Some(slot) = history.observed.acknowledged.get_mut(*request as usize) {
-                        *slot = Some(appended.base.0 as u8);
-                    }
-                }
-                Effect::Reject { why: invariant, .. } | Effect::Violation(invariant) => {
-                    history.violation = Some(invariant);
-                }
-                _ => {}
+            if let Effect::Reject { why: invariant, .. } | Effect::Violation(invariant) = effect {
+                history.violation = Some(invariant);
             }
         }
         effects
@@ -212,13 +190,6 @@ impl ClusterModel {
                 state.alters[index] = Some(Shared::new(request));
             }
         }
-    }
-}
-
-fn answer(effect: &Effect) -> Option<&FetchOutcome<kraft_model::Offset>> {
-    match effect {
-        Effect::FetchResponse { outcome, .. } => Some(outcome),
-        _ => None,
     }
 }
 

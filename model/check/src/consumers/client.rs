@@ -1,6 +1,6 @@
 //! Clients that behave like Kafka's.
 
-use super::state::{Bits, Client, GROUP, Heard, IDS, Sent};
+use super::state::{Bits, Client, GROUP, HeartbeatAnswer, IDS, Sent};
 use kraft_model::group::{Beat, ConsumerHeartbeat, Partitions};
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 
@@ -23,12 +23,12 @@ impl Client {
         self.member.fail();
     }
 
-    pub fn receive(&mut self, heard: Heard, has_callbacks: bool) {
-        if heard == Heard::Lost {
+    pub fn receive(&mut self, answer: HeartbeatAnswer, has_callbacks: bool) {
+        if answer == HeartbeatAnswer::Lost {
             self.stop();
             self.is_on = true;
         }
-        self.member.receive(heard, has_callbacks);
+        self.member.receive(answer, has_callbacks);
     }
 
     /// It leaves, and may be started again.
@@ -62,11 +62,14 @@ pub fn heartbeat(client: usize, connection: u8, sent: Sent) -> ConsumerHeartbeat
 }
 
 /// A response as the client understands it.
-pub fn heard(result: Result<Beat, ErrorCode>) -> Heard {
+pub fn answer_of(result: Result<Beat, ErrorCode>) -> HeartbeatAnswer {
     match result {
-        Ok(beat) => Heard::Beat { epoch: beat.epoch, assigned: beat.assignment.as_ref().map(bits) },
-        Err(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch) => Heard::Lost,
-        Err(ErrorCode::NotCoordinator) => Heard::NotCoordinator,
+        Ok(beat) => HeartbeatAnswer::Beat {
+            epoch: beat.epoch,
+            assigned: beat.assignment.as_ref().map(bits),
+        },
+        Err(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch) => HeartbeatAnswer::Lost,
+        Err(ErrorCode::NotCoordinator) => HeartbeatAnswer::NotCoordinator,
         Err(code) => panic!("no client of this model asks for {code:?}"),
     }
 }

@@ -1,7 +1,6 @@
 //! The configurations that must hold, and the mutations that they must notice.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
-use kraft_model::Bug;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::actions::Action;
 use super::state::Budget;
@@ -34,7 +33,7 @@ pub struct ConsumerModel {
     pub left: Budget,
     /// The model begins after these steps.
     pub given: &'static [Action],
-    /// What must be reached.
+    /// The states that must be reached.
     pub reaches: &'static [Witness],
 }
 
@@ -133,25 +132,18 @@ pub fn configurations() -> Vec<Configuration> {
     ]
 }
 
-macro_rules! killed {
-    ($guard:ident, $model:expr) => {{
-        const MODEL: ConsumerModel = ConsumerModel { rules: Mutated(Some(Bug::$guard)), ..$model };
-        mutated!($guard, Killed, MODEL)
-    }};
-}
-
 /// Every guard of the consumer protocol, with the configuration that shows whether it is needed.
 pub fn mutations() -> Vec<Mutation> {
     vec![
-        killed!(OvertakenHeartbeat, LATE_HEARTBEATS),
-        killed!(PendingIsFree, MEMBERS),
-        killed!(GrantUnreleased, MEMBERS),
-        killed!(AdvanceWithoutRevocation, MEMBERS),
-        killed!(ReportedIsHeld, CALLBACKS),
-        killed!(UnknownIsReported, TAKEOVER),
-        killed!(EpochKept, WIDE),
-        killed!(EmptyGroupBehind, MEMBERS),
-        killed!(CommitAnyEpoch, COMMITS),
-        killed!(AssignmentEpochIgnored, COMMITS),
+        mutation!(OvertakenHeartbeat, LATE_HEARTBEATS),
+        mutation!(PendingIsFree, MEMBERS),
+        mutation!(GrantUnreleased, MEMBERS),
+        mutation!(AdvanceWithoutRevocation, MEMBERS),
+        mutation!(ReportedIsHeld, CALLBACKS),
+        mutation!(UnknownIsReported, TAKEOVER),
+        mutation!(EpochKept, WIDE),
+        mutation!(EmptyGroupBehind, MEMBERS),
+        mutation!(CommitAnyEpoch, COMMITS),
+        mutation!(AssignmentEpochIgnored, COMMITS),
     ]
 }

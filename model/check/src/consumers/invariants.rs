@@ -1,4 +1,4 @@
-//! What must hold of a group and its clients in every state, and what must be reached for that to
+//! The invariants of a group and its clients, and the states that must be reached for them to
 //! mean anything.
 
 use super::config::{ConsumerModel, Witness};

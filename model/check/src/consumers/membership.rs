@@ -31,7 +31,7 @@ pub struct Sent<P> {
 
 /// A response, as far as it matters to the client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Heard<P> {
+pub enum HeartbeatAnswer<P> {
     Beat {
         epoch: i32,
         assigned: Option<P>,
@@ -72,9 +72,9 @@ impl<P: Clone + Default + PartialEq> Membership<P> {
 
     /// `has_callbacks`: it takes a while until the client reads other partitions. An assignment that
     /// arrives in the meantime has to wait.
-    pub fn receive(&mut self, heard: Heard<P>, has_callbacks: bool) {
-        match heard {
-            Heard::Beat { epoch, assigned } => {
+    pub fn receive(&mut self, answer: HeartbeatAnswer<P>, has_callbacks: bool) {
+        match answer {
+            HeartbeatAnswer::Beat { epoch, assigned } => {
                 self.epoch = epoch;
                 match assigned {
                     Some(assigned) if self.adopts.is_some() => self.follows = Some(assigned),
@@ -85,8 +85,8 @@ impl<P: Clone + Default + PartialEq> Membership<P> {
                     None => {}
                 }
             }
-            Heard::Lost => *self = Membership::default(),
-            Heard::NotCoordinator => self.fail(),
+            HeartbeatAnswer::Lost => *self = Membership::default(),
+            HeartbeatAnswer::NotCoordinator => self.fail(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The `consumers` model: a group of the consumer protocol (KIP-848), while partitions move between
 //! its members, heartbeats and responses are lost or late, and other brokers take over.
 //!
-//! What is left out, and why nothing is lost by it:
+//! The simplifications, and why they hide no bug:
 //!
 //! * *The log* is one of which a prefix is committed, as in the `group` model.
 //! * *Heartbeats arrive at once*: until then a client does nothing else. The exception is a
@@ -29,9 +29,9 @@ pub use config::{ConsumerModel, configurations, mutations};
 pub use invariants::{EPOCHS, GRANTED, are_epochs_in_order, is_granted_once};
 pub use state::{Budget, State};
 
-pub(super) use client::{TOPIC, bits, heard, heartbeat, partitions};
+pub(super) use client::{TOPIC, answer_of, bits, heartbeat, partitions};
 pub(super) use describe::numbers;
-pub(super) use state::{Bits, Client, GROUP, Heard, IDS, Sent};
+pub(super) use state::{Bits, Client, GROUP, HeartbeatAnswer, IDS, Sent};
 
 use stateright::{Model, Property};
 

@@ -20,7 +20,7 @@ pub type Bits = u8;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
     pub machine: Shared<GroupCoordinator<Mutated>>,
-    /// What the coordinator has appended and its partition has not committed.
+    /// The batches that the coordinator has appended and its partition has not committed.
     pub tail: Shared<Vec<Batch>>,
     pub clients: [Client; CLIENTS],
     /// An offset on its way to the coordinator.
@@ -30,7 +30,7 @@ pub struct State {
     pub broken: Option<Broken>,
 }
 
-/// What is wrong with a step and not with the state after it.
+/// A violation by a step that the state after it does not show.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Broken {
     /// The coordinator has found it out itself.
@@ -50,7 +50,7 @@ pub struct Batch {
 
 /// A heartbeat of this model's clients, and a response to one.
 pub type Sent = membership::Sent<Bits>;
-pub type Heard = membership::Heard<Bits>;
+pub type HeartbeatAnswer = membership::HeartbeatAnswer<Bits>;
 
 /// A consumer's process, and what it believes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -59,7 +59,7 @@ pub struct Client {
     pub member: Membership<Bits>,
     /// Its heartbeat has no response yet.
     pub waits: bool,
-    pub response: Option<Heard>,
+    pub response: Option<HeartbeatAnswer>,
     /// Counts its connections.
     pub connection: u8,
     /// A heartbeat on an earlier connection, which may still arrive.
@@ -77,7 +77,7 @@ pub struct Commit {
     pub is_overtaken: bool,
 }
 
-/// What may still happen: every bound is one of these counters.
+/// The events that may still happen: every bound is one of these counters.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Budget {
     /// Members whose session ends though they are alive.

@@ -1,9 +1,11 @@
 //! Executes one step.
 
 use super::actions::Action;
-use super::client::{TOPIC, heard, heartbeat};
+use super::client::{TOPIC, answer_of, heartbeat};
 use super::config::ConsumerModel;
-use super::state::{Batch, Broken, CLIENTS, Client, Commit, GROUP, Heard, IDS, Sent, State};
+use super::state::{
+    Batch, Broken, CLIENTS, Client, Commit, GROUP, HeartbeatAnswer, IDS, Sent, State,
+};
 use crate::Mutated;
 use crate::shared::Shared;
 use kraft_model::coordinator::Fold;
@@ -111,8 +113,8 @@ impl<'a> Turn<'a> {
             Action::Receive { client } => {
                 let has_callbacks = self.model.has_callbacks;
                 let client = self.client(client);
-                let heard = client.response.take()?;
-                client.receive(heard, has_callbacks);
+                let answer = client.response.take()?;
+                client.receive(answer, has_callbacks);
             }
             Action::Adopt { client } => self.client(client).member.adopt()?,
             Action::Leave { client } => {
@@ -224,10 +226,10 @@ impl<'a> Turn<'a> {
             if result == Err(ErrorCode::FencedMemberEpoch) && !client.is_removed {
                 self.state.broken = Some(Broken::Fenced);
             }
-            (client.waits, client.response) = (false, Some(heard(result)));
+            (client.waits, client.response) = (false, Some(answer_of(result)));
             // A heartbeat that finds nothing new leaves no trace.
-            let nothing = Heard::Beat { epoch: client.member.epoch, assigned: None };
-            client.response.take_if(|heard| *heard == nothing);
+            let nothing = HeartbeatAnswer::Beat { epoch: client.member.epoch, assigned: None };
+            client.response.take_if(|answer| *answer == nothing);
         }
     }
 

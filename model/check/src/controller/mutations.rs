@@ -1,23 +1,12 @@
 //! The known bugs of the controller, each with a configuration that must find it.
 
-use crate::{Mutated, Mutation, mutated};
-use kraft_model::Bug;
+use crate::{Mutation, mutation};
 
 use super::config::{ControllerModel, LIFE, NO_EVENTS, NO_FAULTS};
 use super::state::Budget;
 
-macro_rules! mutation {
-    ($bug:ident, $expected:ident, $model:expr) => {{
-        const MODEL: ControllerModel =
-            ControllerModel { rules: Mutated(Some(Bug::$bug)), ..$model };
-        mutated!($bug, $expected, MODEL)
-    }};
-    (killed $bug:ident, $model:expr) => {
-        mutation!($bug, Killed, ControllerModel { exact: true, ..$model })
-    };
-    (survives $bug:ident, $model:expr) => {
-        mutation!($bug, Survives, $model)
-    };
+const fn exact(model: ControllerModel) -> ControllerModel {
+    ControllerModel { exact: true, ..model }
 }
 
 /// One partition on three brokers, with these faults.
@@ -75,41 +64,48 @@ pub const KAFKA: ControllerModel = ControllerModel {
 /// All known bugs of the controller.
 pub fn mutations() -> Vec<Mutation> {
     vec![
-        mutation!(killed FencedJoinsIsr, small(Budget { proposals: 2, ..FENCES })),
-        mutation!(killed SkipPartitionEpoch, small(Budget { proposals: 1, ..TWO_FENCES })),
-        mutation!(killed UncleanKeepsElr, with_elr(Budget { fences: 3, ..LOSS })),
-        mutation!(killed ElectDeadLastLeader, ALONE),
-        mutation!(killed ElectionWipesElr, with_elr(LOSS)),
-        mutation!(killed ElrOutsideReplicas, KAFKA),
-        mutation!(killed ReassignBelowMinIsr, move_to(&[(0, &[3, 2])], Budget { fences: 1, ..MOVE })),
-        mutation!(killed CancelBelowMinIsr, move_to(
-            &[(0, &[2, 3])],
-            Budget { fences: 1, losses: 1, cancels: 1, ..MOVE }
-        )),
-        mutation!(killed TwoMinIsrs, UNEQUAL),
-        mutation!(killed ElectAnyReplica, small(TWO_FENCES)),
-        mutation!(killed PreferredFromAnywhere, small(FENCES)),
-        mutation!(killed AnyBrokerEpochJoins, small(Budget { proposals: 1, ..LOSS })),
-        mutation!(killed MinIsrKeepsElr, OTHER_MIN_ISR),
-        mutation!(killed RemovedStaysInIsr, move_to(&[(0, &[2, 3])], MOVE)),
-        mutation!(killed ReplyBeforeCommit, lagging(Budget { producers: 1, ..NO_EVENTS })),
-        mutation!(killed KeepOverlay, lagging(Budget { fences: 1, failovers: 1, ..NO_EVENTS })),
-        mutation!(killed ProducerIdsUnrecorded, small(Budget { producers: 2, ..NO_EVENTS })),
-        mutation!(killed RestartKeepsIsr, small(Budget { clean_stops: 1, ..NO_EVENTS })),
-        mutation!(killed FenceTwoAtOnce, small(FENCES)),
-        mutation!(killed StoppingStaysInIsr, small(Budget { shutdowns: 1, ..NO_EVENTS })),
-        mutation!(killed StopWhileLeading, small(Budget { shutdowns: 1, ..NO_EVENTS })),
-        mutation!(killed UnregisterKeepsIsr, small(Budget { unregistrations: 1, ..NO_EVENTS })),
-        mutation!(killed InactiveInNewIsr, small(Budget { deletions: 1, ..FENCES })),
-        mutation!(killed TopicNameTwice, small(Budget { deletions: 1, ..NO_EVENTS })),
-        mutation!(survives UnfenceAtOnce, LIFE),
-        mutation!(survives BumpOnShrink, LIFE),
-        mutation!(survives NewEpochSameProcess, lagging(Budget {
-            fences: 1,
-            registrations: 1,
-            proposals: 1,
-            failovers: 1,
-            ..NO_EVENTS
-        })),
+        mutation!(FencedJoinsIsr, exact(small(Budget { proposals: 2, ..FENCES }))),
+        mutation!(SkipPartitionEpoch, exact(small(Budget { proposals: 1, ..TWO_FENCES }))),
+        mutation!(UncleanKeepsElr, exact(with_elr(Budget { fences: 3, ..LOSS }))),
+        mutation!(ElectDeadLastLeader, exact(ALONE)),
+        mutation!(ElectionWipesElr, exact(with_elr(LOSS))),
+        mutation!(ElrOutsideReplicas, exact(KAFKA)),
+        mutation!(
+            ReassignBelowMinIsr,
+            exact(move_to(&[(0, &[3, 2])], Budget { fences: 1, ..MOVE }))
+        ),
+        mutation!(
+            CancelBelowMinIsr,
+            exact(move_to(&[(0, &[2, 3])], Budget { fences: 1, losses: 1, cancels: 1, ..MOVE }))
+        ),
+        mutation!(TwoMinIsrs, exact(UNEQUAL)),
+        mutation!(ElectAnyReplica, exact(small(TWO_FENCES))),
+        mutation!(PreferredFromAnywhere, exact(small(FENCES))),
+        mutation!(AnyBrokerEpochJoins, exact(small(Budget { proposals: 1, ..LOSS }))),
+        mutation!(MinIsrKeepsElr, exact(OTHER_MIN_ISR)),
+        mutation!(RemovedStaysInIsr, exact(move_to(&[(0, &[2, 3])], MOVE))),
+        mutation!(ReplyBeforeCommit, exact(lagging(Budget { producers: 1, ..NO_EVENTS }))),
+        mutation!(KeepOverlay, exact(lagging(Budget { fences: 1, failovers: 1, ..NO_EVENTS }))),
+        mutation!(ProducerIdsUnrecorded, exact(small(Budget { producers: 2, ..NO_EVENTS }))),
+        mutation!(RestartKeepsIsr, exact(small(Budget { clean_stops: 1, ..NO_EVENTS }))),
+        mutation!(FenceTwoAtOnce, exact(small(FENCES))),
+        mutation!(StoppingStaysInIsr, exact(small(Budget { shutdowns: 1, ..NO_EVENTS }))),
+        mutation!(StopWhileLeading, exact(small(Budget { shutdowns: 1, ..NO_EVENTS }))),
+        mutation!(UnregisterKeepsIsr, exact(small(Budget { unregistrations: 1, ..NO_EVENTS }))),
+        mutation!(InactiveInNewIsr, exact(small(Budget { deletions: 1, ..FENCES }))),
+        mutation!(TopicNameTwice, exact(small(Budget { deletions: 1, ..NO_EVENTS }))),
+        mutation!(UnfenceAtOnce, Survives, LIFE),
+        mutation!(BumpOnShrink, Survives, LIFE),
+        mutation!(
+            NewEpochSameProcess,
+            Survives,
+            lagging(Budget {
+                fences: 1,
+                registrations: 1,
+                proposals: 1,
+                failovers: 1,
+                ..NO_EVENTS
+            })
+        ),
     ]
 }

@@ -1,7 +1,6 @@
 //! The configurations of the model, and the known bugs that they must find.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
-use kraft_model::Bug;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 
@@ -150,13 +149,6 @@ pub fn configurations() -> Vec<Configuration> {
     ]
 }
 
-macro_rules! killed {
-    ($guard:ident, $model:expr) => {{
-        const MODEL: GroupModel = GroupModel { rules: Mutated(Some(Bug::$guard)), ..$model };
-        mutated!($guard, Killed, MODEL)
-    }};
-}
-
 /// A configuration for a single bug.
 pub(super) const fn aim(left: Budget) -> GroupModel {
     GroupModel { left, ..CALM }
@@ -175,17 +167,17 @@ pub(super) const RESTARTS: GroupModel =
 /// Known bugs of groups, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
     vec![
-        killed!(ReplyBeforeCommit, LAGGING),
-        killed!(OvertakenJoin, aim(LATE)),
-        killed!(ParkedTwice, aim(BREAK)),
-        killed!(PendingIdNeverExpires, aim(NOTHING)),
-        killed!(RemovalDoesNotComplete, aim(SILENCE)),
-        killed!(PendingExpiryDoesNotComplete, aim(SILENCE)),
-        killed!(SyncAnyGeneration, aim(LATE)),
-        killed!(NoSyncTimer, aim(NOTHING)),
-        killed!(StaticNotWritten, RESTARTS),
-        killed!(ReplacedLeaderBlind, RESTARTS),
-        killed!(CommitAnyGeneration, aim(Budget { commits: 2, ..LATE })),
-        killed!(OvertakenCommit, aim(Budget { commits: 2, late: 1, ..NOTHING })),
+        mutation!(ReplyBeforeCommit, LAGGING),
+        mutation!(OvertakenJoin, aim(LATE)),
+        mutation!(ParkedTwice, aim(BREAK)),
+        mutation!(PendingIdNeverExpires, aim(NOTHING)),
+        mutation!(RemovalDoesNotComplete, aim(SILENCE)),
+        mutation!(PendingExpiryDoesNotComplete, aim(SILENCE)),
+        mutation!(SyncAnyGeneration, aim(LATE)),
+        mutation!(NoSyncTimer, aim(NOTHING)),
+        mutation!(StaticNotWritten, RESTARTS),
+        mutation!(ReplacedLeaderBlind, RESTARTS),
+        mutation!(CommitAnyGeneration, aim(Budget { commits: 2, ..LATE })),
+        mutation!(OvertakenCommit, aim(Budget { commits: 2, late: 1, ..NOTHING })),
     ]
 }

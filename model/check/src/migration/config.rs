@@ -1,7 +1,6 @@
 //! The configurations of the model, and the known bugs that they must find.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
-use kraft_model::Bug;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 
@@ -39,7 +38,5 @@ pub fn configurations() -> Vec<Configuration> {
 
 /// Known bugs, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
-    const NEEDS_ASSIGNMENT: MigrationModel =
-        MigrationModel { rules: Mutated(Some(Bug::UpgradeNeedsAssignment)), ..EAGER };
-    vec![mutated!(UpgradeNeedsAssignment, Killed, NEEDS_ASSIGNMENT)]
+    vec![mutation!(UpgradeNeedsAssignment, EAGER)]
 }

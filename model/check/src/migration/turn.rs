@@ -1,7 +1,7 @@
 //! Executes one step.
 
 use crate::Mutated;
-use crate::consumers::{Client, GROUP, Heard, Sent, TOPIC, heard, heartbeat};
+use crate::consumers::{Client, GROUP, HeartbeatAnswer, Sent, TOPIC, answer_of, heartbeat};
 use crate::shared::Shared;
 use kraft_model::coordinator::Fold;
 use kraft_model::group::{
@@ -66,8 +66,8 @@ impl MigrationModel {
                 classic.receive(received);
             }
             Action::Receive(Speaks::Consumer) => {
-                let heard = consumer.response.take()?;
-                consumer.receive(heard, false);
+                let answer = consumer.response.take()?;
+                consumer.receive(answer, false);
             }
             Action::Leave(Speaks::Classic) => {
                 left.leaves -= 1;
@@ -140,8 +140,8 @@ impl Turn {
             return;
         }
         // A heartbeat that brings nothing new leaves no trace.
-        let nothing = Heard::Beat { epoch: client.member.epoch, assigned: None };
-        client.response = Some(heard(result)).filter(|heard| *heard != nothing);
+        let nothing = HeartbeatAnswer::Beat { epoch: client.member.epoch, assigned: None };
+        client.response = Some(answer_of(result)).filter(|answer| *answer != nothing);
     }
 
     /// The log begins anew with each state, because nothing depends on its length.

@@ -18,7 +18,7 @@ use super::{Action, QuorumModel};
 const KINDS: u8 = 12;
 const VARIANTS: u8 = 4;
 
-/// Stands for the largest possible epoch.
+/// Represents the largest possible epoch.
 pub(super) const LAST_EPOCH: u8 = u8::MAX;
 
 impl<const N: usize> QuorumModel<N> {

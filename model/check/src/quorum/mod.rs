@@ -6,7 +6,7 @@
 //!        └───────── events ◀────── running timers expire at any time; a peer can be considered dead at any time
 //! ```
 //!
-//! # What is left out, and why that hides no bug
+//! # Simplifications, and why they hide no bug
 //!
 //! * **A crashed process restarts at once.** A process that is down sends nothing, and a slow
 //!   process can do the same. The crash loses its memory and the messages that it has sent.

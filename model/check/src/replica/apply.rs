@@ -18,6 +18,7 @@ use super::state::{
     AlterMessage, BROKERS, Broker, Controller, FetchMessage, History, State, Stop, node,
 };
 use crate::memo::Memo;
+use crate::observed::{alter_response, fetch_outcome};
 use crate::shared::Shared;
 
 /// The input of a replica's step.
@@ -185,10 +186,7 @@ impl ReplicaModel {
         leader: usize,
     ) -> Option<Fetched<SmallBatch>> {
         let effects = self.step(state, leader, Event::Fetch(*fetch));
-        let outcome = effects.iter().find_map(|effect| match effect {
-            Effect::FetchResponse { outcome, .. } => Some(outcome),
-            _ => None,
-        })?;
+        let outcome = fetch_outcome(&effects)?;
         let log = &state.brokers[leader].log;
         let outcome = outcome.map(&mut |from| log.read(*from));
         let known = state.brokers[fetch.follower.0 as usize].replica.high_watermark();
@@ -221,12 +219,7 @@ impl ReplicaModel {
             return;
         };
         state.alters[leader] = None;
-        let event = Event::AlterPartitionResponse {
-            leader_epoch: proposal.leader_epoch,
-            partition_epoch: proposal.partition_epoch,
-            answer: Some(answer),
-        };
-        self.step(state, leader, event);
+        self.step(state, leader, alter_response(proposal, answer));
     }
 
     fn find_silent(&self, state: &mut State, leader: usize, follower: usize) {
@@ -282,14 +275,7 @@ impl ReplicaModel {
         let broker = &brokers[index];
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
-        history.observed.read(&**broker);
-        for effect in effects.iter() {
-            if let Effect::ProduceResponse { request, result: Ok(appended) } = effect
-                && let Some(slot) = history.observed.acknowledged.get_mut(*request as usize)
-            {
-                *slot = Some(appended.base.0 as u8);
-            }
-        }
+        history.observed.note(&**broker, &effects);
         effects
     }
 

@@ -1,6 +1,6 @@
 //! The configurations of the model, and their bounds.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::{Bug, LeaderEpoch};
 
 use super::state::Budget;
@@ -161,16 +161,6 @@ pub(super) const COORDINATOR: ReplicaModel =
     ReplicaModel { left: Budget { late_appends: 1, ..small(2, 1, 1).left }, ..small(2, 1, 1) };
 
 const LATE_FETCH: ReplicaModel = ReplicaModel { fetches_in_flight: true, ..small(2, 2, 2) };
-
-macro_rules! mutation {
-    ($bug:ident, $model:expr) => {
-        mutation!($bug, Killed, $model)
-    };
-    ($bug:ident, $expected:ident, $model:expr) => {{
-        const MODEL: ReplicaModel = ReplicaModel { rules: Mutated(Some(Bug::$bug)), ..$model };
-        mutated!($bug, $expected, MODEL)
-    }};
-}
 
 /// The known bugs of a replica, each with a configuration that shows its effect.
 pub fn mutations() -> Vec<Mutation> {

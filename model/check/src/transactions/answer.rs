@@ -15,7 +15,7 @@ pub enum Answer {
     Violation,
 }
 
-/// What the invariants look at. It follows from the log.
+/// The facts that the invariants check. They follow from the log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Found {
     pub written: [Written; TRANSACTIONS],
@@ -25,7 +25,7 @@ pub struct Found {
     pub is_stable: bool,
 }
 
-/// What has become of a transaction's record in a partition.
+/// The state of a transaction's record in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Written {
     #[default]

@@ -1,7 +1,6 @@
 //! The configurations of the model, and the known bugs that they must find.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutated};
-use kraft_model::Bug;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::transaction::TransactionVersion;
 
 use super::bounds::Budget;
@@ -203,39 +202,31 @@ pub fn configurations() -> Vec<Configuration> {
     ]
 }
 
-macro_rules! killed {
-    ($bug:ident, $model:expr) => {{
-        const MODEL: TransactionModel =
-            TransactionModel { rules: Mutated(Some(Bug::$bug)), ..$model };
-        mutated!($bug, Killed, MODEL)
-    }};
-}
-
 /// Known bugs of transactions, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
     vec![
-        killed!(ReplyBeforeCommit, FAILOVER),
-        killed!(ReplyBeforeCommit, OFFSETS),
-        killed!(DeposedResponds, FAILOVER),
-        killed!(MarkersBeforeCommit, FAILOVER),
-        killed!(FencedInitAborts, RECOVERY),
-        killed!(InitSkipsAbort, OWNERS),
-        killed!(FencedTwice, OWNERS),
-        killed!(EpochStays, CALM),
-        killed!(RetryIgnoresOutcome, FAILOVER),
-        killed!(TimeoutKeepsEpoch, FAILOVER),
-        killed!(ActOnUncommitted, FAILOVERS),
-        killed!(FailoverForgetsMarkers, FAILOVER),
-        killed!(CompleteEarly, CALM),
-        killed!(UnknownPartitionJoins, NEW),
-        killed!(MarkerEpochEqual, REPEATS),
-        killed!(NoCoordinatorEpoch, OLDER),
-        killed!(MarkerNeedsState, CALM),
-        killed!(StateBeforeAppend, CALM),
-        killed!(LateAnswerJoins, OLDER),
-        killed!(StaleMarkerCounts, OLDER),
-        killed!(AbortKnownTransaction, BY_HAND),
-        killed!(LateRepair, BY_HAND),
-        killed!(GuessLostCommit, BY_HAND),
+        mutation!(ReplyBeforeCommit, FAILOVER),
+        mutation!(ReplyBeforeCommit, OFFSETS),
+        mutation!(DeposedResponds, FAILOVER),
+        mutation!(MarkersBeforeCommit, FAILOVER),
+        mutation!(FencedInitAborts, RECOVERY),
+        mutation!(InitSkipsAbort, OWNERS),
+        mutation!(FencedTwice, OWNERS),
+        mutation!(EpochStays, CALM),
+        mutation!(RetryIgnoresOutcome, FAILOVER),
+        mutation!(TimeoutKeepsEpoch, FAILOVER),
+        mutation!(ActOnUncommitted, FAILOVERS),
+        mutation!(FailoverForgetsMarkers, FAILOVER),
+        mutation!(CompleteEarly, CALM),
+        mutation!(UnknownPartitionJoins, NEW),
+        mutation!(MarkerEpochEqual, REPEATS),
+        mutation!(NoCoordinatorEpoch, OLDER),
+        mutation!(MarkerNeedsState, CALM),
+        mutation!(StateBeforeAppend, CALM),
+        mutation!(LateAnswerJoins, OLDER),
+        mutation!(StaleMarkerCounts, OLDER),
+        mutation!(AbortKnownTransaction, BY_HAND),
+        mutation!(LateRepair, BY_HAND),
+        mutation!(GuessLostCommit, BY_HAND),
     ]
 }

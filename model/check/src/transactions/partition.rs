@@ -34,7 +34,7 @@ pub enum Leader {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Ask {
     pub transaction: u8,
-    /// What the leader knew of the producer before the coordinator was asked.
+    /// The producer's state at the leader before the coordinator was asked.
     pub standing: ProducerStanding,
     /// With which the record may be appended now.
     pub origin: Option<Origin>,
@@ -53,7 +53,7 @@ impl Partition {
 }
 
 impl Leader {
-    /// What the leader knows of the producer. `None` if only its answer to a record shows this.
+    /// The producer's state at the leader. `None` if only its answer to a record shows this.
     pub fn standing(&self, epoch: u8) -> Option<ProducerStanding> {
         match self {
             Leader::Records(it) => Some(it.standing(epoch)),

@@ -111,7 +111,7 @@ impl Records {
         answers(effects)
     }
 
-    /// What a reader of the log finds, independently of the replica's own state.
+    /// The state of each transaction's record in the log, independently of the replica's own state.
     fn written(&self) -> [Written; TRANSACTIONS] {
         let mut all = [Written::Nothing; TRANSACTIONS];
         for record in self.log.records() {

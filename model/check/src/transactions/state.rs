@@ -29,7 +29,7 @@ pub struct State {
     pub knows_all: bool,
     /// Requests without a response, as bits by their ids.
     pub open: Bits,
-    /// What is really committed, if the coordinator has taken more records for committed
+    /// The state that is really committed, if the coordinator has taken more records for committed
     /// (`act-on-uncommitted`).
     pub sure: Option<Shared<TransactionState>>,
     /// The epoch of the last response to InitProducerId.
@@ -128,7 +128,7 @@ impl Transaction {
 }
 
 impl State {
-    /// What has become of each transaction's record in each partition.
+    /// The state of each transaction's record in each partition.
     pub fn written(&self) -> [[Written; PARTITIONS]; TRANSACTIONS] {
         let partitions = self.partitions.each_ref().map(|it| it.leader.found().written);
         std::array::from_fn(|transaction| partitions.map(|written| written[transaction]))

@@ -22,7 +22,7 @@ fn cluster(model: &ClusterModel, bug: Bug) -> String {
     difference(model, &ClusterModel { rules: Mutated(Some(bug)), ..model.clone() })
 }
 
-/// Each of these bugs stands for a rule that was changed by accident.
+/// Each of these bugs represents a rule that was changed by accident.
 #[test]
 fn the_first_difference_is_the_changed_behaviour() {
     let lags = replica(&replica::SHRINKS, Bug::KeepLaggingFollower);

@@ -54,6 +54,11 @@ fn the_group_holds() {
 }
 
 #[test]
+fn the_migration_holds() {
+    hold("migration");
+}
+
+#[test]
 fn the_transactions_hold() {
     hold("transactions");
 }
