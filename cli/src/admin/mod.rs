@@ -3,11 +3,13 @@
 //! Each function returns a struct whose JSON is the answer of `--output json`. The commands print the same
 //! struct as a table.
 
+pub mod acls;
 pub mod brokers;
 pub mod configs;
 pub mod groups;
 pub mod hanging;
 pub mod quorum;
+pub mod quotas;
 pub mod status;
 pub mod topics;
 pub mod transactions;

@@ -30,7 +30,7 @@ pub struct ClusterStatus {
     /// `None` if no controller has responded yet, or nobody asked.
     pub active_controller: Option<i32>,
     pub partitions: Option<Partitions>,
-    /// What `kraft cut` and its like have ordered, a text for each.
+    /// The faults that `kraft cut` and similar commands have ordered, a text for each.
     pub faults: Vec<String>,
     pub nodes: Vec<NodeStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,7 +40,7 @@ pub struct ClusterStatus {
 #[derive(Debug, Serialize)]
 pub struct Partitions {
     pub count: usize,
-    /// What is not in order, such as "3 partitions of 'orders' have no leader".
+    /// The current problems, such as "3 partitions of 'orders' have no leader".
     pub waiting: Vec<String>,
 }
 
@@ -50,7 +50,7 @@ pub struct NodeStatus {
     pub roles: Vec<&'static str>,
     pub pid: Option<i32>,
     pub state: &'static str,
-    /// What `kraft cut` and `slow` have done to it.
+    /// The network fault that `kraft cut` or `slow` has ordered for it.
     pub network: Option<String>,
     pub uptime_ms: Option<u64>,
     pub listeners: Vec<String>,
@@ -91,8 +91,8 @@ impl ClusterStatus {
 }
 
 impl ClusterStatus {
-    /// Asks the running nodes for the active controller and the partitions. What does not respond at
-    /// once stays unknown.
+    /// Asks the running nodes for the active controller and the partitions. Both stay unknown unless a node
+    /// responds at once.
     pub async fn ask(&mut self, cluster: &Cluster) {
         let options = ClientOptions {
             connect_timeout: QUESTION,

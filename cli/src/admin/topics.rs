@@ -11,7 +11,7 @@ use super::configs::{Config, configs_of};
 use crate::output;
 use crate::report::{Context, Failure};
 
-/// What happened to a topic: `created`, `exists`, `altered`, `deleted`, `absent` ...
+/// The outcome of a command for a topic: `created`, `exists`, `altered`, `deleted`, `absent` ...
 #[derive(Serialize)]
 pub struct Done {
     pub topic: String,

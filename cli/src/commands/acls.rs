@@ -4,11 +4,11 @@ use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
-use serde::Serialize;
 
 use super::{Target, block_on};
+use crate::admin::acls::{self, Row};
 use crate::output::{OutputArgs, table};
-use crate::report::{Context, Failure};
+use crate::report::Failure;
 
 /// Show and change what users may do
 ///
@@ -89,18 +89,6 @@ struct Selection {
     operation: Option<Operation>,
 }
 
-/// A row of the output.
-#[derive(Serialize)]
-struct Row {
-    permission: &'static str,
-    principal: String,
-    host: String,
-    operation: &'static str,
-    resource: &'static str,
-    name: String,
-    pattern: &'static str,
-}
-
 fn operation(text: &str) -> Result<Operation, String> {
     let name = text.replace('-', "_").to_ascii_uppercase();
     let found = Operation::ALL.iter().copied().find(|it| it.name() == name);
@@ -119,26 +107,21 @@ fn principal(user: &str) -> Principal {
 pub fn run(args: &AclsArgs) -> Result<(), Failure> {
     let client = args.target.client()?;
     block_on(async {
-        let (acls, what) = match &args.command {
+        let add = async |new: &New, permission| acls::add(&client, &new.acls(permission)).await;
+        let (rows, what) = match &args.command {
             AclsCommand::List(selection) => {
-                let acls = client.acls(&selection.filter(PatternFilter::Match)).await;
-                (acls.doing(|| "cannot list the ACLs".to_owned())?, None)
+                (acls::list(&client, &selection.filter(PatternFilter::Match)).await?, None)
+            }
+            AclsCommand::Remove { selection, .. } if selection.is_empty() => {
+                return Err(Failure::usage("this would remove every ACL")
+                    .next("pass --user, --topic, --group or --operation"));
             }
             AclsCommand::Remove { selection, prefixed } => {
-                let filter = selection.removed(*prefixed);
-                if selection.is_empty() {
-                    return Err(Failure::usage("this would remove every ACL")
-                        .next("pass --user, --topic, --group or --operation"));
-                }
-                let removed = client.delete_acls(&filter).await;
-                (removed.doing(|| "cannot remove the ACLs".to_owned())?, Some("removed"))
+                (acls::remove(&client, &selection.removed(*prefixed)).await?, Some("removed"))
             }
-            AclsCommand::Allow(new) => {
-                (new.create(&client, Permission::Allow).await?, Some("added"))
-            }
-            AclsCommand::Deny(new) => (new.create(&client, Permission::Deny).await?, Some("added")),
+            AclsCommand::Allow(new) => (add(new, Permission::Allow).await?, Some("added")),
+            AclsCommand::Deny(new) => (add(new, Permission::Deny).await?, Some("added")),
         };
-        let rows: Vec<Row> = acls.iter().map(row).collect();
         args.output.answer(&rows, |rows| text(rows, what))
     })
 }
@@ -156,18 +139,6 @@ fn text(rows: &[Row], what: Option<&str>) -> String {
         _ if rows.is_empty() => "no ACL matches".to_owned(),
         Some(what) => format!("{}\n{} {what}", table(&header, cells), rows.len()),
         None => table(&header, cells),
-    }
-}
-
-fn row(Acl { on, entry }: &Acl) -> Row {
-    Row {
-        permission: entry.permission.name(),
-        principal: entry.principal.to_string(),
-        host: entry.host.clone(),
-        operation: entry.operation.name(),
-        resource: on.resource.name(),
-        name: on.name.clone(),
-        pattern: on.pattern.name(),
     }
 }
 
@@ -208,16 +179,6 @@ impl Selection {
 }
 
 impl New {
-    async fn create(
-        &self,
-        client: &kraft_client::Client,
-        permission: Permission,
-    ) -> Result<Vec<Acl>, Failure> {
-        let acls = self.acls(permission);
-        client.create_acls(&acls).await.doing(|| "cannot add the ACLs".to_owned())?;
-        Ok(acls)
-    }
-
     /// Each operation on each resource.
     fn acls(&self, permission: Permission) -> Vec<Acl> {
         let Resources { topic, group, transactional_id, whole_cluster } = &self.resources;

@@ -1,12 +1,11 @@
 //! `kraft quotas`.
 
-use kraft_client::Client;
-use kraft_model::quota::{Entity, EntityFilter, Name, QuotaChange, QuotaKind, Rate};
-use serde::Serialize;
+use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 
 use super::{Target, block_on, key_value};
+use crate::admin::quotas::{self, DEFAULT, Row};
 use crate::output::{OutputArgs, line, or_dash, table};
-use crate::report::{Context, Failure};
+use crate::report::Failure;
 
 /// List, set and remove the quotas of users, client ids and addresses
 ///
@@ -57,9 +56,6 @@ struct Clients {
     ip: Option<String>,
 }
 
-/// The name of a default, in arguments and in lists.
-const DEFAULT: &str = "*";
-
 impl Clients {
     fn entity(&self) -> Entity {
         let name = |text: &Option<String>| {
@@ -67,15 +63,6 @@ impl Clients {
         };
         Entity { user: name(&self.user), client_id: name(&self.client_id), ip: name(&self.ip) }
     }
-}
-
-#[derive(Serialize)]
-struct Row {
-    user: Option<String>,
-    client_id: Option<String>,
-    ip: Option<String>,
-    quota: &'static str,
-    value: f64,
 }
 
 fn rate(text: &str) -> Result<(QuotaKind, Option<Rate>), String> {
@@ -88,7 +75,7 @@ fn rate(text: &str) -> Result<(QuotaKind, Option<Rate>), String> {
 pub fn run(args: &QuotasArgs) -> Result<(), Failure> {
     let (entity, rates) = match &args.command {
         QuotasCommand::List(clients) => {
-            let rows = block_on(list(&args.target.client()?, &clients.entity()))?;
+            let rows = block_on(quotas::list(&args.target.client()?, &clients.entity()))?;
             return args.output.answer(&rows, |rows| quota_table(rows));
         }
         QuotasCommand::Set { rates, clients } => (clients.entity(), rates.clone()),
@@ -103,27 +90,8 @@ pub fn run(args: &QuotasArgs) -> Result<(), Failure> {
     };
     entity.check().map_err(|why| Failure::usage(why).next("pass --user, --client-id or --ip"))?;
     let (client, change) = (args.target.client()?, QuotaChange { entity, rates });
-    let failed = || format!("cannot change the quotas of {}", change.entity);
-    block_on(async { client.alter_quotas(&change).await.doing(failed) })?;
+    block_on(quotas::alter(&client, &change))?;
     line(&change.to_string())
-}
-
-async fn list(client: &Client, wanted: &Entity) -> Result<Vec<Row>, Failure> {
-    let quotas = client.quotas().await.doing(|| "cannot list the quotas".to_owned())?;
-    let parts = wanted.parts().map(|(of, name)| (of, Some(name.clone()))).collect();
-    let filter = EntityFilter { parts, is_strict: false };
-    let text = |name: &Option<Name>| Some(name.as_ref()?.text().unwrap_or(DEFAULT).to_owned());
-    let selected = quotas.iter().filter(|(entity, _)| filter.selects(entity));
-    let rows = selected.flat_map(|(entity, rates)| {
-        rates.iter().map(move |(kind, rate)| Row {
-            user: text(&entity.user),
-            client_id: text(&entity.client_id),
-            ip: text(&entity.ip),
-            quota: kind.name(),
-            value: rate.get(),
-        })
-    });
-    Ok(rows.collect())
 }
 
 fn quota_table(rows: &[Row]) -> String {
