@@ -236,10 +236,15 @@ def main():
         PAGE.write_text(updated(PAGE.read_text(), text, asked) if asked.update else text)
         return
     # A quick run has fewer results than the page, and each of them must be on it.
-    missing = names(text) - names(PAGE.read_text())
-    for name in sorted(missing):
-        print(f"{name} is not in docs/proof.md: run docs/tables.py", file=sys.stderr)
-    sys.exit(1 if missing else 0)
+    documented = PAGE.read_text()
+    wrong = [f"{name} is not in docs/proof.md: run docs/tables.py" for name in sorted(names(text) - names(documented))]
+    rows = rows_of(documented)
+    for it in checked(asked):
+        found = rows.get(f"`{it['model']}`")
+        if found and found.split(" | ")[2] != f"{it['unique']:,}":
+            wrong.append(f"{it['model']} has {it['unique']:,} states, and docs/proof.md {found.split(' | ')[2]}. To see the first "
+                         "step that differs: KRAFT_TEST_ALL_MODELS=1 cargo test --workspace --test models")
+    sys.exit("\n".join(wrong) or None)
 
 
 if __name__ == "__main__":
