@@ -1,4 +1,4 @@
-"""What all interop tests need: commands that must succeed, and a cluster for one of them."""
+"""Helpers for all interop tests: commands that must succeed, and a cluster for one of them."""
 
 import json
 import os

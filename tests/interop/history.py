@@ -94,7 +94,7 @@ class Transaction:
 
 
 class Facts:
-    """What the events say, arranged for the rules."""
+    """The facts from the events, arranged for the rules."""
 
     def __init__(self, history):
         self.transactions, self.by_name = [], {}

@@ -24,7 +24,7 @@ KNOWN = {
 
 
 def answers(directory, is_kafka):
-    """What each step has returned, by its name and the user's permission."""
+    """The result of each step, by its name and the user's permission."""
     directory.mkdir()
     clients, controllers = free_port(), free_port()
     users = " ".join(f'user_{name}="p"' for name in USERS)

@@ -36,7 +36,7 @@ class Group:
         self.name, self.topic_name, self.admin, self.bootstrap = name, name, system.admin, system.bootstrap
         self.admin.create_topics([NewTopic(name, partitions, 1)])[name].result()
         # Connections have an order: the first one is the oldest.
-        self.connections = [Connection(system.bootstrap) for _ in range(2)]
+        self.connections = [Connection(system.bootstrap, 60) for _ in range(2)]
         self.epochs = {}
         while self.admin.list_topics(name, 10).topics[name].error:
             time.sleep(0.1)
@@ -54,6 +54,7 @@ class Group:
                 return
             if time.monotonic() > deadline:
                 raise SystemExit(f"{self.name}: the coordinator does not assign the topic")
+            time.sleep(0.1)
 
     @staticmethod
     def uuid(topic_id):

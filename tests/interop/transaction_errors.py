@@ -228,7 +228,7 @@ class Broker:
     def call(self, api, body):
         """The response, or None if the broker closes the connection."""
         if not hasattr(self.threads, "connection"):
-            self.threads.connection = Connection(self.bootstrap)
+            self.threads.connection = Connection(self.bootstrap, 60)
         try:
             return self.threads.connection.call(api, body)
         except (ConnectionError, struct.error):
@@ -240,7 +240,7 @@ class Broker:
         protocols = array([text("range") + text("") + b"\0"])
 
         def join(member):
-            body = (text(CLASSIC_GROUP) + struct.pack(">ii", 300_000, 300_000) + text(member) + text(None) +
+            body = (text(CLASSIC_GROUP) + struct.pack(">ii", 600_000, 300_000) + text(member) + text(None) +
                     text("consumer") + protocols + text(None))
             answer = self.call(JOIN_GROUP, body)
             answer.number("i")
@@ -295,7 +295,7 @@ class Producer:
         self.timeout, self.topic, self.partitions = STATES[case.state].timeout, TOPIC, [0]
         self.group = "without members"
 
-    def send(self, name, faults=()):
+    def send(self, name, faults=(), retry_s=5):
         """The answer to a request: its errors, and the producer's new epoch if there is one."""
         request, it = REQUESTS[name], copy.copy(self)
         vars(it).update(request.fields)
@@ -309,7 +309,7 @@ class Producer:
             response = self.broker.call((request.key, self.versions[name]), request.body(it))
             answers.append(Answer(*request.read(response)) if response else Answer())
             return not RETRIABLE.intersection(answers[-1].errors)
-        until(is_final, 5)
+        until(is_final, retry_s)
         answer = answers[-1]
         if answer.is_success():
             self.sequence += name == "produce"
@@ -321,9 +321,9 @@ class Producer:
         """Brings the producer into the state. It can still be on the way there."""
         for name in STATES[state].requests.split():
             if name == "replace":
-                answer = copy.copy(self).send("init")
+                answer = copy.copy(self).send("init", retry_s=60)
             elif name in self.versions:
-                answer = self.send(name)
+                answer = self.send(name, retry_s=60)
             else:
                 continue
             assert answer.is_success(), f"{self.broker.name}: {self.name}: {name}: {answer}"

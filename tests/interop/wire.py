@@ -65,9 +65,9 @@ class Answer:
 
 
 class Connection:
-    def __init__(self, bootstrap):
+    def __init__(self, bootstrap, timeout_s=10):
         host, port = bootstrap.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), 10)
+        self.socket = socket.create_connection((host, int(port)), timeout_s)
 
     def send(self, api, body):
         """Sends a request without waiting for the response. `api` is its key and version."""

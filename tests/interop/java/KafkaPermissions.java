@@ -32,7 +32,7 @@ import org.apache.kafka.security.authorizer.AclEntry;
 
 /** Users with one permission each try everything. Argument: the bootstrap server. See permissions.py. */
 public class KafkaPermissions {
-    /** What a user may do, with all resources of the types. */
+    /** An operation that a user may perform on all resources of the types. */
     record Permission(List<ResourceType> types, AclOperation operation) {
         public String toString() {
             return types.isEmpty() ? "nothing" : operation + " " + types;

@@ -41,7 +41,7 @@ func produce(batch string, codec kafka.Compression) (values []string) {
 	return values
 }
 
-// What all members of the group have read.
+// The values that all members of the group have read.
 var values = make(chan string, 1000)
 
 func subscribed() *kafka.Reader {
