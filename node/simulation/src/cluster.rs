@@ -30,7 +30,7 @@ use messages::SentMessages;
 use moments::Plan;
 
 const STEP: Duration = Duration::from_millis(1);
-/// With so many steps of the machines in one `STEP`, a run would not end.
+/// More steps of the machines in one `STEP` mean that messages multiply. Such a run would never end.
 const STORM: u64 = 50_000;
 /// The host of all clients.
 const CLIENTS: u8 = 100;
@@ -53,9 +53,11 @@ struct Cluster {
     shape: Shape,
     faults: Faults,
     counts: BTreeMap<Fault, u64>,
-    /// With their times.
+    /// Faults that are due later, each with its time.
     plans: Vec<(Duration, Plan)>,
     sent: SentMessages,
+    /// The broker whose unregistration is requested, and not committed yet.
+    unregistering: Option<NodeId>,
     network: Network,
     nodes: Vec<Node>,
     /// Until the end of the workload.
@@ -95,6 +97,7 @@ impl Cluster {
             counts,
             plans: Vec::new(),
             sent: SentMessages::default(),
+            unregistering: None,
             network,
             nodes,
             clients,
@@ -125,6 +128,7 @@ impl Cluster {
                 self.judge_descriptors()?;
             }
             self.judge_disks().map_err(Failure)?;
+            self.unregistering.take_if(|broker| self.judge.broker_epoch(*broker).is_none());
             self.use_moments();
             let broken = self.judge.broken();
             let broken = broken.or_else(|| self.workload.borrow().history.broken.clone());
@@ -153,7 +157,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// What has just been flushed survives a power failure, and new checkpoints do not contradict the logs then.
+    /// Newly flushed data survives a power failure, and new checkpoints do not contradict the logs then.
     fn judge_disks(&mut self) -> Result<(), String> {
         let flushed = self.judge.take_flushed();
         for node in self.nodes.iter_mut().filter(|node| !node.had_faulty_disk) {

@@ -28,6 +28,8 @@ faults! {
     KillAfterVote = "kills after votes",
     /// A broker is killed after its registration, before it has stored its epoch.
     KillAfterRegistration = "kills after registrations",
+    /// A broker loses its power soon after its registration, and so registers again with another loss.
+    PowerLossAfterRegistration = "power failures after registrations",
     /// A leader of the quorum is killed or cut off soon after its election.
     NewLeaderFails = "failures of new leaders",
     /// A follower restarts or is fenced while its leader asks to add it to the ISR.
@@ -70,9 +72,10 @@ faults! {
 }
 
 /// These follow certain steps (`cluster/moments.rs`). The others happen at random times.
-const AFTER_STEPS: [Fault; 6] = [
+const AFTER_STEPS: [Fault; 7] = [
     Fault::KillAfterVote,
     Fault::KillAfterRegistration,
+    Fault::PowerLossAfterRegistration,
     Fault::NewLeaderFails,
     Fault::JoinFails,
     Fault::PowerLossAfterTruncation,

@@ -1,4 +1,4 @@
-//! What clients did and saw, and whether the cluster kept its promises.
+//! The clients' operations and their results, and whether the cluster kept its promises.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,9 +10,9 @@ pub type Value = u64;
 pub struct History {
     sent: BTreeMap<Value, i32>,
     acknowledged: BTreeSet<Value>,
-    /// What consumers have read at each offset of each partition.
+    /// The value that consumers have read at each offset of each partition.
     read: BTreeMap<(i32, i64), Value>,
-    /// What members of the group have processed.
+    /// The offsets that members of the group have processed.
     processed: BTreeSet<(i32, i64)>,
     /// The committed offset of each partition.
     committed: BTreeMap<i32, i64>,

@@ -188,7 +188,7 @@ impl Node {
         self.kill(network, starts_at);
         let disk = Disk::insert(State::new());
         format_new_disk(self.id).expect("the disk is empty");
-        (self.disk, self.had_faulty_disk, self.has_new_disk) = (disk.state(), true, true);
+        (self.disk, self.has_new_disk) = (disk.state(), true);
         self.judge.lost_disk(NodeId(self.id.into()));
         self.lose_records();
     }

@@ -30,7 +30,7 @@ pub fn is_due(random: &mut Rng, is_first: bool) -> bool {
     random.u8(..if is_first { FIRST_FLUSHES } else { FLUSHES }) == 0
 }
 
-/// What a broker's disk would have after a power failure.
+/// The state that a broker's disk would have after a power failure.
 pub fn fail(disk: &State, random: &mut Rng) -> State {
     // The worst case for a missing fsync is a disk that has written nothing else.
     match random.u8(..4) {

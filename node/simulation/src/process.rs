@@ -149,7 +149,7 @@ impl Process {
 
     /// kill -9. Returns the disk as other processes see it.
     pub fn kill(self) -> State {
-        // What the process does from now on changes nothing, because the next one gets this copy.
+        // Later writes of the process change nothing, because the next one gets this copy.
         let state = self.disk.left();
         self.enter();
         for thread in self.threads {

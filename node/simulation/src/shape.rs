@@ -1,4 +1,4 @@
-//! What differs between clusters: their roles, and limits that make rare parts of the code common.
+//! The differences between clusters: their roles, and limits that make rare parts of the code common.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::ops::RangeInclusive;

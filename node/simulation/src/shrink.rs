@@ -1,6 +1,6 @@
 //! Makes a failed run simpler: fewer nodes, clients and faults, as long as it breaks the same promise.
 //!
-//! Whatever is left out changes all later random numbers. So each simpler run gets several attempts, with other
+//! Each omission changes all later random numbers. So each simpler run gets several attempts, with other
 //! random numbers.
 
 use std::process::ExitCode;

@@ -6,7 +6,7 @@ use std::process::Output;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What is not a fault.
+/// The counters that are not faults.
 const RESULTS: [&str; 3] = ["steps", "simulated seconds", "acknowledged records"];
 
 pub struct Totals {

@@ -21,6 +21,11 @@ impl Cluster {
         self.nodes[at].kill(&self.network, back);
     }
 
+    /// Whether an earlier fault will still take replicas away. The committed metadata does not show that yet.
+    pub(super) fn expects_loss(&self) -> bool {
+        self.unregistering.is_some() || self.nodes.iter().any(|node| node.has_bad_disk())
+    }
+
     pub(super) fn count_if(&mut self, has_happened: bool, fault: Fault) {
         if has_happened {
             *self.counts.entry(fault).or_default() += 1;
@@ -64,12 +69,12 @@ impl Cluster {
 
     fn inject_disk_fault(&mut self, fault: Fault, at: usize) -> bool {
         let back = self.later();
-        let may_lose = self.judge.is_whole() && !self.nodes.iter().any(|node| node.has_bad_disk());
-        let is_first = !self.has_faulty_disk();
+        let may_lose = self.judge.is_whole() && !self.expects_loss();
+        // A quorum survives only one voter without its log.
+        let has_new_disk = self.nodes.iter().any(|node| node.has_new_disk);
+        let is_first = !self.has_faulty_disk() && !has_new_disk;
         let may_lose_all = self.shape.flushes && is_first;
         let is_broker = self.shape.brokers.contains(&self.nodes[at].id);
-        // A quorum survives one voter without its log.
-        let has_all_logs = !self.nodes.iter().any(|node| node.has_new_disk);
         let is_replaceable =
             self.shape.is_dynamic || !self.shape.controllers.contains(&self.nodes[at].id);
         let Cluster { random, network, nodes, .. } = self;
@@ -85,7 +90,7 @@ impl Cluster {
             }
             Fault::FullDisk => nodes[at].fill_disk(random.usize(..200)),
             // Only a broker shows by its registration that it has its metadata again.
-            Fault::BadDisk if may_lose && has_all_logs && (is_broker || is_first) => {
+            Fault::BadDisk if may_lose && !has_new_disk && (is_broker || is_first) => {
                 return nodes[at].fail_sync_after(random.usize(..50));
             }
             Fault::LostLog if may_lose && is_broker => {
@@ -134,7 +139,9 @@ impl Cluster {
         match fault {
             Fault::Forgery => self.forge(node, other),
             Fault::Fence => self.fence(node),
-            Fault::Unregister if self.judge.is_whole() => self.unregister(other, node),
+            Fault::Unregister if self.judge.is_whole() && !self.expects_loss() => {
+                self.unregister(other, node)
+            }
             _ => false,
         }
     }

@@ -17,7 +17,7 @@ use crate::shape::address_of;
 /// No request of a node has this id, so the response is ignored.
 const NO_REQUEST: u64 = u64::MAX;
 
-/// The last message of each kind that a controller's process has sent to another node.
+/// The last quorum message of each kind that a node has sent to another one, also before a restart.
 #[derive(Default)]
 pub struct SentMessages(BTreeMap<(NodeId, NodeId), Vec<Message<Records>>>);
 
@@ -77,8 +77,11 @@ impl Cluster {
         self.ask_controller(broker, Request::Heartbeat(heartbeat))
     }
 
-    pub(super) fn unregister(&self, from: NodeId, broker: NodeId) -> bool {
-        self.ask_controller(from, Request::UnregisterBroker { broker })
+    pub(super) fn unregister(&mut self, from: NodeId, broker: NodeId) -> bool {
+        let is_sent = self.judge.broker_epoch(broker).is_some()
+            && self.ask_controller(from, Request::UnregisterBroker { broker });
+        self.unregistering = is_sent.then_some(broker);
+        is_sent
     }
 
     /// Q13: a controller names an impossible epoch, or a broker takes part in an election.

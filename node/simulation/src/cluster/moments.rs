@@ -10,12 +10,12 @@ use super::Cluster;
 use crate::clock;
 use crate::faults::Fault;
 use crate::judge::Moment;
-use crate::node::Node;
 use crate::shape::address_of;
 
 /// Something that happens a little later.
 pub enum Plan {
     FailLeader(NodeId),
+    LosePower(NodeId),
     RepeatProposal(NodeId, IsrProposal),
     EndCut { from: NodeId, to: NodeId },
 }
@@ -26,13 +26,18 @@ impl Cluster {
         for moment in self.judge.take_moments() {
             self.use_moment(moment);
         }
-        if self.strikes(Fault::PowerLossAfterTruncation, 300) {
-            self.lose_power_after_truncation();
+        if self.is_due(Fault::PowerLossAfterTruncation, 300)
+            && let Some(broker) = self.judge.take_truncated()
+        {
+            self.lose_power(broker, Fault::PowerLossAfterTruncation);
         }
         let due: Vec<_> = self.plans.extract_if(.., |(at, _)| *at <= clock::elapsed()).collect();
         for (_, plan) in due {
             match plan {
                 Plan::FailLeader(leader) => self.fail_leader(leader),
+                Plan::LosePower(broker) => {
+                    self.lose_power(broker, Fault::PowerLossAfterRegistration)
+                }
                 Plan::RepeatProposal(leader, proposal) => {
                     let is_sent = self.repeat_proposal(leader, proposal);
                     self.count_if(is_sent, Fault::LateCopy);
@@ -44,28 +49,31 @@ impl Cluster {
 
     fn use_moment(&mut self, moment: Moment) {
         match moment {
-            Moment::Voted(node) if self.strikes(Fault::KillAfterVote, 4) => {
+            Moment::Voted(node) if self.is_due(Fault::KillAfterVote, 4) => {
                 self.kill(node, Fault::KillAfterVote);
             }
-            Moment::Registered(node) if self.strikes(Fault::KillAfterRegistration, 3) => {
+            Moment::Registered(node) if self.is_due(Fault::KillAfterRegistration, 3) => {
                 self.kill(node, Fault::KillAfterRegistration);
             }
-            Moment::Elected(node) if self.strikes(Fault::NewLeaderFails, 2) => {
-                self.plan(Plan::FailLeader(node), 5);
+            Moment::Registered(node) if self.is_due(Fault::PowerLossAfterRegistration, 3) => {
+                self.plan(Plan::LosePower(node), 256);
+            }
+            Moment::Elected(node) if self.is_due(Fault::NewLeaderFails, 2) => {
+                self.plan(Plan::FailLeader(node), 32);
             }
             Moment::Sent { from, to, message } if self.faults.has(Fault::LateCopy) => {
                 // Old responses overtake the new one. If responses caused many copies, these would multiply.
                 let is_vote = matches!(message, Message::Vote(_));
-                let is_sent = self.strikes(Fault::LateCopy, if is_vote { 2 } else { 200 })
+                let is_sent = self.is_due(Fault::LateCopy, if is_vote { 2 } else { 200 })
                     && self.repeat_messages(to, from);
                 self.count_if(is_sent, Fault::LateCopy);
                 self.sent.keep(from, to, message);
             }
             Moment::Proposed { leader, proposal, joining } => {
                 while self.faults.has(Fault::LateCopy) && self.random.u8(..4) > 0 {
-                    self.plan(Plan::RepeatProposal(leader, proposal), 12);
+                    self.plan(Plan::RepeatProposal(leader, proposal), 4_096);
                 }
-                if let Some(follower) = joining.filter(|_| self.strikes(Fault::JoinFails, 6)) {
+                if let Some(follower) = joining.filter(|_| self.is_due(Fault::JoinFails, 6)) {
                     self.fail_join(leader, follower);
                 }
             }
@@ -74,18 +82,18 @@ impl Cluster {
     }
 
     /// True with probability 1/`one_in`, if the run has this kind of fault.
-    fn strikes(&mut self, fault: Fault, one_in: u16) -> bool {
+    fn is_due(&mut self, fault: Fault, one_in: u16) -> bool {
         self.faults.has(fault) && self.random.u16(..one_in) == 0
     }
 
-    /// Up to 2^`bits` milliseconds from now. Each order of magnitude is equally likely.
-    fn soon(&mut self, bits: u8) -> Duration {
-        let most = 1 << self.random.u8(..=bits);
+    /// A time within `most_ms` from now. Each order of magnitude is equally likely.
+    fn soon(&mut self, most_ms: u64) -> Duration {
+        let most = most_ms >> self.random.u32(..=most_ms.ilog2());
         clock::elapsed() + Duration::from_millis(self.random.u64(..most))
     }
 
-    fn plan(&mut self, plan: Plan, bits: u8) {
-        let at = self.soon(bits);
+    fn plan(&mut self, plan: Plan, most_ms: u64) {
+        let at = self.soon(most_ms);
         self.plans.push((at, plan));
     }
 
@@ -116,29 +124,30 @@ impl Cluster {
 
     /// While its leader's request is on the way, the follower restarts, or is fenced and falls behind.
     fn fail_join(&mut self, leader: NodeId, follower: NodeId) {
-        let (back, end) = (self.soon(6), self.later());
+        let (back, end) = (self.soon(64), self.later());
         if self.random.bool() {
             self.nodes[index(follower)].kill(&self.network, back);
             if let Some(controller) = self.judge.leader().filter(|it| *it != leader) {
                 self.cut_until(leader, controller, end);
             }
-        } else {
-            self.fence(follower);
+        } else if self.fence(follower) {
             self.cut_until(follower, leader, end);
+        } else {
+            return;
         }
         tracing::info!(%leader, %follower, "a follower fails while it joins an ISR");
         self.count_if(true, Fault::JoinFails);
     }
 
-    fn lose_power_after_truncation(&mut self) {
-        let Some(id) = self.judge.take_truncated() else { return };
-        if self.nodes.iter().any(Node::has_bad_disk) || !self.judge.may_lose(id) {
+    /// Unless the broker may have the last copy of a record.
+    fn lose_power(&mut self, id: NodeId, fault: Fault) {
+        if self.expects_loss() || !self.judge.may_lose(id) {
             return;
         }
         let back = self.later();
         let Cluster { random, network, nodes, .. } = self;
         nodes[index(id)].lose_power(network, back, &mut |versions| random.usize(..versions));
-        self.count_if(true, Fault::PowerLossAfterTruncation);
+        self.count_if(true, fault);
     }
 }
 

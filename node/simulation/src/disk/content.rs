@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-/// What a disk writes completely or not at all. The kernel writes pages of eight blocks, so a torn
+/// The unit that a disk writes completely or not at all. The kernel writes pages of eight blocks, so a torn
 /// page is one of which only some blocks were written.
 const BLOCK: usize = 512;
 
@@ -13,7 +13,7 @@ type Versions = Vec<Arc<[u8; BLOCK]>>;
 
 #[derive(Clone, Debug)]
 pub struct Content {
-    /// What processes read.
+    /// The bytes that processes read.
     pub bytes: Vec<u8>,
     pub modified: SystemTime,
     /// The number of the present change.
@@ -96,7 +96,7 @@ impl Content {
         possible
     }
 
-    /// What the disk has after a power failure. `pick` chooses one of this many versions, of which
+    /// The content on the disk after a power failure. `pick` chooses one of this many versions, of which
     /// the last is the newest.
     pub fn survivor(&self, last: u64, pick: &mut dyn FnMut(usize) -> usize) -> Content {
         let (mut bytes, sizes) = (self.synced.to_vec(), self.possible_sizes(last));

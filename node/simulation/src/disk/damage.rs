@@ -1,4 +1,4 @@
-//! What disks do that break, and what processes leave behind.
+//! The damage from broken disks, and the files that processes leave behind.
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};

@@ -50,7 +50,7 @@ pub enum Missing {
     Create(&'static str),
     /// The deletion of files with this ending.
     Remove(&'static str),
-    /// What gets a name with this ending is deleted.
+    /// A file that gets a name with this ending is deleted.
     Rename(&'static str),
 }
 
@@ -68,7 +68,7 @@ struct Inner {
     good_syncs: usize,
     /// A write or an fsync has failed.
     has_failed: bool,
-    /// What is left of the file whose fsync has failed: the kernel has dropped the rest.
+    /// The remaining content of the file whose fsync has failed: the kernel has dropped the rest.
     dropped: Option<(Inode, Content)>,
     pause: Option<Pause>,
     open_files: usize,

@@ -161,7 +161,7 @@ impl State {
         self.journal = later.into_iter().rev().collect();
     }
 
-    /// What a power failure leaves. `pick` chooses one of this many versions, of which the last is
+    /// The state after a power failure. `pick` chooses one of this many versions, of which the last is
     /// the newest. All names and sizes that were not synced are from the same moment.
     pub fn after_power_failure(&self, pick: &mut dyn FnMut(usize) -> usize) -> State {
         let (mut names, last) = (self.synced.clone(), pick(self.time as usize + 1) as u64);

@@ -27,7 +27,7 @@ pub struct Data {
     pub damaged: BTreeSet<NodeId>,
 }
 
-/// What this judge depends on: offsets and last epoch of the log, the partition, and the role.
+/// The inputs of this judge: offsets and last epoch of the log, the partition, and the role.
 type Mark = ([Offset; 3], i32, LeaderEpoch, PartitionEpoch, Option<NodeId>);
 
 impl Data {

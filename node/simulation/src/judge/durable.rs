@@ -1,4 +1,4 @@
-//! What each disk must still have if the computer loses its power now.
+//! The data that each disk must still have if the computer loses its power now.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -143,7 +143,7 @@ impl Metadata {
         self.images.get(self.replayed.get(&node)?)?.partition(id)
     }
 
-    /// What was committed at `since`, and after each later batch.
+    /// The committed image at `since`, and after each later batch.
     pub fn images_since(&self, since: Offset) -> impl Iterator<Item = &Image> {
         self.images.range(since..).map(|(_, image)| image)
     }

@@ -325,7 +325,9 @@ impl Witness for Judge {
         self.judge(|state| {
             for registered in state.metadata.committed(node, base, records)? {
                 state.data.damaged.remove(&registered);
-                state.moments.push(Moment::Registered(registered));
+                if state.metadata.image.broker(registered).is_some() {
+                    state.moments.push(Moment::Registered(registered));
+                }
             }
             state.durable.changed(&state.metadata, records);
             Ok(())

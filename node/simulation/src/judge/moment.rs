@@ -1,4 +1,4 @@
-//! Steps after which a fault finds most.
+//! Steps of the machines that the simulation may follow with a fault at once.
 
 use kraft_model::NodeId;
 use kraft_model::metadata::IsrProposal;

@@ -51,7 +51,7 @@ struct Seen {
     mark: Mark,
 }
 
-/// What this judge depends on: epoch, last epoch and offsets of the log, high watermark, and role.
+/// The inputs of this judge: epoch, last epoch and offsets of the log, high watermark, and role.
 type Mark = (Epoch, i32, [Offset; 4], &'static str);
 
 impl Elections {

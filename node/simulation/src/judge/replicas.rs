@@ -1,4 +1,4 @@
-//! What replicas know besides their logs: the followers that a leader counts, the decisions for which it
+//! The state of replicas besides their logs: the followers that a leader counts, the decisions for which it
 //! waits, and the producers.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use kraft_model::invariant::replica as invariant;
 use kraft_model::log::Log;
 use kraft_model::metadata::IsrProposal;
-use kraft_model::replica::{Acks, Event, Origin, Replica};
+use kraft_model::replica::{Acks, Event, FetchPosition, Origin, Replica};
 use kraft_model::{LeaderEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_records::Records;
 use kraft_storage::PartitionLog;
@@ -73,7 +73,10 @@ impl Replicas {
                 self.append = Some(Append { has_too_few_replicas, decided_in });
             }
             Event::Fetch(fetch) if fetch.position.leader_epoch <= replica.leader_epoch() => {
-                let position = (fetch.position.leader_epoch, fetch.position.offset);
+                // A follower whose log diverges has to truncate first.
+                let FetchPosition { leader_epoch, offset, last_epoch, .. } = fetch.position;
+                let shared = (last_epoch != LeaderEpoch::UNKNOWN).then(|| log.end_of_epoch(last_epoch.0).end);
+                let position = (leader_epoch, shared.map_or(offset, |shared| offset.min(shared)));
                 let known = self.fetched.entry((place, fetch.follower)).or_insert(position);
                 *known = position.max(*known);
             }

@@ -18,7 +18,7 @@ const SAME_LOG: &str = "a new leader has the log with which it was elected";
 pub struct Votes {
     /// The last vote that each node has sent.
     last: BTreeMap<NodeId, (Epoch, Option<NodeId>)>,
-    /// Those who have voted for a candidate in an epoch.
+    /// The nodes that have voted for a candidate in an epoch.
     voters: BTreeMap<(Epoch, NodeId), BTreeSet<NodeId>>,
     /// The last epoch and the end of each candidate's log, in its first request for a vote.
     logs: BTreeMap<(Epoch, NodeId), (i32, Offset)>,

@@ -8,7 +8,7 @@ use super::{TABLE as TOPIC, Workload, consumer, create, pause, producer, retry, 
 
 const KEYS: u8 = 5;
 
-/// What was written to one key, in order.
+/// The writes to one key, in order.
 #[derive(Default)]
 struct Writes {
     /// Whether each write has a value. One without deletes the key.

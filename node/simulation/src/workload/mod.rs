@@ -54,7 +54,7 @@ pub const CLIENTS: [&str; 12] = [
     "transactions",
 ];
 
-/// What the clients share with the judge.
+/// The state that the clients share with the judge.
 pub struct Shared {
     judge: Rc<Judge>,
     /// A factor for the rests of writers.

@@ -22,7 +22,7 @@ use crate::judge::Judge;
 
 const TOPIC: &str = "nomads";
 const PARTITIONS: i32 = 2;
-/// Their replicas move, too. Those of the first one only change their order, and so their leaders.
+/// The other topics that the administrator reassigns. The first one keeps its replicas, in another order.
 const OTHERS: [&str; 3] = [super::TOPIC, "__consumer_offsets", "__transaction_state"];
 
 /// Writes until the run is over, then judges what is there.

@@ -156,7 +156,7 @@ async fn open(client: &Client) -> Result<Consumer, ClientError> {
     Consumer::open(client, COPIES, &[], Start::Earliest, config).await
 }
 
-/// What a consumer of committed records has read: for each partition, the last copy from each input.
+/// The progress of a consumer of committed records: for each partition, the last copy from each input.
 #[derive(Default)]
 struct Seen {
     last: BTreeMap<(i32, u64), u64>,

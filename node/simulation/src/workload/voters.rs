@@ -30,7 +30,7 @@ pub async fn run(client: Client, permanent: Vec<NodeId>, shared: Workload) {
 
 async fn change(client: &Client, permanent: &[NodeId], judge: &Judge) -> Option<()> {
     let since = judge.since();
-    // A request for the voters would wait until a new leader has committed a record. This one can come earlier.
+    // DescribeQuorum would wait for a new leader's first commit, and then no change would arrive before that commit.
     let voters = judge.voters();
     let id = NodeId(fastrand::u8(DYNAMIC_CONTROLLERS).into());
     let is_voter = |id: &NodeId| judge.key(*id).is_some_and(|key| voters.contains(&key));

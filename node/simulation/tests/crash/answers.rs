@@ -1,4 +1,4 @@
-//! What machines and clients ask of a log besides its records. The answers follow from these.
+//! The queries of machines and clients to a log, besides reads. The answers follow from its records.
 
 use kraft_model::log::Log;
 use kraft_model::replica::{DataLog, ProducerEntry, Producers};

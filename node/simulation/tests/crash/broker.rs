@@ -1,4 +1,4 @@
-//! What a broker promises, and whether the next process keeps it.
+//! The promises of a broker, and whether the next process keeps them.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -50,7 +50,7 @@ impl Random {
 }
 
 impl Crash {
-    /// What the disk has afterwards.
+    /// The state of the disk afterwards.
     pub fn apply(self, state: &State) -> State {
         let Crash::PowerFailure(seed) = self else { return state.clone() };
         let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
@@ -127,7 +127,7 @@ fn crash_again<P: Judged>(
     Ok(moments.len() * 3)
 }
 
-/// What an interrupted operation has left is deleted by the next process.
+/// The next process deletes the files that an interrupted operation has left.
 fn nothing_stays(disk: &State) -> Result<(), Failure> {
     let left = disk.leftovers();
     if left.is_empty() { Ok(()) } else { Err(format!("these files stay: {left:?}").into()) }

@@ -156,7 +156,7 @@ fn notices(process: &Process, promises: &Promises, damaged: &Path) -> Result<(),
         let found = process.logs.get(&T).ok_or("the log is missing")?;
         answers::check(&found.log)?;
     } else if process.is_damaged || process.logs.get(&T).is_some_and(|log| content(log).is_err()) {
-        // What is not read at a start is checked by its readers.
+        // Data that is not read at a start is checked by its readers.
         return Ok(());
     }
     promises.check(process, Crash::PowerFailure(0))

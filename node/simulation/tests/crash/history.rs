@@ -2,7 +2,7 @@
 
 use kraft_simulation::disk::{Disk, Missing, Moment, State};
 
-/// What was promised, in order. Each [`Moment`] of the disk has the number of its promises.
+/// The promises, in order. Each [`Moment`] of the disk has the number of its promises.
 pub struct History<P> {
     pub disk: Disk,
     promises: Vec<P>,

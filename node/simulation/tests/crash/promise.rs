@@ -1,4 +1,4 @@
-//! What a log may contain after a crash, and what it must.
+//! The records that a log may contain after a crash, and those that it must.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What processes do until they are stopped.
+//! The operations that processes run until they are stopped.
 
 use kraft_model::{BrokerEpoch, TopicId, TopicPartition};
 

@@ -155,7 +155,7 @@ impl Judged for Promises {
         let mut log = open()?;
         log.take_garbage().map_or(Ok(()), DeleteJob::run)?;
         let found = content(&log)?;
-        // What was not flushed yet may be missing after a kill, too: no message depends on it.
+        // Data that was not flushed yet may be missing after a kill, too: no message depends on it.
         self.log.check(&found, false)?;
         let stored = read_quorum_state(Path::new(DIR))?;
         if !self.stored.contains(&stored) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use kraft_check::consumers::membership::{Heard, Membership, Sent};
+use kraft_check::consumers::membership::{HeartbeatAnswer, Membership, Sent};
 use kraft_client::{Client, ClientError, Connection};
 use kraft_model::ErrorCode;
 use proto_kafka::messages::consumer_group_heartbeat_request::TopicPartitions;
@@ -172,7 +172,7 @@ impl Member {
         match ErrorCode::from_code(response.error_code) {
             None => {}
             Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch) => {
-                self.state.receive(Heard::Lost, true);
+                self.state.receive(HeartbeatAnswer::Lost, true);
                 return Ok(());
             }
             // Another process has the place of this static member, or the group does not let it in.
@@ -187,7 +187,7 @@ impl Member {
             }
             Some(_) => {
                 self.coordinator = None;
-                self.state.receive(Heard::NotCoordinator, true);
+                self.state.receive(HeartbeatAnswer::NotCoordinator, true);
                 return Ok(());
             }
         }
@@ -197,7 +197,7 @@ impl Member {
             topics.into_iter().flat_map(|topic| topic.partitions).collect()
         });
         let was_idle = self.state.adopts.is_none();
-        self.state.receive(Heard::Beat { epoch: response.member_epoch, assigned }, true);
+        self.state.receive(HeartbeatAnswer::Beat { epoch: response.member_epoch, assigned }, true);
         if was_idle {
             self.begin_callback();
         }
