@@ -15,7 +15,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGES = ["README.md", "docs/*.md", "kits/*/README.md"]
 
-# What does not run here, and why: a command as a pattern, or a section of a page.
+# The examples that do not run here, and why: a command as a pattern, or a section of a page.
 NOT_RUN = {
     "kraft run -- pytest": "kits/test.sh runs pytest on a cluster",
     "kraft run --docker-api *": "tests/containers/run.sh tests it with three modules of Testcontainers",
@@ -43,14 +43,14 @@ NOT_RUN = {
 # These run until somebody stops them. Here that is after three seconds.
 ENDLESS = ["kraft node *", "kraft check * --explore *"]
 
-# What readers of a page have already.
+# The setup that a page assumes.
 BEFORE = {
     "docs/operating.md": f"""
         kraft up --detach --port 0 --topic orders:3
         sed s,/var/lib/kraft/1,data, {ROOT}/dist/deb/1.properties > node.properties""",
 }
 
-# What must be true afterwards.
+# The checks that must pass afterwards.
 AFTER = {
     "README.md": """
         kraft up --detach

@@ -1,4 +1,4 @@
-//! What a command needs to reach a cluster besides addresses: Kafka's properties for clients, and
+//! The settings that a command needs to reach a cluster besides addresses: Kafka's properties for clients, and
 //! certificates for the protocol between nodes.
 
 use std::fmt;

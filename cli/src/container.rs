@@ -1,4 +1,4 @@
-//! What `kraft node --from-environment` does before the node starts, as the scripts in Kafka's images do: it
+//! The preparation of a node by `kraft node --from-environment`. Like the scripts in Kafka's images, it
 //! finds a mounted configuration, and formats new directories.
 
 use std::path::{Path, PathBuf};

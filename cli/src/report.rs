@@ -58,7 +58,7 @@ impl Failure {
         self
     }
 
-    /// What the user can do.
+    /// Adds advice for the user.
     #[must_use]
     pub fn next(mut self, advice: impl Into<String>) -> Failure {
         if let Failure::Reported(report) = &mut self {

@@ -30,7 +30,7 @@ pub struct ConsumerConfig {
     pub max_bytes: i32,
     pub partition_max_bytes: i32,
     /// How long fetches may fail before an error is returned.
-    pub patience: Duration,
+    pub retry_timeout: Duration,
     /// Read no records of aborted or open transactions.
     pub committed_only: bool,
 }
@@ -42,7 +42,7 @@ impl Default for ConsumerConfig {
             min_bytes: 1,
             max_bytes: 16 * 1024 * 1024,
             partition_max_bytes: 1024 * 1024,
-            patience: Duration::from_secs(60),
+            retry_timeout: Duration::from_secs(60),
             committed_only: false,
         }
     }
@@ -239,7 +239,7 @@ impl Consumer {
     }
 
     fn tolerate(&mut self, error: ClientError) -> Result<(), ClientError> {
-        if !error.is_retriable() || self.last_success.elapsed() > self.config.patience {
+        if !error.is_retriable() || self.last_success.elapsed() > self.config.retry_timeout {
             return Err(error);
         }
         self.client.options().delays.note(self.last_success.elapsed(), &error);

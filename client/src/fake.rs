@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 
 pub const TOPIC: &str = "t";
 
-/// What happens to the next Produce request.
+/// The fault that hits the next Produce request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
     /// Refused, nothing is written.

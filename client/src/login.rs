@@ -73,7 +73,7 @@ fn token(value: &dyn Fn(&'static str) -> Option<String>) -> Result<Secret, Inval
     Ok(Secret::new(Secret::new(text).expose().trim_ascii()))
 }
 
-/// What follows the broker's next answer.
+/// The step that follows the broker's next answer.
 pub(crate) enum Step {
     /// The client proves that it has the password.
     Proof(scram::Client),

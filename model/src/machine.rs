@@ -1,4 +1,4 @@
-//! What all machines have in common.
+//! The interface that all machines share.
 
 /// A state machine of the protocol: events in, effects out, and nothing else.
 ///

@@ -13,11 +13,11 @@ pub const PEER_HEADER: usize = 8 * 1024 * 1024;
 /// (`replica.fetch.response.max.bytes`, 10 MiB) plus one batch that is larger by itself.
 pub const PEER_FRAME: usize = 120 * 1024 * 1024;
 
-/// What a connection may send before it has identified itself, and how long that may take.
+/// The bytes that a connection may send before it has identified itself, and how long that may take.
 pub const HANDSHAKE_BYTES: usize = 64 * 1024;
 pub const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 
-/// What a connection may hold back when an ordered fault makes the node slow: enough for 5 MB/s with
+/// The bytes that a connection may hold back when an ordered fault makes the node slow: enough for 5 MB/s with
 /// a delay of 200 ms.
 pub const LATE_BYTES: usize = 1024 * 1024;
 

@@ -10,7 +10,7 @@ use super::batch::{CONTROL, CRC_FROM, HEADER, LENGTH_END, Records, TRANSACTIONAL
 use super::codec::Codec;
 use super::{marker, varint};
 
-/// The idempotent producer, by which the broker recognises duplicates. `NONE` stands for no such
+/// The idempotent producer, by which the broker recognises duplicates. `NONE` means no such
 /// producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Identity {

@@ -104,7 +104,7 @@ impl<'a> Headers<'a> {
     }
 }
 
-/// A length, and as many bytes; -1 stands for null. The outer `None` means malformed.
+/// A length, and as many bytes; -1 means null. The outer `None` means malformed.
 #[inline]
 fn take_field<'a>(rest: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
     let length = varint::take_int(rest)?;

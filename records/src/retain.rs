@@ -13,7 +13,7 @@ use super::varint;
 /// The timestamp of a record without one.
 const NO_TIME: i64 = -1;
 
-/// What is left of a batch.
+/// The remainder of a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Retained {
     /// Nothing was removed.
@@ -51,7 +51,7 @@ impl RecordBatch {
         }
     }
 
-    /// Whether the batch only stands for removed ones.
+    /// Whether the batch only takes the place of removed ones.
     pub fn is_gap(&self) -> bool {
         self.record_count == 0 && self.producer_id.0 < 0 && !self.is_control()
     }

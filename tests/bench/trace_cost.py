@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What recording a trace (trace.dir) costs: the same load with and without, alternating.
+"""The cost of recording a trace (trace.dir): the same load with and without, alternating.
 
     tests/bench/trace_cost.py [--pairs 5] [--sizes 100,1024,16384] [--bytes 400000000]
 
@@ -59,7 +59,7 @@ def main():
     for size in map(int, options.sizes.split(",")):
         pairs = []
         for number in range(options.pairs):
-            # Who comes first alternates: the second finds the machine warmer.
+            # The order alternates: the second run finds the machine warmer.
             order = (True, False) if number % 2 else (False, True)
             speed = {is_traced: measure(size, options, is_traced) for is_traced in order}
             pairs.append({"plain_mb_per_s": speed[False], "traced_mb_per_s": speed[True],

@@ -30,22 +30,22 @@ async function open(url) {
 }
 
 /** Waits until the list of events has such a sentence. */
-const told = (page, sentence) => page.locator('#story li', { hasText: sentence }).first().waitFor()
+const waitForSentence = (page, sentence) => page.locator('#story li', { hasText: sentence }).first().waitFor()
 
 async function killUnderLoad(url) {
   const page = await open(url)
   await page.getByText('There are no topics yet').waitFor()
   kraft('topics', 'create', 'orders', '--partitions', '6')
   kraft('topics', 'create', 'payments', '--partitions', '3', '--replication-factor', '2')
-  await told(page, 'orders is a new topic with 6 partitions')
+  await waitForSentence(page, 'orders is a new topic with 6 partitions')
 
   await page.getByRole('button', { name: 'Start the load' }).click()
   await page.getByText(/[\d,]{5,} acknowledged/).waitFor()
   const before = await brokerOf(page, 'orders-0')
   await page.locator(`[data-node="${before}"]`).getByRole('button', { name: 'kill -9' }).click()
-  await told(page, `broker ${before} was killed`)
-  await told(page, /broker \d leads .*, after \d+ ms/)
-  await told(page, `broker ${before} is in sync`)
+  await waitForSentence(page, `broker ${before} was killed`)
+  await waitForSentence(page, /broker \d leads .*, after \d+ ms/)
+  await waitForSentence(page, `broker ${before} is in sync`)
   assert.notEqual(await brokerOf(page, 'orders-0'), before)
 
   if (picture) {
@@ -98,14 +98,14 @@ async function pauseAndHold(url) {
   const page = await open(url)
   const broker = page.locator('[data-node="5"]')
   await broker.getByRole('button', { name: 'pause' }).click()
-  await told(page, 'broker 5 is paused')
+  await waitForSentence(page, 'broker 5 is paused')
   await broker.getByRole('button', { name: 'resume' }).click()
-  await told(page, 'broker 5 runs again')
+  await waitForSentence(page, 'broker 5 runs again')
   await page.getByLabel('killed nodes stay down').check()
   await broker.getByRole('button', { name: 'kill -9' }).click()
   await broker.getByText('killed, stays down').waitFor()
   await broker.getByRole('button', { name: 'start' }).click()
-  await told(page, /broker 5 is in sync/)
+  await waitForSentence(page, /broker 5 is in sync/)
   await page.close()
 }
 
@@ -115,17 +115,17 @@ async function breakTheNetwork(url) {
   const network = broker.getByRole('combobox')
   const heal = page.getByRole('button', { name: 'Heal all' })
   await network.selectOption('cut')
-  await told(page, 'broker 4 is cut off')
+  await waitForSentence(page, 'broker 4 is cut off')
   await network.selectOption('works')
-  await told(page, 'broker 4 has its network back')
+  await waitForSentence(page, 'broker 4 has its network back')
   await heal.waitFor({ state: 'hidden' })
   await network.selectOption('200')
   await broker.locator('.state', { hasText: '200 ms slower' }).waitFor()
   kraft('answer', 'fetch', 'orders', 'NOT_LEADER_OR_FOLLOWER')
   await page.locator('[data-node="1"]').getByRole('button', { name: 'pause' }).click()
-  await told(page, 'controller 1 is paused')
+  await waitForSentence(page, 'controller 1 is paused')
   await heal.click()
-  await told(page, 'controller 1 runs again')
+  await waitForSentence(page, 'controller 1 runs again')
   await heal.waitFor({ state: 'hidden' })
   assert.deepEqual(JSON.parse(kraft('status', '--output', 'json')).faults, [])
   await page.close()

@@ -71,7 +71,7 @@ pub struct Crowd {
     thread: Option<JoinHandle<()>>,
 }
 
-/// What happened to the clients.
+/// The counts of the clients' outcomes.
 #[derive(Debug, Default)]
 struct Counts {
     connected: AtomicUsize,

@@ -38,7 +38,7 @@ pub struct Node {
     pub(crate) secured: Option<Secured>,
 }
 
-/// What only the nodes of a secured cluster have.
+/// The parts that only the nodes of a secured cluster have.
 #[derive(Debug)]
 pub(crate) struct Secured {
     pub certificates: Certificates,

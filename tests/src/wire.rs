@@ -1,5 +1,5 @@
-//! A minimal Kafka client for tests: one request at a time on one connection, in a version that the
-//! test chooses, without retries. In all other cases use `kraft-client`.
+//! Single requests to one broker, in a version that the test chooses, with the frames of `kraft-client`. Its `Client`
+//! retries and finds other brokers, which would hide the error codes that these tests check.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};

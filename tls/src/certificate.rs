@@ -1,4 +1,4 @@
-//! What a certificate says.
+//! The contents of a certificate.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! What server and client configurations have in common: cipher suites, versions, trusted authorities.
+//! The settings that server and client configurations share: cipher suites, versions, trusted authorities.
 
 use std::sync::Arc;
 

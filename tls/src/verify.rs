@@ -23,7 +23,7 @@ use crate::certificate::{Facts, Fingerprint, facts, fingerprint};
 use crate::store::pem_certificates;
 use crate::trust;
 
-/// What a certificate says, if it is valid now and one of these authorities has issued it. Both are in PEM.
+/// The contents of a certificate, if it is valid now and one of these authorities has issued it. Both are in PEM.
 ///
 /// # Errors
 /// Why a node with these authorities would refuse it.

@@ -7,7 +7,7 @@ use clap::error::ErrorKind;
 
 use super::help;
 
-/// What the documents write for a value of the reader, and such a value.
+/// The placeholders in the documents, each with an example value.
 const PLACEHOLDERS: [(&str, &str); 7] = [
     ("$CLUSTER", "TWtVM09FVkJOVGN3TlRKRQ"),
     ("CLUSTER", "TWtVM09FVkJOVGN3TlRKRQ"),

@@ -15,7 +15,7 @@ use crate::node::configuration;
 use crate::report::{Context, Failure};
 use crate::storage;
 
-/// What a new cluster shall be like.
+/// The settings of a new cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct NewCluster<'a> {
     pub shape: Shape,

@@ -86,7 +86,7 @@ pub fn heal(dir: &Path, cluster: &Cluster) -> Result<Vec<(i32, ProcessId)>, Fail
     Ok(resumed)
 }
 
-/// What is wrong with the network of a node: it "is ...".
+/// The network fault of a node, as the end of a sentence: it "is ...".
 pub fn network(orders: &Orders, cluster: &Cluster, node: i32) -> Option<String> {
     let others = |of: i32| cluster.nodes.iter().map(|it| it.id).filter(move |id| *id != of);
     let is_alone = |id: i32| others(id).all(|other| orders.cuts(id, other));

@@ -19,7 +19,7 @@ pub struct ProcessId {
     pub start_time: u64,
 }
 
-/// What a living process is doing.
+/// The state of a living process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stat {
     Running,

@@ -84,12 +84,12 @@ impl Target {
         }
     }
 
-    /// What `--command-config` says.
+    /// The settings from `--command-config`.
     pub fn access(&self) -> Result<Access, Failure> {
         self.access_or(Access::default())
     }
 
-    /// What `--command-config` says, or `default` without that option.
+    /// The settings from `--command-config`, or `default` without that option.
     pub fn access_or(&self, default: Access) -> Result<Access, Failure> {
         self.command_config.as_deref().map_or(Ok(default), Access::read)
     }

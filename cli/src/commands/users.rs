@@ -51,7 +51,7 @@ enum UsersCommand {
     },
 }
 
-/// What to do with a new certificate.
+/// The instructions for using a new certificate.
 fn next_steps(client: &NewClient) -> String {
     let NewClient { user, properties, conf } = client;
     format!(

@@ -64,7 +64,7 @@ impl StandIn {
 impl Drop for StandIn {
     fn drop(&mut self) {
         self.engine.borrow_mut().remove_all();
-        // What cannot be deleted is left to the system's own cleaning of temporary files.
+        // Files that cannot be deleted are left to the system's own cleaning of temporary files.
         let _ = std::fs::remove_dir_all(&self.dir);
     }
 }

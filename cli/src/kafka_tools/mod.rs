@@ -1,6 +1,6 @@
 //! Kafka's own tools by their names, for the health checks, compose files and scripts that call
 //! them: `kafka-topics.sh --list` if the binary is linked under this name, or `kraft kafka-topics
-//! --list`. They take the usual options, and do what kraft's commands do. What they print has
+//! --list`. They take the usual options, and do what kraft's commands do. Their output has
 //! Kafka's form, because scripts read it.
 
 mod cluster;

@@ -19,7 +19,7 @@ pub struct Picture {
     pub partitions: Option<BTreeMap<(String, i32), Partition>>,
     /// The active controller.
     pub controller: Option<i32>,
-    /// What `kraft cut` and its like have ordered, a text for each.
+    /// The faults that `kraft cut` and similar commands have ordered, a text for each.
     pub faults: Vec<String>,
     /// Why the brokers cannot be asked.
     pub problem: Option<String>,
@@ -32,7 +32,7 @@ pub struct Node {
     pub address: String,
     /// As in `kraft status`, and `starting` for a broker that does not serve clients yet.
     pub state: &'static str,
-    /// What is wrong with its network.
+    /// The fault of its network.
     pub network: Option<String>,
     pub pid: Option<i32>,
     pub restarts: u32,
@@ -48,7 +48,7 @@ pub struct Partition {
     pub internal: bool,
 }
 
-/// What is known about a cluster, each part from another source.
+/// The facts about a cluster, each part from another source.
 #[derive(Default)]
 pub struct Facts {
     /// The nodes of a local cluster.

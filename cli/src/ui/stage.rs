@@ -1,4 +1,4 @@
-//! What the requests, the look at the cluster and the load have in common.
+//! The state that the requests, the polling of the cluster and the load share.
 
 use std::time::Instant;
 
@@ -27,7 +27,7 @@ pub struct Stage {
     server: String,
 }
 
-/// What a page must know about its server.
+/// The facts that a page needs about its server.
 #[derive(Debug, Serialize)]
 pub struct Hello<'a> {
     server: &'a str,

@@ -1,4 +1,4 @@
-//! What has happened between two pictures, in sentences.
+//! The changes between two pictures, in sentences.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub fn tell(before: &Picture, after: &Picture, since: Since<'_>, now_ms: u64) ->
         && then != now
     {
         let text = format!("{} is the active controller", name(after, now));
-        story.say(Kind::Leader, text, since(then));
+        story.add(Kind::Leader, text, since(then));
     }
     if let (Some(then), Some(now)) = (&before.partitions, &after.partitions) {
         story.topics(then, now);
@@ -73,7 +73,7 @@ struct Story<'a> {
 }
 
 impl Story<'_> {
-    fn say(&mut self, kind: Kind, text: String, after: Option<Duration>) {
+    fn add(&mut self, kind: Kind, text: String, after: Option<Duration>) {
         let after_ms = after.map(|after| u64::try_from(after.as_millis()).unwrap_or(u64::MAX));
         self.sentences.push(Sentence { at_ms: self.now_ms, kind, text, after_ms });
     }
@@ -93,26 +93,26 @@ impl Story<'_> {
         }
         match (&then.network, &now.network) {
             (before, Some(wrong)) if before.as_ref() != Some(wrong) => {
-                self.say(Kind::Fault, format!("{name} is {wrong}"), None);
+                self.add(Kind::Fault, format!("{name} is {wrong}"), None);
             }
-            (Some(_), None) => self.say(Kind::Repair, format!("{name} has its network back"), None),
+            (Some(_), None) => self.add(Kind::Repair, format!("{name} has its network back"), None),
             _ => {}
         }
         let runs = |node: &Node| matches!(node.state, "running" | "paused");
         match (then.state, now.state) {
             ("paused", "running") if then.pid == now.pid => {
-                self.say(Kind::Repair, format!("{name} runs again"), None);
+                self.add(Kind::Repair, format!("{name} runs again"), None);
             }
             (_, "paused") if then.state != "paused" => {
-                self.say(Kind::Fault, format!("{name} is paused"), None);
+                self.add(Kind::Fault, format!("{name} is paused"), None);
             }
             // Replicas have more to do, and are in sync later.
             _ if runs(now) && (!runs(then) || then.pid != now.pid) && !has_replicas => {
-                self.say(Kind::Repair, format!("{name} is back"), (self.since)(id));
+                self.add(Kind::Repair, format!("{name} is back"), (self.since)(id));
             }
             // The processes of other clusters are unknown.
             _ if runs(then) && !runs(now) && then.pid.is_none() => {
-                self.say(Kind::Fault, format!("{name} is down"), None);
+                self.add(Kind::Fault, format!("{name} is down"), None);
             }
             _ => {}
         }
@@ -128,10 +128,10 @@ impl Story<'_> {
                 }
                 Some(_) => continue,
             };
-            self.say(Kind::Topic, text, None);
+            self.add(Kind::Topic, text, None);
         }
         for topic in then.keys().filter(|topic| !now.contains_key(*topic)) {
-            self.say(Kind::Topic, format!("{topic} was deleted"), None);
+            self.add(Kind::Topic, format!("{topic} was deleted"), None);
         }
     }
 
@@ -153,7 +153,7 @@ impl Story<'_> {
                 None if names.len() == 1 => (Kind::Outage, format!("{} has no leader", names[0])),
                 None => (Kind::Outage, format!("{} have no leader", list(&names))),
             };
-            self.say(kind, text, after_ms);
+            self.add(kind, text, after_ms);
         }
     }
 
@@ -161,13 +161,13 @@ impl Story<'_> {
     fn in_sync(&mut self, after: &Picture, then: &Partitions, now: &Partitions) {
         let (then, now) = (late(then), late(now));
         for &id in then.difference(&now) {
-            self.say(Kind::Repair, format!("{} is in sync", name(after, id)), (self.since)(id));
+            self.add(Kind::Repair, format!("{} is in sync", name(after, id)), (self.since)(id));
         }
         for &id in now.difference(&then) {
             let ended = after.nodes.get(&id).and_then(|node| node.exit.as_ref());
             let is_new = |(at_ms, _): &(u64, String)| self.now_ms < at_ms + CONSEQUENCES_MS;
             if (self.since)(id).is_none() && !ended.is_some_and(is_new) {
-                self.say(Kind::Fault, format!("{} is out of sync", name(after, id)), None);
+                self.add(Kind::Fault, format!("{} is out of sync", name(after, id)), None);
             }
         }
     }
@@ -232,7 +232,7 @@ mod tests {
         Picture { nodes, partitions, ..Picture::default() }
     }
 
-    fn told(before: &Picture, after: &Picture) -> Vec<String> {
+    fn texts(before: &Picture, after: &Picture) -> Vec<String> {
         let since = |node| (node == 4).then(|| Duration::from_millis(31));
         let sentences = tell(before, after, &since, 2).into_iter();
         let text = |it: Sentence| match it.after_ms {
@@ -248,11 +248,11 @@ mod tests {
         let killed = picture(4, &[4, 5], "restarting", Some("killed by signal 9"));
         let moved = picture(5, &[5], "restarting", Some("killed by signal 9"));
         let back = picture(5, &[4, 5], "running", Some("killed by signal 9"));
-        assert_eq!(told(&all_well, &killed), ["broker 4 was killed"]);
+        assert_eq!(texts(&all_well, &killed), ["broker 4 was killed"]);
         let leads = "broker 5 leads orders-0, orders-1 and 1 more, after 31 ms";
-        assert_eq!(told(&killed, &moved), [leads]);
-        assert_eq!(told(&moved, &back), ["broker 4 is in sync, after 31 ms"]);
-        assert!(told(&back, &back).is_empty());
+        assert_eq!(texts(&killed, &moved), [leads]);
+        assert_eq!(texts(&moved, &back), ["broker 4 is in sync, after 31 ms"]);
+        assert!(texts(&back, &back).is_empty());
     }
 
     #[test]
@@ -260,19 +260,19 @@ mod tests {
         let well = picture(4, &[4, 5], "running", None);
         let mut cut = well.clone();
         cut.nodes.entry(4).or_default().network = Some("cut off".to_owned());
-        assert_eq!(told(&well, &cut), ["broker 4 is cut off"]);
-        assert_eq!(told(&cut, &well), ["broker 4 has its network back"]);
+        assert_eq!(texts(&well, &cut), ["broker 4 is cut off"]);
+        assert_eq!(texts(&cut, &well), ["broker 4 has its network back"]);
     }
 
     #[test]
     fn a_first_picture_is_no_news() {
-        assert!(told(&Picture::default(), &picture(4, &[4, 5], "running", None)).is_empty());
+        assert!(texts(&Picture::default(), &picture(4, &[4, 5], "running", None)).is_empty());
     }
 
     #[test]
     fn new_topics_are_news() {
         let none = Picture { partitions: Some(BTreeMap::new()), ..Picture::default() };
-        let new = told(&none, &picture(4, &[4, 5], "running", None));
+        let new = texts(&none, &picture(4, &[4, 5], "running", None));
         assert_eq!(new, ["orders is a new topic with 3 partitions"]);
     }
 }

@@ -145,10 +145,10 @@ mod tests {
         ids.iter().map(|&id| NodeId(id)).collect()
     }
 
-    /// What the records are in words, one decision each.
-    fn told(decisions: &[Vec<Record>]) -> Vec<Vec<String>> {
+    /// The sentences that describe each decision's records.
+    fn descriptions(decisions: &[Vec<Record>]) -> Vec<Vec<String>> {
         let mut before = Image::default();
-        let told = decisions.iter().map(|records| {
+        let described = decisions.iter().map(|records| {
             let mut image = before.clone();
             for record in records {
                 image.replay(image.end, record).expect("it fits");
@@ -158,7 +158,7 @@ mod tests {
             let decision = Decision { at_ms: 0, epoch: 1, records, image: image.clone() };
             describe(&decision, &std::mem::replace(&mut before, image))
         });
-        told.collect()
+        described.collect()
     }
 
     #[test]
@@ -180,7 +180,7 @@ mod tests {
             })
         };
         let created = Record::Topic { id: topic, name: "orders".to_owned() };
-        let words = told(&[vec![created, new(0), new(1)], vec![moved(0), moved(1)]]);
+        let words = descriptions(&[vec![created, new(0), new(1)], vec![moved(0), moved(1)]]);
         let new = "orders-0, orders-1: new, on 4, 5, led by 4";
         assert_eq!(words[0], ["topic orders is created", new]);
         assert_eq!(words[1], ["orders-0, orders-1: broker 5 leads; in sync: 5"]);

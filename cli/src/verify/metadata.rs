@@ -38,7 +38,7 @@ pub struct Prefix<'a> {
 }
 
 impl<'a> Prefix<'a> {
-    /// What `seen` has below `end`; `None` where its log begins behind all of its snapshots.
+    /// The metadata of `node` below `end`; `None` where its log begins behind all of its snapshots.
     pub fn of(node: &'a NodeMetadata, end: Offset) -> Option<Prefix<'a>> {
         let base = match node.log.start {
             Offset::ZERO => Image::default(),

@@ -55,7 +55,7 @@ pub fn check(nodes: &[&NodeSnapshot], voters: &[ReplicaKey], known: &Known, repo
     durable(nodes, voters, &whole, committed, report);
 }
 
-/// What each node has at an offset.
+/// The entry of each node at an offset.
 fn contents(nodes: &[&NodeSnapshot], at: Offset) -> String {
     let content = |node: &&NodeSnapshot| {
         let entries = &node.entries;

@@ -85,7 +85,7 @@ pub struct NodeSnapshot {
     pub is_mending: bool,
 }
 
-/// What the running nodes reported before any log was read.
+/// The responses of the running nodes, from before any log was read.
 struct Answers {
     views: BTreeMap<i32, QuorumView>,
     states: BTreeMap<i32, StoredState>,

@@ -1,4 +1,4 @@
-//! What members tell each other through their coordinator: which topics they want, and which partitions they get.
+//! The data that members exchange through their coordinator: their subscriptions and their assignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 

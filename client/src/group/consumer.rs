@@ -37,7 +37,7 @@ impl Default for GroupConsumerConfig {
 /// An offset for partitions, by topic.
 pub type Offsets = BTreeMap<String, BTreeMap<i32, i64>>;
 
-/// What there is to do next.
+/// The next event for the caller to handle.
 #[derive(Debug)]
 pub enum Next {
     /// Records of this topic.

@@ -41,7 +41,7 @@ struct OpenBatch {
     builder: BatchBuilder,
     since: Instant,
     appended: Vec<Instant>,
-    /// What it adds to the producer's buffer.
+    /// The bytes that it adds to the producer's buffer.
     bytes: usize,
 }
 

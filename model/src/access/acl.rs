@@ -17,7 +17,7 @@ pub struct Pattern {
     pub name: String,
 }
 
-/// Who may do what, or must not.
+/// A permission or prohibition of an operation for a principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Entry {
     pub principal: Principal,

@@ -19,7 +19,7 @@ pub struct Client {
     pub host: String,
 }
 
-/// What applies beside the ACLs: the configuration of the node that decides.
+/// The rules that apply beside the ACLs: the configuration of the node that decides.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct AccessPolicy {
     /// `super.users`
@@ -211,7 +211,7 @@ impl Acls {
 }
 
 impl Entry {
-    /// Whether the entry is about this client and operation. What a client may change, it may also describe.
+    /// Whether the entry is about this client and operation. A client that may change a resource may describe it.
     fn is_about(&self, client: &Client, operation: Operation) -> bool {
         let implies = self.permission == Permission::Allow && self.operation.implies(operation);
         self.names(client) && (implies || self.covers(operation))

@@ -45,7 +45,7 @@ macro_rules! numbered {
 }
 
 numbered! {
-    /// What a client does with a resource.
+    /// An action of a client on a resource.
     Operation {
         /// In an ACL: every operation.
         All = 2, "ALL";

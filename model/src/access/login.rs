@@ -9,7 +9,7 @@
 //!
 //! Any other message closes the connection, so nothing reaches the cluster before a login.
 
-/// What a connection has reached.
+/// The stage of a connection's login.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Stage {
     #[default]

@@ -1,4 +1,4 @@
-//! Who a client is, and what it may do: Kafka's principals and ACLs, as pure functions.
+//! The identity and permissions of a client: Kafka's principals and ACLs, as pure functions.
 //!
 //! An [`Acl`] allows or denies an operation on the resources that a [`Pattern`] names. [`Acls`] has all of a cluster,
 //! and decides. Brokers ask for what clients read and write; for changes of the metadata the controller asks again, with

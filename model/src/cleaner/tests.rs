@@ -9,7 +9,7 @@ use crate::{NodeId, PartitionEpoch};
 
 const REPLICAS: usize = 3;
 
-/// What a log holds at an offset, if it was not removed.
+/// The record of a log at an offset, if it was not removed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Written {
     Value,

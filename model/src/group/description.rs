@@ -72,8 +72,8 @@ pub struct DescribedConsumer {
     pub member: String,
     pub epoch: i32,
     pub subscriber: Subscriber,
-    /// What it may be reading.
+    /// The partitions that it may be reading.
     pub assigned: Partitions,
-    /// What it will read.
+    /// The partitions that it will read.
     pub target: Partitions,
 }

@@ -16,7 +16,7 @@ type Key = (String, String, i32);
 /// The open transactions with offsets of this coordinator's groups.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct OpenTransactions {
-    /// What producers and the coordinators of their transactions have written to the log.
+    /// The state of the producers, from their batches and their transactions' markers in the log.
     pub(super) producers: Producers,
     pending: BTreeMap<ProducerId, BTreeMap<Key, Pending>>,
     /// The producers that have pending offsets of a group.

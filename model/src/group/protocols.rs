@@ -65,7 +65,7 @@ impl ClassicGroup {
     }
 }
 
-/// What a group reads.
+/// The topics that a group reads.
 pub enum Subscription<'a> {
     Topics(BTreeSet<&'a str>),
     /// Any topic.

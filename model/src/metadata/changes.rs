@@ -7,7 +7,7 @@ use crate::{NodeId, TopicId, TopicPartition};
 
 use super::{Image, Partition, Partitions, ResourceKind};
 
-/// What has changed for one broker between two images.
+/// The changes for one broker between two images.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Changes {
     /// Brokers that were registered, unregistered or changed.

@@ -181,7 +181,7 @@ impl<B> Effect<B> {
 /// The effects of a step, in order. The shell owns the vector and reuses it.
 pub type Effects<B> = Vec<Effect<B>>;
 
-/// What must be on disk before a message may be sent.
+/// The state that must be on disk before a message may be sent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Gate {
     /// Nothing.
@@ -223,7 +223,7 @@ pub enum ElectionDelay {
     Backoff(u8),
 }
 
-/// What survives a restart: the contents of the `quorum-state` file (Q2).
+/// The state that survives a restart: the contents of the `quorum-state` file (Q2).
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]

@@ -21,7 +21,7 @@ pub struct VotersRecord {
 }
 
 impl VotersRecord {
-    /// The offset that stands for the voters with which the log was formatted: before all records.
+    /// The offset that represents the voters with which the log was formatted: before all records.
     pub const BOOTSTRAP: Offset = Offset(-1);
 }
 

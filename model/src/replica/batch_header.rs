@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-/// What the machine reads of a record batch.
+/// The fields of a record batch that the machine reads.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct BatchHeader {
     pub base: Offset,

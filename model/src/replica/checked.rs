@@ -1,4 +1,4 @@
-//! What the models read of a replica instead of keeping its effects, which makes their states
+//! The state of a replica that the models read instead of keeping its effects, which makes their states
 //! smaller.
 
 use std::hash::{Hash, Hasher};

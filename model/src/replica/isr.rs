@@ -121,7 +121,7 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// What Apache Kafka does.
+    /// The behaviour of Apache Kafka.
     fn apply_before_record<L: DataLog>(
         &mut self,
         log: &L,

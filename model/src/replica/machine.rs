@@ -47,7 +47,7 @@ pub fn initial_high_watermark<R: Rules>(
     if is_intact || rules.injects(Bug::TrustCheckpoint) { checkpoint } else { log_start }
 }
 
-/// What waiting fetches of followers and consumers depend on.
+/// The state on which waiting fetches of followers and consumers depend.
 type Mark = (Offset, Offset, Offset, LeaderEpoch, Option<NodeId>);
 
 impl<R: Rules> Replica<R> {

@@ -49,7 +49,7 @@ pub struct ProducedBatch {
     pub end: Offset,
 }
 
-/// What a leader knows of a producer before a batch of a transaction is appended.
+/// A producer's state at the leader before a batch of a transaction is appended.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct ProducerStanding {
     /// Whether the batch would open a transaction. Otherwise it continues one, or its epoch is fenced (I4).

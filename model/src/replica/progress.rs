@@ -2,7 +2,7 @@
 
 use crate::{BrokerEpoch, NodeId, Offset};
 
-/// What the leader knows from a follower's fetches in the present leader epoch (L5).
+/// A follower's progress, according to its fetches in the present leader epoch (L5).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Progress {
     pub node: NodeId,

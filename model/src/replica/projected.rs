@@ -21,7 +21,7 @@ pub struct LeaderState {
     pub waiting: Vec<Offset>,
 }
 
-/// What a leader knows of one follower.
+/// The state of one follower at its leader.
 #[derive(Clone, Copy, Debug)]
 pub struct FollowerState {
     /// Its log end and broker epoch, if it has fetched in this leader epoch.
@@ -51,7 +51,7 @@ impl<R: Rules> Replica<R> {
         })
     }
 
-    /// What the leader knows of `node`. If it has not fetched in this epoch, its entry means
+    /// The state of `node` at the leader. If it has not fetched in this epoch, its entry means
     /// nothing.
     pub fn follower_state(&self, node: NodeId) -> FollowerState {
         let entry = self.followers.iter().find(|one| one.node == node);

@@ -1,4 +1,4 @@
-//! What the shell can read of a replica.
+//! The state of a replica that the shell can read.
 
 use std::hash::{Hash, Hasher};
 

@@ -18,7 +18,7 @@ const CAPACITY: usize = 8;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct SmallRecord {
     pub epoch: u8,
-    /// What the client wrote. In a marker: the epoch of the transaction coordinator.
+    /// The value that the client wrote. In a marker: the epoch of the transaction coordinator.
     pub value: u8,
     /// Producer id and sequence number, if the producer is idempotent.
     pub produced: Option<(u8, u8)>,

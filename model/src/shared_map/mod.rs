@@ -207,7 +207,7 @@ fn place_of<K: Borrow<Q>, Q: Ord + ?Sized, V>(entries: &[(K, V)], key: &Q) -> Re
 /// A node with its lower bound.
 type Child<K, V> = (K, Arc<Node<K, V>>);
 
-/// What an insertion has done.
+/// The result of an insertion.
 enum Put<K, V> {
     /// The key had this value.
     Replaced(V),

@@ -1,4 +1,4 @@
-//! What coordinators of groups need to know of the cluster's metadata.
+//! The part of the cluster's metadata that group coordinators need.
 
 use std::collections::BTreeMap;
 

@@ -30,7 +30,7 @@ pub struct Header {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Outcome {
     Done {
-        /// What the log returned to the machine, in order.
+        /// The answers that the log returned to the machine, in order.
         answers: Vec<Answer>,
         /// The digest of the effects.
         effects: u64,

@@ -10,8 +10,8 @@ use crate::raft::{RaftLog, SnapshotId, Voters, VotersRecord};
 use crate::replica::{BatchHeader, DataLog, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
-/// A log that changes its offsets and epochs as the recorded log did. What does not follow from
-/// them it takes from the recording.
+/// A log that changes its offsets and epochs as the recorded log did. Answers that do not follow from
+/// them come from the recording.
 #[derive(Clone, Debug, Default)]
 pub struct ExtentLog {
     pub state: LogState,

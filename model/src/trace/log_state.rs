@@ -1,4 +1,4 @@
-//! What a trace contains of a log: its offsets and epochs, and a few results.
+//! The state of a log in a trace: its offsets and epochs, and a few results.
 
 use serde::{Deserialize, Serialize};
 

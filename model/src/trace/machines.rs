@@ -99,7 +99,7 @@ pub struct WithLog<M> {
     pub log: LogState,
 }
 
-/// What a recording contains about a step, apart from the event.
+/// The recorded data of a step, apart from the event.
 pub(super) struct RecordedStep {
     /// The log's position, if the shell had changed it.
     pub moved: Option<Mark>,

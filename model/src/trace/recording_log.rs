@@ -9,7 +9,7 @@ use crate::raft::{RaftLog, SnapshotId, Voters, VotersRecord};
 use crate::replica::{BatchHeader, DataLog, EndedTransaction, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
-/// What a recording needs from a log, in addition to its machine's interface.
+/// The methods that a recording needs from a log, in addition to its machine's interface.
 pub trait RecordedLog: Log<Batch: Extent> {
     /// A batch without its records.
     fn extents(batch: &Self::Batch) -> BatchSummary;

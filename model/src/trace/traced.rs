@@ -1,4 +1,4 @@
-//! What a machine must provide to be recorded and replayed.
+//! The interface that a machine must provide to be recorded and replayed.
 
 use std::hash::{Hash, Hasher};
 

@@ -9,7 +9,7 @@ use super::record::{Outcome, Phase, Producer, Transaction, TransactionVersion};
 use super::request::{End, Request, Response};
 use super::service::{Step, TransactionService};
 
-/// What a request asks for, after its check.
+/// The action that a request asks for, after its check.
 enum Decision {
     /// The transaction gets its outcome.
     Decide,

@@ -1,4 +1,4 @@
-//! What a process asks of its computer besides files: connections, and threads for slow work.
+//! The services that a process needs from its computer besides files: connections, and threads for slow work.
 //!
 //! There are two implementations: the computer itself, and a simulation that runs all processes of
 //! a cluster on one thread ([`replace`]). A [`Connection`] knows to which it belongs, so reads and

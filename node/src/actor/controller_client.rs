@@ -286,7 +286,7 @@ impl Handler<Answered> for ControllerRequests {
     }
 }
 
-/// What this process knows about the controllers.
+/// The information that this process receives about the controllers.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub enum ControllerEvent {

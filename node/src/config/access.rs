@@ -1,4 +1,4 @@
-//! What clients may do beside the ACLs, and the audit log.
+//! The permissions of clients beside the ACLs, and the audit log.
 
 use kraft_model::access::{AccessPolicy, Principal};
 

@@ -1,4 +1,4 @@
-//! What a node in a container takes from Kafka's images: variables such as `KAFKA_NODE_ID`, and the
+//! The settings that a node in a container takes from Kafka's images: variables such as `KAFKA_NODE_ID`, and the
 //! defaults with which a single node starts without any setting.
 
 use super::endpoint::{self, Listener};

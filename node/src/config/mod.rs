@@ -66,9 +66,9 @@ pub struct NodeConfig {
     pub voters: Vec<Voter>,
     /// `controller.quorum.bootstrap.servers`: host, port.
     pub(crate) bootstrap_servers: Vec<(String, u16)>,
-    /// The listeners to bind. Port 0 stands for any free port.
+    /// The listeners to bind. Port 0 means any free port.
     pub(crate) listeners: Vec<Endpoint>,
-    /// The endpoints for clients and brokers. Port 0 stands for the port that was bound.
+    /// The endpoints for clients and brokers. Port 0 means the port that was bound.
     pub(crate) advertised_listeners: Vec<Endpoint>,
     pub(crate) inter_broker_listener: String,
     pub controller_listeners: Vec<String>,

@@ -46,7 +46,7 @@ pub struct Sources {
     /// A `*.toml` file is TOML, in which dotted keys and nested tables are equivalent. Any other
     /// file has Kafka's properties syntax.
     pub file: Option<PathBuf>,
-    /// `KRAFT_NODE_ID` stands for `node.id`: `_` is a dot, `__` an underscore, `___` a dash.
+    /// `KRAFT_NODE_ID` sets `node.id`: `_` is a dot, `__` an underscore, `___` a dash.
     /// Variables without this prefix are ignored.
     pub environment: Vec<(String, String)>,
     /// `key=value` from the command line.

@@ -27,7 +27,7 @@ impl Kind for Groups {
     type Service = GroupService;
     type TimerKey = TimerKey;
     type Malformed = Malformed;
-    type Outside = ();
+    type Dependencies = ();
 
     const NAME: &'static str = "groups";
     const TOPIC: &'static str = OFFSETS_TOPIC;
@@ -183,7 +183,7 @@ struct Waiting<'a> {
     all: &'a Coordinators<Groups>,
     from: &'a Requester,
     partition: TopicPartition,
-    /// What the coordinator needs to know if the client no longer waits for the response.
+    /// The notice for the coordinator if the client no longer waits for the response.
     end: Option<Notice>,
 }
 

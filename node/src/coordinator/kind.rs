@@ -1,4 +1,4 @@
-//! What differs between the kinds of coordinators.
+//! The differences between the kinds of coordinators.
 
 use std::fmt::Display;
 use std::hash::Hash;
@@ -37,8 +37,8 @@ pub trait Kind: 'static {
     /// Identifies a timer. Setting it again replaces it.
     type TimerKey: Clone + Eq + Hash;
     type Malformed: Display;
-    /// What [`Kind::run`] needs.
-    type Outside: Clone + Send + 'static;
+    /// The handles that [`Kind::run`] needs.
+    type Dependencies: Clone + Send + 'static;
 
     /// The name in its traces.
     const NAME: &'static str;
@@ -102,7 +102,7 @@ pub trait Kind: 'static {
 
     /// Carries out an effect of the partition's coordinator.
     fn run(
-        outside: &Self::Outside,
+        dependencies: &Self::Dependencies,
         partition: TopicPartition,
         effect: <Self::Service as Service>::Effect,
     );

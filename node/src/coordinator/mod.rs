@@ -71,7 +71,7 @@ impl<K: Kind> Clone for Coordinators<K> {
 /// Stops the process after an invariant violation.
 pub type Fatal = Arc<dyn Fn(String) + Send + Sync>;
 
-/// What the coordinators need from the node.
+/// The parts of the node that the coordinators need.
 #[derive(Clone)]
 pub struct Surroundings {
     pub config: Arc<NodeConfig>,
@@ -84,11 +84,11 @@ pub struct Surroundings {
 }
 
 impl<K: Kind> Coordinators<K> {
-    /// Starts a runner on each of `threads`, which are those of the shards in their order. `outside` makes what a
-    /// shard's runner needs.
+    /// Starts a runner on each of `threads`, which are those of the shards in their order. `dependencies` is called
+    /// once for each shard's runner.
     pub fn start(
         service: &K::Service,
-        outside: impl Fn(usize) -> K::Outside,
+        dependencies: impl Fn(usize) -> K::Dependencies,
         surroundings: &Surroundings,
         threads: &[ArbiterHandle],
     ) -> Result<Coordinators<K>, TraceError> {
@@ -98,11 +98,11 @@ impl<K: Kind> Coordinators<K> {
             let recorder = Recorder::open(config.trace.as_ref(), *origin, &name)?;
             let (inputs, queue) = FairQueue::new();
             let (inspectors, inspected) = mpsc::channel(1);
-            let (service, outside) = (service.clone(), outside(shard));
+            let (service, dependencies) = (service.clone(), dependencies(shard));
             let surroundings = surroundings.clone();
             // The channel is only closed while the process stops.
             let _ = thread.spawn_fn(move || {
-                let runner = Runner::<K>::new(shard, service, outside, surroundings, recorder);
+                let runner = Runner::<K>::new(shard, service, dependencies, surroundings, recorder);
                 actix_rt::spawn(runner.run(queue, inspected));
             });
             Ok(Thread { inputs, inspectors })

@@ -1,4 +1,4 @@
-//! What this process provides to the coordinators' shell.
+//! The services that this process provides to the coordinators' shell.
 
 use std::collections::HashMap;
 
@@ -36,7 +36,7 @@ pub(super) enum Happened<K: Kind> {
 /// Timers and jobs of a worker's coordinators.
 pub(super) struct NodePlatform<K: Kind> {
     surroundings: Surroundings,
-    outside: K::Outside,
+    dependencies: K::Dependencies,
     recorder: Recorder,
     /// The recorder of the coordinators, if tracing is on.
     tracks: HashMap<TopicPartition, Option<Track>>,
@@ -49,12 +49,12 @@ pub(super) struct NodePlatform<K: Kind> {
 impl<K: Kind> NodePlatform<K> {
     pub fn new(
         surroundings: Surroundings,
-        outside: K::Outside,
+        dependencies: K::Dependencies,
         recorder: Recorder,
     ) -> NodePlatform<K> {
         NodePlatform {
             surroundings,
-            outside,
+            dependencies,
             recorder,
             tracks: HashMap::new(),
             timers: Timers::default(),
@@ -118,7 +118,7 @@ impl<K: Kind> Platform for NodePlatform<K> {
                 let done = move |result| Happened::Appended(partition, epoch, result);
                 self.jobs.push(appended.map(done).boxed_local());
             }
-            Job::Service(partition, effect) => K::run(&self.outside, partition, effect),
+            Job::Service(partition, effect) => K::run(&self.dependencies, partition, effect),
             Job::Stop(invariant) => {
                 (self.surroundings.fatal)(format!(
                     "a coordinator violates an invariant: {invariant}"

@@ -35,14 +35,14 @@ impl<K: Kind> Runner<K> {
     pub fn new(
         shard: usize,
         service: K::Service,
-        outside: K::Outside,
+        dependencies: K::Dependencies,
         surroundings: Surroundings,
         recorder: Recorder,
     ) -> Runner<K> {
         Runner {
             shard,
             shell: Coordinators::new(service, Shipped),
-            platform: NodePlatform::new(surroundings.clone(), outside, recorder),
+            platform: NodePlatform::new(surroundings.clone(), dependencies, recorder),
             surroundings,
             image: Arc::default(),
         }

@@ -24,7 +24,7 @@ impl Kind for Transactions {
     type Service = TransactionService;
     type TimerKey = String;
     type Malformed = Malformed;
-    type Outside = mpsc::UnboundedSender<Ordered>;
+    type Dependencies = mpsc::UnboundedSender<Ordered>;
 
     const NAME: &'static str = "transactions";
     const TOPIC: &'static str = TRANSACTIONS_TOPIC;
@@ -74,7 +74,7 @@ impl Kind for Transactions {
         Vec::new()
     }
 
-    fn run(markers: &Self::Outside, coordinator: TopicPartition, action: Action) {
+    fn run(markers: &Self::Dependencies, coordinator: TopicPartition, action: Action) {
         match action {
             Action::WriteMarkers { marker, partitions } => {
                 // The channel is only closed while the process stops.

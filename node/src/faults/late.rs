@@ -15,7 +15,7 @@ use crate::limits::LATE_BYTES;
 /// Bytes read at once.
 const CHUNK: usize = 16 * 1024;
 
-/// What has been received and has not arrived yet.
+/// Bytes that were read from the socket and are held back until their delay ends.
 #[derive(Default)]
 pub struct Late {
     chunks: VecDeque<(Instant, Bytes)>,

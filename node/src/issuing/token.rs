@@ -14,7 +14,7 @@ use super::name::NodeName;
 /// The bytes of an HMAC with SHA-256.
 const TAG: usize = 32;
 
-/// What a token allows. Without the HMAC none of it is secret.
+/// The permissions of a token. Without the HMAC none of them is secret.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Claims {
     /// A random number, by which the issuer recognises a used token.

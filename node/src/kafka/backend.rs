@@ -146,7 +146,7 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
     ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>>;
 
-    /// What a partition's leader knows of a producer. This broker must be the leader. `announced` is
+    /// A producer's state at a partition's leader. This broker must be the leader. `announced` is
     /// the first sequence number of a batch of transaction version 1 that has arrived (T25).
     fn producer(
         &self,

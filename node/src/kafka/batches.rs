@@ -39,7 +39,7 @@ thread_local! {
     static LARGE_BATCH: Arc<Mutex<()>> = Arc::default();
 }
 
-/// What a topic's configuration requires of clients' batches.
+/// The rules of a topic's configuration for clients' batches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TopicRules {
     max_bytes: i64,

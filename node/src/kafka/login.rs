@@ -1,7 +1,7 @@
 //! A client's first login at a listener with SASL, before anything else is read from it.
 //!
-//! Its requests are handled one after the other, within small limits. What a client may send, and when,
-//! is decided in `kraft_model::access::login`.
+//! Its requests are handled one after the other, within small limits. `kraft_model::access::login` decides
+//! which requests a client may send, and when.
 
 use std::io;
 use std::rc::Rc;
@@ -129,7 +129,7 @@ async fn answer_request(context: &Rc<Context>, mut message: Bytes) -> Result<Byt
     Ok(frame.copy_to_bytes(frame.remaining()))
 }
 
-/// What a request means for a login.
+/// The meaning of a request for a login.
 pub fn input(request: &[u8]) -> Option<Input> {
     let &[k0, k1, v0, v1] = request.first_chunk()?;
     let version = i16::from_be_bytes([v0, v1]);

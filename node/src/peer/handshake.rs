@@ -267,7 +267,7 @@ impl LocalPeer {
         }
     }
 
-    /// What every node refuses, whatever its policy. The reason names the difference.
+    /// The checks that every node applies, whatever its policy. The reason names the difference.
     fn check(&self, hello: &Hello) -> Result<(), String> {
         // An operator's tool may ask any node to identify itself. It gets no link.
         let is_question = hello.probe && hello.cluster == ClusterId::ZERO;

@@ -120,7 +120,7 @@ pub struct FetchedPartition {
     pub outcome: FetchOutcome<Option<Records>>,
 }
 
-/// What brokers ask each other about transactions.
+/// The questions that brokers ask each other about transactions.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TransactionQuestion {
     /// For the coordinator of this partition of `__transaction_state`.

@@ -1,4 +1,4 @@
-//! Who connects: identities of clients.
+//! The identities of clients.
 
 mod principal;
 pub mod sasl;

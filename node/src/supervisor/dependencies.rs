@@ -1,4 +1,4 @@
-//! What the shards need from the rest of the node.
+//! The services that the shards need from the rest of the node.
 
 use std::future::Future;
 use std::path::Path;
@@ -52,7 +52,7 @@ pub struct StorageFailed {
     pub is_full: bool,
 }
 
-/// What the shards report about the whole broker.
+/// The receiver of the shards' reports about the whole broker.
 pub struct ShardEvents {
     pub broker: Recipient<StorageFailed>,
     pub stop: mpsc::UnboundedSender<Stop>,

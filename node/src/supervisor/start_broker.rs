@@ -208,7 +208,7 @@ fn registration(
     }
 }
 
-/// What the listeners for clients and brokers need.
+/// The parts that the listeners for clients and brokers need.
 struct Service {
     backend: BrokerBackend,
     links: Links,

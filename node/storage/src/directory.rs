@@ -118,7 +118,7 @@ pub fn format_with(
     Ok(properties)
 }
 
-/// What an interrupted call of [`format_with`] has left. A directory with other files is refused.
+/// The files that an interrupted call of [`format_with`] has left. A directory with other files is refused.
 fn leftovers(dir: &Path) -> Result<Vec<PathBuf>, StorageError> {
     let begun = durable::read_if_there(&dir.join(UNFINISHED)).context("look into", dir)?;
     // Apache Kafka writes a file of this name, too.

@@ -8,7 +8,7 @@ pub const DESCRIPTORS_WANTED: usize = 10_000;
 /// opens files to have a few.
 pub const DESCRIPTORS_FOR_FILES: usize = 64;
 
-/// What compaction reads and writes at once. The pause after it is as long as the work: with a
+/// The bytes that compaction reads and writes at once. The pause after them is as long as the work: with a
 /// megabyte, producers and consumers wait for a few milliseconds at most.
 pub const CLEANER_READ: usize = 1024 * 1024;
 

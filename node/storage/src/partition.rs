@@ -248,8 +248,8 @@ impl PartitionLog {
         self.log.cleaned(cleaned)
     }
 
-    /// Ends a cleaning whose job has failed, or before a stop. What it has not done yet is done by a
-    /// later one.
+    /// Ends a cleaning whose job has failed, or before a stop. A later cleaning does the
+    /// remaining work.
     pub fn end_cleaning(&mut self) {
         self.log.end_cleaning();
     }

@@ -53,7 +53,7 @@ async fn flood_broker<R: ApiRequest>(
 
 fn check(errors: &[i16]) {
     let full = errors.iter().filter(|error| **error == 0).count();
-    // What the client's socket holds does not count.
+    // Responses in the client's socket do not count.
     assert!((1..=8).contains(&full), "{full} responses were in memory");
     let rest = errors.iter().filter(|error| **error != 0);
     assert!(rest.copied().all(|error| error == ErrorCode::CoordinatorLoadInProgress.code()));

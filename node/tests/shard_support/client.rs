@@ -28,7 +28,7 @@ pub async fn produce_batch(
     results.into_iter().next().expect("one item, one result")
 }
 
-/// What a consumer fetches from one partition.
+/// A consumer's fetch from one partition.
 pub fn wanted(partition: i32, offset: i64) -> FetchItem {
     FetchItem {
         partition: id(partition),

@@ -1,4 +1,4 @@
-//! What partitions need of their process: links, a controller, and a receiver of failures.
+//! The services that partitions need from their process: links, a controller, and a receiver of failures.
 
 use super::*;
 

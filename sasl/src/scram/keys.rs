@@ -33,7 +33,7 @@ pub fn salt_password(
     Secret::new(salted)
 }
 
-/// What the cluster keeps of a salted password.
+/// The credential that the cluster stores for a salted password.
 pub fn credential(
     mechanism: ScramMechanism,
     salted: &Secret,

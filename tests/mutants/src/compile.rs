@@ -15,7 +15,7 @@ use crate::rewrite;
 
 const ROUNDS: usize = 40;
 
-/// The machines and those who run them: the models, and simulated clusters of nodes.
+/// The machines and the crates that run them: the models, and simulated clusters of nodes.
 const FOLDERS: [&str; 6] = ["model", "records", "sasl", "tls", "client", "node"];
 const MEMBERS: &str = r#"members = ["model", "model/check", "records", "sasl", "tls", "client", "node", "node/platform", "node/simulation", "node/storage"]"#;
 const TESTED: [&str; 6] = ["-p", "kraft-model", "-p", "kraft-check", "-p", "kraft-simulation"];

@@ -1,4 +1,4 @@
-//! What clients may do in a cluster with ACLs.
+//! The permissions of clients in a cluster with ACLs.
 
 use std::io::Write;
 use std::process::Stdio;

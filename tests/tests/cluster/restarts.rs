@@ -1,5 +1,5 @@
-//! All processes are killed at once, while records are produced and topics created. Whatever
-//! returns first, everything that was acknowledged is there.
+//! All processes are killed at once, while records are produced and topics created. All
+//! acknowledged changes survive, in any order of restarts.
 //!
 //! After a kill the brokers know that nothing is lost, and any of them may lead. After a power
 //! failure they do not know this. A test cannot cause a power failure, but it can remove the file

@@ -90,7 +90,7 @@ fn a_secure_cluster_begins_with_two_users_and_a_removed_one_does_not_return() {
     assert!(refusal.contains("cannot log in"), "{refusal}");
 }
 
-/// Who has no certificate of a node or a tool gets no answer from a controller.
+/// A client without the certificate of a node or a tool gets no answer from a controller.
 #[test]
 fn controllers_of_a_secure_cluster_answer_only_with_certificates() {
     let local = Local::up(&["--secure", "--combined", "1"]);

@@ -1,4 +1,4 @@
-//! What people type in their first hour, and what they get.
+//! The commands that people type in their first hour, and their output.
 
 use std::net::TcpListener;
 use std::process::Stdio;
@@ -95,7 +95,7 @@ fn the_brokers_can_be_named_by_a_variable() {
     let mut command = elsewhere.command(&["topics", "list"]);
     let output = command.env("KRAFT_BOOTSTRAP_SERVER", bootstrap).output().expect("kraft runs");
     assert!(text(&output.stdout).contains("variable"), "{}", text(&output.stderr));
-    // What the command line names comes first.
+    // The command line takes precedence.
     let mut command = elsewhere.command(&["topics", "list", "--dir", "none"]);
     let output = command.env("KRAFT_BOOTSTRAP_SERVER", "nonsense").output().expect("kraft runs");
     assert!(text(&output.stderr).contains("no cluster in 'none'"), "{}", text(&output.stderr));

@@ -43,7 +43,7 @@ fn inline_paths(line: &str) -> impl Iterator<Item = Names> {
     paths.map(|path| path.split(':').filter(|name| !name.is_empty()).map(str::to_owned).collect())
 }
 
-/// What a file imports for itself, and what it re-exports. Its unit tests do not count.
+/// The imports of a file, and its re-exports. Its unit tests do not count.
 fn uses(text: &str) -> (Vec<Names>, Vec<Names>) {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines: Vec<_> =

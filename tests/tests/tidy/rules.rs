@@ -8,11 +8,12 @@ const PAGE: &str = "docs/rules.md";
 const GUARDS: &str = "model/src/rules.rs";
 const VERDICTS: &str = "docs/proof.md";
 
-/// `Q7`, but not `P50`, `I64` or a part of a longer word. No rule has such a number.
+/// `Q7`, but not `P50`, `I64` or a part of a longer word. Only rules of access have such numbers.
 fn is_rule(word: &str) -> bool {
     let number = word.strip_prefix(|first: char| first.is_ascii_uppercase());
     number.is_some_and(|number| {
-        !number.starts_with('0') && number.parse().is_ok_and(|number: u8| number < 50)
+        !number.starts_with('0')
+            && number.parse().is_ok_and(|number: u8| number < 50 || word.starts_with('A'))
     })
 }
 
@@ -117,7 +118,7 @@ fn bugs(source: &str) -> BTreeMap<&str, Vec<&str>> {
     bugs
 }
 
-/// What fails with the bug, according to the table of mutations: the models, or otherwise simulated
+/// The checks that fail with the bug, according to the table of mutations: the models, or otherwise simulated
 /// clusters.
 fn verdict(proof: &str, bug: &str) -> Option<String> {
     let row = proof.lines().rfind(|line| line.starts_with(&format!("| `{bug}` | ")))?;

@@ -27,7 +27,7 @@ pub struct Outcome {
     pub trace: Vec<String>,
     /// The same steps in the notation of the model, for `--replay`.
     pub actions: Vec<String>,
-    /// What happens in the first steps of a quick model, in numbers, for a report.
+    /// The behaviour in the first steps of a quick model, in numbers, for a report.
     pub first_steps: Vec<String>,
     /// Whether the verdict is the expected one.
     pub as_expected: bool,

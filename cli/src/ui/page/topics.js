@@ -61,7 +61,7 @@ function partitionTable({ partitions }) {
 
 const SOURCES = { 'dynamic-topic': 'this topic', 'dynamic-default': 'all brokers', 'dynamic-broker': 'its broker', static: 'the file of its broker' }
 
-/** What somebody has set comes first; the defaults follow. */
+/** Values that were set come first; the defaults follow. */
 function configuration({ configs }) {
   const rows = (list) => table(['Key', 'Value', 'From'], list.map(({ name, value, source }) => [name, value, SOURCES[source] ?? source]))
   const changed = configs.filter(({ source }) => source !== 'default')

@@ -13,7 +13,7 @@ fn key(id: i32) -> ReplicaKey {
     ReplicaKey { id: NodeId(id), directory: DirectoryId(id as u128) }
 }
 
-/// A node that follows, or leads as node 1, and has heard of all that is committed.
+/// A node that follows, or leads as node 1, and knows of all committed records.
 fn node(id: i32, start: i64, content: &[(i32, u32)]) -> NodeSnapshot {
     let state = StoredState { epoch: Epoch(2), leader: Some(NodeId(1)), vote: None };
     let view = QuorumView {

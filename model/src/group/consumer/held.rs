@@ -62,8 +62,8 @@ impl Held {
         let is_first = accepted != self.accepted || accepted == 0;
         let all = assigned | revoking;
         if self.accepted == 0 {
-            // The previous coordinator may have sent the assignment. What the member has to give up,
-            // it had reported there.
+            // The previous coordinator may have sent the assignment. The member had reported to it
+            // the partitions that it has to give up.
             self.reported.clone_from(&all);
             self.sent.clone_from(assigned);
             self.unreported = if owned.is_some() { assigned.clone() } else { Partitions::new() };

@@ -1,4 +1,4 @@
-//! What members may cost the coordinator.
+//! The limits on the coordinator's resources that members may use.
 
 use super::*;
 

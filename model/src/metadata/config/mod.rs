@@ -67,7 +67,7 @@ pub struct NodeKey {
     pub doc: &'static str,
 }
 
-/// What happens to a node key that is altered while brokers run.
+/// The effect of altering a node key while brokers run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
     /// The change is refused. Only the node's file can change it, at the next restart.

@@ -5,9 +5,9 @@ use super::Kind;
 
 /// Keys with a common reason.
 pub(super) struct Unused {
-    /// What applies instead.
+    /// The behaviour that applies instead.
     pub why: &'static str,
-    /// Names. One that ends in a dot stands for all names that begin with it.
+    /// Names. One that ends in a dot matches all names that begin with it.
     pub names: &'static [&'static str],
 }
 

@@ -97,7 +97,7 @@ impl Active {
     }
 }
 
-/// What the replicas may have lost between the old process and the new one (L6).
+/// The possible loss of the replicas between the old process and the new one (L6).
 fn possible_loss(old: &Broker, asked: &BrokerRegistration) -> Cause {
     if asked.damaged || has_lost_a_disk(old, asked) {
         Cause::LostLog(old.id)

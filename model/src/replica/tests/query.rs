@@ -1,4 +1,4 @@
-//! What the shell can read of a replica, and the parts of the machine.
+//! The state of a replica that the shell can read, and the parts of the machine.
 
 use super::*;
 use crate::EpochEnd;

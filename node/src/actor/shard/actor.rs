@@ -82,7 +82,9 @@ impl Shard {
             Command::Read { follower, id, position, outcome } => {
                 self.send_to_follower(follower, id, position, outcome);
             }
-            Command::Altered { asked, response } => self.altered(asked, response),
+            Command::AlterPartitionResponse { proposals, response } => {
+                self.altered(proposals, response);
+            }
             Command::Flushed { group, named } => self.flushed(group, named),
             Command::CleanPoints { peer, points } => self.note_clean_points(peer, &points),
             Command::MayClean(turn) => self.clean_next(turn),

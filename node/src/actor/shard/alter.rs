@@ -43,23 +43,23 @@ impl Shard {
     /// Sends the proposals of this turn.
     pub(super) fn send_alterations(&mut self) {
         let Some(request) = self.alterations.take(self.me, self.broker_epoch()) else { return };
-        let asked = request.partitions.clone();
+        let proposals = request.partitions.clone();
         let answer = self.outside.controller.request(Request::AlterPartition(request));
         let handle = self.handle.clone();
         actix::spawn(async move {
             let response = answer.await;
-            handle.deliver(Command::Altered { asked, response });
+            handle.deliver(Command::AlterPartitionResponse { proposals, response });
         });
     }
 
     /// Passes the result to each partition. If the whole request has failed, there is none (L3).
-    pub(super) fn altered(&mut self, asked: Vec<IsrProposal>, response: Response) {
+    pub(super) fn altered(&mut self, proposals: Vec<IsrProposal>, response: Response) {
         self.alterations.in_flight = false;
         let answers: BTreeMap<TopicPartition, Result<(), ErrorCode>> = match response {
             Response::AlterPartition(Ok(answers)) => answers.into_iter().collect(),
             _ => BTreeMap::new(),
         };
-        for IsrProposal { id, leader_epoch, partition_epoch, .. } in asked {
+        for IsrProposal { id, leader_epoch, partition_epoch, .. } in proposals {
             let answer = answers.get(&id).copied();
             self.step(id, Event::AlterPartitionResponse { leader_epoch, partition_epoch, answer });
         }

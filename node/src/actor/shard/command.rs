@@ -31,7 +31,7 @@ pub(crate) enum Command {
     DeleteRecords(Question<i64, Offset>),
     /// All producers that the partition's leader knows.
     Producers(Question<(), Vec<ProducerEntry>>),
-    /// What the partition's leader knows of a producer.
+    /// A producer's state at the partition's leader.
     Producer(Question<(Producer, Option<i32>), ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
     /// The partitions that this broker leads and where a transaction is open.
@@ -58,8 +58,8 @@ pub(crate) enum Command {
         position: FetchPosition,
         outcome: Read,
     },
-    Altered {
-        asked: Vec<IsrProposal>,
+    AlterPartitionResponse {
+        proposals: Vec<IsrProposal>,
         response: Response,
     },
     /// `named` has the reason if the names of new partitions could not be flushed.

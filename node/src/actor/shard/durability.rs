@@ -1,4 +1,4 @@
-//! What the failures of a disk mean for the records on it.
+//! The consequences of a disk's failures for the records on it.
 
 use super::dependencies::DiskFailure;
 

@@ -54,7 +54,7 @@ impl Partitions {
         answered.await.ok()
     }
 
-    /// What this partition's leader knows of a producer. It also learns the first sequence number of an
+    /// A producer's state at this partition's leader. The leader also learns the first sequence number of an
     /// `announced` batch (T25).
     pub async fn producer(
         &self,

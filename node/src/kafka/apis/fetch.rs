@@ -20,7 +20,7 @@ use super::wire::{READ_COMMITTED, leader_epoch, timeout, topic_id, topic_name};
 use super::{Api, Call, Granted, Operation, Reply, Versions};
 use crate::kafka::answer::{Answer, Held, encode_records};
 use crate::kafka::backend::{FetchItem, FetchedItem};
-use crate::kafka::call::{Cluster, FetchWish};
+use crate::kafka::call::{Cluster, FetchLimits};
 use crate::limits::WAITING_ITEM_BYTES;
 
 const FINAL_EPOCH: i32 = -1;
@@ -53,16 +53,16 @@ impl Api for FetchRequest {
             return throttled(call);
         }
         let (asked, items) = Asked::of(&call.cluster(), self, call.version < FOLLOWER_VERSION);
-        // The request's frame is not needed from here on, however long this waits. What names its partitions, here
-        // and then in the answer, is counted until that is sent; without room for it nothing waits.
+        // A waiting fetch releases its request's frame. Its list of partitions and topic names counts as waiting
+        // memory until the response is sent. If that memory is full, the fetch does not wait.
         let bytes = asked.partitions() * WAITING_ITEM_BYTES + asked.names();
         let waiting = context.memory.waiting.try_take(bytes);
         let request = call.release().filter(|_| waiting.is_none());
         // A client must not wait for records to receive an error.
         let waits = asked.is_sound && waiting.is_some();
-        let max_wait = if waits { asked.wish.max_wait } else { Duration::ZERO };
+        let max_wait = if waits { asked.limits.max_wait } else { Duration::ZERO };
         context.waits.begin(arrival);
-        let fetched = call.fetch(items, FetchWish { max_wait, ..asked.wish }).await;
+        let fetched = call.fetch(items, FetchLimits { max_wait, ..asked.limits }).await;
         // The client's other connections may have used the quota during the wait.
         if context.throttle.is_in_debt(QuotaKind::Fetch) {
             return throttled(call);
@@ -104,7 +104,7 @@ struct Asked {
     /// No partition is refused already, or has a nearer replica.
     is_sound: bool,
     committed_only: bool,
-    wish: FetchWish,
+    limits: FetchLimits,
 }
 
 /// A topic with its name or its id, depending on the version.
@@ -162,7 +162,7 @@ impl Asked {
             topics,
             is_sound,
             committed_only,
-            wish: FetchWish {
+            limits: FetchLimits {
                 max_wait: timeout(request.max_wait_ms),
                 min_bytes: usize::try_from(request.min_bytes).unwrap_or(0),
                 max_bytes: usize::try_from(request.max_bytes).unwrap_or(0),

@@ -1,4 +1,4 @@
-//! The APIs that are served: one table, one file each (admin APIs of one kind share one).
+//! The APIs that are served: one table, and a file for each API or for a few related ones.
 //!
 //! Each request implements [`Api`], whose `answer` checks only the request's form. The controller decides about the
 //! cluster, and a partition's leader about the partition; [`Call`] is the way to both.

@@ -21,7 +21,7 @@ use proto_kafka::messages::{
 use super::wire::{error_code, leader_epoch};
 use super::{Api, Call, Granted, Operation, Versions};
 
-/// What became of one partition.
+/// The outcome for one partition.
 pub type Outcome = Result<(), ErrorCode>;
 
 /// The outcomes of the partitions that the coordinator was asked about, one by one. If it has refused the whole

@@ -233,7 +233,7 @@ impl Cluster<'_> {
         Effective { image: &self.image, config: self.call.config() }
     }
 
-    /// What the topic's configuration requires of batches.
+    /// The rules of the topic's configuration for batches.
     pub fn rules(&self, topic: &Granted<&Topic>) -> TopicRules {
         self.call.context.rules.of(topic, &self.image, self.call.config())
     }

@@ -30,7 +30,7 @@ thread_local! {
     static CREATION: Rc<Mutex<HashMap<CoordinatorKind, Refused>>> = Rc::default();
 }
 
-/// What is coordinated.
+/// The kind of a coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum CoordinatorKind {
     Group,
@@ -45,7 +45,7 @@ impl CoordinatorKind {
         }
     }
 
-    /// Who waits while the topic cannot be created, and which setting may help.
+    /// The clients that wait while the topic cannot be created, and the setting that may help.
     fn waiting(self) -> (&'static str, &'static str) {
         match self {
             CoordinatorKind::Group => ("consumer groups", "offsets.topic.replication.factor"),

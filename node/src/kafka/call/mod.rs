@@ -8,8 +8,8 @@
 //!                                                                    └──▶ groups.rs ──▶ the groups' coordinators
 //! ```
 //!
-//! Each method that reads or changes something either asks the authorizer or needs a [`Granted`]
-//! value.
+//! Each method that changes something, or returns records, groups or topics, either asks the authorizer or needs a
+//! [`Granted`] value.
 
 mod audit;
 mod cluster;
@@ -36,7 +36,7 @@ pub use cluster::Cluster;
 pub use controller::no_result;
 pub use coordinator_topics::CoordinatorKind;
 pub use mutations::AboveQuota;
-pub use partitions::FetchWish;
+pub use partitions::FetchLimits;
 
 use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCluster};
 use super::backend::Backend;

@@ -16,7 +16,7 @@ use crate::kafka::backend::{
 
 /// How much a Fetch asks for, and how long it waits.
 #[derive(Clone, Copy, Debug)]
-pub struct FetchWish {
+pub struct FetchLimits {
     pub max_wait: Duration,
     pub min_bytes: usize,
     pub max_bytes: usize,
@@ -39,16 +39,16 @@ impl Call {
     }
 
     /// Waits until `min_bytes` can be read or the wait has ended.
-    pub async fn fetch(&self, items: Vec<Granted<FetchItem>>, wish: FetchWish) -> Fetched {
+    pub async fn fetch(&self, items: Vec<Granted<FetchItem>>, limits: FetchLimits) -> Fetched {
         if items.is_empty() {
             return Fetched::default();
         }
         let burst = self.context.throttle.burst(QuotaKind::Fetch);
         let spec = FetchSpec {
             items: items.into_iter().map(Granted::into_inner).collect(),
-            max_wait: wish.max_wait,
-            min_bytes: wish.min_bytes,
-            max_bytes: wish.max_bytes.min(self.config().fetch_max_bytes).min(burst),
+            max_wait: limits.max_wait,
+            min_bytes: limits.min_bytes,
+            max_bytes: limits.max_bytes.min(self.config().fetch_max_bytes).min(burst),
             memory: Arc::clone(&self.context.memory.answers),
         };
         self.context.backend.fetch(spec, &self.context.waits).await

@@ -34,7 +34,7 @@ struct Failures {
     unlogged: u32,
 }
 
-/// What follows from a failed login.
+/// The consequence of a failed login.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Consequence {
     /// How long the client waits for the answer.

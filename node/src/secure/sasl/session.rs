@@ -26,7 +26,7 @@ pub struct Session {
     state: RefCell<State>,
 }
 
-/// What the connections of a listener have in common.
+/// The state that the connections of a listener share.
 #[derive(Clone, Debug)]
 pub struct Logins {
     pub settings: Arc<SaslSettings>,

@@ -22,7 +22,7 @@ use crate::read::{Floor, locate, not_a_batch};
 use crate::segment::{LogFiles, Segment};
 use kraft_records::{RecordBatch, Retained};
 
-/// What a cleaning may remove, and what it may use.
+/// The parameters of a cleaning: the records that it may remove, and the resources that it may use.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CleaningOrder {
     pub policy: CleaningPolicy,

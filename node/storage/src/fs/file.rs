@@ -21,7 +21,7 @@ pub enum File {
     Other(Box<dyn OpenFile>),
 }
 
-/// What is known of a file without reading it.
+/// The metadata of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Status {
     pub size: u64,

@@ -45,7 +45,7 @@ const TAIL_BYTES: usize = 8 << 20;
 /// followers.
 const OPEN_FILES: usize = 16;
 
-/// What was found when the metadata log was opened.
+/// The findings from when the metadata log was opened.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct MetadataRecovery {
     pub log: Recovery,

@@ -1,4 +1,4 @@
-//! What is known of a log before it is opened, and what was found when it was opened.
+//! The state of a log that is known before it is opened, and the findings from opening it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -59,7 +59,7 @@ impl OpenState {
     }
 }
 
-/// What was found and repaired when a log was opened.
+/// The findings and repairs from opening a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
     /// The checkpointed high watermark, or the log's end if that is lower.

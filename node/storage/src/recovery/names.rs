@@ -16,7 +16,7 @@ use super::{DAMAGED, OpenState};
 /// The length of a segment's name: 20 digits and `.log`.
 const SEGMENT_NAME: usize = 24;
 
-/// What the file names contain.
+/// The information in the file names.
 #[derive(Default)]
 struct Names {
     /// The base offsets of the segments.

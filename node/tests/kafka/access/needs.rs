@@ -1,5 +1,6 @@
 //! The permissions that each API needs, from the table in docs/apis.md.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use bytes::Bytes;
@@ -37,17 +38,24 @@ impl Requests {
 /// The rows of the page. Each names a served API with its key and its versions.
 pub fn table() -> Vec<Need> {
     let lines = include_str!("../../../../docs/apis.md").lines();
-    lines.filter(|line| line.starts_with('|')).skip(2).map(need).collect()
+    let mut special = special_forms();
+    let rows = lines.filter(|line| line.starts_with('|')).skip(2);
+    let table = rows.map(|row| need(row, &mut special)).collect();
+    assert!(special.is_empty(), "docs/apis.md lacks the rows {:?}", special.keys());
+    table
 }
 
-fn need(row: &'static str) -> Need {
+fn need(row: &'static str, special: &mut BTreeMap<&str, Requests>) -> Need {
     let cells: Vec<&str> = row.split('|').map(str::trim).collect();
     let ["", key, form, versions, permissions, ""] = cells[..] else {
         panic!("a row has four cells: {row}")
     };
     let api = TABLE.iter().find(|api| Some(api.schema.name) == form.split(' ').next());
     let api = api.unwrap_or_else(|| panic!("this API is not served: {row}"));
-    let requests = requests(api, form);
+    let requests = special.remove(form).unwrap_or_else(|| {
+        assert_eq!(form, api.schema.name, "`special_forms` has no request for this row");
+        decode(api.key, api.max, &mut filled(api, api.max), Generated).expect("a request")
+    });
     let first = requests.frames[0].0;
     let served = if first == api.max { first.to_string() } else { format!("{first}-{}", api.max) };
     assert_eq!((key, versions), (&*api.key.to_string(), &*served), "key and versions of {form}");
@@ -83,31 +91,29 @@ fn edited<R: Request<Response: Debug>>(edit: fn(&mut R, i16)) -> Requests {
     Requests { frames: frames.collect(), show }
 }
 
-/// Most rows need no entry here.
+/// The rows for which a generated request is not enough.
 #[rustfmt::skip]
-fn requests(api: &Row, form: &str) -> Requests {
-    match form {
-        "AlterConfigs for a broker" => edited::<AlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
-        "CreateTopics" => sampled::<CreateTopicsRequest>(),
-        "DeleteTopics for topic ids" => edited::<DeleteTopicsRequest>(by_id).since(6),
-        "DescribeConfigs for a broker" => edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
-        "DescribeQuorum" => sampled::<DescribeQuorumRequest>(),
-        "ElectLeaders" => sampled::<ElectLeadersRequest>(),
-        "Fetch" => sampled::<FetchRequest>(),
-        "FindCoordinator" => sampled::<FindCoordinatorRequest>(),
-        "FindCoordinator for a transactional id" => edited::<FindCoordinatorRequest>(|it, version| it.key_type = (version > 0).into()).since(1),
-        "IncrementalAlterConfigs" => sampled::<IncrementalAlterConfigsRequest>(),
-        "IncrementalAlterConfigs for a broker" => edited::<IncrementalAlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER),
-        "InitProducerId for an idempotent producer" => sampled::<InitProducerIdRequest>(),
-        "JoinGroup" => sampled::<JoinGroupRequest>(),
-        "Metadata" => edited::<MetadataRequest>(|it, _| ask_for(it, TOPIC)),
-        "Metadata for topic ids" => edited::<MetadataRequest>(ask_for_id).since(12),
-        "Metadata for a topic that it creates" => edited::<MetadataRequest>(|it, _| ask_for(it, "missing")),
-        "Produce" => sampled::<ProduceRequest>(),
-        "Produce for a transaction" => edited::<ProduceRequest>(transactional),
-        _ if form != api.schema.name => panic!("needs.rs has no request for '{form}'"),
-        _ => decode(api.key, api.max, &mut filled(api, api.max), Generated).expect("a request"),
-    }
+fn special_forms() -> BTreeMap<&'static str, Requests> {
+    BTreeMap::from([
+        ("AlterConfigs for a broker", edited::<AlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
+        ("CreateTopics", sampled::<CreateTopicsRequest>()),
+        ("DeleteTopics for topic ids", edited::<DeleteTopicsRequest>(by_id).since(6)),
+        ("DescribeConfigs for a broker", edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
+        ("DescribeQuorum", sampled::<DescribeQuorumRequest>()),
+        ("ElectLeaders", sampled::<ElectLeadersRequest>()),
+        ("Fetch", sampled::<FetchRequest>()),
+        ("FindCoordinator", sampled::<FindCoordinatorRequest>()),
+        ("FindCoordinator for a transactional id", edited::<FindCoordinatorRequest>(|it, version| it.key_type = (version > 0).into()).since(1)),
+        ("IncrementalAlterConfigs", sampled::<IncrementalAlterConfigsRequest>()),
+        ("IncrementalAlterConfigs for a broker", edited::<IncrementalAlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
+        ("InitProducerId for an idempotent producer", sampled::<InitProducerIdRequest>()),
+        ("JoinGroup", sampled::<JoinGroupRequest>()),
+        ("Metadata", edited::<MetadataRequest>(|it, _| ask_for(it, TOPIC))),
+        ("Metadata for topic ids", edited::<MetadataRequest>(ask_for_id).since(12)),
+        ("Metadata for a topic that it creates", edited::<MetadataRequest>(|it, _| ask_for(it, "missing"))),
+        ("Produce", sampled::<ProduceRequest>()),
+        ("Produce for a transaction", edited::<ProduceRequest>(transactional)),
+    ])
 }
 
 fn by_id(request: &mut DeleteTopicsRequest, _: i16) {

@@ -26,7 +26,7 @@ pub const VERSIONS: [Versions; 4] = [
     Versions { join: 9, sync: 5, heartbeat: 4, leave: 5, commit: 9 },
 ];
 
-/// What a client does next, if it follows the protocol.
+/// The next request of a client, if it follows the protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Next {
     Join,

@@ -21,7 +21,7 @@ pub struct Verdict {
     pub steps: usize,
 }
 
-/// What is known about a sequence up to a step.
+/// The history of a sequence up to a step.
 #[derive(Default)]
 struct History {
     answered: BTreeSet<RequestId>,

@@ -48,7 +48,7 @@ pub enum Action {
     Topic(KnownTopic),
 }
 
-/// What a coordinator has done in a step.
+/// The output of a coordinator in a step.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Outcome {
     /// Responses to requests of this and earlier steps. A request has the number of its step.

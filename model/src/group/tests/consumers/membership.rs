@@ -1,4 +1,4 @@
-//! Who is a member of a group, and who is not any more.
+//! The joining and removal of a group's members.
 
 use super::*;
 use crate::group::MigrationPolicy;

@@ -1,4 +1,4 @@
-//! What the members of a group subscribe to, and what becomes of it.
+//! The subscriptions of a group's members, and their effects.
 
 use std::collections::BTreeSet;
 

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// What happens to a log with six committed records between two processes.
+/// Opens a log with six committed records after `loss` has hit it between two processes.
 fn after(loss: impl Fn(&Path)) -> (tempfile::TempDir, Opened) {
     let home = with_log(Offset(0));
     assert!(!open(home.path(), true).1.has_damage, "a kill is no loss");
