@@ -14,6 +14,8 @@ pub(crate) struct Fetchers {
     shard: u32,
     max_wait: Duration,
     max_bytes: u32,
+    /// That of all sessions.
+    broker_epoch: BrokerEpoch,
     by_leader: HashMap<NodeId, Fetcher>,
     /// The leader that each partition follows.
     leader_of: HashMap<TopicPartition, NodeId>,
@@ -47,6 +49,7 @@ impl Fetchers {
             shard,
             max_wait,
             max_bytes: u32::try_from(max_bytes).unwrap_or(u32::MAX),
+            broker_epoch: BrokerEpoch::NONE,
             by_leader: HashMap::new(),
             leader_of: HashMap::new(),
         }
@@ -140,6 +143,10 @@ impl Fetchers {
         now: Instant,
         broker_epoch: BrokerEpoch,
     ) -> Vec<(NodeId, ReplicaFetch)> {
+        // L1: a follower joins an ISR only after a fetch with its present epoch. Idle partitions would send none.
+        if std::mem::replace(&mut self.broker_epoch, broker_epoch) != broker_epoch {
+            self.by_leader.values_mut().for_each(Fetcher::begin_new_session);
+        }
         let mut requests = Vec::new();
         for (&leader, fetcher) in &mut self.by_leader {
             if !fetcher.has_request(now) {
@@ -290,6 +297,16 @@ mod tests {
             None,
             "the position is the same and has no answer yet"
         );
+    }
+
+    #[test]
+    fn all_positions_are_sent_again_when_the_broker_has_registered_again() {
+        let (mut fetchers, now) = linked();
+        request(&mut fetchers, now);
+        let requests = fetchers.requests(now, BrokerEpoch(2));
+        let sent = requests.iter().map(|(_, it)| (it.sequence, it.partitions.len()));
+        assert_eq!(sent.collect::<Vec<_>>(), [(0, 2)]);
+        assert_eq!(fetchers.requests(now, BrokerEpoch(2)), []);
     }
 
     #[test]
