@@ -6,9 +6,7 @@ use std::rc::Rc;
 use kraft_model::invariant::replica::leaders_high_watermark_never_falls;
 use kraft_model::log::{Extent, Log};
 use kraft_model::replica::small_log::{SmallBatch, SmallKind};
-use kraft_model::replica::{
-    Acks, Effect, Effects, Event, Fetch, FetchOutcome, Fetched, Origin, Timer,
-};
+use kraft_model::replica::{Acks, Effects, Event, Fetch, FetchOutcome, Fetched, Origin, Timer};
 use kraft_model::transaction::TransactionVersion;
 use kraft_model::{LeaderEpoch, Offset};
 

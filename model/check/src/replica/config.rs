@@ -1,7 +1,7 @@
 //! The configurations of the model, and their bounds.
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
-use kraft_model::{Bug, LeaderEpoch};
+use kraft_model::LeaderEpoch;
 
 use super::state::Budget;
 

@@ -75,7 +75,8 @@ impl Replicas {
             Event::Fetch(fetch) if fetch.position.leader_epoch <= replica.leader_epoch() => {
                 // A follower whose log diverges has to truncate first.
                 let FetchPosition { leader_epoch, offset, last_epoch, .. } = fetch.position;
-                let shared = (last_epoch != LeaderEpoch::UNKNOWN).then(|| log.end_of_epoch(last_epoch.0).end);
+                let shared = (last_epoch != LeaderEpoch::UNKNOWN)
+                    .then(|| log.end_of_epoch(last_epoch.0).end);
                 let position = (leader_epoch, shared.map_or(offset, |shared| offset.min(shared)));
                 let known = self.fetched.entry((place, fetch.follower)).or_insert(position);
                 *known = position.max(*known);
