@@ -1,37 +1,39 @@
 ------------------------------ MODULE Controller ------------------------------
-(* The controller and its brokers around one partition: rules B1 to B5, K1, K2, *)
-(* P3 to P8. The metadata log has a committed prefix; a controller that fails  *)
-(* loses what it had not committed, and another one goes on from what is left. *)
+(* The controller, its brokers and one partition: rules B1 to B5, K1, K2, P3  *)
+(* to P8. The metadata log has a committed prefix. A failover may lose        *)
+(* uncommitted entries, and the next controller continues from the remaining  *)
+(* log.                                                                       *)
 (*                                                                            *)
 (*   controller --append--> log --commit--> replay --> brokers                *)
 (*       ^                                                |                   *)
 (*       +--- registration, heartbeat, AlterPartition ----+                   *)
 (*                                                                            *)
-(* How a quorum comes to a committed prefix is Quorum's matter. An entry of   *)
-(* the log is the image after one atomic batch, so that "image = fold" (K4)   *)
-(* holds by construction, and its index stands for the batch's offset.        *)
+(* Quorum.tla specifies how the prefix is committed. A log entry is the image *)
+(* after one atomic batch, so K4 holds by construction. The entry's index     *)
+(* represents the batch's offset.                                             *)
 (*                                                                            *)
-(* Records are left to Replication. What matters of them here is who has      *)
-(* everything that was acknowledged: `complete`. It shrinks to those who      *)
-(* acknowledge, and grows by those who catch up with a complete leader.       *)
+(* Replication.tla specifies the records. This module tracks only `complete`, *)
+(* the brokers that have every acknowledged record. An acknowledgement        *)
+(* reduces it to the maximal ISR, and a follower joins it by catching up with *)
+(* a complete leader.                                                         *)
 EXTENDS Partition
 
 CONSTANTS
     Brokers,
     InitialReplicas,    \* the partition's replicas
-    InitialIsr,         \* those of them that are in sync
-    MinIsrs,            \* to which min.insync.replicas may be set
-    Targets,            \* lists of replicas to which it may be reassigned
+    InitialIsr,         \* the replicas that are in sync at first
+    MinIsrs,            \* the values to which min.insync.replicas may be set
+    Targets,            \* the replica lists to which the partition may be reassigned
     Budget  \* [fences, stops, crashes, shrinks, reassigns, cancels, elections, failovers, removals,
             \*  settings, repeats]
 
 VARIABLES
-    log,        \* of images, the last one being the active controller's state
+    log,        \* a sequence of images; the last is the active controller's state
     committed,  \* length of the committed prefix
-    seen,       \* by broker: up to where it has replayed the metadata
+    seen,       \* by broker: the index up to which it has replayed the metadata
     process,    \* by broker: its process; see NewProcess
-    alters,     \* by broker: the AlterPartition that it stands by (L3)
-    late,       \* copies of questions, and refusals, that are still under way
+    alters,     \* by broker: its open AlterPartition request (L3)
+    late,       \* duplicate requests and refusals that are still in flight
     shutdownAt, \* by broker: end of the log when its controlled shutdown began, or 0
     complete,   \* the brokers that hold every acknowledged record
     left        \* the part of Budget that is not spent
@@ -60,19 +62,19 @@ Write(partition, registration) ==
 
 Registered(b, changed) == [Latest.registration EXCEPT ![b] = changed]
 
-(* B4: the broker leaves, and its registration says so.                       *)
+(* B4: the partition after broker b has left the ISR.                         *)
 Leaving(b) ==
     IF b \in Latest.partition.isr THEN Change(Latest.partition, Left(b), Active(Latest))
     ELSE Latest.partition
 
-(******************************* a broker's part *****************************)
+(***************************** the broker's view *****************************)
 
-(* K1: a broker hears of its registration once that is committed.             *)
+(* K1: a broker learns of its registration once that is committed.            *)
 Knows(b) ==
     /\ process[b].up
     /\ Committed.registration[b].incarnation = process[b].incarnation
 
-(* It acts on no metadata that are older than its registration.               *)
+(* A broker ignores metadata from before its registration.                    *)
 Acts(b) ==
     /\ Knows(b)
     /\ seen[b] >= Committed.registration[b].epoch \/ ~Holds("view-without-registration")
@@ -87,14 +89,15 @@ FollowsIn(f, l) ==
     /\ View(f).partition.leader = l
     /\ View(f).partition.leaderEpoch = View(l).partition.leaderEpoch
 
-(* The request comes from this process and from what it knows now.            *)
-Heard(b) == Knows(b) /\ Latest.registration[b].incarnation = process[b].incarnation
+(* The controller accepts b's heartbeats: b's process has the committed and   *)
+(* the latest registration.                                                   *)
+IsAccepted(b) == Knows(b) /\ Latest.registration[b].incarnation = process[b].incarnation
 
 (******************************** registration *******************************)
 
-(* B1, L6: a new incarnation. Whatever the old one was to the partition, the  *)
-(* new one is not; after an unclean stop it may have lost what was not        *)
-(* flushed. Its epoch is the offset of its registration.                      *)
+(* B1, L6: a new incarnation registers and leaves the ISR. After an unclean   *)
+(* stop it may have lost unflushed records, so it leaves the ELR too. Its     *)
+(* broker epoch is the offset of its registration.                            *)
 Register(b) ==
     LET p       == Latest.partition
         depends == b \in p.isr \cup p.elr \cup p.lastKnown /\ Holds("restart-keeps-isr")
@@ -107,7 +110,8 @@ Register(b) ==
        /\ shutdownAt' = [shutdownAt EXCEPT ![b] = 0]
        /\ UNCHANGED <<committed, seen, process, alters, complete, left, late>>
 
-(* B4: it leaves the ISR and the ELR, then it is gone.                        *)
+(* B4: the broker leaves the ISR and the ELR, then its registration is        *)
+(* removed.                                                                   *)
 Unregister(b) ==
     LET p       == Latest.partition
         depends == b \in p.isr \cup p.elr \cup p.lastKnown /\ Holds("unregister-keeps-isr")
@@ -119,20 +123,21 @@ Unregister(b) ==
 
 (********************************* heartbeats ********************************)
 
-(* B2, fenced and wants to run: it is unfenced once it has replayed its own   *)
-(* registration. B4: the registration first, then an election if nobody leads. *)
+(* B2: a fenced broker that is not stopping is unfenced once it has replayed  *)
+(* its own registration. B4: the registration changes first, then a partition *)
+(* without a leader has an election.                                          *)
 Unfence(b) ==
     LET p == Latest.partition
         r == Latest.registration[b]
-    IN /\ Heard(b) /\ r.fenced /\ ~process[b].stopping
+    IN /\ IsAccepted(b) /\ r.fenced /\ ~process[b].stopping
        /\ seen[b] >= r.epoch \/ ~Holds("unfence-at-once")
        /\ Write(IF p.leader = None /\ b \in Range(p.replicas)
                 THEN Change(p, Elect("online"), Active(Latest) \cup {b}) ELSE p,
                 Registered(b, [r EXCEPT !.fenced = FALSE, !.stopping = FALSE]))
        /\ UNCHANGED <<committed, seen, process, alters, shutdownAt, complete, left, late>>
 
-(* B3: one silent broker is fenced. Of two at once, decided on by one image,  *)
-(* the second decision would undo the first.                                  *)
+(* B3: the controller fences one broker at a time. This bug fences two from   *)
+(* the same image, so the second decision undoes the first.                   *)
 FenceTwo(b, other) ==
     LET fenced(r) == [r EXCEPT !.fenced = TRUE]
         r         == Latest.registration
@@ -149,24 +154,24 @@ Fence(b) ==
        /\ Write(Leaving(b), Registered(b, [r EXCEPT !.fenced = TRUE]))
        /\ UNCHANGED <<committed, seen, process, alters, shutdownAt, complete, late>>
 
-(* B2, wants to stop and leads: controlled shutdown. The flag, then leaders   *)
-(* move and the ISR shrinks; again as long as there is anything to do. (It    *)
-(* may lead other partitions than this one.)                                  *)
+(* B2: controlled shutdown of a leader. The broker is marked as stopping and  *)
+(* leaves the ISR; the step repeats while it is still a member. leadsMore:    *)
+(* the broker leads other partitions.                                         *)
 BeginShutdown(b, leadsMore) ==
     LET r == Latest.registration[b]
         moves == b \in Latest.partition.isr
-    IN /\ Heard(b) /\ process[b].stopping /\ ~r.fenced
+    IN /\ IsAccepted(b) /\ process[b].stopping /\ ~r.fenced
        /\ IF r.stopping THEN moves ELSE leadsMore \/ Latest.partition.leader = b
        /\ Write(IF Holds("stopping-stays-in-isr") THEN Leaving(b) ELSE Latest.partition,
                 Registered(b, [r EXCEPT !.stopping = TRUE]))
        /\ shutdownAt' = [shutdownAt EXCEPT ![b] = Len(log) + 1]
        /\ UNCHANGED <<committed, seen, process, alters, complete, left, late>>
 
-(* B2: nobody needs it any more: it leads nothing, and if it did, every       *)
-(* active broker has replayed who leads instead. It is fenced and may exit.   *)
+(* B2: the broker is fenced and may exit once it leads nothing and, after a   *)
+(* controlled shutdown, every active broker has replayed the new leaders.     *)
 FinishShutdown(b) ==
     LET r == Latest.registration[b]
-    IN /\ Heard(b) /\ process[b].stopping /\ ~r.fenced
+    IN /\ IsAccepted(b) /\ process[b].stopping /\ ~r.fenced
        /\ Latest.partition.leader # b
        /\ r.stopping => /\ shutdownAt[b] > 0
                         /\ \A other \in Active(Latest) : seen[other] >= shutdownAt[b]
@@ -175,8 +180,8 @@ FinishShutdown(b) ==
 
 (******************************** the partition ******************************)
 
-(* P3, P4. The leader hears of it by the metadata; asked again, it would be   *)
-(* refused.                                                                   *)
+(* P3, P4: the controller accepts a proposal. The leader learns the result    *)
+(* from the metadata; a repeated request would be refused.                    *)
 Grant(b, x) ==
     LET p == Latest.partition
         after == Change(p, Altered(x.asked.isr, FALSE), Active(Latest))
@@ -190,8 +195,8 @@ Decide(b) ==
     /\ alters[b].kind = "asked" /\ Grant(b, alters[b])
     /\ UNCHANGED <<left, late>>
 
-(* A question goes to the next controller, or once more to the same one, and  *)
-(* the copy comes late.                                                       *)
+(* The leader resends its request, to the same controller or the next one.    *)
+(* The copy arrives late.                                                     *)
 Repeat(b) ==
     LET x == alters[b]
     IN /\ x.kind = "asked" /\ Spend("repeats")
@@ -203,9 +208,9 @@ DecideLate(m) ==
     /\ late' = late \ {m}
     /\ UNCHANGED left
 
-(* L3: the leader rolls its proposal back when it hears of the refusal, which *)
-(* by the new partition epoch is no later than it hears of anything after it; *)
-(* or by the answer, which may come before that or long after (RollBack).     *)
+(* L3: the controller refuses an ineligible member. The leader rolls its      *)
+(* proposal back when it replays the new partition epoch, or when it receives *)
+(* the response (RollBack), which may be earlier or much later.               *)
 Refuse(b) ==
     LET x     == alters[b]
         p     == Latest.partition
@@ -224,8 +229,8 @@ Refuse(b) ==
                /\ UNCHANGED <<log, late, left>>
        /\ UNCHANGED <<committed, seen, process, shutdownAt, complete>>
 
-(* K1: it was sent once the refusal was committed. It counts if it answers    *)
-(* this question.                                                             *)
+(* K1: the response is sent once the refusal is committed. The leader uses it *)
+(* only if it matches the open proposal.                                      *)
 RollBack(m) ==
     LET x == alters[m.sender]
         current == \/ ~Holds("stale-alter-partition")
@@ -237,9 +242,9 @@ RollBack(m) ==
        /\ alters' = IF x.kind = "asked" /\ current THEN [alters EXCEPT ![m.sender] = NoAlter] ELSE alters
        /\ UNCHANGED <<log, committed, seen, process, shutdownAt, complete, left>>
 
-(* L3: what the leader goes by. No answer puts an ISR in force, only its      *)
-(* record does; a leader that took the answer would run ahead of what stands  *)
-(* before that record.                                                        *)
+(* L3: the partition state that the leader uses. A new ISR takes effect with  *)
+(* its record, not with the response: otherwise the leader would use it       *)
+(* before replaying the preceding records.                                    *)
 InForce(b) ==
     IF alters[b].kind # "granted" THEN View(b).partition
     ELSE [View(b).partition EXCEPT !.isr = alters[b].asked.isr, !.partitionEpoch = @ + 1]
@@ -296,8 +301,9 @@ Commit ==
     /\ committed' = committed + 1
     /\ UNCHANGED <<log, seen, process, alters, shutdownAt, complete, left, late>>
 
-(* K2: another controller, whose state is the committed one and what else of  *)
-(* the log has survived. It knows of no shutdown when it began.               *)
+(* K2: another controller takes over, with the committed log and any          *)
+(* surviving uncommitted entries. Controlled shutdowns count from the end of  *)
+(* that log.                                                                  *)
 FailOver ==
     /\ Spend("failovers")
     /\ \E kept \in committed..Len(log) : log' = SubSeq(log, 1, kept)
@@ -307,8 +313,8 @@ FailOver ==
                              \/ ~Holds("reply-before-commit")}
     /\ UNCHANGED <<committed, seen, process, alters, complete>>
 
-(* A broker replays what is committed. L3: another partition epoch closes the *)
-(* leader's question. Who is no replica any more deletes its log.             *)
+(* A broker replays committed entries. L3: a new partition epoch closes the   *)
+(* leader's proposal. A broker that is no longer a replica deletes its log.   *)
 ReplayTo(b, upTo) ==
     LET before == View(b).partition
         after  == log[upTo].partition
@@ -319,13 +325,14 @@ ReplayTo(b, upTo) ==
        /\ complete' = IF b \in Range(after.replicas) THEN complete ELSE complete \ {b}
        /\ UNCHANGED <<log, committed, process, shutdownAt, left, late>>
 
-(* To have replayed less is to have replayed it earlier and done nothing since. *)
+(* A partial replay is equivalent to an earlier full replay, so it is         *)
+(* omitted.                                                                   *)
 Replay(b) == ReplayTo(b, committed)
 
 (********************************** records **********************************)
 
-(* L1: f holds all that the leader has, and is active under the registration  *)
-(* by which it fetches; the leader asks for it.                               *)
+(* L1: the leader proposes f for the ISR. f has every acknowledged record,    *)
+(* and is active under the registration with which it fetches.                *)
 AskToJoin(l, f) ==
     LET p == View(l).partition
         r == View(l).registration[f]
@@ -342,7 +349,8 @@ AskToJoin(l, f) ==
                         isr |-> isr, epochs |-> [m \in isr |-> IF m \in {f, l} THEN epoch(m) ELSE -1]]]]
        /\ UNCHANGED <<log, committed, seen, process, shutdownAt, complete, left, late>>
 
-(* A follower was behind for too long; or the leader has recovered (P5).      *)
+(* The leader proposes to remove a lagging follower or, if f = l, reports     *)
+(* that it has recovered (P5).                                                *)
 AskToLeave(l, f) ==
     LET p == View(l).partition
         isr == p.isr \ {f}
@@ -363,7 +371,7 @@ CatchUp(f, l) ==
     /\ UNCHANGED <<log, committed, seen, process, alters, shutdownAt, left, late>>
 
 (* L2: acks=all. The whole maximal ISR has fetched the record in this epoch;  *)
-(* others need not have it.                                                   *)
+(* other replicas may lack it.                                                *)
 Acknowledge(l) ==
     LET p == InForce(l)
         maximal == IF alters[l].kind = "asked" /\ Holds("hw-over-committed-isr")
@@ -384,7 +392,8 @@ WantStop(b) ==
     /\ process' = [process EXCEPT ![b].stopping = TRUE]
     /\ UNCHANGED <<log, committed, seen, alters, shutdownAt, complete, late>>
 
-(* K1: it was told so once that was committed. Its log is whole and on disk.  *)
+(* K1: the broker exits once its fencing is committed. Its whole log is on    *)
+(* disk.                                                                      *)
 Exit(b) ==
     /\ process[b].up /\ process[b].stopping
     /\ Knows(b)
@@ -393,7 +402,7 @@ Exit(b) ==
     /\ process' = [process EXCEPT ![b].up = FALSE, ![b].clean = TRUE]
     /\ UNCHANGED <<log, committed, seen, alters, shutdownAt, complete, left, late>>
 
-(* Power fails: what was not flushed may be gone. The flag says so until the  *)
+(* A power failure may lose unflushed records. `clean` stays FALSE until the  *)
 (* next clean stop.                                                           *)
 Crash(b) ==
     /\ Spend("crashes")
@@ -413,8 +422,8 @@ Start(b) ==
 
 NewProcess == [up |-> TRUE, incarnation |-> 1, clean |-> TRUE, stopping |-> FALSE]
 
-(* Registrations from before the log have epochs below 0, and not -1, which   *)
-(* is none at all (P3).                                                       *)
+(* Initial registrations precede the log, so their epochs are negative. They  *)
+(* avoid -1, which means no epoch (P3).                                       *)
 Init ==
     /\ log = <<[partition |-> NewPartition(InitialReplicas, InitialIsr),
                 registration |-> [b \in Brokers |->
@@ -444,22 +453,23 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-(* When these actions can be taken; each of them changes something then.      *)
+(* The enabling conditions of the fair actions. Each action changes the state *)
+(* when its condition holds.                                                  *)
 MayRegister(b) ==
     process[b].up /\ Latest.registration[b].incarnation # process[b].incarnation
 
 MayUnfence(b) ==
     LET r == Latest.registration[b]
-    IN Heard(b) /\ r.fenced /\ ~process[b].stopping /\ seen[b] >= r.epoch
+    IN IsAccepted(b) /\ r.fenced /\ ~process[b].stopping /\ seen[b] >= r.epoch
 
 MayBeginShutdown(b) ==
     LET r == Latest.registration[b]
-    IN /\ Heard(b) /\ process[b].stopping /\ ~r.fenced
+    IN /\ IsAccepted(b) /\ process[b].stopping /\ ~r.fenced
        /\ IF r.stopping THEN b \in Latest.partition.isr ELSE Latest.partition.leader = b
 
 MayFinishShutdown(b) ==
     LET r == Latest.registration[b]
-    IN /\ Heard(b) /\ process[b].stopping /\ ~r.fenced /\ Latest.partition.leader # b
+    IN /\ IsAccepted(b) /\ process[b].stopping /\ ~r.fenced /\ Latest.partition.leader # b
        /\ r.stopping => /\ shutdownAt[b] > 0
                         /\ \A other \in Active(Latest) : seen[other] >= shutdownAt[b]
 
@@ -491,11 +501,10 @@ MayCatchUp(f) ==
         /\ LeadsIn(l) /\ FollowsIn(f, l)
         /\ f \in Range(View(l).partition.replicas) /\ f \notin complete
 
-(* Once the budget is spent nothing that has to happen is taken away again,   *)
-(* but for one thing: who has caught up is behind at the next record. A       *)
-(* leader asks for it at some time when it is caught up. Written out, and not *)
-(* as WF and SF: TLC evaluates ENABLED of such actions without remembering    *)
-(* anything.                                                                  *)
+(* Once the budget is spent, an enabled action stays enabled, except          *)
+(* AskToJoin: the next record leaves a caught-up follower behind again. So    *)
+(* AskToJoin needs strong fairness. The formulas avoid WF and SF because TLC  *)
+(* evaluates ENABLED without caching.                                         *)
 Fairness ==
     /\ []<>(committed = Len(log)) \/ []<><<Commit>>_vars
     /\ \A b \in Brokers :
@@ -513,31 +522,32 @@ Fairness ==
 
 FairSpec == Spec /\ Fairness
 
-(* Nobody looks at what every broker has replayed.                            *)
+(* The VIEW omits the log entries before the slowest broker's position: no    *)
+(* action reads them.                                                         *)
 Recent ==
     LET lowest == CHOOSE s \in {seen[b] : b \in Brokers} : \A b \in Brokers : s <= seen[b]
     IN <<[i \in DOMAIN log |-> IF i < lowest THEN <<>> ELSE log[i]],
          committed, seen, process, alters, late, shutdownAt, complete, left>>
 
-(***************************** what must hold ********************************)
+(*********************************** safety **********************************)
 
 PartitionIsSound == \A i \in DOMAIN log : SoundPartition(log[i].partition)
 
-(* B5, KIP-841; with the leader in the ISR, of leaders as well.               *)
+(* B5, KIP-841. This covers the leader too, because it is in the ISR.         *)
 IsrIsActive == \A i \in DOMAIN log : log[i].partition.isr \subseteq Active(log[i])
 
 BrokerEpochsAreUnique ==
     \A a, b \in Brokers : a # b /\ Latest.registration[a].incarnation > 0
         => Latest.registration[a].epoch # Latest.registration[b].epoch
 
-(* Who may be elected, with the process that is registered, holds every       *)
-(* acknowledged record. Another process loses its place when it registers.    *)
+(* An electable replica whose registered process is up has every acknowledged *)
+(* record. A new process leaves the ISR when it registers.                    *)
 ElectableIsComplete ==
     \A b \in ElectableSet(Latest.partition) :
         /\ process[b].up /\ Latest.registration[b].incarnation = process[b].incarnation
         => b \in complete
 
-(* A leader per leader epoch, ever.                                           *)
+(* A leader epoch never has two leaders.                                      *)
 LeaderEpochNamesLeader ==
     \A i \in DOMAIN log : i > 1 =>
         LET was == log[i - 1].partition
@@ -548,7 +558,8 @@ CommittedStands ==
     [][/\ committed' >= committed
        /\ SubSeq(log', 1, committed) = SubSeq(log, 1, committed)]_vars
 
-(* P6, unless somebody lost something: a new incarnation or a removal.        *)
+(* P6, except for brokers that may have lost records: those that registered   *)
+(* again or were unregistered.                                                *)
 ElrIsKept ==
     [][Len(log') > Len(log) =>
         LET was == Latest
@@ -557,7 +568,7 @@ ElrIsKept ==
                         was.registration[b].incarnation # is.registration[b].incarnation}
         IN ElrKept(was.partition, is.partition, lossy)]_log
 
-(* P7: a reassignment that ends has enough members in the ISR.                *)
+(* P7: a reassignment completes only with enough members in the ISR.          *)
 ReassignmentsKeepMinIsr ==
     [][Len(log') > Len(log) =>
         LET was == Latest.partition
@@ -565,8 +576,8 @@ ReassignmentsKeepMinIsr ==
             done == Reassigning(was) /\ ~Reassigning(is) /\ was.adding \subseteq Range(is.replicas)
         IN done => Cardinality(is.isr) >= EffectiveMinIsr(is)]_log
 
-(* P7: nor do replicas go that were being added, unless enough others hold    *)
-(* everything.                                                                *)
+(* P7: an ISR or ELR member that was being added is dropped only if enough    *)
+(* other members remain.                                                      *)
 CancellationsKeepMinIsr ==
     [][Len(log') > Len(log) =>
         LET was     == Latest.partition
@@ -583,9 +594,9 @@ StoppedLeadsNothing ==
         process[b].up /\ ~process'[b].up /\ process'[b].clean =>
             Committed.registration[b].fenced /\ Committed.partition.leader # b]_process
 
-(******************************* what must come ******************************)
+(********************************** liveness *********************************)
 
-(* Fenced -> unfenced, unless the broker wants to stop.                       *)
+(* A fenced broker is eventually unfenced, unless it wants to stop.           *)
 UnfencedInTheEnd ==
     \A b \in Brokers :
         Latest.registration[b].fenced ~>

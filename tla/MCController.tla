@@ -1,5 +1,5 @@
 ----------------------------- MODULE MCController -----------------------------
-(* Three brokers, one partition; the cfg files say what happens to it.         *)
+(* Three brokers, one partition; the cfg files bound the events.              *)
 EXTENDS Controller
 
 CONSTANTS Fences, Stops, Crashes, Shrinks, Reassigns, Cancels, Elections, FailOvers, Removals,
@@ -11,10 +11,10 @@ AllThree == <<1, 2, 3>>
 EveryReplica == Range(InitialReplicas)
 FirstTwo == {1, 2}
 
-(* Down to one, and elsewhere at the same size: kafka's lost records.          *)
+(* Reassignments to one replica and to two others: Kafka loses records here.  *)
 MovingTargets == {<<3>>, <<3, 1>>, <<3, 2>>}
 
-(* A partition with one replica stands no crash.                               *)
+(* A partition with one replica does not survive a crash.                     *)
 SameSizeTargets == {<<3, 1>>, <<2, 3>>}
 
 MCBudget == [fences |-> Fences, stops |-> Stops, crashes |-> Crashes, shrinks |-> Shrinks,

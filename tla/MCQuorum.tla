@@ -1,5 +1,5 @@
 ------------------------------ MODULE MCQuorum ------------------------------
-(* How often what may happen is a constant of the cfg file each. *)
+(* The cfg file bounds each kind of event with a constant.                    *)
 EXTENDS Quorum
 
 CONSTANTS Epochs, Timeouts, Records, Crashes, Losses, Duplicates, Gone, Resigns, Snapshots,

@@ -1,12 +1,13 @@
 -------------------------- MODULE MCQuorumAbstract --------------------------
-(* Configurations: with everything that may happen (Spec), and aimed ones (AimedSpec). *)
+(* Spec allows every action; AimedSpec allows a subset, to reach specific     *)
+(* bugs.                                                                      *)
 EXTENDS QuorumAbstract
 
 CONSTANTS
     Restarts,   \* whether nodes restart in AimedSpec
-    Losses      \* whether answers get lost in it
+    Losses      \* whether responses can be lost in AimedSpec
 
-\* The first to time out is node 1: which one it is makes no difference.
+\* By symmetry, node 1 times out first.
 Untouched == \A v \in Voters : node[v].role = "Unattached" /\ node[v].epoch = 0
 
 AimedNext ==
@@ -14,24 +15,24 @@ AimedNext ==
         \/ (Untouched => i = 1) /\ Timeout(i)
         \/ Propose(i)
         \/ Restarts /\ Restart(i)
-        \/ \E j \in Voters \ {i}, heard \in {TRUE, ~Losses} :
-            Vote(i, j, heard) \/ Begin(i, j, heard) \/ Fetch(i, j, heard)
+        \/ \E j \in Voters \ {i}, is_answered \in {TRUE, ~Losses} :
+            Vote(i, j, is_answered) \/ Begin(i, j, is_answered) \/ Fetch(i, j, is_answered)
 
 AimedSpec == Init /\ [][AimedNext]_vars
 
-\* Nodes 1 and 2 stand in turn, each with the vote of 3, which hears of no records but by 2.
+\* Nodes 1 and 2 are candidates in turn, each with the vote of node 3, which fetches only from node 2.
 Duel ==
     /\ node[3].role \in {"Unattached", "Follower"} /\ node[3].leader # 1 /\ node[2].leader # 1
     /\ \A v \in {1, 2} : node[v].granted \subseteq {v, 3} /\ node[v].refused = {}
 
 -----------------------------------------------------------------------------
-(* Q3: logs are compared so that of every majority somebody can be elected by it. *)
+(* Q3: the log comparison lets every majority elect one of its members.       *)
 MajorityCanElect ==
     \A some \in SUBSET Voters : 2 * Cardinality(some) > Cardinality(Voters) =>
         \E v \in some : \A w \in some : UpToDate(node[w], VoteRequest(node[v]))
 
-\* Q4: who is in touch with the leader of its epoch helps nobody into another one: whoever gets a
-\* pre-vote more, and may stand by it, gets it from somebody who is not.
+\* Q4: a leader, or a follower that has fetched from it, grants no pre-vote in that epoch. A Prospective gains a
+\* pre-vote or becomes Candidate only if a voter that is neither has yet to respond.
 LiveLeaderKeepsVoters == [][
     \A i \in Voters :
         LET n == node[i]

@@ -1,6 +1,6 @@
 -------------------------- MODULE MCQuorumReconfig --------------------------
 EXTENDS QuorumReconfig
 
-\* Nodes that are alike at the start: the first to lead is node 1.
+\* By symmetry, node 1 is the first leader.
 FirstLeader == led = {} \/ \E l \in led : l[2] = 1
 =============================================================================

@@ -1,5 +1,5 @@
 ---------------------------- MODULE MCReplication ----------------------------
-(* Three brokers with min.insync.replicas 2; the cfg files say what may go wrong. *)
+(* Three brokers with min.insync.replicas 2; the cfg files bound the faults.  *)
 EXTENDS Replication
 
 CONSTANTS Appends, Fences, Silences, CleanStops, LossyStops

@@ -1,19 +1,19 @@
 ------------------------------ MODULE Partition ------------------------------
-(* The controller's record of one partition, and what each event makes of it: *)
-(* rules P2 to P7. Pure operators; Replication and Controller give them state. *)
+(* The controller's metadata for one partition, and how each event changes    *)
+(* it: rules P2 to P7. The operators are pure; Replication and Controller     *)
+(* hold the state.                                                            *)
 (*                                                                            *)
 (*   cause -> Entered -> Finished -> WithElr -> Elected -> Remembered -> Merged *)
-(*            (what     (P7)        (P6)       (P5)       (P6)         (P2)    *)
-(*            happened)                                                        *)
+(*            (event)   (P7)        (P6)       (P5)       (P6)         (P2)    *)
 (*                                                                            *)
-(* The order is P4's: a reassignment that is complete is finished first, so   *)
-(* that nobody who is no replica any more is counted or elected after it.     *)
+(* P4 gives the order: a complete reassignment is finished first, so that a   *)
+(* removed replica is neither counted nor elected afterwards.                 *)
 EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS
-    MinIsr,     \* min.insync.replicas as configured at first
+    MinIsr,     \* the initial min.insync.replicas
     Unclean,    \* unclean.leader.election.enable
-    Mutation    \* the guard that is taken out, or "none"
+    Mutation    \* the guard that is disabled, or "none"
 
 Holds(guard) == Mutation # guard
 
@@ -23,7 +23,7 @@ Range(seq) == {seq[i] : i \in DOMAIN seq}
 
 Without(seq, out) == SelectSeq(seq, LAMBDA x : x \notin out)
 
-(* The first member of a list of which P holds, or None.                      *)
+(* The first member of a list that satisfies P, or None.                      *)
 First(seq, P(_)) ==
     LET found == {i \in DOMAIN seq : P(seq[i])}
     IN IF found = {} THEN None
@@ -33,9 +33,10 @@ Smaller(a, b) == IF a < b THEN a ELSE b
 
 Larger(a, b) == IF a < b THEN b ELSE a
 
-(* A partition's registration: replicas is a list in order of preference,     *)
-(* the others are sets. lastKnown holds one broker at most. The topic's       *)
-(* min.insync.replicas stands in the same metadata, and changes in its place. *)
+(* A partition's metadata. replicas is a list in order of preference; isr,    *)
+(* elr, lastKnown, adding and removing are sets. lastKnown has at most one    *)
+(* broker. The topic's min.insync.replicas is included, so that its changes   *)
+(* are ordered with the partition's.                                          *)
 NewPartition(replicas, isr) ==
     [replicas |-> replicas, isr |-> isr, elr |-> {}, lastKnown |-> {},
      adding |-> {}, removing |-> {},
@@ -44,31 +45,32 @@ NewPartition(replicas, isr) ==
 
 Reassigning(p) == p.adding \cup p.removing # {}
 
-(* P6, L2: the one effective min.insync.replicas of controller and broker.    *)
+(* P6, L2: the effective min.insync.replicas, for controller and brokers.     *)
 Effective(minIsr, replicaCount) == Smaller(Larger(minIsr, 1), Larger(replicaCount, 1))
 
 EffectiveMinIsr(p) == Effective(p.minIsr, Len(p.replicas))
 
-(* Mutated, the controller takes the replica count of another partition, as   *)
-(* Kafka does: of one with a single replica, or of one with at least as many  *)
-(* as configured. The latter is what lets a removed replica stay in the ELR   *)
-(* of a partition that has fewer replicas now.                                *)
+(* With either bug, the controller uses the replica count of another          *)
+(* partition, as Kafka does: of one with a single replica, or of one with at  *)
+(* least min.insync.replicas. The latter lets a removed replica stay in the   *)
+(* ELR of a partition that has shrunk.                                        *)
 ControllerMinIsr(p) ==
     IF ~Holds("two-min-isrs") THEN 1
     ELSE IF ~Holds("elr-outside-replicas") THEN Larger(p.minIsr, 1)
     ELSE EffectiveMinIsr(p)
 
-(****************************** what happened ********************************)
+(*********************************** events **********************************)
 
 Altered(isr, recovering) == [kind |-> "altered", isr |-> isr, recovering |-> recovering]
 
-(* Fenced or stopping: it leaves the ISR, but holds what it held.             *)
+(* A fenced or stopping broker leaves the ISR, but keeps its records.         *)
 Left(b) == [kind |-> "left", broker |-> b]
 
-(* B1, L6: came back from an unclean stop; what was not flushed may be gone.  *)
+(* B1, L6: the broker is back from an unclean stop, and may have lost         *)
+(* unflushed records.                                                         *)
 LostTail(b) == [kind |-> "lost-tail", broker |-> b]
 
-(* Another disk, or no such broker any more.                                  *)
+(* The broker has a new disk, or was unregistered.                            *)
 LostLog(b) == [kind |-> "lost-log", broker |-> b]
 
 (* kind is "online", "preferred" or "unclean" (P5).                           *)
@@ -84,8 +86,9 @@ Lossy(c) ==
     IF c.kind \in {"lost-tail", "lost-log"} /\ Holds("unclean-keeps-elr")
     THEN {c.broker} ELSE {}
 
-(* P7: while it runs, the list is the target and then those that go. Those    *)
-(* that an earlier reassignment was adding and this one does not want go now. *)
+(* P7: during a reassignment the list has the target replicas, then those to  *)
+(* be removed. Replicas that an earlier reassignment was adding are dropped   *)
+(* at once unless they are in the new target.                                 *)
 EnterTarget(p, target) ==
     LET original  == Without(p.replicas, p.adding)
         abandoned == p.adding \ Range(target)
@@ -106,9 +109,10 @@ Entered(p, c) ==
             [p EXCEPT !.replicas = Without(@, p.adding), !.isr = @ \ p.adding,
                       !.adding = {}, !.removing = {}]
 
-(* P7: done when every target replica is in the ISR, which is never fewer     *)
-(* than the effective min.insync.replicas of the target list. Kafka asks only *)
-(* for those that were added, and completes below it (KAFKA-19975).           *)
+(* P7: a reassignment completes when every target replica is in the ISR,      *)
+(* which then meets the target's effective min.insync.replicas. Kafka         *)
+(* requires only the added replicas, and can complete below that minimum      *)
+(* (KAFKA-19975).                                                             *)
 Finished(p) ==
     LET target   == Without(p.replicas, p.removing)
         isr      == p.isr \ p.removing
@@ -124,10 +128,11 @@ ClearedElr(p) ==
     IF Cardinality(p.isr) >= ControllerMinIsr(p)
     THEN [p EXCEPT !.elr = {}, !.lastKnown = {}] ELSE p
 
-(* P6: who leaves an ISR that becomes too small still holds all that was ever *)
-(* committed, because nothing is committed until it is large enough again.    *)
-(* Cut to the replicas: who is none deletes its log (kraft's stricter rule).  *)
-(* `looks`: nothing happened but that somebody looks who should lead.         *)
+(* P6: a replica that leaves an ISR that is then too small keeps every        *)
+(* committed record, because nothing is committed until the ISR is large      *)
+(* enough again. Stricter than Kafka: the ELR is limited to the replicas,     *)
+(* because a removed replica deletes its log. `looks`: the event is only an   *)
+(* election.                                                                  *)
 WithElr(before, p, lossy, looks) ==
     LET holders == IF looks /\ ~Holds("election-wipes-elr") THEN {}
                    ELSE ((before.elr \cup before.isr) \ p.isr) \ lossy
@@ -135,14 +140,16 @@ WithElr(before, p, lossy, looks) ==
                     THEN set \cap Range(p.replicas) ELSE set
     IN ClearedElr([p EXCEPT !.elr = cut(holders), !.lastKnown = cut(@)])
 
-(* P5: alive, and in the ISR, or in the ELR when the ISR is empty.            *)
+(* P5: an electable replica is alive and in the ISR or, if the ISR is empty,  *)
+(* in the ELR.                                                                *)
 Electable(p, alive, r) ==
     /\ r \in Range(p.replicas) /\ r \in alive
     /\ \/ r \in p.isr
        \/ p.isr = {} /\ r \in p.elr
        \/ ~Holds("elect-any-replica")
 
-(* P6: only when nobody else can, only alone in the list, and only alive.     *)
+(* P6: the last known leader is electable only if ISR and ELR are empty, it   *)
+(* is the only entry of lastKnown, and it is alive.                           *)
 LastKnownLeader(p, alive) ==
     IF /\ p.isr = {} /\ p.elr = {} /\ Cardinality(p.lastKnown) = 1
        /\ (p.lastKnown \subseteq alive \/ ~Holds("elect-dead-last-leader"))
@@ -172,7 +179,8 @@ Elected(p, alive, election) ==
             ELSE IF election = "unclean" /\ anybody # None THEN UncleanLeader(p, anybody)
             ELSE [p EXCEPT !.leader = None])
 
-(* P6: remembered once, when the ISR empties; forgotten when somebody leads.  *)
+(* P6: the last leader is stored when the ISR becomes empty, and cleared when *)
+(* a leader is elected.                                                       *)
 Remembered(before, p, c) ==
     IF p.leader # None THEN [p EXCEPT !.lastKnown = {}]
     ELSE IF /\ p.isr = {} /\ before.isr # {}
@@ -181,8 +189,9 @@ Remembered(before, p, c) ==
          THEN [p EXCEPT !.lastKnown = {before.leader}]
     ELSE p
 
-(* P2: the partition epoch counts changes; the leader epoch grows when the    *)
-(* leader changes or a replica left, so that those who still follow are fenced. *)
+(* P2: the partition epoch counts changes. The leader epoch grows when the    *)
+(* leader changes, or when a replica is removed, to fence that replica's      *)
+(* fetches.                                                                   *)
 Merged(before, p) ==
     LET named == \/ before.leader # p.leader
                  \/ ~(Range(before.replicas) \subseteq Range(p.replicas))
@@ -191,8 +200,8 @@ Merged(before, p) ==
        ELSE [p EXCEPT !.partitionEpoch = @ + 1,
                       !.leaderEpoch = IF named THEN @ + 1 ELSE @]
 
-(* The partition after `c`, where `active` are the brokers that are           *)
-(* registered, neither fenced nor stopping (B5).                              *)
+(* The partition after event `c`. `active` is the set of brokers that are     *)
+(* registered and neither fenced nor stopping (B5).                           *)
 Change(p, c, active) ==
     LET alive    == active \ Leaves(c)
         election == IF c.kind = "elect" /\ c.election # "online" THEN c.election
@@ -201,18 +210,19 @@ Change(p, c, active) ==
         elected  == Elected(WithElr(p, entered, Lossy(c), c.kind = "elect"), alive, election)
     IN Merged(p, Remembered(p, elected, c))
 
-(* P6: where min.insync.replicas falls to what the ISR has, the leader may    *)
-(* commit what the ELR does not hold. Everywhere else the ELR stays.          *)
+(* P6: if min.insync.replicas falls to the size of the ISR, the leader may    *)
+(* commit records that the ELR lacks, so the ELR is cleared. Otherwise the    *)
+(* ELR stays.                                                                 *)
 WithMinIsr(p, minIsr, active) ==
     LET set == [p EXCEPT !.minIsr = minIsr]
     IN IF p.elr # {} /\ p.isr # {} /\ Holds("min-isr-keeps-elr")
        THEN Change(set, Elect("online"), active) ELSE set
 
-(***************************** may it happen? ********************************)
+(***************************** request validation ****************************)
 
-(* P3 without the checks on the sender's registration: "" or the error. The   *)
-(* first check that fails decides. `epochs` are the registrations that the    *)
-(* leader saw its members fetch under, -1 where it saw none.                  *)
+(* P3, without the checks on the sender's registration: "" or the error of    *)
+(* the first failed check. `asked.epochs` has the broker epoch with which     *)
+(* each member fetched, or -1 if unknown.                                     *)
 AlterError(p, sender, asked, active, epochOf) ==
     IF asked.leaderEpoch > p.leaderEpoch \/ asked.partitionEpoch > p.partitionEpoch
         THEN "NOT_CONTROLLER"
@@ -228,15 +238,15 @@ AlterError(p, sender, asked, active, epochOf) ==
         THEN "INELIGIBLE_REPLICA"
     ELSE ""
 
-(* P3: the refusal of an ineligible member is written down: it changes nothing *)
-(* but the partition epoch, and so voids every copy of the proposal that is   *)
-(* still on its way. Its sender no longer counts the member.                  *)
+(* P3: the refusal of an ineligible member raises the partition epoch and     *)
+(* changes nothing else. This invalidates every copy of the proposal still in *)
+(* flight, because the leader no longer counts that member.                   *)
 Refusal(p, error) ==
     IF error = "INELIGIBLE_REPLICA" /\ Holds("refuse-without-trace")
     THEN [p EXCEPT !.partitionEpoch = @ + 1] ELSE p
 
-(* P7: replicas that were being added may be dropped only while enough others *)
-(* hold everything, since a record may rest on them.                          *)
+(* P7: replicas that were being added may be dropped only if enough others    *)
+(* have every committed record, because a commit may have counted them.       *)
 MayDrop(p, dropped) ==
     LET held == Cardinality(p.isr \ dropped) + Cardinality(p.elr \ dropped)
         rest == Len(Without(p.replicas, dropped))
@@ -249,13 +259,13 @@ MayReassign(p, target) == MayDrop(p, p.adding \ Range(target))
 
 MayCancel(p) == Reassigning(p) /\ MayDrop(p, p.adding)
 
-(***************************** what must hold ********************************)
+(*********************************** safety **********************************)
 
-(* Whoever an election may choose without losing anything (P5).               *)
+(* P5: the replicas that can be elected without losing records.               *)
 ElectableSet(p) == (IF p.isr = {} THEN p.elr ELSE p.isr) \cap Range(p.replicas)
 
-(* P6: while the ISR is too small, who has left it is kept, unless it lost     *)
-(* something or is no replica any more.                                       *)
+(* P6: while the ISR is too small, its former members stay in the ELR, unless *)
+(* they may have lost records or are no longer replicas.                      *)
 ElrKept(before, p, lossy) ==
     Cardinality(p.isr) < EffectiveMinIsr(p) =>
         ((before.isr \cup before.elr) \cap Range(p.replicas)) \ lossy

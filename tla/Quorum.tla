@@ -1,30 +1,30 @@
 ------------------------------- MODULE Quorum -------------------------------
 (***************************************************************************)
-(* The controller quorum (KRaft) with its messages under way and its disks *)
-(* behind: pre-votes (KIP-996), voter changes (KIP-853), snapshots.        *)
+(* The controller quorum (KRaft) with messages in flight and asynchronous  *)
+(* disks: pre-votes (KIP-996), voter changes (KIP-853), snapshots.         *)
 (*                                                                         *)
 (*   node[i] -- out --> outbox[i] --(file stored)--> msgs --> node[j]      *)
 (*      |                                                                  *)
 (*      `-- log, flushed to `durable`; quorum-state, pending over `file`   *)
 (*                                                                         *)
-(* QuorumNode.tla says what a node makes of what it gets.  A crash leaves  *)
-(* what the disk has: any prefix of what was appended since the last flush *)
-(* or, since a truncation may be lost too, the log as it was flushed.      *)
+(* QuorumNode.tla defines how a node handles each event. After a crash the *)
+(* log has the flushed records and any prefix of the later ones or, since  *)
+(* a truncation may be lost too, it is the last flushed log.               *)
 (***************************************************************************)
 EXTENDS QuorumPromises
 
 CONSTANTS
-    Voters,    \* ids of the first voters; the other nodes begin as observers
-    Cut,       \* pairs of ids, {a, b}, that never hear of each other
-    Limit      \* what may happen how often: a record of numbers, see Spent
+    Voters,    \* ids of the initial voters; the other nodes begin as observers
+    Cut,       \* pairs of ids, {a, b}, that cannot reach each other
+    Limit      \* a record with a bound for each kind of event; see Spent
 
 VARIABLES
-    durable,   \* per id: the log as it was flushed last
+    durable,   \* per id: the last flushed log
     file,      \* per id: the quorum-state file
     pending,   \* per id: <<>>, or <<the content that is being stored>>
-    outbox,    \* per id: what leaves once that is on disk (Q2)
-    msgs,      \* what is under way, in any order
-    spent      \* how often what has happened
+    outbox,    \* per id: the messages to send once that content is on disk (Q2)
+    msgs,      \* the messages in flight, in any order
+    spent      \* the number of events of each kind so far
 
 vars == <<node, durable, file, pending, outbox, msgs, spent, led, committed>>
 
@@ -36,10 +36,10 @@ Spend(what) == spent' = [spent EXCEPT ![what] = @ + 1]
 
 Bootstrap == {<<v, 1>> : v \in Voters}
 
-\* Once no crash can come, nothing tells a slow disk from a slow network.
+\* Once no crash or wipe is possible, a slow disk is indistinguishable from a slow network.
 Quick == ~May("crashes") /\ ~May("wipes")
 
-\* A node whose quorum-state is being stored does nothing else: nobody would hear of it.
+\* A node does nothing else while it stores its quorum-state: it could send no message anyway.
 Ready(i) == pending[i] = <<>>
 
 Init ==
@@ -58,12 +58,12 @@ Init ==
 
 Reachable(out) == {m \in out : {m.from, m.to} \notin Cut}
 
-\* Answers that their receiver ignores whatever comes: of an epoch that is behind it for good.
+\* Drops responses whose epoch is below the receiver's stored epoch: the receiver would always ignore them.
 Answers == {"VoteResponse", "BeginResponse", "FetchResponse", "FetchSnapshotResponse"}
-Heard(sent, files) ==
+WithoutOldAnswers(sent, files) ==
     {m \in sent : ~(m.kind \in Answers /\ m.epoch < files[m.to].epoch /\ Holds("stale-vote-counts"))}
 
-\* Node i becomes what r says and says what it has to; the messages `used` are gone.
+\* Node i takes the state r.n and sends r.out; the messages `used` are consumed.
 Step(i, r, used) ==
     LET quick == Quick /\ Ready(i)
         n == IF quick THEN Flushed(r.n) ELSE r.n
@@ -80,35 +80,35 @@ Step(i, r, used) ==
         /\ file' = files
         /\ pending' = IF stores THEN [pending EXCEPT ![i] = <<Stored(n)>>] ELSE pending
         /\ outbox' = IF stores THEN [outbox EXCEPT ![i] = Reachable(out \ early)] ELSE outbox
-        /\ msgs' = Heard((msgs \ used) \cup now, files)
+        /\ msgs' = WithoutOldAnswers((msgs \ used) \cup now, files)
         /\ Remember({n})
 
 Free(i, r, used) == Step(i, r, used) /\ UNCHANGED spent
 
-\* Q1, Q4: the first timer to run out is the first voter's; which one it is makes no difference.
+\* Q1, Q4: a timer expires. By symmetry, the voter with the lowest id times out first.
 Timeout(i) ==
     /\ Ready(i) /\ May("timeouts") /\ node[i].role # "Leader"
     /\ IsVoter(node[i]) \/ node[i].role = "Follower"
     /\ spent.timeouts = 0 => \A v \in Voters : i <= v
     /\ Step(i, TimedOut(node[i]), {}) /\ Spend("timeouts")
 
-\* The leader is considered dead, rightly or not.
+\* The follower suspects that its leader is dead, rightly or not.
 PeerGone(i) ==
     /\ Ready(i) /\ May("gone") /\ node[i].role = "Follower" /\ node[i].fetched
-    /\ Step(i, Quiet(LoseLeader(node[i])), {}) /\ Spend("gone")
+    /\ Step(i, SendsNothing(LoseLeader(node[i])), {}) /\ Spend("gone")
 
-\* Q9: no majority fetches, or an orderly stop.
+\* Q9: the leader resigns because no majority fetches, or for an orderly stop.
 ResignAsLeader(i) ==
     /\ Ready(i) /\ May("resigns") /\ node[i].role = "Leader"
     /\ Step(i, Resign(node[i]), {}) /\ Spend("resigns")
 
-\* Q5: the leader repeats its announcement.
+\* Q5: the leader resends BeginQuorumEpoch.
 Announce(i) ==
     /\ Ready(i) /\ node[i].role = "Leader" /\ May("losses")
     /\ Reachable(Announcements(node[i])) \ msgs # {}
-    /\ Free(i, Says(node[i], Announcements(node[i])), {})
+    /\ Free(i, Sends(node[i], Announcements(node[i])), {})
 
-\* Q6: a follower asks once from where its log ends; what it asked before may still be answered.
+\* Q6: a follower has one fetch in flight for its current log end; earlier fetches may still be answered.
 Asks(i) == \E m \in msgs :
     /\ m.kind \in {"Fetch", "FetchResponse", "FetchSnapshot", "FetchSnapshotResponse"}
     /\ m.kind \in {"Fetch", "FetchSnapshot"} => m.from = i
@@ -118,13 +118,13 @@ Asks(i) == \E m \in msgs :
 
 Fetch(i) ==
     /\ Ready(i) /\ MayFetch(node[i]) /\ ~Asks(i)
-    /\ Free(i, Says(node[i], {FetchRequest(node[i], node[i].leader)}), {})
+    /\ Free(i, Sends(node[i], {FetchRequest(node[i], node[i].leader)}), {})
 
-\* Q1: an observer without a leader asks around.
+\* Q1: an observer without a leader fetches from another node to discover the leader.
 AskForLeader(i, j) ==
     /\ Ready(i) /\ ~IsVoter(node[i]) /\ node[i].role = "Unattached" /\ ~Asks(i)
     /\ node[j].epoch > node[i].epoch \/ node[j].leader # None
-    /\ Free(i, Says(node[i], {FetchRequest(node[i], j)}), {})
+    /\ Free(i, Sends(node[i], {FetchRequest(node[i], j)}), {})
 
 Deliver(m) ==
     /\ Ready(m.to)
@@ -139,10 +139,10 @@ Lose(m) ==
     /\ msgs' = msgs \ {m}
     /\ UNCHANGED <<node, durable, file, pending, outbox, led, committed>>
 
-\* The controller on i, which serves, writes one record.
+\* The active controller on node i appends one record.
 Propose(i) ==
     /\ Ready(i) /\ May("records") /\ Serves(node[i])
-    /\ Step(i, Quiet(Append1(node[i], Data(node[i].epoch, spent.records + 1))), {}) /\ Spend("records")
+    /\ Step(i, SendsNothing(Append1(node[i], Data(node[i].epoch, spent.records + 1))), {}) /\ Spend("records")
 
 -----------------------------------------------------------------------------
 (* Disks.                                                                  *)
@@ -159,21 +159,20 @@ StoreFile(i) ==
     /\ pending[i] # <<>>
     /\ file' = [file EXCEPT ![i] = pending[i][1]]
     /\ pending' = [pending EXCEPT ![i] = <<>>]
-    /\ msgs' = Heard(msgs \cup outbox[i], file')
+    /\ msgs' = WithoutOldAnswers(msgs \cup outbox[i], file')
     /\ outbox' = [outbox EXCEPT ![i] = {}]
     /\ UNCHANGED <<node, durable, spent, led, committed>>
 
 Survivors(i) ==
     {SubSeq(node[i].log, 1, end) : end \in node[i].flushed..Len(node[i].log)} \cup {durable[i]}
 
-\* What a snapshot covers is on disk with it (Q11).
+\* Q11: the records that a snapshot covers are durable with it.
 Covered(n, log) ==
     SubSeq(n.log, 1, n.snapshot)
         \o (IF Len(log) > n.snapshot THEN SubSeq(log, n.snapshot + 1, Len(log)) ELSE <<>>)
 
-\* The process dies and starts on what its disk has kept.  What was under way from it is lost; what
-\* was under way to it may come late, to the new process.  The files of what a snapshot covers may
-\* still be there.
+\* The process crashes and restarts from its disk. Its messages in flight are lost; messages to it may arrive late,
+\* at the new process. Log files that a snapshot covers may still exist.
 Crash(i, log, stored, late, start) ==
     LET r == Restarted(node[i], stored, Covered(node[i], log), start)
         gone == {m \in msgs : m.from = i \/ (m.to = i /\ ~late)}
@@ -182,7 +181,7 @@ Crash(i, log, stored, late, start) ==
         /\ file' = [file EXCEPT ![i] = stored]
         /\ pending' = [pending EXCEPT ![i] = IF Stored(r.n) = stored THEN <<>> ELSE <<Stored(r.n)>>]
         /\ outbox' = [outbox EXCEPT ![i] = IF Stored(r.n) = stored THEN {} ELSE Reachable(r.out)]
-        /\ msgs' = Heard((msgs \ gone) \cup (IF Stored(r.n) = stored THEN Reachable(r.out) ELSE {}), file')
+        /\ msgs' = WithoutOldAnswers((msgs \ gone) \cup (IF Stored(r.n) = stored THEN Reachable(r.out) ELSE {}), file')
         /\ Remember({r.n})
 
 CrashLosing(i) ==
@@ -194,7 +193,7 @@ CrashLosing(i) ==
             Crash(i, log, stored, late, start)
     /\ Spend("crashes")
 
-\* The disk is replaced: another directory, and nothing on it.
+\* The disk is replaced by an empty one with a new directory id.
 Wipe(i) ==
     LET n == NewNode(i, node[i].dir + 1, node[i].bootstrap)
     IN  /\ May("wipes") /\ Spend("wipes")
@@ -209,23 +208,23 @@ Wipe(i) ==
 -----------------------------------------------------------------------------
 (* Snapshots and voters.                                                   *)
 
-\* Q11: of what is committed only.
+\* Q11: a snapshot covers only committed records.
 TakeSnapshot(i) ==
     /\ Ready(i) /\ May("snapshots")
-    /\ \E end \in (node[i].snapshot + 1)..node[i].hw : Step(i, Quiet(Snapshot(node[i], end)), {})
+    /\ \E end \in (node[i].snapshot + 1)..node[i].hw : Step(i, SendsNothing(Snapshot(node[i], end)), {})
     /\ Spend("snapshots")
 
-\* Q12.  Whether the new voter has caught up is a question of availability.
+\* Q12. The new voter need not have caught up: that affects only availability.
 AddVoter(i, j) ==
     /\ Ready(i) /\ May("changes") /\ MayChangeVoters(node[i])
     /\ j \notin Ids(VotersOf(node[i]))
-    /\ Step(i, Quiet(ChangeVoters(node[i], VotersOf(node[i]) \cup {Key(node[j])})), {})
+    /\ Step(i, SendsNothing(ChangeVoters(node[i], VotersOf(node[i]) \cup {Key(node[j])})), {})
     /\ Spend("changes")
 
 RemoveVoter(i, key) ==
     /\ Ready(i) /\ May("changes") /\ MayChangeVoters(node[i])
     /\ key \in VotersOf(node[i]) /\ Cardinality(VotersOf(node[i])) > 1
-    /\ Step(i, Quiet(ChangeVoters(node[i], VotersOf(node[i]) \ {key})), {})
+    /\ Step(i, SendsNothing(ChangeVoters(node[i], VotersOf(node[i]) \ {key})), {})
     /\ Spend("changes")
 
 Next ==
@@ -239,12 +238,12 @@ Next ==
 Spec == Init /\ [][Next]_vars
 
 -----------------------------------------------------------------------------
-(* What must hold besides: of disks, and of steps.                         *)
+(* Further properties, of disks and of steps.                              *)
 
 OnDisk(v) == SubSeq(node[v].log, 1, node[v].flushed)
 
-\* Q7, Q12: on the flushed logs of a majority of the voters: of those that are committed, or, which differ by
-\* one at most, of those that somebody who has it all knows.
+\* Q7, Q12: a majority has flushed the committed records: a majority of the committed voter set, or of the voter set
+\* of a node that has all these records. The two sets differ by at most one voter.
 CommittedIsDurable ==
     LET IsDurable(keys) ==
             LET holders == {key \in keys : StartsWith(OnDisk(key[1]), committed)}
@@ -253,26 +252,26 @@ CommittedIsDurable ==
         \/ IsDurable(VotersIn(committed, Bootstrap))
         \/ \E i \in Nodes : StartsWith(node[i].log, committed) /\ IsDurable(VotersOf(node[i]))
 
-\* Q3, Q5: whoever led had the votes of a majority, for that epoch and on their disks.
+\* Q3, Q5: every leader had durable votes of a majority for its epoch.
 LeadersHaveVotes ==
     \/ spent.wipes + spent.changes > 0
     \/ \A l \in led :
         LET voted == {v \in Voters : file[v].epoch > l[1] \/ (file[v].epoch = l[1] /\ file[v].vote[1] = l[2])}
         IN  2 * Cardinality(voted) > Cardinality(Voters)
 
-\* Q2, Q3: what others may have heard of: the stored epoch and vote.
+\* Q2, Q3: the stored epoch never falls, and the stored vote never changes within an epoch.
 PromisesKept == [][
     \A v \in Nodes :
         \/ file'[v].epoch > file[v].epoch
         \/ (file'[v].epoch = file[v].epoch) /\ file[v].vote \in {NoKey, file'[v].vote}
         \/ spent'.wipes > spent.wipes]_vars
 
-\* Q7: of a node that keeps running.
+\* Q7: a node's high watermark never falls while the node runs.
 HighWatermarkRises == [][
     \A v \in Nodes : node'[v].hw >= node[v].hw
         \/ spent'.crashes > spent.crashes \/ spent'.wipes > spent.wipes]_vars
 
-\* Q4: who is in touch with the leader of its epoch helps nobody into another one.
+\* Q4: a follower that has fetched from its leader grants no pre-vote in that epoch.
 LiveLeaderKeepsVoters == [][
     \A m \in msgs' \ msgs :
         m.kind = "VoteResponse" /\ m.preVote /\ m.granted =>

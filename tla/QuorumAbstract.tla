@@ -1,32 +1,30 @@
 --------------------------- MODULE QuorumAbstract ---------------------------
 (***************************************************************************)
-(* The controller quorum (KRaft) with nothing under way: a request and its *)
-(* answer are one step, of which the answer may be lost, and what a node   *)
-(* writes is on its disk at once.  Quorum.tla has the messages and the     *)
-(* disk.                                                                   *)
+(* The controller quorum (KRaft) without messages in flight: a request and *)
+(* its response are one step, in which the response may be lost. Writes    *)
+(* are durable at once. Quorum.tla adds messages and disks.                *)
 (*                                                                         *)
 (*   Unattached --> Prospective --> Candidate --> Leader --> Resigned      *)
 (*        ^   \         |   ^                       (Q1)                   *)
 (*        |    `--> Follower                                               *)
 (*                                                                         *)
-(* A node is a record; what it makes of a request or of an answer is a     *)
-(* function from the record to the next one.  The actions at the end put   *)
-(* two such functions together.  Rules are cited by their names in         *)
-(* docs/rules.md (Q1 to Q12).                                              *)
+(* A node is a record. Each handler of a request or response is a function *)
+(* from that record to the next one. The actions at the end combine two    *)
+(* such functions. Rules Q1 to Q12 are those of docs/rules.md.             *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS
     Voters,      \* ids, integers above 0
-    MaxEpoch,    \* nobody stands for election beyond it
-    MaxRecords,  \* records that leaders append beside their LeaderChanges
-    Mutation     \* the guard that is missing, "none" for none
+    MaxEpoch,    \* no election begins a later epoch
+    MaxRecords,  \* the number of records that leaders append besides LeaderChanges
+    Mutation     \* the guard that is disabled, or "none"
 
 VARIABLES
-    node,        \* what each voter is, knows and has in its log
-    proposed,    \* how many records were proposed; their numbers tell them apart
-    led,         \* <<epoch, id>> of everybody who ever led
-    committed    \* the longest prefix that anybody ever took for committed
+    node,        \* each voter's state and log
+    proposed,    \* the number of proposed records; each has its own number
+    led,         \* <<epoch, id>> of every leader so far
+    committed    \* the longest prefix that any node has considered committed
 
 vars == <<node, proposed, led, committed>>
 
@@ -35,7 +33,7 @@ vars == <<node, proposed, led, committed>>
 
 None == 0
 
-\* What the leader knows of a voter that has not fetched in its epoch.
+\* The leader's entry for a voter that has not fetched in its epoch.
 Unknown == -1
 
 Roles == {"Unattached", "Prospective", "Candidate", "Leader", "Follower", "Resigned"}
@@ -62,31 +60,31 @@ Max(a, b) == IF a > b THEN a ELSE b
 Majority == LET half == Cardinality(Voters) \div 2
             IN  IF Holds("majority-is-half") THEN half + 1 ELSE Max(half, 1)
 
-\* Q7: where the epoch that a leader leads begins in its log.
+\* Q7: the offset at which the leader's epoch begins.
 EpochStart(n) == CHOOSE at \in 0..(Len(n.log) - 1) :
     /\ n.log[at + 1] = LeaderChange(n.epoch)
     /\ \A later \in (at + 2)..Len(n.log) : n.log[later] # LeaderChange(n.epoch)
 
-\* Leads, and knows it to be safe to act (KAFKA-15345).
+\* The leader has committed a record of its epoch, so its controller is active (KAFKA-15345).
 Serves(n) == n.role = "Leader" /\ n.hw > EpochStart(n)
 
-\* A node's fields that mean something in one role only have one value in all others.
+\* A role change resets the fields that belong to a role.
 Become(n, role, leader) ==
     [n EXCEPT !.role = role, !.leader = leader, !.fetched = FALSE,
               !.granted = {}, !.refused = {}, !.ends = Nobody]
 
 -----------------------------------------------------------------------------
-(* Epochs and leaders that a node hears of.                                *)
+(* Learning of epochs and leaders.                                         *)
 
-\* Enters a higher epoch, or gives up on this one.
+\* The node becomes Unattached, in a higher epoch or in the current one.
 Detach(n, e) ==
     [Become(n, "Unattached", None) EXCEPT !.epoch = e, !.vote = IF e > n.epoch THEN None ELSE @]
 
-\* "Has fetched" begins anew with every leader that is followed (Q4).
+\* Q4: `fetched` is reset for each new leader.
 Follow(n, e, leader) ==
     [Become(n, "Follower", leader) EXCEPT !.epoch = e, !.vote = IF e > n.epoch THEN None ELSE @]
 
-\* Only a higher epoch, or the leader of this one where none is known, is news.
+\* A node adopts only a higher epoch, or the leader of its own epoch if it knows none.
 Learn(n, e, leader) ==
     LET known == IF leader = n.id THEN None ELSE leader
     IN  CASE e > n.epoch /\ known # None -> Follow(n, e, known)
@@ -97,13 +95,13 @@ Learn(n, e, leader) ==
 -----------------------------------------------------------------------------
 (* The high watermark.                                                     *)
 
-\* The largest end that a majority has reached.
+\* The largest log end that a majority has reached.
 Reached(ends) ==
     CHOOSE end \in {ends[v] : v \in Voters} :
         /\ Cardinality({v \in Voters : ends[v] >= end}) >= Majority
         /\ Cardinality({v \in Voters : ends[v] > end}) < Majority
 
-\* Q7: what a majority of the voters has is committed once that includes a record of this epoch.
+\* Q7: the prefix that a majority of the voters has is committed once it includes a record of this epoch.
 AdvanceHighWatermark(n) ==
     LET reached == Reached([n.ends EXCEPT ![n.id] = Len(n.log)])
         own == \/ ~Holds("commit-old-epoch")
@@ -114,60 +112,60 @@ AdvanceHighWatermark(n) ==
 -----------------------------------------------------------------------------
 (* Votes.                                                                  *)
 
-\* Q4: asks first whether a majority would vote; nothing is stored.
+\* Q4: the node first requests pre-votes; it stores nothing.
 BecomeProspective(n) ==
     [Become(n, "Prospective", IF n.role = "Follower" THEN n.leader ELSE None)
         EXCEPT !.granted = {n.id}]
 
-\* Q4: a granted pre-vote is no vote.
-Stand(n) ==
+\* Q4: a granted pre-vote does not count as a vote.
+BecomeCandidate(n) ==
     [Become(n, "Candidate", None)
         EXCEPT !.epoch = n.epoch + 1, !.vote = n.id,
                !.granted = IF Holds("prevote-is-vote") THEN {n.id} ELSE n.granted]
 
-\* Q5: the epoch's first record.
+\* Q5: the new leader appends the first record of its epoch.
 Lead(n) == AdvanceHighWatermark(
     [Become(n, "Leader", n.id)
         EXCEPT !.log = Append(@, LeaderChange(n.epoch)), !.ends[n.id] = 0])
 
-\* Stands, or with enough pre-votes for votes leads at once.
-StandOrLead(n) ==
-    LET c == Stand(n)
+\* The node becomes Candidate, and Leader at once if it already has a majority.
+BecomeCandidateOrLeader(n) ==
+    LET c == BecomeCandidate(n)
     IN  IF Cardinality(c.granted) >= Majority THEN Lead(c) ELSE c
 
-Tire(n) ==
+StartElection(n) ==
     LET p == BecomeProspective(n)
-    IN  IF ~Holds("drop-prevote") \/ Majority = 1 THEN StandOrLead(p) ELSE p
+    IN  IF ~Holds("drop-prevote") \/ Majority = 1 THEN BecomeCandidateOrLeader(p) ELSE p
 
-\* Q4: back to the leader that is known, or to waiting for one.
-LoseProspects(n) ==
+\* Q4: the node returns to its known leader, or becomes Unattached.
+AbandonPreVote(n) ==
     IF n.leader = None THEN Detach(n, n.epoch) ELSE Become(n, "Follower", n.leader)
 
 VoteRequest(n) ==
     [epoch |-> n.epoch, candidate |-> n.id, lastEpoch |-> LastEpoch(n.log), end |-> Len(n.log),
      preVote |-> n.role = "Prospective"]
 
-\* Q3: (last epoch, end) in dictionary order.
+\* Q3: compares (last epoch, log end) lexicographically.
 UpToDate(n, r) ==
     LET e == LastEpoch(n.log) IN
     CASE ~Holds("skip-log-up-to-date") -> TRUE
       [] ~Holds("compare-log-memberwise") -> r.lastEpoch >= e /\ r.end >= Len(n.log)
       [] OTHER -> r.lastEpoch > e \/ (r.lastEpoch = e /\ r.end >= Len(n.log))
 
-\* Q4: never while a leader is at work.
+\* Q4: a leader refuses pre-votes, and so does a follower that has fetched from its leader.
 WouldVote(n, r) ==
     /\ n.role # "Leader"
     /\ ~(n.role = "Follower" /\ n.fetched /\ Holds("prevote-under-live-leader"))
     /\ UpToDate(n, r)
 
-\* Q3: one vote an epoch, and none where the epoch has a leader.
+\* Q3: a voter grants one vote per epoch, and no new vote once it knows the epoch's leader.
 MayVote(n, r) ==
     \/ n.vote = r.candidate
     \/ /\ n.vote = None \/ ~Holds("vote-twice")
        /\ n.leader = None
        /\ UpToDate(n, r)
 
-\* Q3: [node, answer].  Whoever gives its vote away waits for the outcome.
+\* Q3: returns [node, answer]. A voter that has granted its vote waits for the result of the election.
 AnswerVote(n, r) ==
     IF r.epoch < n.epoch
     THEN [node |-> n, answer |-> [epoch |-> n.epoch, leader |-> n.leader, granted |-> FALSE]]
@@ -187,13 +185,13 @@ Count(n, from, granted) ==
 
 Lost(n) == Cardinality(Voters) - Cardinality(n.refused) < Majority
 
-\* Q4: a refusal that names the leader of this very epoch ends the attempt at once.
+\* Q4: a refusal that names the leader of this epoch ends the pre-vote at once.
 CountPreVote(n, from, a) ==
     LET c == Count(n, from, a.granted)
-    IN  CASE Cardinality(c.granted) >= Majority -> StandOrLead(c)
+    IN  CASE Cardinality(c.granted) >= Majority -> BecomeCandidateOrLeader(c)
           [] Cardinality(c.granted) < Majority /\ ~a.granted /\ a.leader \notin {None, n.id} ->
-                IF c.leader # None THEN LoseProspects(c) ELSE Learn(c, a.epoch, a.leader)
-          [] Lost(c) -> LoseProspects(c)
+                IF c.leader # None THEN AbandonPreVote(c) ELSE Learn(c, a.epoch, a.leader)
+          [] Lost(c) -> AbandonPreVote(c)
           [] OTHER -> c
 
 \* Q5.
@@ -201,7 +199,7 @@ CountVote(n, from, a) ==
     LET c == Count(n, from, a.granted)
     IN  IF Cardinality(c.granted) >= Majority THEN Lead(c) ELSE c
 
-HearVote(n, from, a) ==
+OnVoteResponse(n, from, a) ==
     CASE a.epoch > n.epoch -> Learn(n, a.epoch, a.leader)
       [] a.epoch = n.epoch /\ n.role = "Prospective" -> CountPreVote(n, from, a)
       [] a.epoch = n.epoch /\ n.role = "Candidate" -> CountVote(n, from, a)
@@ -213,11 +211,11 @@ HearVote(n, from, a) ==
 FetchRequest(n) ==
     [epoch |-> n.epoch, offset |-> Len(n.log), lastEpoch |-> LastEpoch(n.log)]
 
-\* Q6: notes what a fetch acknowledges.
+\* Q6: the leader records the offset that a fetch acknowledges.
 RecordFetch(n, from, offset) ==
     IF from = n.id THEN n ELSE AdvanceHighWatermark([n EXCEPT !.ends[from] = offset])
 
-\* Q6: [node, answer].
+\* Q6: returns [node, answer].
 AnswerFetch(n, from, r) ==
     LET answer(m, kind) == [kind |-> kind, epoch |-> m.epoch, leader |-> m.leader,
                             records |-> <<>>, hw |-> 0, end |-> [epoch |-> 0, end |-> 0]]
@@ -234,26 +232,26 @@ AnswerFetch(n, from, r) ==
         ELSE LET m == IF Holds("commit-on-nack") THEN n ELSE RecordFetch(n, from, r.offset)
              IN  [node |-> m, answer |-> [answer(m, "Diverging") EXCEPT !.end = end, !.hw = m.hw]]
 
-\* Q8: what the leader does not have goes; its high watermark is not taken from such an answer.
+\* Q8: the follower truncates the diverging records, and ignores the high watermark of this response.
 Truncate(n, a) ==
     LET to == Min(a.end.end, EndOfEpoch(n.log, a.end.epoch).end)
         hw == IF Holds("hw-from-divergence") THEN n.hw ELSE Max(n.hw, Min(a.hw, to))
     IN  [n EXCEPT !.log = SubSeq(@, 1, to), !.fetched = TRUE, !.hw = hw]
 
-HearFetch(n, a) ==
+OnFetchResponse(n, a) ==
     CASE a.epoch # n.epoch -> Learn(n, a.epoch, a.leader)
       [] a.epoch = n.epoch /\ a.kind = "Refused" -> [n EXCEPT !.fetched = FALSE]
       [] a.epoch = n.epoch /\ a.kind = "Diverging" -> Truncate(n, a)
       [] a.epoch = n.epoch /\ a.kind = "Records" ->
             LET log == n.log \o a.records
-                told == IF Holds("hw-beyond-own-end") THEN Min(a.hw, Len(log)) ELSE a.hw
-                hw == IF Holds("hw-falls") THEN Max(n.hw, told) ELSE told
+                leaders_hw == IF Holds("hw-beyond-own-end") THEN Min(a.hw, Len(log)) ELSE a.hw
+                hw == IF Holds("hw-falls") THEN Max(n.hw, leaders_hw) ELSE leaders_hw
             IN  [n EXCEPT !.log = log, !.hw = hw, !.fetched = TRUE]
 
 -----------------------------------------------------------------------------
 (* Restarts and resignations.                                              *)
 
-\* Q2: what the node was decides what it may be now.  A candidate does not stand on in its epoch.
+\* Q2: the role before the restart determines the new role. A candidate does not continue its election.
 Restarted(n) ==
     LET led_it == \/ n.leader = n.id \/ n.role = "Resigned"
                   \/ n.vote = n.id /\ n.leader = None /\ LastEpoch(n.log) = n.epoch
@@ -263,8 +261,8 @@ Restarted(n) ==
           [] ~led_it /\ n.leader # None -> Become(down, "Follower", n.leader)
           [] OTHER -> Become(down, "Unattached", None)
 
-\* Q10: the leader's word that it leads no longer.
-HearEnd(n, from, e) ==
+\* Q10: a voter receives EndQuorumEpoch.
+OnEnd(n, from, e) ==
     CASE e > n.epoch -> Detach(n, e)
       [] e = n.epoch /\ n.leader = from /\ n.role = "Follower" -> [n EXCEPT !.fetched = FALSE]
       [] OTHER -> n
@@ -272,7 +270,7 @@ HearEnd(n, from, e) ==
 -----------------------------------------------------------------------------
 (* Actions.                                                                *)
 
-\* Puts new nodes in place and remembers what must not be forgotten.
+\* Sets the nodes' new states and updates the history variables.
 Set(next) ==
     /\ node' = next
     /\ led' = led \cup {<<next[v].epoch, v>> : v \in {w \in Voters : next[w].role = "Leader"}}
@@ -284,57 +282,57 @@ Set(next) ==
 Update(i, n) == Set([node EXCEPT ![i] = n])
 Update2(i, n, j, m) == Set([node EXCEPT ![i] = n, ![j] = m])
 
-\* Q1, Q4: a timer runs out, of the election or, on a follower, of its leader.
+\* Q1, Q4: the election timer or a follower's fetch timer expires.
 Timeout(i) ==
     /\ node[i].role # "Leader"
-    /\ LET n == IF node[i].role = "Prospective" THEN LoseProspects(node[i]) ELSE Tire(node[i])
+    /\ LET n == IF node[i].role = "Prospective" THEN AbandonPreVote(node[i]) ELSE StartElection(node[i])
        IN  n.epoch <= MaxEpoch /\ Update(i, n)
     /\ UNCHANGED proposed
 
-\* The leader's process is considered dead, rightly or not: never wrong, at most early.
+\* The follower suspects that its leader is dead. A false suspicion is safe: it acts like an early timeout.
 PeerGone(i) ==
     /\ node[i].role = "Follower" /\ node[i].fetched
     /\ Update(i, [node[i] EXCEPT !.fetched = FALSE])
     /\ UNCHANGED proposed
 
-\* Q3, Q4: i asks j for its vote or pre-vote; `heard` says whether it gets the answer.
-Vote(i, j, heard) ==
+\* Q3, Q4: i requests j's vote or pre-vote; `is_answered` is whether i receives the response.
+Vote(i, j, is_answered) ==
     /\ node[i].role \in {"Prospective", "Candidate"}
     /\ j \notin node[i].granted \cup node[i].refused
     /\ LET a == AnswerVote(node[j], VoteRequest(node[i]))
-           n == IF heard THEN HearVote(node[i], j, a.answer) ELSE node[i]
+           n == IF is_answered THEN OnVoteResponse(node[i], j, a.answer) ELSE node[i]
        IN  n.epoch <= MaxEpoch /\ Update2(i, n, j, a.node)
     /\ UNCHANGED proposed
 
-\* Q5: the leader i makes itself known to a voter that has not fetched from it.
-Begin(i, j, heard) ==
+\* Q5: leader i sends BeginQuorumEpoch to a voter that has not fetched from it.
+Begin(i, j, is_answered) ==
     /\ node[i].role = "Leader" /\ node[i].ends[j] = Unknown
     /\ LET m == Learn(node[j], node[i].epoch, i)
-           n == IF heard THEN Learn(node[i], m.epoch, m.leader) ELSE node[i]
+           n == IF is_answered THEN Learn(node[i], m.epoch, m.leader) ELSE node[i]
        IN  Update2(i, n, j, m)
     /\ UNCHANGED proposed
 
-\* Q6, Q7, Q8: i fetches from j, whom it takes for its leader.
-Fetch(i, j, heard) ==
+\* Q6, Q7, Q8: i fetches from j, which it considers its leader.
+Fetch(i, j, is_answered) ==
     /\ node[i].role = "Follower" /\ node[i].leader = j
     /\ LET a == AnswerFetch(node[j], i, FetchRequest(node[i]))
-           n == IF heard THEN HearFetch(node[i], a.answer) ELSE node[i]
+           n == IF is_answered THEN OnFetchResponse(node[i], a.answer) ELSE node[i]
        IN  Update2(i, n, j, a.node)
     /\ UNCHANGED proposed
 
-\* The controller on i, which serves, writes one record.
+\* The active controller on node i appends one record.
 Propose(i) ==
     /\ Serves(node[i]) /\ proposed < MaxRecords
     /\ proposed' = proposed + 1
     /\ Update(i, AdvanceHighWatermark([node[i] EXCEPT !.log = Append(@, <<node[i].epoch, proposed + 1>>)]))
 
-\* Q9, Q10: an orderly stop, or no majority fetches; `told` are those who hear of it.
-Resign(i, told) ==
+\* Q9, Q10: the leader resigns (orderly stop, or no majority fetches). The voters in `notified` receive EndQuorumEpoch.
+Resign(i, notified) ==
     /\ node[i].role = "Leader"
-    /\ Holds("drop-end-quorum") \/ told = {}
+    /\ Holds("drop-end-quorum") \/ notified = {}
     /\ Set([v \in Voters |->
             CASE v = i -> Become(node[i], "Resigned", None)
-              [] v \in told -> HearEnd(node[v], i, node[i].epoch)
+              [] v \in notified -> OnEnd(node[v], i, node[i].epoch)
               [] OTHER -> node[v]])
     /\ UNCHANGED proposed
 
@@ -358,14 +356,14 @@ Next ==
         \/ PeerGone(i)
         \/ Propose(i)
         \/ Restart(i)
-        \/ \E told \in SUBSET (Voters \ {i}) : Resign(i, told)
-        \/ \E j \in Voters \ {i}, heard \in BOOLEAN :
-            Vote(i, j, heard) \/ Begin(i, j, heard) \/ Fetch(i, j, heard)
+        \/ \E notified \in SUBSET (Voters \ {i}) : Resign(i, notified)
+        \/ \E j \in Voters \ {i}, is_answered \in BOOLEAN :
+            Vote(i, j, is_answered) \/ Begin(i, j, is_answered) \/ Fetch(i, j, is_answered)
 
 Spec == Init /\ [][Next]_vars
 
 -----------------------------------------------------------------------------
-(* What must hold, by the names of model/src/invariant/quorum.rs.          *)
+(* Invariants, with the names in model/src/invariant/quorum.rs.            *)
 
 TypeOK ==
     \A v \in Voters : LET n == node[v] IN
@@ -406,7 +404,7 @@ CommittedNeverChanges ==
 CommittedIsDurable ==
     2 * Cardinality({v \in Voters : StartsWith(node[v].log, committed)}) > Cardinality(Voters)
 
-\* Steps.
+\* Action properties.
 PromisesKept == [][
     \A v \in Voters :
         \/ node'[v].epoch > node[v].epoch

@@ -1,17 +1,17 @@
 --------------------------- MODULE QuorumLiveness ---------------------------
 (***************************************************************************)
-(* That a quorum gets somewhere: a leader is elected and stays, also under *)
-(* the partition of KIP-996, and what is proposed gets committed.  Over    *)
-(* QuorumAbstract.tla, with what makes it so:                              *)
+(* Liveness of the quorum: a leader is elected and stays, also under the   *)
+(* network partition of KIP-996, and proposed records are committed. This  *)
+(* extends QuorumAbstract.tla with these assumptions:                      *)
 (*                                                                         *)
-(*  - timers are longer than exchanges, and random: nobody times out while *)
-(*    something that is due would help, nor two at once;                   *)
-(*  - who is linked gets an answer; who is not gets none;                  *)
-(*  - the leader of the first epoch may crash once.                        *)
+(* - Timeouts are random and longer than a round trip: no node times out   *)
+(*   while a useful response is due, and no two nodes time out at once.    *)
+(* - Linked nodes always receive responses; other nodes never do.          *)
+(* - The leader of the first epoch may crash once.                         *)
 (***************************************************************************)
 EXTENDS QuorumAbstract
 
-CONSTANT Cut  \* pairs of ids, {a, b}, that never hear of each other
+CONSTANT Cut  \* pairs of ids, {a, b}, that cannot reach each other
 
 Linked(i, j) == {i, j} \notin Cut
 
@@ -19,21 +19,21 @@ TopEpoch == CHOOSE e \in {node[v].epoch : v \in Voters} : \A v \in Voters : node
 
 Leads(v) == node[v].role = "Leader" /\ node[v].epoch = TopEpoch
 
-\* There is a leader, and whoever is linked with it is in touch with it.
+\* A leader exists, and every voter linked to it has fetched from it. With the leader they are a majority.
 Settled ==
     \E v \in Voters :
         /\ Leads(v)
         /\ \A w \in Voters \ {v} : Linked(v, w) => node[w].leader = v /\ node[w].fetched
         /\ 2 * Cardinality({w \in Voters : node[w].leader = v /\ (w = v \/ node[w].fetched)}) > Cardinality(Voters)
 
-Stands(v) == node[v].role \in {"Prospective", "Candidate"}
+IsElecting(v) == node[v].role \in {"Prospective", "Candidate"}
 
-\* An answer that i waits for and will get.
+\* Node i waits for a vote response that will arrive.
 VoteIsDue(i) ==
-    Stands(i) /\ \E j \in Voters \ {i} : Linked(i, j) /\ j \notin node[i].granted \cup node[i].refused
+    IsElecting(i) /\ \E j \in Voters \ {i} : Linked(i, j) /\ j \notin node[i].granted \cup node[i].refused
 
 LiveTimeout(i) ==
-    /\ \A v \in Voters \ {i} : ~Stands(v)
+    /\ \A v \in Voters \ {i} : ~IsElecting(v)
     /\ ~VoteIsDue(i)
     /\ (\E v \in Voters : Leads(v)) => Settled
     /\ ~node[i].fetched
@@ -43,7 +43,7 @@ LiveVote(i, j) == Linked(i, j) /\ Vote(i, j, TRUE)
 LiveBegin(i, j) == Linked(i, j) /\ Begin(i, j, TRUE)
 LiveFetch(i, j) == Linked(i, j) /\ Fetch(i, j, TRUE)
 
-\* Q2, once: it leads no longer and will not lead this epoch again.
+\* Q2: the leader of epoch 1 restarts once, and does not lead that epoch again.
 CrashOnce(i) == proposed = 0 /\ node[i].role = "Leader" /\ node[i].epoch = 1 /\ Restart(i)
 
 \* Q9: a leader that a majority cannot reach resigns.
@@ -65,14 +65,14 @@ LiveSpec ==
             WF_vars(LiveVote(i, j)) /\ WF_vars(LiveBegin(i, j)) /\ WF_vars(LiveFetch(i, j))
 
 -----------------------------------------------------------------------------
-\* Somebody leads in the end, and no end comes of it.
+\* Eventually a leader is elected and stays.
 LeaderIsElectedAndStays == <>[]Settled
 
-\* What a leader has proposed is committed.
+\* Every proposed record is eventually committed.
 ProposedIsCommitted ==
     \A number \in 1..MaxRecords :
         (proposed >= number) ~> (\E k \in 1..Len(committed) : committed[k][2] = number)
 
-\* Who leads with all that are linked in touch leads on, unless it crashes (KIP-996).
+\* A settled quorum stays settled unless its leader crashes (KIP-996).
 SettledStays == [][Settled => Settled' \/ \E i \in Voters : CrashOnce(i)]_vars
 =============================================================================

@@ -1,16 +1,17 @@
 --------------------------- MODULE QuorumPromises ---------------------------
 (***************************************************************************)
-(* What must hold of a quorum, by the names of                             *)
-(* model/src/invariant/quorum.rs, and what must be remembered to tell.     *)
+(* The quorum's invariants, with the names in                              *)
+(* model/src/invariant/quorum.rs, and the history variables that they      *)
+(* need.                                                                   *)
 (***************************************************************************)
 EXTENDS QuorumNode
 
 VARIABLES
     node,      \* per id: the process
-    led,       \* <<epoch, id>> of everybody who ever led
-    committed  \* the longest prefix that anybody ever took for committed
+    led,       \* <<epoch, id>> of every leader so far
+    committed  \* the longest prefix that any node has considered committed
 
-\* What must never be forgotten, though nodes may forget it; `next` are nodes that have changed.
+\* Updates the history variables; `next` is the set of nodes that have changed.
 Remember(next) ==
     /\ led' = led \cup {<<n.epoch, n.id>> : n \in {m \in next : m.role = "Leader"}}
     /\ LET further == {n \in next : n.hw > Len(committed)}
@@ -43,7 +44,7 @@ CommittedNeverChanges ==
         /\ n.hw <= Len(n.log)
         /\ SubSeq(n.log, 1, known) = SubSeq(committed, 1, known)
 
-\* Q3: what a candidate's voters have, it has: the votes were given to this log.
+\* Q3: a candidate's log is at least as up to date as the log of each voter that voted for it.
 VotersAreNotAhead ==
     \A v, w \in Nodes :
         /\ node[v].role = "Candidate" /\ node[w].epoch = node[v].epoch
@@ -56,7 +57,7 @@ VotersAreNotAhead ==
 SnapshotAtLogStart ==
     \A v \in Nodes : node[v].start <= node[v].hw /\ StartsWith(node[v].log, SubSeq(committed, 1, node[v].start))
 
-\* Q12: one set that is not committed, at most, and one voter between two sets.
+\* Q12: at most one voter set is uncommitted, and consecutive sets differ by at most one voter.
 OneUncommittedVoterSet ==
     \A v \in Nodes : LET log == node[v].log IN
         Cardinality({k \in (Len(committed) + 1)..Len(log) : log[k].voters # {}}) <= 1

@@ -1,14 +1,14 @@
 --------------------------- MODULE QuorumReconfig ---------------------------
 (***************************************************************************)
-(* Voter changes (Q12, KIP-853) with all else made simple: an election is  *)
-(* one step of a majority, a fetch with its answer is another, disks are   *)
-(* quick.  So quorums of five and two changes are within reach.            *)
+(* Voter changes (Q12, KIP-853) in a simplified quorum: an election is one *)
+(* step of a majority, a fetch with its response is one step, and writes   *)
+(* are durable at once. So TLC can handle five nodes and two changes.      *)
 (***************************************************************************)
 EXTENDS QuorumPromises
 
 CONSTANTS
-    Voters,    \* ids of the first voters; the other nodes begin as observers
-    Epochs, Records, Changes, Wipes, Restarts  \* how often
+    Voters,    \* ids of the initial voters; the other nodes begin as observers
+    Epochs, Records, Changes, Wipes, Restarts  \* the bound for each kind of event
 
 VARIABLES spent
 
@@ -16,7 +16,7 @@ vars == <<node, led, committed, spent>>
 
 Bootstrap == {<<v, 1>> : v \in Voters}
 
-\* KIP-853: the first voters are formatted with a record that says who votes.
+\* KIP-853: the initial voters are formatted with a Voters record.
 Formatted(i) ==
     LET n == NewNode(i, 1, Bootstrap)
     IN  IF i \in Voters THEN [n EXCEPT !.log = <<VotersRecord(0, Bootstrap)>>, !.flushed = 1, !.hw = 1]
@@ -32,8 +32,8 @@ Spend(what, most) == spent[what] < most /\ spent' = [spent EXCEPT ![what] = @ + 
 
 Set(next) == node' = next /\ Remember({next[i] : i \in Nodes})
 
-\* Q3, Q5: i stands in epoch e, having lost those before, and everybody of `some`, a majority of the
-\* voters that it knows, votes for it.  Pre-votes only keep elections from happening (Q4).
+\* Q3, Q5: i wins epoch e, having lost any skipped epochs, with the votes of `some`, a majority of its voter set.
+\* Pre-votes are omitted, because they only prevent elections (Q4).
 Elect(i, e, some) ==
     LET n == node[i]
         candidate == [Become(n, "Candidate", None) EXCEPT !.epoch = e, !.vote = Key(n)]
@@ -48,7 +48,7 @@ Elect(i, e, some) ==
                   [] OTHER -> node[j]])
         /\ UNCHANGED spent
 
-\* Q6, Q7, Q8: i hears of the leader j and fetches once.
+\* Q6, Q7, Q8: i learns of leader j and fetches once.
 Fetch(i, j) ==
     LET n == Learn(node[i], node[j].epoch, j)
         r == OnFetch(node[j], FetchRequest(n, j))
@@ -74,7 +74,7 @@ Restart(i) ==
     /\ Spend("restarts", Restarts)
     /\ Set([node EXCEPT ![i] = Flushed(Restarted(node[i], Stored(node[i]), node[i].log, 0).n)])
 
-\* Another disk: another directory, and nothing on it.
+\* The disk is replaced by an empty one with a new directory id.
 Wipe(i) ==
     /\ Spend("wipes", Wipes)
     /\ Set([node EXCEPT ![i] = NewNode(i, node[i].dir + 1, node[i].bootstrap)])
@@ -91,8 +91,8 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-\* Q7, Q12: on the disks of a majority of the voters: of those that are committed, or, which differ by
-\* one at most, of those that somebody who has it all knows.
+\* Q7, Q12: a majority has the committed records on disk: a majority of the committed voter set, or of the voter set
+\* of a node that has all these records. The two sets differ by at most one voter.
 CommittedIsDurable ==
     LET IsDurable(keys) ==
             LET holders == {key \in keys : StartsWith(node[key[1]].log, committed)}

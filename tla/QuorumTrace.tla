@@ -1,27 +1,28 @@
 ---------------------------- MODULE QuorumTrace ----------------------------
 (***************************************************************************)
-(* What real voters did, held against QuorumNode.tla.  QuorumTraceLog.tla  *)
-(* is generated: a line for each step of each node's machine, in the order *)
-(* of time, with what happened, what was said, and how the machine looked  *)
-(* afterwards.  A line fits if the specification makes of the node's state *)
-(* and of the event exactly that, and if what a voter received some voter  *)
-(* has sent.  A line that does not fit has no successor: the depth of the  *)
-(* search says how many do.                                                *)
+(* Checks a trace of real voters against QuorumNode.tla. The generated     *)
+(* QuorumTraceLog.tla has a line for each step of each node's machine, in  *)
+(* time order: the event, the messages sent, and the state afterwards. A   *)
+(* line fits if the specification computes the same result from the node's *)
+(* state and the event, and if each message received from a voter was      *)
+(* sent. A line that does not fit has no successor, so the search depth    *)
+(* shows how many lines fit.                                               *)
 (*                                                                         *)
-(* Voters are all who vote at some time, observers before and afterwards.  *)
+(* A node that is a voter at any time is also checked while it is an       *)
+(* observer.                                                               *)
 (***************************************************************************)
 EXTENDS QuorumPromises, QuorumTraceLog
 
 VARIABLES
     line,
-    sent,    \* what voters said to voters, as lines have it
-    states,  \* answers with snapshots, with what these hold
-    asking,  \* per id: whether this follower waits for the answer to a fetch
-    change   \* per id: <<>>, or <<the voter change that this leader is at>> (Q12)
+    sent,    \* the messages sent between voters, in the trace's format
+    states,  \* the FetchSnapshot responses, with the snapshots' contents
+    asking,  \* per id: whether this follower waits for a fetch response
+    change   \* per id: <<>>, or <<this leader's pending voter change>> (Q12)
 
 vars == <<node, led, committed, line, sent, states, asking, change>>
 
-\* No process has begun: it has another disk.
+\* The directory of a node before its first process starts; it matches no real disk.
 NoDisk == -1
 
 Init ==
@@ -32,24 +33,25 @@ Init ==
     /\ change = [id \in Nodes |-> <<>>]
 
 -----------------------------------------------------------------------------
-(* Of records a line has the epochs, and which of them are sets of voters; *)
-(* the first one of an epoch is its LeaderChange.  Of a snapshot it has    *)
-(* the name: what is in it is what the sender had below its end.           *)
+(* A line has only the epochs of records, and the voter sets among them;   *)
+(* the first record of an epoch is its LeaderChange. A line has only the   *)
+(* id of a snapshot; the content is the sender's log below the snapshot's  *)
+(* end.                                                                    *)
 
-Records(log, told) ==
-    LET epochs == told[1]
+Records(log, traced) ==
+    LET epochs == traced[1]
         Epoch(k) == IF k = 0 THEN LastEpoch(log) ELSE epochs[k]
     IN  [k \in 1..Len(epochs) |->
             CASE epochs[k] # Epoch(k - 1) -> LeaderChange(epochs[k])
-              [] epochs[k] = Epoch(k - 1) /\ \E set \in told[2] : set[1] = k ->
-                    VotersRecord(epochs[k], (CHOOSE set \in told[2] : set[1] = k)[2])
+              [] epochs[k] = Epoch(k - 1) /\ \E set \in traced[2] : set[1] = k ->
+                    VotersRecord(epochs[k], (CHOOSE set \in traced[2] : set[1] = k)[2])
               [] OTHER -> Data(epochs[k], 1)]
 
-Heard(n, m) ==
+FromTrace(n, m) ==
     IF m.kind = "FetchResponse" THEN [m EXCEPT !.records = Records(n.log, m.records)] ELSE m
 
-\* A message as a line has it.
-Told(m) ==
+\* A message in the trace's format.
+InTraceFormat(m) ==
     CASE m.kind = "FetchResponse" ->
             [m EXCEPT !.records = <<[k \in 1..Len(m.records) |-> m.records[k].epoch],
                                     {<<k, m.records[k].voters>> :
@@ -59,11 +61,11 @@ Told(m) ==
       [] OTHER -> m
 
 -----------------------------------------------------------------------------
-(* A follower has one request under way.  If that is lost or refused it    *)
-(* asks again after a while, and until then takes no answer: to the        *)
-(* specification the answer is lost.                                       *)
+(* A follower has one fetch in flight. If that is lost or refused, the     *)
+(* follower retries after a backoff and ignores responses until then. The  *)
+(* specification treats these responses as lost.                           *)
 
-\* The answer is to what n would ask now.
+\* The response matches the fetch that n would send now.
 IsCurrent(n, m) ==
     /\ m.kind = "FetchResponse" /\ m.epoch = n.epoch
     /\ n.role = "Follower" /\ m.from = n.leader
@@ -76,12 +78,12 @@ Asking(n, r, l) ==
          /\ ~(l.event = "Received" /\ IsCurrent(n, l.message))
 
 -----------------------------------------------------------------------------
-(* Voter changes (Q12): asked for, refused, begun, answered.               *)
+(* Voter changes (Q12): request, refusal, start and response.              *)
 
-\* As many voters as a quorum can have.
+\* The maximum number of voters.
 MaxVoters == 8
 
-\* The name of the first reason against a change.
+\* The first reason to refuse a change, or "".
 Refusal(n, l) ==
     LET voter == l.message.voter IN
     CASE n.role # "Leader" -> "NotLeader"
@@ -98,19 +100,19 @@ Refusal(n, l) ==
               [] l.event = "RemoveVoter" /\ VotersOf(n) = {voter} -> "Last"
               [] OTHER -> ""
 
-\* Who is added has to catch up first.
+\* The leader handles a change request. A new voter must catch up before its record is appended.
 Asked(n, l) ==
-    IF Refusal(n, l) # "" \/ l.event = "AddVoter" THEN Quiet(n)
-    ELSE Quiet(ChangeVoters(n, IF l.event = "RemoveVoter" THEN VotersOf(n) \ {l.message.voter}
+    IF Refusal(n, l) # "" \/ l.event = "AddVoter" THEN SendsNothing(n)
+    ELSE SendsNothing(ChangeVoters(n, IF l.event = "RemoveVoter" THEN VotersOf(n) \ {l.message.voter}
                                ELSE VotersOf(n)))
 
-\* Whether the fetch m says that it has.
+\* Whether fetch m shows that the new voter has caught up.
 CatchesUp(n, m) ==
     /\ n.role = "Leader" /\ change[n.id] # <<>>
     /\ LET c == change[n.id][1]
        IN  c.at = 0 /\ c.voter = m.replica /\ m.offset >= c.target /\ MayChangeVoters(n)
 
-\* The change that n was at, if it is now r; at is where its record stands, 0 until it is written.
+\* The pending change after the step from n to r. `at` is the index of its record, or 0 until that is appended.
 Under(n, r, l) ==
     CASE l.event = "Began" -> <<>>
       [] l.event \in {"AddVoter", "RemoveVoter", "UpdateVoter"} /\ Refusal(n, l) = "" ->
@@ -121,7 +123,7 @@ Under(n, r, l) ==
             <<[change[n.id][1] EXCEPT !.at = VotersAt(r.log)]>>
       [] OTHER -> change[n.id]
 
-\* How it ends with this line: <<>> if it does not.
+\* The result of the change at this line, or <<>> if it is still pending.
 Outcome(c, r, l) ==
     CASE c.at # 0 /\ r.hw >= c.at -> <<"">>
       [] ~(c.at # 0 /\ r.hw >= c.at) /\ r.role # "Leader" -> <<"LostLeadership">>
@@ -138,39 +140,39 @@ ChangesFit(n, r, l) ==
                         \cup (IF Ends(n, r, l) = <<>> THEN {} ELSE {<<c[1].id, Ends(n, r, l)[1]>>})
 
 -----------------------------------------------------------------------------
-(* What a line's event leads to: of several results one must be the line's.*)
+(* The possible results of a line's event; one must match the line.        *)
 
-\* The disk may have got further in the meantime.
+\* The disk may have flushed more records since the last line.
 OnDisk(n, l) == [n EXCEPT !.flushed = Max(@, Min(l.after.flushed, Len(n.log)))]
 
-\* The disk that a process begins with: the one before, or a new one.
+\* The disk with which a process starts: the previous one, or a new one.
 Disk(n, l) == IF l.message.me = Key(n) THEN n ELSE NewNode(n.id, l.message.me[2], l.message.voters)
 
-\* A log that has lost at most what was not flushed. Of a process that was killed in the middle of a
-\* step the trace lacks that step, of which nobody has heard; but the log may have what it appended,
-\* which another node's has as well.
+\* The possible logs after a restart, which loses at most the unflushed records. If the process was killed during a
+\* step, the trace lacks that step, which sent no message. The log may still have the records that the step
+\* appended; another node's log has them too.
 LogsOnDisk(disk, l) ==
     LET extends == {id \in DOMAIN node : /\ Len(node[id].log) >= l.after.end
                                          /\ SubSeq(node[id].log, 1, Len(disk.log)) = disk.log}
     IN  IF l.after.end <= Len(disk.log) THEN {SubSeq(disk.log, 1, l.after.end)}
         ELSE {SubSeq(node[id].log, 1, l.after.end) : id \in extends}
 
-\* Q2: what was stored last.
+\* Q2: the node restarts from its last stored state.
 Begun(n, l) ==
     LET disk == Disk(n, l)
     IN  {Restarted(disk, Stored(disk), log, l.after.start) : log \in LogsOnDisk(disk, l)}
 
 TimeRanOut(n, l) ==
     CASE l.timer = "Election" /\ n.role = "Follower" ->
-            IF ~IsVoter(n) \/ l.after.role = "Follower" THEN Quiet(n) ELSE TimedOut(n)
+            IF ~IsVoter(n) \/ l.after.role = "Follower" THEN SendsNothing(n) ELSE TimedOut(n)
       [] l.timer = "Election" /\ n.role \notin {"Follower", "Leader"} ->
-            IF IsVoter(n) THEN TimedOut(n) ELSE Quiet(n)
+            IF IsVoter(n) THEN TimedOut(n) ELSE SendsNothing(n)
       [] l.timer = "Fetch" /\ n.role = "Follower" -> TimedOut(n)
       [] l.timer = "CheckQuorum" /\ n.role = "Leader" -> Resign(n)
-      [] l.timer = "Announce" /\ n.role = "Leader" -> Says(n, Announcements(n))
-      [] OTHER -> Quiet(n)
+      [] l.timer = "Announce" /\ n.role = "Leader" -> Sends(n, Announcements(n))
+      [] OTHER -> SendsNothing(n)
 
-\* Of a leader's answer the line says how many records fitted.
+\* The line gives the number of records in the leader's response.
 Fetched(n, l) ==
     LET sizes == {Len(m.records[1]) : m \in {o \in l.out : o.kind = "FetchResponse"}}
         size == IF sizes = {} THEN 0 ELSE CHOOSE s \in sizes : TRUE
@@ -179,12 +181,12 @@ Fetched(n, l) ==
                       ELSE next
     IN  OnFetchThen(n, m, size, Then)
 
-\* Q11: what was asked for may have been deleted for a later one that is not in force yet.
+\* Q11: the requested snapshot may have been deleted in favour of a later one that is not in use yet.
 FetchedSnapshot(n, m) ==
     LET r == OnFetchSnapshot(n, m)
-    IN  {r, Says(n, {[answer EXCEPT !.found = FALSE, !.state = <<>>] : answer \in r.out})}
+    IN  {r, Sends(n, {[answer EXCEPT !.found = FALSE, !.state = <<>>] : answer \in r.out})}
 
-\* An observer does not follow a voter that it has no link to, whoever names it: it asks on.
+\* An observer does not follow a voter to which it has no link, even if a response names it as the leader.
 MayPassOver(n, m) ==
     /\ ~IsVoter(n)
     /\ m.kind \in {"VoteResponse", "BeginResponse", "FetchResponse", "FetchSnapshotResponse"}
@@ -192,24 +194,24 @@ MayPassOver(n, m) ==
 
 Received(n, l) ==
     LET m == l.message IN
-    CASE IsCurrent(n, m) /\ ~asking[n.id] -> {Quiet(n)}
+    CASE IsCurrent(n, m) /\ ~asking[n.id] -> {SendsNothing(n)}
       [] m.kind = "Fetch" -> {Fetched(n, l)}
       [] m.kind = "FetchSnapshot" -> FetchedSnapshot(n, m)
-         \* It counts once it is installed; what was not asked for is passed over.
+         \* A snapshot takes effect when it is installed; an unrequested response is ignored.
       [] m.kind = "FetchSnapshotResponse" /\ TakesSnapshot(n, m) ->
-            {Quiet(n), Quiet([n EXCEPT !.fetched = TRUE])}
-      [] OTHER -> {On(n, Heard(n, m))} \cup
-            (IF MayPassOver(n, m) THEN {On(n, [Heard(n, m) EXCEPT !.leader = None])} ELSE {})
+            {SendsNothing(n), SendsNothing([n EXCEPT !.fetched = TRUE])}
+      [] OTHER -> {On(n, FromTrace(n, m))} \cup
+            (IF MayPassOver(n, m) THEN {On(n, [FromTrace(n, m) EXCEPT !.leader = None])} ELSE {})
 
-\* Q11: of what is committed only.
+\* Q11: a snapshot covers only committed records.
 Written(n, l) ==
     LET id == l.message.id
     IN  IF id.end > n.hw \/ id # SnapshotId(n.log, id.end) THEN {}
-        ELSE {Quiet(IF id.end > n.start THEN Snapshot(n, id.end) ELSE n)}
+        ELSE {SendsNothing(IF id.end > n.start THEN Snapshot(n, id.end) ELSE n)}
 
-\* Whoever leads by now.
+\* The node installs the snapshot even if the leader has changed since.
 Installed(n, l) ==
-    {Quiet(IF m.id.end > n.hw THEN StandDown(Install(n, m)) ELSE n) :
+    {SendsNothing(IF m.id.end > n.hw THEN DetachIfNotVoter(Install(n, m)) ELSE n) :
         m \in {answer \in states : answer.to = n.id /\ answer.id = l.message.id}}
 
 RECURSIVE AppendData(_, _)
@@ -218,23 +220,23 @@ AppendData(n, count) ==
 
 Proposed(n, l) ==
     LET count == l.after.end - Len(n.log)
-    IN  IF count > 0 /\ Serves(n) THEN Quiet(AdvanceHighWatermark(AppendData(n, count))) ELSE Quiet(n)
+    IN  IF count > 0 /\ Serves(n) THEN SendsNothing(AdvanceHighWatermark(AppendData(n, count))) ELSE SendsNothing(n)
 
 Results(n, l) ==
     CASE l.event = "Timeout" -> {TimeRanOut(n, l)}
       [] l.event \in {"Received", "HoldExpired"} -> Received(n, l)
-      [] l.event = "Flushed" -> {Quiet(AdvanceHighWatermark(n))}
-      [] l.event = "Connected" -> {Says(n, IF n.role = "Leader" THEN Announcements(n) ELSE {})}
-      [] l.event = "PeerGone" -> {Quiet(IF n.leader = l.peer THEN LoseLeader(n) ELSE n)}
-         \* Q13: only a controller is believed.
+      [] l.event = "Flushed" -> {SendsNothing(AdvanceHighWatermark(n))}
+      [] l.event = "Connected" -> {Sends(n, IF n.role = "Leader" THEN Announcements(n) ELSE {})}
+      [] l.event = "PeerGone" -> {SendsNothing(IF n.leader = l.peer THEN LoseLeader(n) ELSE n)}
+         \* Q13: the node accepts this message only from a controller.
       [] l.event = "NotAmongVoters" /\ IsVoter(n) ->
-            {Quiet(n), Quiet(Learn(n, l.message.epoch, l.message.leader))}
+            {SendsNothing(n), SendsNothing(Learn(n, l.message.epoch, l.message.leader))}
       [] l.event = "Propose" -> {Proposed(n, l)}
-      [] l.event = "Resign" -> {IF n.role = "Leader" THEN Resign(n) ELSE Quiet(n)}
+      [] l.event = "Resign" -> {IF n.role = "Leader" THEN Resign(n) ELSE SendsNothing(n)}
       [] l.event = "SnapshotWritten" -> Written(n, l)
       [] l.event = "SnapshotInstalled" -> Installed(n, l)
       [] l.event \in {"AddVoter", "RemoveVoter", "UpdateVoter"} -> {Asked(n, l)}
-      [] OTHER -> {Quiet(n)}
+      [] OTHER -> {SendsNothing(n)}
 
 Leads(n, l) ==
     IF l.event = "Began" THEN Begun(n, l)
@@ -242,9 +244,9 @@ Leads(n, l) ==
          IN  {[r EXCEPT !.out = @ \cup Leaving(now, r.n)] : r \in Results(now, l)}
 
 -----------------------------------------------------------------------------
-(* Whether that is what the line says.                                     *)
+(* Comparing a result with the line.                                       *)
 
-Looks(n, l) ==
+FitsLine(n, l) ==
     LET a == l.after IN
     /\ n.epoch = a.epoch /\ n.vote = a.vote /\ n.role = a.role /\ n.leader = a.leader
     /\ n.fetched = a.fetched /\ n.granted = a.granted /\ n.refused = a.refused
@@ -252,17 +254,17 @@ Looks(n, l) ==
     /\ Len(n.log) = a.end /\ LastEpoch(n.log) = a.lastEpoch /\ n.flushed = a.flushed
     /\ \A end \in a.ends : n.ends[end[1]] = end[2]
 
-\* A follower fetches at once where it may; an observer without a leader asks who leads.
+\* A follower fetches from its leader when MayFetch holds; an observer without a leader fetches to find one.
 FetchesFit(n, l) ==
     \A m \in l.out : m.kind = "Fetch" =>
         /\ m = FetchRequest(n, m.to)
         /\ \/ MayFetch(n) /\ m.to = n.leader
            \/ n.role = "Unattached" /\ ~IsVoter(n)
 
-\* A leader holds a fetch that has no news for the fetcher, and repeats itself only if it must.
+\* A leader may hold back a fetch response without records, and need not resend BeginQuorumEpoch.
 AnswersFit(r, l) ==
     LET got == {m \in l.out : m.kind # "Fetch"}
-        wanted == {Told(m) : m \in r.out}
+        wanted == {InTraceFormat(m) : m \in r.out}
     IN  \/ got = wanted
         \/ l.event = "Connected" /\ got = {}
         \/ /\ l.event = "Received" /\ l.message.kind = "Fetch" /\ got = {}
@@ -286,7 +288,7 @@ Next ==
        IN  /\ WasSent(l)
            /\ WasOnDisk(n, l)
            /\ \E r \in Leads(n, l) :
-                /\ Looks(r.n, l)
+                /\ FitsLine(r.n, l)
                 /\ FetchesFit(r.n, l)
                 /\ AnswersFit(r, l)
                 /\ ChangesFit(n, r.n, l)
@@ -301,6 +303,6 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-\* What was said follows from the line.
+\* The VIEW omits the sent messages, because `line` determines them.
 Place == <<line, node, asking, change>>
 =============================================================================

@@ -1,25 +1,24 @@
 ---------------------------- MODULE ReplicaTrace ----------------------------
-(* What the replicas of a real partition did, held against Replication.tla.   *)
-(* ReplicaTraceLog.tla is generated: a line for each step of each replica, in *)
-(* the order of time, with what happened, what was said, and how the replica  *)
-(* looked afterwards; and one for each image that controllers committed. A    *)
-(* line fits if the specification makes of the replica and of the event       *)
-(* exactly that, and if what it heard somebody has said. A line that does not *)
-(* fit has no successor.                                                      *)
+(* Checks a trace of a real partition's replicas against Replication.tla. The *)
+(* generated ReplicaTraceLog.tla has a line for each step of each replica, in *)
+(* time order: the event, the messages sent, and the state afterwards. It     *)
+(* also has a line for each committed image. A line fits if the specification *)
+(* computes the same result from the replica's state and the event, and if    *)
+(* each received message was sent. A line that does not fit has no successor. *)
 (*                                                                            *)
-(* What the controller decides is judged by its own trace (TraceController);  *)
-(* here a broker may see what was committed, and be granted what was.         *)
-(* Records have no values: an offset and its epoch name one.                  *)
+(* TraceController checks the controller's decisions. Here a broker's views   *)
+(* and granted ISRs only have to match committed images. Records have no      *)
+(* values: offset and epoch identify a record.                                *)
 (*                                                                            *)
-(* There is one state for each line that fits, and one before the first: how  *)
-(* many there are says how far the trace is a behaviour. (An invariant that   *)
-(* the end violates would say it too, and TLC would write out whole logs for  *)
-(* every line on the way: gigabytes.)                                         *)
+(* There is one initial state and one state for each line that fits, so the   *)
+(* number of states shows how much of the trace is a behaviour. (An invariant *)
+(* that the last line violates would show it too, but TLC would print whole   *)
+(* logs for every line: gigabytes.)                                           *)
 EXTENDS Replication, ReplicaTraceLog
 
 VARIABLES
     line,
-    asked   \* by follower: the last few fetches that it asked for, and whom
+    asked   \* by follower: its last few fetches, each with the leader that it was sent to
 
 Line == TraceLines[line]
 
@@ -34,7 +33,8 @@ TraceInit ==
     /\ line = 1
     /\ asked = [b \in Brokers |-> <<>>]
 
-(* As EndOfEpoch and EpochStart: from a log's end, since its epochs ascend.   *)
+(* Faster EndOfEpoch and EpochStart: they search from the log's end, since    *)
+(* epochs ascend.                                                             *)
 RECURSIVE UpToEpoch(_, _, _)
 UpToEpoch(log, epoch, i) ==
     IF i = 0 \/ log[i].epoch <= epoch THEN i ELSE UpToEpoch(log, epoch, i - 1)
@@ -45,16 +45,16 @@ SoonEndOfEpoch(log, epoch) ==
 
 SoonEpochStart(s) == UpToEpoch(s.log, s.view.leaderEpoch - 1, Len(s.log))
 
-(***************************** what an event leads to ************************)
+(************************** the results of an event **************************)
 
-(* The disk may have got further in the meantime.                             *)
+(* The disk may have flushed more records since the last line.                *)
 OnDisk(s, l) == [s EXCEPT !.flushed = Larger(@, Smaller(l.after.flushed, End(s)))]
 
-(* L6: the log has lost at most what was not flushed; the checkpoint may be   *)
-(* older than what the replica knew.  Of a process that was killed in the     *)
-(* middle of a step the trace lacks that step, of which nobody has heard, but *)
-(* the log may have what it appended: under the epoch that was known, or, from*)
-(* a leader, an earlier one.                                                  *)
+(* L6: the log has lost at most its unflushed records, and the checkpoint may *)
+(* be below the replica's last high watermark. If the process was killed      *)
+(* during a step, the trace lacks that step, which sent no message. The log   *)
+(* may still have the records that the step appended: of the known leader     *)
+(* epoch or, if fetched, of an earlier one.                                   *)
 Begun(s, l) ==
     LET more == l.after.end - End(s)
         last == [epoch |-> l.after.lastEpoch, value |-> 0]
@@ -69,8 +69,8 @@ Viewed(b, s, l) ==
          IN {IF Leads(b, s) \/ view.leaderEpoch # s.view.leaderEpoch \/ view.leader # s.view.leader
              THEN Replayed(b, s, view) ELSE s}
 
-(* I5. An append that adds nothing is a refusal, or a duplicate, which waits  *)
-(* for the record that is there.                                              *)
+(* I5. An append that adds no record is refused, or is a duplicate and waits  *)
+(* for the existing record.                                                   *)
 Appended(b, s, l) ==
     LET count    == l.after.end - End(s)
         records  == [i \in 1..count |-> [epoch |-> s.view.leaderEpoch, value |-> 0]]
@@ -84,7 +84,7 @@ Appended(b, s, l) ==
        ELSE IF l.all /\ ~Enough(s) THEN {}
        ELSE {[s EXCEPT !.waiting = @ \cup waits]}
 
-(* A client's patience is none of the specification's.                        *)
+(* The specification has no request timeouts: any waiting request may expire. *)
 Expired(s, l) == {[s EXCEPT !.waiting = @ \cap l.after.waiting]}
 
 AnswerFits(l, outcome) ==
@@ -93,17 +93,19 @@ AnswerFits(l, outcome) ==
     /\ outcome.kind = "diverging" => l.answer.parting = outcome.parting
     /\ outcome.kind = "out-of-range" => l.answer.end = outcome.end
 
-(* L4. L1's "reached what the end was at its last fetch" is the machine's.    *)
+(* L4. The machine decides whether a follower has reached the leader's log    *)
+(* end as of its last fetch (L1).                                             *)
 Fetched(b, s, l) ==
     LET served == {ServedAs(b, s, l.from, l.epoch, l.position, over) :
                         over \in {s.progress[l.from].over, StaysOver(s, l.from, l.position)}}
     IN {r.next : r \in {r \in served : AnswerFits(l, r.outcome)}}
 
-(* L4: used if it answers what is asked now; it may be lost all the same.     *)
+(* L4: a response is used only if it matches the current fetch, and may be    *)
+(* lost even then.                                                            *)
 Answer(b, s, l) ==
     LET current == /\ Fetching(b, s) /\ s.view.leader = l.from
                    /\ Position(s) = l.position
-    IN IF current THEN {TookIn(s, l.answer), s} ELSE {s}
+    IN IF current THEN {ApplyResponse(s, l.answer), s} ELSE {s}
 
 Altering(b, s, l) == {Learned(b, s, l)}
 
@@ -128,26 +130,27 @@ Results(b, s, l) ==
       [] l.event = "Flushed" -> {IF Leads(b, s) THEN Settled(b, s) ELSE s}
       [] l.event \in {"FetchRetry", "FetchFailed", "ProducersChecked"} -> {s}
 
-(************************ whether that is what the line says *****************)
+(********************** comparing a result with the line *********************)
 
-Looks(s, a) ==
+FitsLine(s, a) ==
     /\ End(s) = a.end /\ LastEpoch(s.log) = a.lastEpoch /\ s.hw = a.hw
     /\ FlushBeforeAck => s.flushed = a.flushed
     /\ s.view.leader = a.leader /\ s.view.leaderEpoch = a.leaderEpoch
     /\ s.view.isr = a.isr /\ s.view.partitionEpoch = a.partitionEpoch
     /\ s.progress = a.progress /\ s.proposal = a.proposal /\ s.waiting = a.waiting
 
-(* L2, I5: who waited is told so exactly when it is so.                       *)
+(* L2, I5: a waiting request is acknowledged exactly when its record is       *)
+(* committed and the ISR is large enough.                                     *)
 AcksFit(s, l) == l.acked = IF Enough(s) THEN Answered(s) ELSE {}
 
-(* L4: a follower asks from where its log ends, once that may be known.       *)
+(* L4: a follower fetches from its log end, after any required flush.         *)
 AsksFit(b, s, l) ==
     \A i \in DOMAIN l.asks :
         /\ Fetching(b, s) /\ l.asks[i].leader = s.view.leader
         /\ l.asks[i].position = Position(s)
 
-(* What was heard somebody has said.                                          *)
-WasSaid(b, l) ==
+(* Each received message was sent.                                            *)
+WasSent(b, l) ==
     CASE l.event = "Fetch" ->
             \E i \in DOMAIN asked[l.from] :
                 asked[l.from][i] = [leader |-> b, position |-> l.position]
@@ -176,9 +179,9 @@ TraceStep ==
     LET l == Line
         b == l.node
         s == IF l.event = "Began" THEN broker[b] ELSE OnDisk(broker[b], l)
-    IN /\ WasSaid(b, l)
+    IN /\ WasSent(b, l)
        /\ \E next \in Results(b, s, l) :
-            /\ Looks(Released(next), l.after)
+            /\ FitsLine(Released(next), l.after)
             /\ l.event # "Began" => AcksFit(next, l) /\ AsksFit(b, next, l)
             /\ broker' = [broker EXCEPT ![b] = Released(next)]
             /\ shown' = Showing(shown, next)
@@ -202,9 +205,9 @@ Place == line
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<line, vars, asked>>
 
-(***************************** what must hold ********************************)
+(*********************************** safety **********************************)
 
-(* Those of Replication, over whole prefixes at once.                         *)
+(* The invariants of Replication, comparing whole prefixes at once.           *)
 ShownStands ==
     \A b \in Candidates :
         Len(shown) <= End(broker[b]) /\ SubSeq(broker[b].log, 1, Len(shown)) = shown

@@ -1,35 +1,34 @@
 ----------------------------- MODULE Replication -----------------------------
-(* One partition on its brokers, while leaders, ISRs and processes come and go: *)
-(* rules L1 to L6, P3, and B1, B4 as far as a partition sees them.            *)
+(* One partition on its brokers, with changing leaders, ISRs and processes:   *)
+(* rules L1 to L6, P3, and the parts of B1 and B4 that affect a partition.    *)
 (*                                                                            *)
 (*   clients --Produce-> leader <--Fetch-- followers                          *)
 (*                         |  ^                                               *)
 (*          AlterPartition v  | Replay (the metadata, late)                   *)
 (*                       controller --Fence, Unfence, registration            *)
 (*                                                                            *)
-(* The controller is one atomic register here: that its log survives is the   *)
-(* quorum's matter, and that it may fail over, Controller's. Brokers hear of  *)
-(* its decisions late. Requests to it and, if FetchesInFlight, fetches are    *)
-(* under way for as long as it pleases, may be lost and come too late.        *)
-(* Faults are paid for from `left`; that is all that bounds a behaviour,      *)
-(* beside MaxLeaderEpoch.                                                     *)
+(* The controller is one atomic register here: Quorum.tla covers the          *)
+(* durability of its log, and Controller.tla its failover. Brokers replay its *)
+(* decisions late. Requests to it and, if FetchesInFlight, fetches may be     *)
+(* delayed without limit or lost. Each fault is charged to `left`; only that  *)
+(* and MaxLeaderEpoch bound a behaviour.                                      *)
 EXTENDS Partition
 
 CONSTANTS
     Replicas,           \* the brokers of the partition, in order of preference
-    FlushBeforeAck,     \* acknowledge only what is on disk
-    FetchesInFlight,    \* FALSE: a fetch and its answer are one step
-    MaxLeaderEpoch,     \* what would begin a later one does not happen
+    FlushBeforeAck,     \* acknowledge only flushed records
+    FetchesInFlight,    \* FALSE: a fetch and its response are one step
+    MaxLeaderEpoch,     \* steps that would begin a later leader epoch are disabled
     Budget              \* [appends, fences, silences, cleanStops, lossyStops]
 
 VARIABLES
-    partition,      \* the controller's registration of the partition
-    registration,   \* by broker: its registration's epoch, and whether fenced
-    broker,         \* by broker: process, log, and what it knows; see NewBroker
-    fetches,        \* by follower and leader: the fetch or answer under way
-    alters,         \* by leader: the AlterPartition or answer under way
-    acknowledged,   \* by value: the offset under which acks=all was answered, or -1
-    shown,          \* by offset: the first record that a consumer was shown there
+    partition,      \* the controller's metadata for the partition
+    registration,   \* by broker: its broker epoch, and whether it is fenced
+    broker,         \* by broker: its process, log and view; see Fresh
+    fetches,        \* by follower and leader: the fetch or response in flight
+    alters,         \* by leader: the AlterPartition request or response in flight
+    acknowledged,   \* by value: the offset acknowledged with acks=all, or -1
+    shown,          \* by offset: the first record that a consumer read there
     left            \* the part of Budget that is not spent
 
 vars == <<partition, registration, broker, fetches, alters, acknowledged, shown, left>>
@@ -42,27 +41,27 @@ RegisteredEpochs == [b \in Brokers |-> registration[b].epoch]
 
 (******************************** a broker ***********************************)
 
-(* A record at offset o is log[o + 1]. Who writes acks=all waits in `waiting` *)
-(* by its record's offset.                                                    *)
+(* The record at offset o is log[o + 1]. `waiting` has the offsets of the     *)
+(* pending acks=all requests.                                                 *)
 NoView == [leader |-> None, leaderEpoch |-> -1, isr |-> {}, recovering |-> FALSE,
            partitionEpoch |-> -1, brokers |-> <<>>]
 
 NoProgress == [fetched |-> FALSE, end |-> 0, epoch |-> -1, over |-> FALSE]
 
-NobodysProgress == [b \in Brokers |-> NoProgress]
+InitialProgress == [b \in Brokers |-> NoProgress]
 
 NoProposal == [kind |-> "none"]
 
-(* What a process has in memory when it starts; hw is checkpointed.           *)
+(* The state of a process at its start; hw comes from the checkpoint.         *)
 Fresh(log, flushed, hw) ==
     [process |-> "up", log |-> log, flushed |-> flushed, hw |-> hw, view |-> NoView,
-     progress |-> NobodysProgress, proposal |-> NoProposal, waiting |-> {}]
+     progress |-> InitialProgress, proposal |-> NoProposal, waiting |-> {}]
 
 End(s) == Len(s.log)
 
 LastEpoch(log) == IF log = <<>> THEN -1 ELSE log[Len(log)].epoch
 
-(* The largest epoch not above `epoch` in the log, and where it ends.         *)
+(* The largest epoch not above `epoch` in the log, and its end offset.        *)
 EndOfEpoch(log, epoch) ==
     LET upTo == {i \in DOMAIN log : log[i].epoch <= epoch}
         last == IF upTo = {} THEN 0 ELSE CHOOSE i \in upTo : \A j \in upTo : j <= i
@@ -72,10 +71,11 @@ Leads(b, s) == s.view.leader = b
 
 Follows(b, s) == s.view.leader \notin {None, b}
 
-(* Everything below was written before this leader's epoch.                   *)
+(* The offset at which this leader's epoch begins.                            *)
 EpochStart(s) == Cardinality({i \in DOMAIN s.log : s.log[i].epoch < s.view.leaderEpoch})
 
-(* What b makes of the metadata. Who does not lead reads of them only who does. *)
+(* Broker b's view of the metadata. A broker that does not lead reads only    *)
+(* the leader and the leader epoch.                                           *)
 ViewFor(b, p, registered) ==
     IF p.leader = b
     THEN [leader |-> b, leaderEpoch |-> p.leaderEpoch, isr |-> p.isr,
@@ -89,7 +89,7 @@ IsBehind(s, f) == ~s.progress[f].fetched \/ s.progress[f].end < End(s)
 
 Enough(s) == Cardinality(s.view.isr) >= Effective(MinIsr, Len(Replicas))
 
-(* L1, all from one state.                                                    *)
+(* L1: the conditions for joining the ISR, all evaluated in one state.        *)
 MayJoin(b, s, f) ==
     LET seen == s.progress[f]
     IN /\ f # b /\ f \notin s.view.isr
@@ -99,8 +99,8 @@ MayJoin(b, s, f) ==
        /\ \/ s.view.brokers[f] = [epoch |-> seen.epoch, fenced |-> FALSE]
           \/ ~Holds("fenced-joins-isr")
 
-(* L2: the ISR in force, the one that may be by now, and those who would be   *)
-(* asked for if no question were open.                                        *)
+(* L2: the current ISR, the proposed ISR, and the followers that the leader   *)
+(* would propose if no proposal were open.                                    *)
 MaximalIsr(b, s) ==
     IF ~Holds("hw-over-committed-isr") THEN s.view.isr
     ELSE s.view.isr
@@ -110,8 +110,8 @@ MaximalIsr(b, s) ==
 
 OwnEnd(s) == IF FlushBeforeAck THEN s.flushed ELSE End(s)
 
-(* L2: what the maximal ISR holds; who has not fetched in this epoch keeps it *)
-(* where it is. It stands still while the ISR is too small.                   *)
+(* L2: the smallest log end in the maximal ISR. It does not advance until     *)
+(* every member has fetched in this epoch, or while the ISR is too small.     *)
 Settled(b, s) ==
     LET held(f) == IF s.progress[f].fetched THEN s.progress[f].end ELSE s.hw
         ends    == {OwnEnd(s)} \cup {held(f) : f \in MaximalIsr(b, s) \ {b}}
@@ -119,8 +119,8 @@ Settled(b, s) ==
     IN IF ~Enough(s) /\ Holds("hw-under-min-isr") THEN s
        ELSE [s EXCEPT !.hw = Larger(@, lowest)]
 
-(* L3: asks for the ISR as it should be, unless a question is open. Who was   *)
-(* elected uncleanly says that it has recovered.                              *)
+(* L3: the leader proposes a new ISR, unless a proposal is open. After an     *)
+(* unclean election, the proposal reports that the leader has recovered.      *)
 Proposed(b, s) ==
     LET late  == {f \in s.view.isr \ {b} : s.progress[f].over /\ IsBehind(s, f)}
         isr   == (s.view.isr \ late) \cup {f \in Brokers : MayJoin(b, s, f)} \cup {b}
@@ -132,8 +132,8 @@ Proposed(b, s) ==
     IN IF s.proposal # NoProposal \/ (isr = s.view.isr /\ ~s.view.recovering) THEN s
        ELSE [s EXCEPT !.proposal = [kind |-> "sent", asked |-> asked]]
 
-(* Another ISR is in force: what was asked under the old one is void, and who *)
-(* left has to fetch anew before it may join.                                 *)
+(* A new ISR takes effect: the open proposal is void, and a removed follower  *)
+(* must fetch again before it may rejoin.                                     *)
 IsrSettled(b, s, before) ==
     LET known(f) == IF f \in s.view.isr THEN s.progress[f]
                     ELSE IF f \in before THEN NoProgress
@@ -142,9 +142,10 @@ IsrSettled(b, s, before) ==
                          !.progress = [f \in Brokers |-> known(f)]]
     IN Settled(b, Proposed(b, now))
 
-Forgotten(s) == IF Holds("keep-follower-state") THEN NobodysProgress ELSE s.progress
+Forgotten(s) == IF Holds("keep-follower-state") THEN InitialProgress ELSE s.progress
 
-(* L5: leads a new epoch. Requests that waited under its last epoch wait on.  *)
+(* L5: the broker leads a new epoch. Pending requests of its last epoch keep  *)
+(* waiting.                                                                   *)
 Lead(b, s, view) ==
     Settled(b, Proposed(b,
         [s EXCEPT !.view = view, !.hw = Smaller(@, End(s)), !.proposal = NoProposal,
@@ -157,18 +158,18 @@ Truncated(s, to) ==
     ELSE [s EXCEPT !.log = SubSeq(@, 1, to), !.hw = Smaller(@, to),
                    !.flushed = Smaller(@, to)]
 
-(* Whoever waited is told NOT_LEADER_OR_FOLLOWER.                             *)
+(* Pending requests fail with NOT_LEADER_OR_FOLLOWER.                         *)
 Rest(s, view) ==
     [s EXCEPT !.view = view, !.proposal = NoProposal, !.waiting = {},
               !.progress = Forgotten(s)]
 
-(* It finds out by its first fetch where its log parts from the leader's.     *)
+(* The follower's first fetch finds where its log diverges from the leader's. *)
 Follow(s, view) ==
     LET now == [Rest(s, view) EXCEPT !.hw = Smaller(@, End(s))]
     IN IF Holds("truncate-to-high-watermark") THEN now ELSE Truncated(now, now.hw)
 
-(* A new leader epoch gives a broker a new role; within one, only a leader    *)
-(* looks at what else has changed.                                            *)
+(* A new leader epoch gives the broker a new role. Within an epoch, only the  *)
+(* leader reacts to other changes.                                            *)
 Replayed(b, s, view) ==
     LET same == Leads(b, s) /\ view.leader = b /\ view.leaderEpoch = s.view.leaderEpoch
         seen == [s EXCEPT !.view = view]
@@ -179,8 +180,8 @@ Replayed(b, s, view) ==
        ELSE IF view.leader = None THEN Rest(s, view)
        ELSE Follow(s, view)
 
-(* The fetch position is the acknowledgement: where acknowledging waits for   *)
-(* the disk, it is sent when everything below is there.                       *)
+(* The fetch position acknowledges the records below it. With FlushBeforeAck, *)
+(* the follower fetches only after it has flushed them.                       *)
 Fetching(b, s) == Follows(b, s) /\ (FlushBeforeAck => s.flushed = End(s))
 
 Position(s) ==
@@ -192,28 +193,28 @@ Diverges(log, position) ==
     IN /\ position.lastEpoch # -1 /\ Holds("ignore-divergence")
        /\ parting.epoch < position.lastEpoch \/ parting.end < position.offset
 
-(* Why a fetch of f is not answered at all.                                   *)
+(* The conditions under which the leader refuses a fetch from f.              *)
 Refused(b, s, f, epoch, position) ==
     \/ ~Leads(b, s)
     \/ position.leaderEpoch < s.view.leaderEpoch /\ Holds("skip-leader-epoch")
     \/ position.leaderEpoch > s.view.leaderEpoch
     \/ s.progress[f].fetched /\ epoch < s.progress[f].epoch
 
-(* That f was found silent is forgotten if it has reached the leader's end,   *)
-(* or has fetched before (in place of L1's "reached what the end was at its   *)
-(* last fetch").                                                              *)
+(* A fetch clears f's lag mark (`over`) if f has reached the leader's log end *)
+(* or has fetched before. This approximates L1's "reached the log end as of   *)
+(* its last fetch".                                                           *)
 StaysOver(s, f, position) ==
     s.progress[f].over /\ ~s.progress[f].fetched /\ position.offset < End(s)
 
-(* A valid fetch: f holds everything below its position.                      *)
+(* A valid fetch shows that f has every record below its position.            *)
 Observed(b, s, f, epoch, position, over) ==
     LET was  == s.progress[f]
         now  == [fetched |-> TRUE, end |-> position.offset, epoch |-> epoch, over |-> over]
         next == [s EXCEPT !.progress[f] = now]
     IN IF [was EXCEPT !.over = over] = now THEN next ELSE Settled(b, Proposed(b, next))
 
-(* What the leader makes of a fetch: its state after, and its answer. A valid *)
-(* fetch is answered with the high watermark after it.                        *)
+(* The leader handles a fetch: the result is its next state and its response. *)
+(* A valid fetch returns the updated high watermark.                          *)
 ServedAs(b, s, f, epoch, position, over) ==
     IF Refused(b, s, f, epoch, position)
         THEN [next |-> s, outcome |-> [kind |-> "refused"]]
@@ -229,10 +230,10 @@ ServedAs(b, s, f, epoch, position, over) ==
 
 Served(b, s, f, epoch, position) == ServedAs(b, s, f, epoch, position, StaysOver(s, f, position))
 
-(* Divergence first, high watermark after: an answer that says where the logs *)
-(* part brings none. If the epoch that the leader names is not in this log,   *)
-(* the next answer takes it further back (KIP-279).                           *)
-TookIn(s, outcome) ==
+(* The follower applies a response. A diverging response has no high          *)
+(* watermark. If this log lacks the epoch that the leader returned, the next  *)
+(* response truncates it further (KIP-279).                                   *)
+ApplyResponse(s, outcome) ==
     CASE outcome.kind = "records" ->
             LET log == s.log \o outcome.records
             IN [s EXCEPT !.log = log, !.hw = Larger(@, Smaller(outcome.hw, Len(log)))]
@@ -242,15 +243,16 @@ TookIn(s, outcome) ==
       [] outcome.kind = "out-of-range" -> Truncated(s, outcome.end)
       [] outcome.kind = "refused" -> s
 
-(* An answer with nothing to read and no news stays with the leader.          *)
-SaysSomething(outcome, knownHw) ==
+(* The leader sends a response only if it has records, a higher high          *)
+(* watermark or a truncation point.                                           *)
+IsWorthSending(outcome, knownHw) ==
     \/ outcome.kind \in {"diverging", "out-of-range"}
     \/ outcome.kind = "records" /\ (outcome.records # <<>> \/ outcome.hw > knownHw)
 
 (************************ the common end of every step ***********************)
 
 (* L2, I5: acks=all is answered once the high watermark is past the record,   *)
-(* and with NOT_ENOUGH_REPLICAS_AFTER_APPEND if the ISR is too small by then. *)
+(* with NOT_ENOUGH_REPLICAS_AFTER_APPEND if the ISR is too small by then.     *)
 Answered(s) == {o \in s.waiting : o < s.hw}
 
 Released(s) == [s EXCEPT !.waiting = @ \ Answered(s)]
@@ -261,12 +263,14 @@ Acknowledging(acks, s) ==
             LET offsets == {o \in Answered(s) : s.log[o + 1].value = v}
             IN IF offsets = {} THEN acks[v] ELSE CHOOSE o \in offsets : TRUE]
 
-(* Consumers read at once all that a leader or follower lets them.            *)
+(* Consumers immediately read all records below the high watermark of any     *)
+(* leader or follower.                                                        *)
 Showing(records, s) ==
     IF s.view.leader = None \/ s.hw <= Len(records) THEN records
     ELSE records \o SubSeq(s.log, Len(records) + 1, s.hw)
 
-(* Whoever wants to know something and has no question under way asks.        *)
+(* A broker sends its pending proposal or fetch whenever it has no such       *)
+(* request in flight.                                                         *)
 NoAlter == [kind |-> "none"]
 
 Sending(requests) ==
@@ -287,7 +291,8 @@ Asking(exchanges) ==
                   position |-> Position(broker'[f])]
             ELSE exchanges[f][l]]]
 
-(* Broker b steps to s; `requests` and `exchanges` are what is under way then. *)
+(* Broker b takes state s. `requests` and `exchanges` are the AlterPartition  *)
+(* and fetch messages then in flight.                                         *)
 Step(b, s, requests, exchanges) ==
     /\ broker' = [broker EXCEPT ![b] = Released(s)]
     /\ acknowledged' = Acknowledging(acknowledged, s)
@@ -307,7 +312,8 @@ IsUp(b) == broker[b].process = "up"
 
 (********************************** actions **********************************)
 
-(* I5: refused, or appended under the leader's epoch; the value is its own.   *)
+(* I5: the leader refuses the record, or appends it in its epoch. Each record *)
+(* has a unique value.                                                        *)
 Produce(b) ==
     LET s == broker[b]
         record == [epoch |-> s.view.leaderEpoch, value |-> Budget.appends - left.appends]
@@ -318,7 +324,7 @@ Produce(b) ==
        /\ Spend("appends")
        /\ LocalStep(b, next)
 
-(* The broker replays the metadata up to now.                                 *)
+(* The broker replays the latest metadata.                                    *)
 Replay(b) ==
     LET s    == broker[b]
         view == ViewFor(b, partition, registration)
@@ -327,11 +333,11 @@ Replay(b) ==
        /\ LocalStep(b, Replayed(b, s, view))
        /\ UNCHANGED left
 
-(* L4: a fetch and its answer, with nothing in between.                       *)
+(* L4: a fetch and its response as one step.                                  *)
 Fetch(f, l) ==
     LET served == Served(l, broker[l], f, registration[f].epoch, Position(broker[f]))
-        news   == SaysSomething(served.outcome, broker[f].hw)
-        taken  == IF news THEN TookIn(broker[f], served.outcome) ELSE broker[f]
+        news   == IsWorthSending(served.outcome, broker[f].hw)
+        taken  == IF news THEN ApplyResponse(broker[f], served.outcome) ELSE broker[f]
     IN /\ ~FetchesInFlight
        /\ IsUp(f) /\ IsUp(l)
        /\ Fetching(f, broker[f]) /\ broker[f].view.leader = l
@@ -345,39 +351,39 @@ Wanted(f, l, position) ==
     /\ Fetching(f, broker[f]) /\ broker[f].view.leader = l
     /\ Position(broker[f]) = position
 
-(* L4: the leader answers a fetch that has arrived, and holds back the answer *)
-(* that says nothing; nobody waits for an answer to an old position.          *)
+(* L4: the leader answers a fetch. If the response would be empty, it holds   *)
+(* the fetch, or drops it if the follower no longer waits for it.             *)
 Serve(f, l) ==
     LET x      == fetches[f][l]
         served == Served(l, broker[l], f, x.epoch, x.position)
         answer == [kind |-> "answered", position |-> x.position, outcome |-> served.outcome]
-        after  == IF SaysSomething(served.outcome, broker[f].hw) THEN answer
+        after  == IF IsWorthSending(served.outcome, broker[f].hw) THEN answer
                   ELSE IF Wanted(f, l, x.position) THEN x ELSE NoFetch
     IN /\ x.kind = "asked" /\ IsUp(l)
        /\ UNCHANGED <<partition, registration, left>>
        /\ Step(l, served.next, alters, [fetches EXCEPT ![f][l] = after])
 
-(* L4: used only if it answers what the follower asks now.                    *)
+(* L4: the follower uses a response only if it matches the current fetch.     *)
 Take(f, l) ==
     LET x       == fetches[f][l]
         current == Wanted(f, l, x.position)
         follows == Follows(f, broker[f])
         next    == IF follows /\ (current \/ ~Holds("stale-fetch-response"))
-                   THEN TookIn(broker[f], x.outcome) ELSE broker[f]
+                   THEN ApplyResponse(broker[f], x.outcome) ELSE broker[f]
     IN /\ x.kind = "answered"
        /\ UNCHANGED <<partition, registration, left>>
        /\ Step(f, next, alters, [fetches EXCEPT ![f][l] = NoFetch])
 
-(* An answer, or a request that nobody waits for any more, is lost. (One that *)
-(* is waited for would be sent again at once.)                                *)
+(* A response or an outdated fetch is lost. (A current fetch would be resent  *)
+(* at once.)                                                                  *)
 LoseFetch(f, l) ==
     LET x == fetches[f][l]
     IN /\ x.kind = "answered" \/ (x.kind = "asked" /\ ~Wanted(f, l, x.position))
        /\ UNCHANGED <<partition, registration, left>>
        /\ Step(f, broker[f], alters, [fetches EXCEPT ![f][l] = NoFetch])
 
-(* P3, P4: the controller decides on an AlterPartition that has arrived. A    *)
-(* sender that is down hears nothing.                                         *)
+(* P3, P4: the controller decides on an AlterPartition request. A sender that *)
+(* is down receives no response.                                              *)
 Decide(b) ==
     LET x     == alters[b]
         error == IF x.sender # registration[b].epoch THEN "STALE_BROKER_EPOCH"
@@ -391,7 +397,7 @@ Decide(b) ==
        /\ alters' = [alters EXCEPT ![b] = IF IsUp(b) THEN answer ELSE NoAlter]
        /\ UNCHANGED <<registration, broker, fetches, acknowledged, shown, left>>
 
-(* L3: what becomes of an open proposal by an answer.                         *)
+(* L3: the state of an open proposal after a response.                        *)
 AfterAnswer(error) ==
     IF error = "INELIGIBLE_REPLICA" THEN "rolled-back"
     ELSE IF error \in {"", "FENCED_LEADER_EPOCH", "INVALID_UPDATE_VERSION", "INVALID_REQUEST"}
@@ -402,8 +408,9 @@ TakeAheadOfTheRecord(b, s, granted) ==
                             !.view.partitionEpoch = @ + 1,
                             !.view.recovering = FALSE], s.view.isr)
 
-(* L3: the answer counts if it is to this leader epoch and partition epoch.   *)
-(* None puts an ISR in force: only the record does, in its place in the log.  *)
+(* L3: a response counts only if it matches the leader epoch and the          *)
+(* partition epoch. A new ISR takes effect with its record in the metadata    *)
+(* log, never with the response.                                              *)
 Learned(b, s, x) ==
     LET current == /\ Leads(b, s) /\ s.proposal.kind = "sent"
                    /\ \/ /\ x.leaderEpoch = s.view.leaderEpoch
@@ -422,7 +429,8 @@ Learn(b) ==
     /\ UNCHANGED <<partition, registration, left>>
     /\ Step(b, Learned(b, broker[b], alters[b]), [alters EXCEPT ![b] = NoAlter], fetches)
 
-(* The answer is lost, or a request that the leader does not stand by.        *)
+(* A response is lost, or a request that is no longer the leader's open       *)
+(* proposal.                                                                  *)
 LoseAlter(b) ==
     LET x == alters[b]
     IN /\ \/ x.kind = "answered"
@@ -431,7 +439,7 @@ LoseAlter(b) ==
        /\ UNCHANGED <<partition, registration, left>>
        /\ Step(b, broker[b], [alters EXCEPT ![b] = NoAlter], fetches)
 
-(* L3: a leader that was refused asks anew after a while.                     *)
+(* L3: after a refusal the leader backs off, then proposes again.             *)
 AskedAnew(b, s) == Settled(b, Proposed(b, [s EXCEPT !.proposal = NoProposal]))
 
 RetryAlter(b) ==
@@ -439,7 +447,8 @@ RetryAlter(b) ==
     /\ LocalStep(b, AskedAnew(b, broker[b]))
     /\ UNCHANGED left
 
-(* replica.lag.time.max.ms went by while f was behind: it is to leave the ISR. *)
+(* f has lagged for replica.lag.time.max.ms, so the leader proposes to remove *)
+(* it from the ISR.                                                           *)
 FoundSilent(b, s, f) == Proposed(b, [s EXCEPT !.progress[f].over = TRUE])
 
 Silent(b, f) ==
@@ -455,7 +464,7 @@ Flush(b) ==
        /\ LocalStep(b, IF Leads(b, s) THEN Settled(b, s) ELSE s)
        /\ UNCHANGED left
 
-(* B4: the partition's change, then the registration's.                       *)
+(* B4: the partition changes first, then the registration.                    *)
 Fence(b) ==
     /\ ~registration[b].fenced
     /\ Spend("fences")
@@ -463,7 +472,8 @@ Fence(b) ==
     /\ registration' = [registration EXCEPT ![b].fenced = TRUE]
     /\ OnlyController
 
-(* B4: the registration's change, then an election if nobody leads.           *)
+(* B4: the registration changes first, then a partition without a leader has  *)
+(* an election.                                                               *)
 Unfence(b) ==
     /\ registration[b].fenced /\ IsUp(b)
     /\ registration' = [registration EXCEPT ![b].fenced = FALSE]
@@ -472,8 +482,8 @@ Unfence(b) ==
     /\ UNCHANGED left
     /\ OnlyController
 
-(* The process ends, and its connections with it. An AlterPartition that has  *)
-(* left may still arrive.                                                     *)
+(* The process ends and its connections close. An AlterPartition request in   *)
+(* flight may still arrive.                                                   *)
 GoDown(b, how, kept, flushed) ==
     LET hw   == IF how = "crashed" THEN 0 ELSE broker[b].hw
         down == [Fresh(SubSeq(broker[b].log, 1, kept), flushed, hw)
@@ -484,18 +494,18 @@ GoDown(b, how, kept, flushed) ==
        /\ UNCHANGED <<partition, registration>>
        /\ Step(b, down, [alters EXCEPT ![b] = IF @.kind = "answered" THEN NoAlter ELSE @], cut)
 
-(* In order, or killed while the machine stays up: its log is whole, flushed  *)
-(* or not, and its registration will say so.                                  *)
+(* An orderly stop, or a kill while the machine stays up: no record is lost,  *)
+(* flushed or not, and the next registration reports a clean stop.            *)
 Stop(b) == Spend("cleanStops") /\ GoDown(b, "stopped", End(broker[b]), broker[b].flushed)
 
-(* Power fails: any part of what was not flushed may be on disk all the same. *)
-(* L6: the checkpointed high watermark says nothing about this log any more.  *)
+(* A power failure keeps any prefix of the unflushed records. L6: the         *)
+(* checkpointed high watermark is no longer valid for this log.               *)
 Crash(b) ==
     /\ Spend("lossyStops")
     /\ \E kept \in broker[b].flushed..End(broker[b]) : GoDown(b, "crashed", kept, kept)
 
-(* B1, L6: a new incarnation registers, fenced, and acts on no metadata that  *)
-(* are older than that.                                                       *)
+(* B1, L6: a new incarnation registers as fenced, and ignores metadata from   *)
+(* before its registration.                                                   *)
 Restart(b) ==
     LET lost == IF broker[b].process = "crashed" THEN LostTail(b) ELSE Left(b)
         up   == [broker[b] EXCEPT !.process = "up"]
@@ -537,11 +547,10 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-(* Liveness rests on these: the network delivers in the end what is sent      *)
-(* again and again, the controller looks at what arrives, brokers replay,     *)
-(* flush, fetch and restart, and nobody stays fenced who is up. Written out,  *)
-(* and not as WF: TLC evaluates ENABLED of such actions without remembering   *)
-(* anything, which takes minutes a state.                                     *)
+(* Liveness assumes that the network eventually delivers a repeated message,  *)
+(* the controller handles requests, brokers replay, flush, fetch and restart, *)
+(* and no running broker stays fenced. The formulas avoid WF because TLC      *)
+(* evaluates ENABLED without caching, which takes minutes per state.          *)
 MayReplay(b) ==
     LET s    == broker[b]
         view == ViewFor(b, partition, registration)
@@ -557,15 +566,15 @@ MayRestart(b) ==
     /\ LET lost == IF broker[b].process = "crashed" THEN LostTail(b) ELSE Left(b)
        IN Change(partition, lost, Active).leaderEpoch <= MaxLeaderEpoch
 
-(* A fetch that changes something.                                            *)
+(* A fetch would change the state.                                            *)
 MayFetch(f) ==
     /\ ~FetchesInFlight /\ IsUp(f) /\ Fetching(f, broker[f])
     /\ LET l      == broker[f].view.leader
            served == Served(l, broker[l], f, registration[f].epoch, Position(broker[f]))
        IN /\ IsUp(l)
           /\ \/ served.next # broker[l]
-             \/ /\ SaysSomething(served.outcome, broker[f].hw)
-                /\ TookIn(broker[f], served.outcome) # broker[f]
+             \/ /\ IsWorthSending(served.outcome, broker[f].hw)
+                /\ ApplyResponse(broker[f], served.outcome) # broker[f]
 
 Fairness ==
     \A b \in Brokers :
@@ -581,7 +590,7 @@ Fairness ==
 
 FairSpec == Spec /\ Fairness
 
-(***************************** what must hold ********************************)
+(*********************************** safety **********************************)
 
 TypeOk ==
     /\ partition.leader \in Brokers \cup {None}
@@ -591,8 +600,8 @@ TypeOk ==
         /\ ~IsUp(b) => broker[b].view = NoView
         /\ Leads(b, broker[b]) => broker[b].hw <= End(broker[b])
 
-(* Whoever may be elected and would come with the log that it has now. Who is *)
-(* down loses its place, by its registration, before it can lead again.       *)
+(* The electable replicas that are up. A broker that is down must register,   *)
+(* and so leave the ISR, before it can lead again.                            *)
 Candidates == {b \in ElectableSet(partition) : IsUp(b)}
 
 HoldsRecord(b, offset, record) ==
@@ -605,13 +614,13 @@ AcknowledgedIsElectable ==
             /\ End(broker[b]) > acknowledged[v]
             /\ broker[b].log[acknowledged[v] + 1].value = v
 
-(* What a consumer read is on every electable replica.                        *)
+(* Every record that a consumer has read is on every electable replica.       *)
 ShownIsElectable ==
     \A b \in Candidates, i \in DOMAIN shown : HoldsRecord(b, i - 1, shown[i])
 
 Visible(b) == IF broker[b].view.leader = None THEN 0 ELSE broker[b].hw
 
-(* What one consumer read every consumer reads there (F2).                    *)
+(* F2: all consumers read the same record at an offset.                       *)
 ConsumersAgree ==
     \A b \in Brokers, i \in DOMAIN shown :
         i <= Visible(b) => HoldsRecord(b, i - 1, shown[i])
@@ -632,25 +641,25 @@ HighWatermarkStands ==
         /\ broker[b].view.leaderEpoch = broker'[b].view.leaderEpoch
         => broker'[b].hw >= broker[b].hw]_broker
 
-(* P2: epochs do not fall, and every change has its own.                      *)
+(* P2: epochs never fall, and every change has its own partition epoch.       *)
 EpochsGrow ==
     [][/\ partition'.partitionEpoch = partition.partitionEpoch + 1
        /\ partition'.leaderEpoch >= partition.leaderEpoch
        /\ partition'.leader # partition.leader =>
             partition'.leaderEpoch > partition.leaderEpoch]_partition
 
-(******************************** what must come *****************************)
+(********************************** liveness *********************************)
 
-(* L3: every proposal is answered, or given up for a newer state.             *)
+(* L3: every proposal is answered, or superseded by a newer state.            *)
 AlterPartitionEnds ==
     \A b \in Brokers : broker[b].proposal.kind = "sent" ~> broker[b].proposal.kind # "sent"
 
-(* An acknowledged record comes to be on every replica.                       *)
+(* An acknowledged record eventually reaches every replica.                   *)
 AcknowledgedIsReplicated ==
     \A v \in 0..(Budget.appends - 1) :
         (acknowledged[v] # -1) ~>
             \A b \in Brokers : \E i \in DOMAIN broker[b].log : broker[b].log[i].value = v
 
-(* Whoever left comes back: the ISR is whole in the end.                      *)
+(* Eventually the ISR contains every replica, and stays complete.             *)
 IsrHeals == <>[](partition.isr = Brokers)
 ==============================================================================

@@ -1,12 +1,12 @@
 --------------------------- MODULE TraceController ---------------------------
-(* Is what the controllers of a cluster did a behaviour of Controller? Each   *)
-(* line of the trace (TraceLog, of the generated module TraceData) names an   *)
-(* action, its parameters and, where it wrote to the metadata log, the image  *)
-(* that came of it. There is one successor for each line, or none.            *)
+(* Checks that a trace of a cluster's controllers is a behaviour of           *)
+(* Controller. Each line of the trace (TraceLog, in the generated module      *)
+(* TraceData) has an action, its parameters and, if the action wrote to the   *)
+(* metadata log, the resulting image. Each line has at most one successor.    *)
 (*                                                                            *)
-(* What brokers do is seen only as far as controllers hear of it: that a      *)
-(* process began, up to where it has replayed, what it asks for. Why it asks  *)
-(* is the matter of its own trace, so the rules of joining are not judged.    *)
+(* Brokers are visible only through their requests to the controllers:        *)
+(* process starts, replayed offsets and proposals. ReplicaTrace checks the    *)
+(* rules for joining the ISR; this module does not.                           *)
 EXTENDS Controller, TraceData
 
 VARIABLE line
@@ -37,7 +37,7 @@ TraceInit ==
     /\ left = Unlimited
     /\ line = 1
 
-(* However the process before ended; Crash or Exit, then Start.               *)
+(* A new process starts after any kind of stop: Crash or Exit, then Start.    *)
 Began(b, clean) ==
     /\ process' = [process EXCEPT ![b] =
             [up |-> TRUE, incarnation |-> @.incarnation + 1, clean |-> clean, stopping |-> FALSE]]
@@ -52,7 +52,7 @@ Asked(b, asked, epoch) ==
     /\ alters' = [alters EXCEPT ![b] = [kind |-> "asked", epoch |-> epoch, asked |-> asked]]
     /\ UNCHANGED <<log, committed, seen, process, shutdownAt, complete, left, late>>
 
-(* Refused, or granted without a change.                                      *)
+(* The proposal is refused, or granted without a change.                      *)
 Rejected(b) ==
     LET x == alters[b]
     IN /\ \/ x.epoch # Latest.registration[b].epoch
@@ -87,6 +87,6 @@ TraceSpec == TraceInit /\ [][TraceNext]_<<line, vars>>
 
 LatestIsSound == SoundPartition(Latest.partition) /\ Latest.partition.isr \subseteq Active(Latest)
 
-(* Inverted: violated means that the trace was accepted to its end.           *)
+(* Inverted: a violation means that the whole trace was accepted.             *)
 Unfinished == line <= Len(TraceLog)
 ==============================================================================

@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
-"""The Rust model's states, seen as the specification's, must be the specification's: counts both and compares.
+"""Checks that the Rust model's projected states are exactly the states of the specification.
 
     tla/counts.py [CFG...] [--diff] [--speed] [--record]
 
 Each cfg file (default: all `MCReplication-count-*.cfg`) gives the bounds of both sides. Rust visits every state
-of the `replica` model within them and counts the different projections (model/check/src/replica/projection.rs); TLC
-counts the distinct states of Replication.tla. The counts and the depths must be equal. With --diff both sets
-are written out and compared state by state; that takes memory, so use it on small configurations.
+of the `replica` model within them and counts the distinct projections (model/check/src/replica/projection.rs).
+TLC counts the distinct states of Replication.tla. The counts and the depths must be equal. With --diff both sets
+are dumped and compared state by state; that takes memory, so use it on small configurations.
 
---speed says how many of these states each side gets through in a second of CPU time: Rust with every property of the
-model checked, one thread, as `kraft check` does it; TLC with every invariant and property, one worker, less what
-it takes to start. The numerator is the same for both: the states of the specification, though Rust visits more.
+--speed reports these states per second of CPU time for each side. Rust checks every property of the model on one
+thread, as `kraft check` does. TLC checks every invariant and property with one worker, and its startup time is
+subtracted. The numerator is the same for both: the states of the specification, although Rust visits more.
 """
 
 import argparse
@@ -29,7 +29,7 @@ START = tlc.TLA / "MCReplication-no-step.cfg"
 
 
 def rust(constants, *options):
-    """What the example prints and its CPU-seconds."""
+    """Returns the example's output and its CPU seconds."""
     program = tlc.example("count", "release" if "--check" in options else "dev")
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run([program, "replica", *[f"{name}={value}" for name, value in constants.items()], *options],
@@ -50,7 +50,7 @@ def specified(config, *options):
 
 
 def canonical(value):
-    """Sequences and functions from 1 on are the same in TLA+; so are empty ones."""
+    """In TLA+ a sequence equals a function with domain 1..n, also when both are empty."""
     if isinstance(value, dict):
         return frozenset((key, canonical(item)) for key, item in value.items())
     if isinstance(value, tuple):
@@ -65,7 +65,7 @@ def read(lines):
 
 
 def compare(config):
-    """State by state; of the first that only one side has, what differs from the nearest of the other."""
+    """Compares the state sets. For up to three states that only one side has, prints the nearest of the other."""
     with tempfile.TemporaryDirectory(prefix="tla-") as scratch:
         dump = pathlib.Path(scratch) / "states.dump"
         specified(config, "-dump", dump)
@@ -109,8 +109,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("cfg", nargs="*", type=pathlib.Path)
     parser.add_argument("--diff", action="store_true", help="compare the sets state by state")
-    parser.add_argument("--speed", action="store_true", help="say how fast both were")
-    parser.add_argument("--record", action="store_true", help="keep the results")
+    parser.add_argument("--speed", action="store_true", help="report the speed of both sides")
+    parser.add_argument("--record", action="store_true", help="save the results")
     asked = parser.parse_args()
     configs = asked.cfg or sorted(tlc.TLA.glob("MCReplication-count-*.cfg"))
     if asked.diff:

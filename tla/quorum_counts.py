@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
-"""Counts the states of the abstract quorum twice, in TLA+ and in Rust: they must be equally many.
+"""Counts the states of the abstract quorum in TLA+ and in Rust: the counts must be equal.
 
     tla/quorum_counts.py [CFG...] [--diff]
 
 Each cfg file (default: all `MCQuorumAbstract-count-*.cfg`) gives the bounds of both sides. TLC enumerates
-QuorumAbstract.tla, which is written from the rules; the Rust model drives the machines that the node runs. What
-a state of the one is in the other is written down field by field: in `Projection` and `State::line`
-(model/check/src/quorum_abstract/state.rs), and in `line` here. With --diff the states themselves are compared,
-which takes memory.
+QuorumAbstract.tla, which is written from the rules; the Rust model drives the machines that the node runs.
+`Projection` and `State::line` (model/check/src/quorum_abstract/state.rs), and `line` here, map the states field by
+field. With --diff the states themselves are compared, which takes memory.
 
-The ratio compares distinct states per CPU-second, one worker each, every invariant checked by both; what TLC
-takes for a specification of few states is subtracted.
+The ratio compares distinct states per CPU-second, one worker each, every invariant checked by both; TLC's
+startup time, measured on a minimal configuration, is subtracted.
 """
 
 import argparse
@@ -46,7 +45,7 @@ def line(state):
 
 
 def rust(constants, *options):
-    """What the example `states` prints, and its CPU-seconds."""
+    """Returns the output of the example `states` and its CPU seconds."""
     example = tlc.example("states", "release")
     bounds = [constants["MaxEpoch"], constants["MaxRecords"]]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -64,7 +63,7 @@ def specified(config, *options):
 
 
 def compare(config):
-    """State by state; the first ones that only one side has are printed."""
+    """Compares the state sets, and prints up to five states that only one side has."""
     with tempfile.TemporaryDirectory() as scratch:
         dump = Path(scratch) / "states.dump"
         specified(config, "-dump", dump)
@@ -85,7 +84,7 @@ def count(config, start):
     counted = int(output.split()[0])
     slow, fast = spec.distinct / max(spec.cpu - start, 0.01), counted / max(seconds, 0.001)
     equal = spec.distinct == counted
-    print(f"{config.stem}: {spec.distinct:,} states in TLA+, {counted:,} in Rust{'' if equal else ': NOT equally many'}\n"
+    print(f"{config.stem}: {spec.distinct:,} states in TLA+, {counted:,} in Rust{'' if equal else ': NOT equal'}\n"
           f"  TLC {spec.cpu:.1f} CPU-s less {start:.1f} to start: {slow:,.0f} distinct/s;"
           f" Rust {seconds:.2f} CPU-s: {fast:,.0f} distinct/s; ratio {fast / slow:.1f}", flush=True)
     return equal

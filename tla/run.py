@@ -3,15 +3,15 @@
 
     tla/run.py                      every cfg file of tier quick
     tla/run.py --tier full          those of tier full as well
-    tla/run.py CFG...               these
-    tla/run.py --mutations [NAME]   each guard taken out in turn: TLC must notice
-    ... --record                    keep what came out under results/; of some mutations only their rows
+    tla/run.py CFG...               the given files
+    tla/run.py --mutations [NAME]   each guard disabled in turn: TLC must find the bug
+    ... --record                    save the results in results/; for named mutations, only their rows
 
-A cfg file is named after its module, `MODULE-what-is-in-it.cfg`, and begins with comments that say what is
-expected (`\\* expect: holds`) and when it runs (`\\* tier: quick`, under two minutes, or `full`). A file
-mutations*.toml has a table for each mutation: the cfg file that it starts from, the constants that differ, the
-only invariants to look at if an earlier one would be in the way, and the property that must be violated, or
-"survives". Exit code 1 if anything came out otherwise.
+A cfg file is named after its module, `MODULE-bounds.cfg`, and begins with comments that give the expected result
+(`\\* expect: holds`) and the tier (`\\* tier: quick`, under two minutes, or `full`). A file mutations*.toml has a
+table for each mutation: the base cfg file, the constants that differ, the only invariants to check if another one
+would fail first, and the property that must be violated, or "survives". The exit code is 1 if any result is
+unexpected.
 """
 
 import argparse
@@ -44,7 +44,7 @@ def origin():
     return f"{datetime.date.today()}, commit {commit or 'unknown'}{' and changes' if changed else ''}"
 
 
-# As it was when the runs began.
+# The date and commit at the start of the runs.
 ORIGIN = origin()
 
 
@@ -112,7 +112,7 @@ HEADER = ("mutation", "violated", "distinct states", "trace", "CPU s")
 
 
 def write_table(path, rows, only):
-    """With `only` just the rows of these mutations are replaced, and a line mentions it."""
+    """With `only`, replaces just the rows of these mutations and adds a note about them."""
     RESULTS.mkdir(exist_ok=True)
     notes = [ORIGIN]
     if only and path.exists():
@@ -130,11 +130,11 @@ def write_table(path, rows, only):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("names", nargs="*", help="cfg files, or with --mutations mutations")
+    parser.add_argument("names", nargs="*", help="cfg files, or mutation names with --mutations")
     parser.add_argument("--tier", choices=["quick", "full"], default="quick")
     parser.add_argument("--mutations", action="store_true")
-    parser.add_argument("--record", action="store_true", help="keep the results")
-    parser.add_argument("--timeout", type=float, default=3600, help="give up on a run after so many seconds")
+    parser.add_argument("--record", action="store_true", help="save the results")
+    parser.add_argument("--timeout", type=float, default=3600, help="abort a run after this many seconds")
     asked = parser.parse_args()
     if asked.mutations:
         good = run_mutations(asked.names, asked.record, asked.timeout)

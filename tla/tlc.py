@@ -1,6 +1,6 @@
 """Fetches TLC and runs it. Shared by the other programs here.
 
-TLC comes from Maven Central into target/tla; nothing of it is committed. Needs Java 11 or later and Maven.
+TLC is downloaded from Maven Central into target/tla and is not committed. Needs Java 11 or later and Maven.
 """
 
 import dataclasses
@@ -18,7 +18,7 @@ TLA = pathlib.Path(__file__).resolve().parent
 ROOT = TLA.parent
 CACHE = pathlib.Path(os.environ.get("TLA_CACHE", ROOT / "target/tla")).resolve()
 HEAP = os.environ.get("TLC_HEAP", "3g")
-# Recursive operators go as deep as logs are long.
+# The recursion depth of some operators grows with the length of a log.
 STACK = "64m"
 
 
@@ -45,7 +45,7 @@ def example(name, profile="dev"):
 
 @dataclasses.dataclass
 class Run:
-    """What TLC said. `violated` names the invariant or property that does not hold."""
+    """The result of a TLC run. `violated` names the invariant or property that does not hold."""
 
     output: str
     wall: float

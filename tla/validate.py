@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
-"""Is what a real cluster did a behaviour of the specification?
+"""Checks that the trace of a real cluster's controllers is a behaviour of the specification.
 
     tla/validate.py DIRECTORY [--partition TOPIC-N] [--alter LINE]
 
-DIRECTORY holds the traces of every node of a cluster (the key trace.dir), from the partition's creation on. Rust
-turns what the active controllers did about the partition and the brokers into lines that name their action
-(model/check/examples/behaviour); these become a TLA+ module, and TLC looks whether TraceController.tla has them as a behaviour.
-Prints how many lines are validated and which actions of the specification they cover. A line that is no step of
-the specification is printed, and the exit code is 1. With --alter one field of a line is changed beforehand:
-exactly that line must be rejected.
+DIRECTORY holds the traces of every node of a cluster (the key trace.dir), from the partition's creation on.
+model/check/examples/behaviour converts the active controllers' decisions about the partition and the brokers to
+lines, each with its action. The lines become a TLA+ module, which TLC checks against TraceController.tla.
+Prints the number of validated lines and the actions that they cover. If a line is not a step of the specification,
+it is printed and the exit code is 1. With --alter one field of a line is changed first: exactly that line must be
+rejected.
 """
 
 import argparse
@@ -39,7 +39,7 @@ PROPERTIES CommittedStands ElrIsKept ReassignmentsKeepMinIsr CancellationsKeepMi
 CHECK_DEADLOCK FALSE
 """
 
-# Actions of Controller.tla by the lines that show them; the others are not seen from a controller.
+# The actions of Controller.tla that each kind of line covers. A controller's trace does not show the others.
 SHOWN_BY = {
     "Start": ["Start", "Crash"], "Gone": ["Crash"], "Register": ["Register"], "Unregister": ["Unregister"],
     "Unfence": ["Unfence"], "Fence": ["Fence"], "WantStop": ["WantStop"], "BeginShutdown": ["BeginShutdown"],
@@ -53,14 +53,14 @@ def behaviour(directory, partition):
     command = [tlc.example("behaviour"), directory.resolve(), *([partition] if partition else [])]
     done = subprocess.run(command, text=True, stdout=subprocess.PIPE)
     if done.returncode:
-        raise SystemExit("the traces say nothing of such a partition")
+        raise SystemExit("the traces do not contain this partition")
     lines = done.stdout.splitlines()
     constants = [line for line in lines if not line.startswith("[")]
     return constants, [line for line in lines if line.startswith("[")]
 
 
 def alter(lines, number):
-    """Another number in the first epoch, offset or incarnation of a line."""
+    """Increments the first epoch, offset or incarnation in a line."""
     changed, found = re.subn(r"(Epoch|epoch|upTo|kept|incarnation) \|-> (-?\d+)",
                              lambda m: f"{m.group(1)} |-> {int(m.group(2)) + 1}", lines[number - 1], count=1)
     if not found:
@@ -69,7 +69,7 @@ def alter(lines, number):
 
 
 def module(constants, lines):
-    """200 records a definition: TLC's parser does not like long ones."""
+    """Builds the module with 200 records per definition, because TLC's parser handles long ones badly."""
     text = ["------------------------------ MODULE TraceData ------------------------------",
             "EXTENDS Integers, Sequences, TLC"]
     text += [f"Trace{constant}" for constant in constants]
@@ -93,7 +93,7 @@ def main():
     asked = parser.parse_args()
     constants, lines = behaviour(asked.directory, asked.partition)
     if not lines:
-        raise SystemExit("nothing happened to the partition")
+        raise SystemExit("the traces have no events for the partition")
     if asked.alter:
         lines = alter(lines, asked.alter)
     with tempfile.TemporaryDirectory(prefix="tla-") as directory:
@@ -118,7 +118,7 @@ def report(result, lines):
         print(result.error)
         return 2
     at = result.trace if result.violated else result.depth
-    why = f"{result.violated} does not hold after line {at - 1}" if result.violated else f"line {at} is no step"
+    why = f"{result.violated} does not hold after line {at - 1}" if result.violated else f"line {at} is not a step"
     print(f"rejected: {why} [{result.cpu:.0f} s CPU]")
     print("  " + lines[min(at, len(lines)) - 1])
     return 1

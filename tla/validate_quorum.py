@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
-"""Holds what the voters of a real quorum did against the specification.
+"""Checks the traces of a real quorum's voters against the specification.
 
     tla/validate_quorum.py DIRECTORY           traces of one cluster, as trace.dir collects them
-    tla/validate_quorum.py DIRECTORY --alter N one field of line N falsified: TLC must reject that line
-    ... --field hw|voters|answers              which: the high watermark, who votes, how a voter change ended
-    ... --list EVENT                           the numbers of the lines of that event; nothing is checked
+    tla/validate_quorum.py DIRECTORY --alter N changes one field of line N: TLC must reject that line
+    ... --field hw|voters|answers              the field: high watermark, voters, or result of a voter change
+    ... --list EVENT                           prints the line numbers of that event; checks nothing
 
-The traces become a module of lines (model/check/examples/quorum_trace); QuorumTrace.tla takes one after the other
-and makes of each node's state and each event what QuorumNode.tla, the specification, makes of it. A line fits if
-that is what the machine became and said. Each line that fits is one step further, so the depth of TLC's search says
-how far the trace is a behaviour of the specification. Prints how many lines, which actions of the specification
-occurred, and which did not.
+The traces become a module of lines (model/check/examples/quorum_trace). For each line, QuorumTrace.tla applies
+QuorumNode.tla to the node's state and the event. The line fits if the result equals the machine's new state and
+messages. Each line that fits is one step, so the depth of TLC's search shows how much of the trace is a behaviour
+of the specification. Prints the number of lines, and which actions of the specification occurred and which did not.
 """
 
 import argparse
@@ -24,11 +23,11 @@ import tlc
 
 WORK = tlc.CACHE / "quorum-trace"
 
-# What Quorum.tla lets happen, by what a line says of it.
+# The actions of Quorum.tla, each with the pattern of its lines.
 ACTIONS = {
-    "Timeout of an election": r'timer \|-> "Election"',
-    "Timeout of a follower's leader": r'timer \|-> "Fetch"',
-    "Q9 check of the quorum": r'timer \|-> "CheckQuorum"',
+    "election timeout": r'timer \|-> "Election"',
+    "fetch timeout": r'timer \|-> "Fetch"',
+    "Q9 check quorum": r'timer \|-> "CheckQuorum"',
     "Announce": r'timer \|-> "Announce"',
     "PeerGone": r'event \|-> "PeerGone"',
     "ResignAsLeader": r'event \|-> "Resign".*role \|-> "Resigned"',
@@ -42,11 +41,11 @@ ACTIONS = {
     "BeginResponse": r'message \|-> \[kind \|-> "BeginResponse"',
     "End": r'message \|-> \[kind \|-> "End"',
     "Fetch answered with records": r'outcome \|-> "Records"',
-    "Fetch answered without news": r'event \|-> "HoldExpired"',
-    "Fetch told to truncate": r'outcome \|-> "Diverging"',
+    "Fetch answered empty": r'event \|-> "HoldExpired"',
+    "Fetch answered with a divergence": r'outcome \|-> "Diverging"',
     "Fetch refused": r'outcome \|-> "Refused"',
     "Fetch of another epoch": r'outcome \|-> "Fenced"',
-    "Fetch sent to a snapshot": r'outcome \|-> "Snapshot"',
+    "Fetch answered with a snapshot id": r'outcome \|-> "Snapshot"',
     "TakeSnapshot": r'event \|-> "SnapshotWritten"',
     "FetchSnapshot": r'message \|-> \[kind \|-> "FetchSnapshot"',
     "snapshot installed": r'event \|-> "SnapshotInstalled"',
@@ -57,9 +56,9 @@ ACTIONS = {
     "a removed leader leaves": r'kind \|-> "End".*answers.*after \|-> .*role \|-> "Unattached"',
 }
 
-# And by how it differs from the line of this node before.
-CHANGES = ["Crash, then Restarted", "Wipe", "AskForLeader", "an observer follows", "becomes a voter", "is a voter no longer",
-           "a follower cut its log", "leads"]
+# Actions that are detected by comparing a line with the node's previous line.
+CHANGES = ["Crash, then Restarted", "Wipe", "AskForLeader", "an observer follows", "becomes a voter",
+           "is no longer a voter", "a follower truncates its log", "leads"]
 
 FALSIFIED = {
     "hw": (r"(after \|-> .*hw \|-> )(\d+)", lambda m: f"{m[1]}{int(m[2]) + 1}"),
@@ -78,7 +77,7 @@ def lines_of(module):
 
 
 def altered(module, number, field):
-    """The module with a field of line `number` (from 1) other than it was."""
+    """The module with one field of line `number` (from 1) changed."""
     line = lines_of(module)[number - 1]
     pattern, falsify = FALSIFIED[field]
     wrong, found = re.subn(pattern, falsify, line, count=1)
@@ -93,7 +92,7 @@ def after(line, field):
 
 
 def differs(line, before):
-    """Which of CHANGES this line is."""
+    """Yields the entries of CHANGES that this line shows."""
     node = re.search(r"node \|-> (\d+)", line)[1]
     votes = f"<<{node}, " in after(line, "voters")
     asks = re.search(r'out \|-> \{.*?kind \|-> "Fetch", .*answers', line)
@@ -108,9 +107,9 @@ def differs(line, before):
         if int(after(line, "end")) == 0 < int(after(before, "end")):
             yield "Wipe"
     elif int(after(line, "end")) < int(after(before, "end")):
-        yield "a follower cut its log"
+        yield "a follower truncates its log"
     if votes != voted:
-        yield "becomes a voter" if votes else "is a voter no longer"
+        yield "becomes a voter" if votes else "is no longer a voter"
     if role != was and role == "Follower" and not votes:
         yield "an observer follows"
     if role != was and role == "Leader":

@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
-"""Holds what the replicas of a real partition did against the specification.
+"""Checks the traces of a real partition's replicas against the specification.
 
-    tla/validate_replica.py DIRECTORY... [--partition TOPIC-N]   traces of a cluster each, as trace.dir collects them
-    tla/validate_replica.py DIRECTORY --alter N                  a number of line N falsified: TLC must reject that line
+    tla/validate_replica.py DIRECTORY... [--partition TOPIC-N]   each directory has one cluster's traces (trace.dir)
+    tla/validate_replica.py DIRECTORY --alter N                  changes a number in line N: TLC must reject that line
 
-The traces become a module of lines (model/check/examples/replica_trace); ReplicaTrace.tla takes one after the other
-and makes of each replica's state and each event what Replication.tla, the specification, makes of it. A line fits
-if that is what the replica became and said. There is one state for each line that fits, so that TLC's count says how
-far the trace is a behaviour of the specification. Prints how many, which actions of the specification occurred, and which
-did not in any of the traces.
+The traces become a module of lines (model/check/examples/replica_trace). For each line, ReplicaTrace.tla applies
+Replication.tla to the replica's state and the event. The line fits if the result equals the replica's new state and
+messages. Each line that fits adds one state, so TLC's count shows how much of the trace is a behaviour of the
+specification. Prints the number of lines, and which actions of the specification occurred and which did not.
 """
 
 import argparse
@@ -50,16 +49,18 @@ def number(name, text):
 
 
 class Coverage:
-    """Actions of Replication.tla by what a line says, and how it differs from the line of this replica before.
+    """Counts the actions of Replication.tla, from each line and its difference from the replica's previous line.
 
-    LoseFetch is none of them: a broker whose link broke tells its positions anew without a word to its machines."""
+    LoseFetch is not counted: after a link breaks, the broker resends its positions without an event in its machines.
+    """
 
-    NAMES = ["Replay: leads", "Replay: follows", "Replay: nobody leads", "Replay: another ISR", "Replay: other registrations",
-             "Produce", "Produce, ISR too small", "acknowledged", "Serve: records", "Serve: diverging", "Serve: out of range",
+    NAMES = ["Replay: leads", "Replay: follows", "Replay: no leader", "Replay: another ISR",
+             "Replay: other registrations", "Produce", "Produce, ISR too small", "acknowledged",
+             "Serve: records", "Serve: diverging", "Serve: out of range",
              "Serve: refused", "Take: records", "Take: diverging", "Take: out of range", "Take: refused", "Take: too late",
              "Learn: granted", "Learn: ineligible", "Learn: outdated", "LoseAlter, or no controller", "RetryAlter",
-             "Silent", "Flush", "Stop or Crash, then Restart", "Restart: log cut", "a follower cut its log",
-             "Decide, Fence, Unfence: an image"]
+             "Silent", "Flush", "Stop or Crash, then Restart", "Restart: log truncated",
+             "a follower truncates its log", "Decide, Fence, Unfence: an image"]
 
     def __init__(self):
         self.seen = collections.Counter()
@@ -88,14 +89,14 @@ class Coverage:
         if event == "Began" and before is not None:
             yield "Stop or Crash, then Restart"
             if cut:
-                yield "Restart: log cut"
+                yield "Restart: log truncated"
         elif cut:
-            yield "a follower cut its log"
+            yield "a follower truncates its log"
         if event == "View":
             leader, epoch = number("leader", self.plain(now)), number("leaderEpoch", self.plain(now))
             was = (None, None) if before is None else (number("leader", self.plain(before)), number("leaderEpoch", self.plain(before)))
             if (leader, epoch) != was:
-                yield "Replay: leads" if leader == node else "Replay: follows" if leader else "Replay: nobody leads"
+                yield "Replay: leads" if leader == node else "Replay: follows" if leader else "Replay: no leader"
             elif leader == node:
                 same = re.search(r"isr \|-> \{[^}]*\}", now)[0] == re.search(r"isr \|-> \{[^}]*\}", before)[0]
                 yield "Replay: other registrations" if same else "Replay: another ISR"
@@ -119,7 +120,7 @@ class Coverage:
 
     @staticmethod
     def plain(state):
-        """Without what is known of others and asked of the controller, which have fields of the same names."""
+        """Removes the followers' progress and the proposal, whose field names also occur in the state itself."""
         state = re.sub(r"progress \|-> <<.*?>>", "", state)
         return re.sub(r"proposal \|-> \[.*?\](?=, waiting)", "", state)
 
@@ -153,7 +154,7 @@ def validate(directory, asked, coverage):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("directories", type=pathlib.Path, nargs="+", metavar="DIRECTORY")
-    parser.add_argument("--partition", help="TOPIC-N; otherwise the first that was placed anywhere")
+    parser.add_argument("--partition", help="TOPIC-N; otherwise the first that was assigned to a broker")
     parser.add_argument("--alter", type=int, metavar="N")
     asked = parser.parse_args()
     coverage = Coverage()
