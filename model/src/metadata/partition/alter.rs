@@ -71,8 +71,8 @@ fn check_shape(
     if is_valid { Ok(()) } else { Err(ErrorCode::InvalidRequest) }
 }
 
-/// Each member must be active, and have the broker epoch with which the leader has seen it fetch
-/// (KIP-903).
+/// P3: each member must be active, and have the broker epoch with which the leader has seen it
+/// fetch (KIP-903).
 fn check_members<R: Rules>(
     asked: &IsrProposal,
     brokers: &impl Brokers,
