@@ -26,6 +26,12 @@ impl QuorumActor {
                 if batch.end() <= self.replayed {
                     continue;
                 }
+                // The image would differ from that of the other nodes from here on.
+                if batch.base() > self.replayed {
+                    let (from, to) = (self.replayed, batch.base());
+                    return self
+                        .fatal(format!("the metadata log lacks the offsets from {from} to {to}"));
+                }
                 if batch.base() >= end {
                     break;
                 }

@@ -59,15 +59,14 @@ impl Log for MetadataLog {
         self.lower_recovery_point(self.log.segment_base(to));
         self.log.truncate(to);
         self.voters.truncate(to);
-        self.forget_tail_from(self.log.end());
+        self.forget_tail();
     }
 
     fn restart_at(&mut self, start: Offset) {
         self.lower_recovery_point(start);
         self.log.restart_at(start);
         self.begin_voters();
-        self.tail.clear();
-        self.tail_bytes = 0;
+        self.forget_tail();
     }
 }
 

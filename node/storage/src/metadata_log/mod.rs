@@ -61,7 +61,7 @@ pub struct MetadataRecovery {
 pub struct MetadataLog {
     log: SegmentedLog,
     recovery_point: RecoveryPoint,
-    /// The latest appends in order, up to the log's end.
+    /// The latest appends in order and without a gap, up to the log's end.
     tail: VecDeque<Records>,
     tail_bytes: usize,
     read_bytes: usize,
@@ -290,11 +290,10 @@ impl MetadataLog {
         }
     }
 
-    fn forget_tail_from(&mut self, to: Offset) {
-        while self.tail.back().is_some_and(|last| last.end > to) {
-            let forgotten = self.tail.pop_back().map_or(0, |last| last.bytes.len());
-            self.tail_bytes -= forgotten;
-        }
+    /// A truncation may end inside an append, so nothing is kept. Reads then use the disk.
+    fn forget_tail(&mut self) {
+        self.tail.clear();
+        self.tail_bytes = 0;
     }
 
     /// Reads from memory: joins the appends, beginning with the one that contains `from`.

@@ -93,6 +93,19 @@ fn truncated_records_are_removed_from_memory_too() {
 }
 
 #[test]
+fn a_truncation_inside_a_fetched_part_leaves_no_gap_in_reads() {
+    let (leaders, own) = (Home::new(), Home::new());
+    let (mut leader, mut follower) = (leaders.open().0, own.open().0);
+    for values in [0..1, 1..4] {
+        values.for_each(|value| propose(&mut leader, 1, &[value]));
+        follower.append(leader.read(follower.end()));
+    }
+    follower.truncate(Offset(2));
+    propose(&mut follower, 2, b"new");
+    assert_eq!(all(&follower), [&[0][..], &[1], b"new"]);
+}
+
+#[test]
 fn a_damaged_log_keeps_its_former_end_until_it_is_repaired() {
     let home = Home::new();
     let (mut log, _) = home.open();
