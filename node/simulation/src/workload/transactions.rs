@@ -205,7 +205,8 @@ pub async fn judge(client: &Client, shared: &Workload) {
     let (counts, wrong) = counts.await;
     let wrong = wrong.or_else(|| {
         let is_whole = all.iter().all(|it| counts.get(it).copied().unwrap_or(0) == inputs.len());
-        (!is_whole).then(|| format!("{} inputs have {counts:?} copies", inputs.len()))
+        (!is_whole)
+            .then(|| format!("every input has one copy: {} inputs, and {counts:?}", inputs.len()))
     });
     if let Some(wrong) = wrong {
         shared.borrow_mut().history.breaks(wrong);
