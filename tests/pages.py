@@ -31,6 +31,7 @@ NOT_RUN = {
     "target/debug/kraft-simulation --seeds *": "a step of .ci/run",
     "tests/interop/*": "steps of .ci/run",
     "docs/hosts.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
+    "docs/upgrading.md#upgrade-each-node": "two releases; tests/releases/upgrade.py runs these commands",
     "docs/operating.md#encryption": "tests/interop/secure.py does the same",
     "docs/operating.md#logins-with-passwords": "tests/interop/secure.py does the same",
     "docs/operating.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",
@@ -45,6 +46,7 @@ ENDLESS = ["kraft node *", "kraft check * --explore *"]
 
 # The setup that a page assumes.
 BEFORE = {
+    "docs/upgrading.md": "kraft up --detach --port 0",
     "docs/operating.md": f"""
         kraft up --detach --port 0 --topic orders:3
         sed s,/var/lib/kraft/1,data, {ROOT}/dist/deb/1.properties > node.properties""",

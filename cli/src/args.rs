@@ -9,8 +9,8 @@ use std::ffi::OsString;
 use clap::{FromArgMatches, Subcommand};
 
 use crate::commands::{
-    acls, bench, brokers, check, completion, configs, consume, control, down, faults, groups,
-    log_dump, logs, produce, quorum, quotas, roll, run, status, storage, topics, trace,
+    acls, bench, brokers, check, completion, configs, consume, control, down, faults, features,
+    groups, log_dump, logs, produce, quorum, quotas, roll, run, status, storage, topics, trace,
     transactions, ui, up, users, wait,
 };
 use crate::node::{self, NodeArgs};
@@ -58,6 +58,8 @@ pub enum Command {
     Users(users::UsersArgs),
     #[command(alias = "quota")]
     Quotas(quotas::QuotasArgs),
+    #[command(alias = "feature")]
+    Features(features::FeaturesArgs),
     Produce(produce::ProduceArgs),
     #[command(alias = "tail")]
     Consume(consume::ConsumeArgs),
@@ -107,6 +109,7 @@ impl Command {
             Command::Acls(args) => acls::run(args),
             Command::Users(args) => users::run(args),
             Command::Quotas(args) => quotas::run(args),
+            Command::Features(args) => features::run(args),
             Command::Produce(args) => produce::run(args),
             Command::Consume(args) => consume::run(args),
             Command::Log(args) => log_dump::run(args),

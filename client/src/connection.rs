@@ -167,9 +167,7 @@ impl Connection {
     /// KIP-511: a broker that does not know the client's version of ApiVersions responds in version 0 and
     /// lists the versions that it knows.
     async fn ask_versions(&self, timeout: Duration) -> Result<Versions, ClientError> {
-        let request = ApiVersionsRequest::default()
-            .with_client_software_name(StrBytes::from_static_str("kraft"))
-            .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
+        let request = api_versions_request();
         let mut version = API_VERSIONS;
         loop {
             let frame = self.exchange(&request, version, timeout).await?;
@@ -224,6 +222,12 @@ impl Connection {
         };
         decode_response::<R>(frame, version).map_err(failed)
     }
+}
+
+pub(crate) fn api_versions_request() -> ApiVersionsRequest {
+    ApiVersionsRequest::default()
+        .with_client_software_name(StrBytes::from_static_str("kraft"))
+        .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")))
 }
 
 /// Every request type of the protocol crate has a known key.

@@ -330,4 +330,10 @@ bugs! {
     GuessLostCommit = "guess-lost-commit",
     /// I1: a refused batch does not change the producer state.
     StateBeforeAppend = "state-before-append",
+    /// K7: the controller writes no record that the cluster's format level or one of its nodes lacks.
+    RecordAboveLevel = "record-above-level",
+    /// K8: the voters must support a new format level, as the brokers must.
+    RaiseWithoutVoters = "raise-without-voters",
+    /// K8: the release of a stopped node is unknown, whatever it ran last.
+    RaiseWithStoppedNode = "raise-with-stopped-node",
 }

@@ -42,6 +42,7 @@ pub struct Metrics {
     pub quorum_leader: Gauge,
     pub active_controller: Gauge,
     pub metadata_offset: Gauge,
+    pub format_level: Gauge,
     pub brokers_registered: Gauge,
     pub brokers_active: Gauge,
     pub topics: Gauge,
@@ -143,8 +144,9 @@ impl Metrics {
 
     fn registry(&self) -> Registry {
         let mut registry = Registry::with_prefix("kraft");
-        let gauges: [(&str, &str, &Gauge); 8] = [
+        let gauges: [(&str, &str, &Gauge); 9] = [
             ("quorum_epoch", "Epoch of the controller quorum", &self.quorum_epoch),
+            ("format_level", "Format level of the cluster", &self.format_level),
             (
                 "quorum_leader",
                 "node.id of the active controller, -1 if unknown",

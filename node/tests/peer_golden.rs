@@ -10,9 +10,9 @@ use kraft_model::access::{
 };
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
-    BrokerHeartbeat, BrokerRegistrationChange, ConfigRecord, Endpoint, Partition, PartitionChange,
-    PartitionRecord, Record, Refusal, RegisterBroker, RegisterController, Request, ResourceKind,
-    Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
+    BrokerHeartbeat, BrokerRegistrationChange, ConfigRecord, Endpoint, FormatLevel, Partition,
+    PartitionChange, PartitionRecord, Record, Refusal, RegisterBroker, RegisterController, Request,
+    ResourceKind, Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
 };
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_model::raft::{self, SnapshotId, Vote, VoterChange, VoterChangeError};
@@ -113,6 +113,11 @@ fn records() -> Vec<(&'static str, Record)> {
                 name: "retention.ms".to_owned(),
                 value: None,
             }),
+        ),
+        ("format-level", FormatLevel::FEATURES.record()),
+        (
+            "transaction-version",
+            Record::FeatureLevel { name: "transaction.version".to_owned(), level: 1 },
         ),
         ("feature-level", Record::FeatureLevel { name: "metadata.version".to_owned(), level: 25 }),
         ("producer-ids", Record::ProducerIds { broker, epoch, next: 3000 }),
@@ -337,7 +342,7 @@ fn messages() -> Vec<(String, Message)> {
 fn the_encoding_of_records_has_not_changed() {
     for (name, record) in records() {
         let bytes = record::encode(&record).expect("a record of ours");
-        golden("records", name, &bytes);
+        golden(record.level(), "records", name, &bytes);
         assert_eq!(record::decode(&bytes).expect(name), record, "{name}");
     }
 }
@@ -346,7 +351,7 @@ fn the_encoding_of_records_has_not_changed() {
 fn the_encoding_of_messages_has_not_changed() {
     for (name, message) in messages() {
         let bytes = encode_message(message.clone()).expect("a message of ours");
-        golden("messages", &name, &bytes);
+        golden(message.level(), "messages", &name, &bytes);
         assert_eq!(decode_frame(&bytes).expect(&name), message, "{name}");
     }
 }

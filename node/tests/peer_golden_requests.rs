@@ -12,9 +12,10 @@ use kraft_model::access::{
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange, ConfigOp,
-    CreatePartitions, ElectLeaders, ElectionType, Endpoint, HeartbeatReply, IsrProposal, NewTopic,
-    OfClient, ReassignPartition, Refusal, Request, ResourceKind, Response, ScramCredential,
-    ScramMechanism, SecurityProtocol, TopicCreated, TopicRef, UserChange,
+    CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, FormatLevel,
+    HeartbeatReply, IsrProposal, NewTopic, OfClient, ReassignPartition, Refusal, Request,
+    ResourceKind, Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
+    TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
 use kraft_model::{
@@ -130,8 +131,16 @@ fn requests() -> Vec<(&'static str, Request)> {
         ("create-acls", Request::CreateAcls { acls: vec![acl()] }),
         ("delete-acls", Request::DeleteAcls { filters: vec![filter] }),
         ("alter-quotas", Request::AlterQuotas { changes: vec![quota()], validate_only: true }),
+        (
+            "update-features",
+            Request::UpdateFeatures { updates: vec![lower()], validate_only: true },
+        ),
         ("of-client", Request::OfClient(Box::new(of_client))),
     ]
+}
+
+fn lower() -> FeatureUpdate {
+    FeatureUpdate { name: "transaction.version".to_owned(), level: 1, is_downgrade: true }
 }
 
 fn quota() -> QuotaChange {
@@ -188,6 +197,7 @@ fn responses() -> Vec<(&'static str, Response)> {
         ("alter-quotas", Response::AlterQuotas(vec![Ok(()), Err(refusal())])),
         ("denied", Response::Denied(ErrorCode::TopicAuthorizationFailed)),
         ("not-controller", Response::NotController { leader: Some(NodeId(3)) }),
+        ("update-features", Response::UpdateFeatures(Err(refusal()))),
         ("too-large", Response::TooLarge),
         (
             "alter-users",
@@ -201,7 +211,7 @@ fn responses() -> Vec<(&'static str, Response)> {
 
 fn check(folder: &str, name: &str, message: Message) {
     let bytes = encode_message(message.clone()).expect("a message of ours");
-    golden(folder, name, &bytes);
+    golden(message.level(), folder, name, &bytes);
     assert_eq!(decode_frame(&bytes).expect(name), message, "{name}");
 }
 
@@ -246,6 +256,6 @@ fn the_encoding_of_a_hello_has_not_changed() {
         received: 0,
     };
     let bytes = cbor::encode(&hello).expect("plain types");
-    golden("handshake", "hello", &bytes);
+    golden(FormatLevel::GROUPS, "handshake", "hello", &bytes);
     assert_eq!(cbor::decode::<Hello>(&bytes).expect("what was written"), hello);
 }

@@ -237,6 +237,12 @@ def java(cluster, lines):
     print("  ok: kafka-metadata-quorum describe --status")
     tool("MetadataQuorumCommand", *server, "describe", "--replication")
     print("  ok: kafka-metadata-quorum describe --replication")
+    for verb, level in [("downgrade", 1), ("upgrade", 2)]:
+        tool("FeatureCommand", *server, verb, "--feature", f"transaction.version={level}")
+        features = json.loads(cluster.kraft("features", "describe", "--output", "json"))
+        same([it["level"] for it in features if it["name"] == "transaction.version"], [level], f"kafka-features {verb}")
+    rows = [row.split() for row in tool("FeatureCommand", *server, "describe").decode().splitlines()]
+    same([row[7] for row in rows if row[1] == "kraft.format"], ["3"], "kafka-features describe")
     tool("TopicCommand", *server, "--alter", "--topic", "java", "--partitions", "2")
     print("  ok: kafka-topics --alter")
     segment = next(iter(sorted(cluster.dir.rglob("java-0/*.log"))))

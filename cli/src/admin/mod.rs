@@ -6,6 +6,7 @@
 pub mod acls;
 pub mod brokers;
 pub mod configs;
+pub mod features;
 pub mod groups;
 pub mod hanging;
 pub mod quorum;

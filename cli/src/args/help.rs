@@ -24,6 +24,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "quotas",
             "brokers",
             "quorum",
+            "features",
         ],
     ),
     ("Proof and measurement", &["check", "trace", "log", "bench"]),

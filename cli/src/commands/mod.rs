@@ -12,6 +12,7 @@ mod decision;
 mod display;
 pub mod down;
 pub mod faults;
+pub mod features;
 mod first_voters;
 pub mod groups;
 pub mod log_dump;

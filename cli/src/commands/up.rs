@@ -266,6 +266,7 @@ async fn foreground(
     let supervised = cluster::supervise(cluster, &options, &mut watcher);
     let shown = async {
         if wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
+            cluster::raise_level(&options.dir, cluster).await;
             args.new.populate(&options.dir, cluster).await?;
             display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
         } else {
@@ -321,6 +322,7 @@ async fn detach(
     ready.map_err(|failure| {
         failure.next("it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'")
     })?;
+    cluster::raise_level(&options.dir, cluster).await;
     args.new.populate(&options.dir, cluster).await?;
     let page = SupervisorState::load(&options.dir)?.page;
     args.output.first_line(&Started::of(&options.dir, cluster), |_| {

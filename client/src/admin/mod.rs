@@ -4,6 +4,7 @@ mod acls;
 mod cluster;
 mod configs;
 mod consumer_groups;
+mod features;
 mod groups;
 mod log_dirs;
 mod quotas;
@@ -16,6 +17,7 @@ use proto_kafka::protocol::StrBytes;
 
 pub use cluster::VoterListener;
 pub use configs::{AlterOp, ConfigEntry};
+pub use features::Features;
 pub use groups::{CommitOffset, CommittedOffset, GroupDescription, GroupMember, ListedGroup};
 pub use topics::{NewTopic, is_unknown_topic};
 pub use transactions::{ActiveProducer, TransactionDescription};

@@ -20,6 +20,7 @@ mod explorer;
 mod fingerprints;
 mod first_steps;
 pub mod group;
+pub mod levels;
 mod memo;
 pub mod migration;
 #[cfg(test)]
@@ -255,6 +256,7 @@ pub fn models() -> Vec<Configuration> {
         consumers::configurations(),
         migration::configurations(),
         transactions::configurations(),
+        levels::configurations(),
     ];
     families.into_iter().flatten().collect()
 }
@@ -271,6 +273,7 @@ pub fn mutations() -> Vec<Mutation> {
         consumers::mutations(),
         migration::mutations(),
         transactions::mutations(),
+        levels::mutations(),
     ];
     families.into_iter().flatten().collect()
 }

@@ -3,9 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::coordinator;
+use crate::inline::Nodes;
 use crate::{Incarnation, NodeId};
 
 use super::controller::MetadataService;
+use super::level::FormatLevel;
 use super::request::ShrinkReason;
 
 /// An event for this node's controller, whether it is active or not.
@@ -16,7 +18,7 @@ pub type Effect = coordinator::Effect<MetadataService>;
 
 pub type Effects = Vec<Effect>;
 
-/// News about a broker's process.
+/// News about the processes of other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Notice {
     /// This process is certainly dead (ARCHITECTURE.md, Failure detection).
@@ -25,6 +27,12 @@ pub enum Notice {
     Connected { broker: NodeId, incarnation: Incarnation },
     /// The link to the broker has closed. Its process may be alive or dead.
     Disconnected { broker: NodeId },
+    /// This node, or one to which it has a link, runs a release that supports levels up to `newest` (K8).
+    Linked { node: NodeId, newest: FormatLevel },
+    /// The last link to this node has closed. Its release is remembered if it is a controller or a registered broker.
+    Unlinked { node: NodeId, is_member: bool },
+    /// The quorum's voters. `is_dynamic`: they are not in the configuration.
+    Voters { voters: Nodes, is_dynamic: bool },
 }
 
 /// For logs and metrics: a broker was fenced or left ISRs.

@@ -15,7 +15,9 @@ mod conceal;
 pub mod config;
 mod controller;
 mod event;
+mod features;
 mod image;
+mod level;
 mod lookup;
 pub mod partition;
 mod record;
@@ -32,11 +34,15 @@ pub const METADATA_TOPIC: &str = "__cluster_metadata";
 pub use crate::coordinator::RequestId;
 pub use changes::Changes;
 pub use controller::{
-    Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, METADATA_VERSION,
-    METADATA_VERSION_FEATURE, MetadataService, OLDEST_METADATA_VERSION, Start,
+    Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, Start,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
+pub use features::{
+    FORMAT_FEATURE, Feature, FeatureUpdate, METADATA_VERSION, METADATA_VERSION_FEATURE,
+    OLDEST_METADATA_VERSION, TRANSACTION_FEATURE,
+};
 pub use image::{Broker, Configs, Image, Partitions, Topic};
+pub use level::FormatLevel;
 pub use partition::{Brokers, Partition, effective_min_isr};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,

@@ -1,5 +1,5 @@
 //! Requests to the active controller and its responses. Brokers and controllers exchange them as
-//! CBOR.
+//! CBOR, in which a variant is its position: new ones go to the end.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,7 @@ use crate::{
     PartitionEpoch, Secret, TopicId, TopicPartition,
 };
 
+use super::features::FeatureUpdate;
 use super::record::{Endpoint, ResourceKind};
 use super::users::UserChange;
 
@@ -33,6 +34,7 @@ pub enum Request {
     DeleteAcls { filters: Vec<AclFilter> },
     OfClient(Box<OfClient>),
     AlterQuotas { changes: Vec<QuotaChange>, validate_only: bool },
+    UpdateFeatures { updates: Vec<FeatureUpdate>, validate_only: bool },
 }
 
 impl Request {
@@ -54,6 +56,7 @@ impl Request {
             | Request::AlterQuotas { .. }
             | Request::CreateAcls { .. }
             | Request::DeleteAcls { .. }
+            | Request::UpdateFeatures { .. }
             | Request::OfClient(_) => None,
         }
     }
@@ -101,6 +104,8 @@ pub enum Response {
     AlterUsers(Vec<(String, Result<(), Refusal>)>),
     /// For each change.
     AlterQuotas(Vec<Result<(), Refusal>>),
+    /// All updates are made, or none.
+    UpdateFeatures(Result<(), Refusal>),
 }
 
 /// The result for a topic that was to be deleted: its id and name, or an error.

@@ -5,6 +5,7 @@ mod bounds;
 mod brokers;
 mod cluster;
 mod effort;
+mod features;
 mod fold;
 mod large;
 mod leadership;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fastrand::Rng;
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{ClusterId, DirectoryId, NodeId, ReplicaKey};
 use kraft_node::config::{NodeConfig, Sources};
 use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter};
@@ -18,8 +19,14 @@ pub const HOME: &str = "/data";
 /// Without them, a cluster has three nodes that are both controllers and brokers.
 pub const MORE_NODES: &str = "more nodes";
 
+/// Without it, all nodes have this release from the beginning.
+pub const UPGRADE: &str = "upgrade";
+
+/// The newest level of the release from which clusters are upgraded.
+pub const PREVIOUS_LEVEL: FormatLevel = FormatLevel(FormatLevel::NEWEST.0 - 1);
+
 /// The controllers that vote at first.
-const VOTERS: RangeInclusive<u8> = 1..=3;
+pub const VOTERS: RangeInclusive<u8> = 1..=3;
 
 /// The controllers of a quorum whose voters change.
 pub const DYNAMIC_CONTROLLERS: RangeInclusive<u8> = 1..=5;
@@ -45,6 +52,8 @@ pub struct Shape {
     pub slowness: u64,
     /// During the faults, administrators change voters, replicas and configurations many times a second.
     pub has_busy_administrators: bool,
+    /// The nodes begin with the previous release.
+    pub is_upgraded: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
     /// slices never end.
     has_short_slices: bool,
@@ -81,6 +90,7 @@ impl Shape {
             is_crowded,
             slowness,
             has_busy_administrators: random.bool(),
+            is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
             has_short_slices: setup.seed % 8 == 7,
             limits,
         }
@@ -118,6 +128,9 @@ impl Shape {
         let (mut config, _) = NodeConfig::load(&sources).expect("the configuration is valid");
         if self.has_short_slices {
             config.time_slice = Duration::ZERO;
+        }
+        if self.is_upgraded {
+            config.newest_level = PREVIOUS_LEVEL;
         }
         config
     }

@@ -130,6 +130,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         watermark_checkpoint_interval: reader
             .millis("replica.high.watermark.checkpoint.interval.ms"),
         time_slice: TIME_SLICE,
+        newest_level: kraft_model::metadata::FormatLevel::NEWEST,
         producer_id_expiration: reader.millis("producer.id.expiration.ms"),
         cleaner: cleaner::read(reader),
         groups: coordinators::read_groups(reader),

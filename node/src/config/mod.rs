@@ -119,6 +119,8 @@ pub struct NodeConfig {
     pub(crate) watermark_checkpoint_interval: Duration,
     /// [`crate::limits::TIME_SLICE`]. It has no key: tests and the simulator shorten it.
     pub time_slice: Duration,
+    /// The highest format level that the node supports. No key sets it: simulations lower it to run older releases.
+    pub newest_level: kraft_model::metadata::FormatLevel,
     pub(crate) producer_id_expiration: Duration,
     pub(crate) cleaner: CleanerConfig,
     pub(crate) groups: GroupConfig,

@@ -1,9 +1,11 @@
 //! Asks the process at a node's endpoint to identify itself.
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{DirectoryId, Incarnation, NodeId};
 
 use super::dial;
-use super::handshake::{self, Hello, LocalPeer, Purpose};
+use super::handshake::{self, LocalPeer, Purpose};
+use super::hello::Hello;
 use super::known::Endpoint;
 
 /// The result of a probe.
@@ -37,7 +39,8 @@ pub(super) async fn ask(
         Err(_) => return Answer::Unreachable,
     };
     let Ok(stream) = local.encrypt(stream, Some(peer)).await else { return Answer::Broken };
-    match handshake::greet(stream, local, peer, Purpose::Probe(ticket), |_| Ok(())).await {
+    let (newest, purpose) = (FormatLevel::NEWEST, Purpose::Probe(ticket));
+    match handshake::greet(stream, local, newest, peer, purpose, |_| Ok(())).await {
         Ok((_, hello)) => {
             let has_dialled = ticket != 0 && hello.ticket == ticket;
             let Hello { incarnation, directory, .. } = hello;

@@ -10,31 +10,26 @@
 //! `proof`).
 
 use std::io::Cursor;
-use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{ClusterId, DirectoryId, Incarnation, NodeId};
 use kraft_platform::Connection;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use tokio::io::{
     AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, Chain, ReadHalf, WriteHalf, split,
 };
 use tokio_util::codec::{FramedRead, FramedWrite};
 
 use super::credentials::Credentials;
-use super::frame::{FrameCodec, FrameError, FrameKind, Outgoing, PREFACE};
+use super::frame::{FrameCodec, FrameError, FrameKind, Incoming, Outgoing, PREFACE};
+use super::hello::{FIRST_TOOL, Hello, byte};
 use super::known::Endpoint;
 use super::trust::Trust;
 use super::{dial, wire};
 use crate::config::Roles;
 use crate::limits::HANDSHAKE_TIME;
-
-/// Versions of the peer protocol that this release supports.
-const VERSIONS: RangeInclusive<u8> = 1..=1;
-
-/// The lowest id of an operator's tool. No node uses such ids.
-const FIRST_TOOL: i32 = i32::MAX - 0xffff;
 
 /// The maximum length of a reason, which the other side logs.
 const REASON_CHARS: usize = 1024;
@@ -54,33 +49,6 @@ pub struct LocalPeer {
     pub credentials: Option<Credentials>,
 }
 
-/// The message with which a node identifies itself. New fields are added at the end, with a
-/// default.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Hello {
-    pub cluster: ClusterId,
-    pub node: NodeId,
-    pub directory: DirectoryId,
-    pub controller: bool,
-    pub broker: bool,
-    pub incarnation: Incarnation,
-    /// Lowest and highest version of the peer protocol that the node supports.
-    pub versions: (u8, u8),
-    /// Where other nodes reach it: host, port.
-    pub endpoint: Endpoint,
-    /// The dialler only wants the response, not a link.
-    pub probe: bool,
-    /// A random number for the link that this node dials. In a probe: the ticket of a link that
-    /// claims to come from the probed node, which repeats it in its response if it has dialled that
-    /// link. 0: none.
-    #[serde(default)]
-    pub ticket: u64,
-    /// The ticket with which the receiver has last dialled this node. It proves the identity of a node that
-    /// the receiver cannot dial any more. 0: none.
-    #[serde(default)]
-    pub received: u64,
-}
-
 /// Why a node dials another one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Purpose {
@@ -96,17 +64,6 @@ pub(super) struct Judged {
     pub is_proved: bool,
     /// The ticket in the probe is this node's own.
     pub has_dialled: bool,
-}
-
-impl Hello {
-    pub fn roles(&self) -> Roles {
-        Roles { controller: self.controller, broker: self.broker }
-    }
-
-    /// Whether an operator's tool has sent it, whose id means nothing.
-    pub(super) fn is_of_tool(&self) -> bool {
-        !self.controller && !self.broker && self.node.0 >= FIRST_TOOL
-    }
 }
 
 /// Why a handshake failed.
@@ -202,19 +159,20 @@ impl<S: Stream> Wire<S> {
     }
 
     /// The next frame, if it is of this kind.
-    async fn receive<T: serde::de::DeserializeOwned>(
-        &mut self,
-        kind: FrameKind,
-    ) -> Result<T, HandshakeError> {
+    async fn receive(&mut self, kind: FrameKind) -> Result<Incoming, HandshakeError> {
         let frame = self.reader.next().await.ok_or(HandshakeError::Closed)??;
         match frame.kind {
-            found if found == kind => Ok(wire::plain(&frame)?),
+            found if found == kind => Ok(frame),
             FrameKind::Refusal => {
                 let reason: String = wire::plain(&frame)?;
                 Err(HandshakeError::RefusedByPeer(reason.chars().take(REASON_CHARS).collect()))
             }
             other => Err(FrameError::Unexpected(other).into()),
         }
+    }
+
+    async fn receive_hello(&mut self) -> Result<Hello, HandshakeError> {
+        Ok(Hello::read(&self.receive(FrameKind::Hello).await?)?)
     }
 }
 
@@ -247,7 +205,7 @@ impl LocalPeer {
         }
     }
 
-    fn hello(&self, purpose: Purpose) -> Hello {
+    fn hello(&self, newest: FormatLevel, purpose: Purpose) -> Hello {
         let (probe, ticket, received) = match purpose {
             Purpose::Link { ticket, received } => (false, ticket, received),
             Purpose::Probe(ticket) => (true, ticket, 0),
@@ -259,7 +217,7 @@ impl LocalPeer {
             controller: self.roles.controller,
             broker: self.roles.broker,
             incarnation: self.incarnation,
-            versions: (*VERSIONS.start(), *VERSIONS.end()),
+            versions: (byte(FormatLevel::TOPICS), byte(newest)),
             endpoint: self.endpoint.clone(),
             probe,
             ticket,
@@ -287,14 +245,14 @@ impl LocalPeer {
             return Err(format!("node {} has reached itself", self.node));
         }
         let (oldest, newest) = hello.versions;
-        if oldest > *VERSIONS.end() || newest < *VERSIONS.start() {
+        if oldest > byte(FormatLevel::NEWEST) || newest < byte(FormatLevel::TOPICS) {
             return Err(format!(
                 "node {} supports versions {oldest} to {newest} of the peer protocol, node {} \
                  versions {} to {}",
                 hello.node,
                 self.node,
-                VERSIONS.start(),
-                VERSIONS.end()
+                FormatLevel::TOPICS,
+                FormatLevel::NEWEST
             ));
         }
         Ok(())
@@ -305,13 +263,14 @@ impl LocalPeer {
 pub(super) async fn greet<S: Stream>(
     stream: S,
     local: &LocalPeer,
+    newest: FormatLevel,
     peer: NodeId,
     purpose: Purpose,
     admit: impl FnOnce(&Hello) -> Result<(), String>,
 ) -> Result<(Wire<S>, Hello), HandshakeError> {
     let mut wire = Wire::dialled(stream).await?;
-    wire.send(FrameKind::Hello, &local.hello(purpose)).await?;
-    let hello: Hello = wire.receive(FrameKind::Hello).await?;
+    wire.send(FrameKind::Hello, &local.hello(newest, purpose)).await?;
+    let hello = wire.receive_hello().await?;
     let checked = local.check(&hello).and_then(|()| match hello.node == peer {
         true => Ok(()),
         false => Err(format!("node {peer} was dialled, node {} answered", hello.node)),
@@ -340,8 +299,8 @@ pub async fn identify(
         let tool = LocalPeer::tool(ClusterId::ZERO, credentials.cloned());
         let stream = tool.encrypt(dial::connect(endpoint.0, endpoint.1).await?, None).await?;
         let mut wire = Wire::dialled(stream).await?;
-        wire.send(FrameKind::Hello, &tool.hello(Purpose::Probe(0))).await?;
-        wire.receive(FrameKind::Hello).await
+        wire.send(FrameKind::Hello, &tool.hello(FormatLevel::NEWEST, Purpose::Probe(0))).await?;
+        wire.receive_hello().await
     };
     tokio::time::timeout(HANDSHAKE_TIME, ask).await.map_err(|_| HandshakeError::Closed)?
 }
@@ -353,6 +312,7 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     stream: S,
     first: Bytes,
     local: &LocalPeer,
+    newest: FormatLevel,
     judge: impl FnOnce(Hello) -> J,
 ) -> Result<Option<(Wire<S>, Hello, bool)>, HandshakeError> {
     let (reader, writer) = split(stream);
@@ -363,7 +323,7 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
         return Err(HandshakeError::Preface);
     }
     let mut wire = Wire::new(reader, writer);
-    let hello: Hello = wire.receive(FrameKind::Hello).await?;
+    let hello = wire.receive_hello().await?;
     let judged = match local.check(&hello) {
         Ok(()) => judge(hello.clone()).await,
         Err(reason) => Err(reason),
@@ -374,10 +334,10 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     };
     let ticket = if judged.has_dialled { hello.ticket } else { 0 };
     let answer = Purpose::Link { ticket, received: 0 };
-    wire.send(FrameKind::Hello, &local.hello(answer)).await?;
+    wire.send(FrameKind::Hello, &local.hello(newest, answer)).await?;
     if hello.probe {
         return Ok(None);
     }
-    let () = wire.receive(FrameKind::Ready).await?;
+    let () = wire::plain(&wire.receive(FrameKind::Ready).await?)?;
     Ok(Some((wire, hello, judged.is_proved)))
 }

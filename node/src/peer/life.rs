@@ -16,7 +16,8 @@ use super::arriving::{Arriving, Open};
 use super::credentials::Certificate;
 use super::dial::{self, Backoff};
 use super::event::{Cause, LinkEvent, LinkId};
-use super::handshake::{self, HandshakeError, Hello, Judged, Purpose, Stream, Wire};
+use super::handshake::{self, HandshakeError, Judged, Purpose, Stream, Wire};
+use super::hello::Hello;
 use super::known::Endpoint;
 use super::link;
 use super::links::Shared;
@@ -125,7 +126,7 @@ async fn dial(
         let stream = shared.faults.to(peer, stream);
         let received = shared.table().received_from(peer);
         let purpose = Purpose::Link { ticket, received };
-        handshake::greet(stream, &shared.local, peer, purpose, admit).await
+        handshake::greet(stream, &shared.local, shared.newest(), peer, purpose, admit).await
     };
     let greeted = timeout(shared.timing.handshake, greeting).await;
     let (wire, hello) = greeted.unwrap_or(Err(HandshakeError::Slow))?;
@@ -159,7 +160,8 @@ pub(super) async fn accepted(
         };
         let (stream, caller) = shared.faults.from_unknown(stream);
         let judge = |hello| judge(&shared, hello, certificate.as_ref());
-        let welcomed = handshake::welcome(stream, first, &shared.local, judge).await?;
+        let welcomed =
+            handshake::welcome(stream, first, &shared.local, shared.newest(), judge).await?;
         Ok(welcomed.map(|(wire, hello, is_proved)| (wire, hello, is_proved, caller)))
     };
     let welcomed = tokio::select! {
@@ -247,7 +249,7 @@ async fn linked<S: Stream>(shared: &Arc<Shared>, opened: Opened<S>) -> bool {
     let Opened { mut wire, hello, dialled, is_proved } = opened;
     let trust = Trust::new(is_proved);
     wire.open(&trust);
-    let (queue, queued) = link::queue(trust.clone());
+    let (queue, queued) = link::queue(trust.clone(), hello.newest());
     let pongs = queue.weak();
     let Some(link) = shared.table().enter(hello.clone(), dialled, queue) else { return true };
     let Hello { node: peer, incarnation, ref endpoint, .. } = hello;

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
+use kraft_model::metadata::FormatLevel;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep};
@@ -27,6 +28,8 @@ pub(super) struct Queue {
     frames: mpsc::Sender<Outgoing>,
     bytes: Arc<AtomicUsize>,
     pub trust: Trust,
+    /// The highest level that the peer reads.
+    newest: FormatLevel,
 }
 
 /// The receiving end of a [`Queue`].
@@ -35,20 +38,27 @@ pub(super) struct Queued {
     bytes: Arc<AtomicUsize>,
 }
 
-pub(super) fn queue(trust: Trust) -> (Queue, Queued) {
+pub(super) fn queue(trust: Trust, newest: FormatLevel) -> (Queue, Queued) {
     let (sender, receiver) = mpsc::channel(LINK_QUEUE);
     let bytes = Arc::new(AtomicUsize::new(0));
-    (Queue { frames: sender, bytes: bytes.clone(), trust }, Queued { frames: receiver, bytes })
+    (
+        Queue { frames: sender, bytes: bytes.clone(), trust, newest },
+        Queued { frames: receiver, bytes },
+    )
 }
 
 impl Queue {
     pub fn weak(&self) -> WeakQueue {
         let (bytes, trust) = (self.bytes.clone(), self.trust.clone());
-        WeakQueue { frames: self.frames.downgrade(), bytes, trust }
+        WeakQueue { frames: self.frames.downgrade(), bytes, trust, newest: self.newest }
     }
 
-    /// Never waits.
-    pub fn push(&self, frame: Outgoing) -> Result<(), LinkError> {
+    /// Never waits. K7: the peer gets no message that its release cannot read.
+    pub fn push(&self, message: Message) -> Result<(), LinkError> {
+        if message.level() > self.newest {
+            return Err(LinkError::OldPeer);
+        }
+        let frame = wire::frame(message)?;
         let length = frame.len();
         let queued = self.bytes.fetch_add(length, Ordering::Relaxed);
         // A single frame is always accepted: the log has batches that are larger than the limit for
@@ -72,12 +82,13 @@ pub(super) struct WeakQueue {
     frames: mpsc::WeakSender<Outgoing>,
     bytes: Arc<AtomicUsize>,
     trust: Trust,
+    newest: FormatLevel,
 }
 
 impl WeakQueue {
     fn upgrade(&self) -> Option<Queue> {
         let (bytes, trust) = (self.bytes.clone(), self.trust.clone());
-        self.frames.upgrade().map(|frames| Queue { frames, bytes, trust })
+        self.frames.upgrade().map(|frames| Queue { frames, bytes, trust, newest: self.newest })
     }
 }
 
@@ -133,9 +144,9 @@ where
         };
         match wire::message(&frame) {
             Ok(Message::Ping) => {
-                if let (Some(queue), Ok(pong)) = (pongs.upgrade(), wire::frame(Message::Pong)) {
+                if let Some(queue) = pongs.upgrade() {
                     // If the queue is full, the peer receives enough from this side.
-                    let _ = queue.push(pong);
+                    let _ = queue.push(Message::Pong);
                 }
             }
             Ok(Message::Pong) => {}

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::BoxFuture;
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{Incarnation, NodeId};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
@@ -12,12 +13,12 @@ use tracing::{debug, warn};
 
 use super::event::{LinkError, LinkEvent, LinkId, Timing};
 use super::gone::{self, Verdict};
-use super::handshake::{Hello, LocalPeer};
+use super::handshake::LocalPeer;
 use super::handshake_limits::HandshakeLimits;
+use super::hello::Hello;
 use super::known::Endpoint;
 use super::message::Message;
 use super::table::Table;
-use super::wire;
 use crate::faults::Faults;
 use crate::issuing::Issuer;
 use crate::rarely::Rarely;
@@ -63,6 +64,7 @@ pub(super) struct Shared {
     pub known: watch::Sender<()>,
     /// Set if this node issues certificates.
     pub issuer: OnceLock<Arc<Issuer>>,
+    newest: OnceLock<FormatLevel>,
 }
 
 impl Links {
@@ -103,6 +105,7 @@ impl Links {
             warned: Rarely::default(),
             known: watch::Sender::new(()),
             issuer: OnceLock::new(),
+            newest: OnceLock::new(),
         };
         Links { shared: Arc::new(shared) }
     }
@@ -134,6 +137,22 @@ impl Links {
         self.shared.issuer.get_or_init(|| issuer);
     }
 
+    /// Sets the highest format level that this node announces, before the first link. The default is that of this
+    /// release.
+    pub fn announce(&self, newest: FormatLevel) {
+        self.shared.newest.get_or_init(|| newest);
+    }
+
+    /// K8: closes the links of nodes whose releases lack this level, and refuses them from now on.
+    pub fn require(&self, level: FormatLevel) {
+        self.shared.table().require(level);
+    }
+
+    /// The highest format level of a controller or broker to which there is a link.
+    pub fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
+        self.shared.table().newest_of(peer)
+    }
+
     /// Sets the endpoints of the registered brokers.
     pub fn know_brokers(&self, brokers: BTreeMap<NodeId, Endpoint>) {
         if self.shared.table().known.set_brokers(brokers) {
@@ -149,10 +168,11 @@ impl Links {
     /// Queues a message on a link to `peer`, without waiting.
     ///
     /// # Errors
-    /// [`LinkError`]: there is no link, its queue is full, or the message is too large.
+    /// [`LinkError`]: there is no link, its queue is full, or the message is too large or too new for
+    /// the peer.
     pub fn send(&self, peer: NodeId, message: Message) -> Result<(), LinkError> {
         let queue = self.shared.table().queue_to(peer).ok_or(LinkError::Down)?;
-        queue.push(wire::frame(message)?)
+        queue.push(message)
     }
 
     /// Queues a message on the link on which another one was received, without waiting.
@@ -161,18 +181,20 @@ impl Links {
     /// As for [`Links::send`].
     pub fn reply(&self, link: LinkId, message: Message) -> Result<(), LinkError> {
         let queue = self.shared.table().queue(link).ok_or(LinkError::Down)?;
-        queue.push(wire::frame(message)?)
+        queue.push(message)
     }
 
-    /// Queues a response for which its requester waits as long as the link is up. If the queue is
-    /// full, the link is closed, so that the request is sent again.
+    /// Queues a response for which its requester waits as long as the link is up. If it cannot
+    /// be queued, the link is closed, so that the request is sent again.
     ///
     /// # Errors
     /// As for [`Links::send`].
     pub fn respond(&self, link: LinkId, message: Message) -> Result<(), LinkError> {
         let sent = self.reply(link, message);
-        if matches!(sent, Err(LinkError::Full)) {
-            self.reject(link, "it takes no more responses");
+        match sent {
+            Err(LinkError::Full) => self.reject(link, "it takes no more responses"),
+            Err(LinkError::OldPeer) => self.reject(link, "its release cannot read a response"),
+            _ => {}
         }
         sent
     }
@@ -203,6 +225,10 @@ impl Shared {
     pub fn dialling_thread(&self) -> &Handle {
         let turn = self.next_dialling.fetch_add(1, Ordering::Relaxed);
         &self.dialling[turn % self.dialling.len()]
+    }
+
+    pub fn newest(&self) -> FormatLevel {
+        self.newest.get().copied().unwrap_or(FormatLevel::NEWEST)
     }
 
     pub fn table(&self) -> MutexGuard<'_, Table> {

@@ -1,6 +1,6 @@
 //! The messages between nodes after the handshake.
 
-use kraft_model::metadata::{Request, Response};
+use kraft_model::metadata::{FormatLevel, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker};
 use kraft_model::transaction::{self, Producer, TransactionVersion};
@@ -76,6 +76,30 @@ pub enum Message {
     /// Prevents the timeout of an idle link. The response is [`Message::Pong`].
     Ping,
     Pong,
+}
+
+impl Message {
+    /// The level that a node needs to read this message (K7).
+    pub fn level(&self) -> FormatLevel {
+        match self {
+            Message::Quorum(_)
+            | Message::ReplicaFetch(_)
+            | Message::ReplicaFetched(_)
+            | Message::DescribeQuorum { .. }
+            | Message::QuorumDescribed { .. }
+            | Message::ChangeVoters { .. }
+            | Message::VotersChanged { .. }
+            | Message::Ping
+            | Message::Pong => FormatLevel::TOPICS,
+            Message::CleanPoints(_)
+            | Message::HighWatermarks { .. }
+            | Message::HighWatermarksFound { .. }
+            | Message::Transaction { .. }
+            | Message::TransactionAnswer { .. } => FormatLevel::GROUPS,
+            Message::Controller { request, .. } => request.level(),
+            Message::ControllerReply { response, .. } => response.level(),
+        }
+    }
 }
 
 /// A fetcher's request: the changes since its last one. Each shard of the follower is a fetcher,

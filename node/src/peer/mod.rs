@@ -21,6 +21,7 @@ mod gone;
 mod handshake;
 mod handshake_limits;
 mod handshake_rate;
+mod hello;
 mod known;
 mod life;
 mod link;
@@ -37,7 +38,8 @@ pub use credentials::{Credentials, PROTOCOL};
 pub use dial::connect;
 pub use event::{Cause, LinkError, LinkEvent, LinkId, Timing};
 pub use frame::{FrameError, PREFACE};
-pub use handshake::{HandshakeError, Hello, LocalPeer, Stream, identify};
+pub use handshake::{HandshakeError, LocalPeer, Stream, identify};
+pub use hello::Hello;
 pub use known::Endpoint;
 pub use links::{Admit, LinkHandler, Links};
 pub use message::{

@@ -18,7 +18,8 @@ use std::time::Duration;
 use kraft_model::DirectoryId;
 
 use super::ask::{Answer, ask};
-use super::handshake::{Hello, LocalPeer};
+use super::handshake::LocalPeer;
+use super::hello::Hello;
 use super::known::Endpoint;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

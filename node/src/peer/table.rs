@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{self, ThreadId};
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{Incarnation, NodeId};
 use tokio::sync::watch;
 
 use super::event::LinkId;
-use super::handshake::Hello;
+use super::hello::Hello;
 use super::known::{Endpoint, Known};
 use super::link::Queue;
 use crate::limits::UNPROVED_LINKS;
@@ -27,6 +28,8 @@ pub(super) struct Table {
     /// The incarnation that was last found to have ended, so that it is reported once.
     gone: BTreeMap<NodeId, Incarnation>,
     probed: BTreeSet<(NodeId, Incarnation)>,
+    /// The level that nodes must support.
+    required: Option<FormatLevel>,
     next: u64,
     closed: bool,
 }
@@ -45,6 +48,15 @@ impl Up {
     fn is_proved(&self) -> bool {
         self.queue.trust.is_proved()
     }
+}
+
+/// An operator's tool has none. It replays nothing, so it may be of any release.
+fn has_role(hello: &Hello) -> bool {
+    hello.controller || hello.broker
+}
+
+fn lacks(hello: &Hello, level: FormatLevel) -> bool {
+    has_role(hello) && hello.newest() < level
 }
 
 impl Table {
@@ -83,6 +95,16 @@ impl Table {
         self.closed = true;
         self.wanted.clear();
         self.links.clear();
+    }
+
+    pub fn require(&mut self, level: FormatLevel) {
+        self.required = self.required.max(Some(level));
+        self.links.retain(|_, up| !lacks(&up.hello, level));
+    }
+
+    pub fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
+        let hellos = self.links.values().map(|up| &up.hello);
+        hellos.filter(|hello| hello.node == peer && has_role(hello)).map(Hello::newest).min()
     }
 
     pub fn add_ticket(&mut self, ticket: u64, peer: NodeId) {
@@ -132,6 +154,13 @@ impl Table {
     /// a proved identity replaces another one with the same id.
     pub fn admit(&self, hello: &Hello, is_proved: bool) -> Result<(), String> {
         let Hello { node, directory, incarnation, .. } = hello;
+        if let Some(level) = self.required.filter(|&level| lacks(hello, level)) {
+            return Err(format!(
+                "the cluster is at format level {level}, and the release of node {node} supports levels up \
+                 to {}: start the release to which the cluster was upgraded",
+                hello.newest()
+            ));
+        }
         let is_taken = |up: &&Up| {
             let is_other = up.hello.directory != *directory;
             up.hello.node == *node
@@ -150,6 +179,10 @@ impl Table {
     /// same direction. `None` if no link is wanted.
     pub fn enter(&mut self, hello: Hello, dialled: bool, queue: Queue) -> Option<LinkId> {
         if self.closed || (dialled && !self.wanted.contains_key(&hello.node)) {
+            return None;
+        }
+        // The level may have risen during the handshake.
+        if self.required.is_some_and(|level| lacks(&hello, level)) {
             return None;
         }
         if !queue.trust.is_proved() && !self.make_room(&hello) {

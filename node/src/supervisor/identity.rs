@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
 
 use crate::config::NodeConfig;
 use crate::storage::fs::claims;
-use crate::storage::{LogDirectory, StorageError};
+use crate::storage::{LogDirectory, StorageError, read_level};
 use crate::trace::Origin;
 
 /// A node's directories, which are locked, and their metadata.
@@ -20,6 +21,7 @@ pub struct Identity {
     /// `log.dirs` in their order, then `metadata.log.dir` if it is not among them.
     pub directories: Vec<LogDirectory>,
     log_dirs: usize,
+    level: FormatLevel,
     /// A write has failed.
     has_failed: bool,
 }
@@ -42,6 +44,11 @@ impl Identity {
     /// Locks the directories and reads their metadata.
     pub fn open(config: &NodeConfig) -> Result<Identity, IdentityError> {
         let log_dirs = config.log_dirs.len();
+        // K8: all are read before one is locked, so that a release that is too old changes nothing.
+        let mut level = FormatLevel::TOPICS;
+        for path in config.directories() {
+            level = level.max(read_level(&path, config.newest_level)?);
+        }
         let mut directories: Vec<LogDirectory> = Vec::new();
         for path in config.directories() {
             let directory = LogDirectory::open(&path)?;
@@ -70,8 +77,14 @@ impl Identity {
             incarnation: Incarnation(uuid::Uuid::new_v4().as_u128()),
             directories,
             log_dirs,
+            level,
             has_failed: false,
         })
+    }
+
+    /// The highest format level of the directories when they were opened.
+    pub fn level(&self) -> FormatLevel {
+        self.level
     }
 
     /// The process to which a trace belongs.

@@ -34,7 +34,10 @@ pub fn start_links(
     let policy = config.clone();
     let admit = Arc::new(move |hello: &Hello| admit(&policy, hello));
     let threads = workers.iter().map(|worker| worker.runtime.clone()).collect();
-    Links::dialled_on(threads, local, admit, Timing::default(), faults, dispatcher)
+    let links = Links::dialled_on(threads, local, admit, Timing::default(), faults, dispatcher);
+    links.announce(config.newest_level);
+    links.require(identity.level());
+    links
 }
 
 /// Whether a node may have a link to this one. The handshake has already compared the cluster ids.

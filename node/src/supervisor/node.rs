@@ -131,6 +131,7 @@ impl NodeSupervisor {
             requests: requests.clone(),
             leader,
             images,
+            directories: identity.directories.iter().map(|it| it.path().to_owned()).collect(),
             metrics: metrics.clone(),
             stop: stop.clone(),
         };

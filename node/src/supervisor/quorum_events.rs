@@ -1,9 +1,10 @@
 //! Distributes what the quorum actor reports.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use actix::Addr;
-use kraft_model::metadata::Image;
+use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{Epoch, NodeId};
 use tokio::sync::{mpsc, watch};
 use tracing::error;
@@ -13,6 +14,7 @@ use super::broker::{self, BrokerSupervisor};
 use crate::actor::controller_client::{ControllerEvent, ControllerRequests};
 use crate::actor::{post, quorum};
 use crate::metrics::Metrics;
+use crate::storage::{explain, raise_level};
 
 /// Empty until the broker has opened its logs.
 pub type BrokerAddress = Arc<OnceLock<Addr<BrokerSupervisor>>>;
@@ -25,6 +27,7 @@ pub struct QuorumListener {
     pub requests: Addr<ControllerRequests>,
     pub leader: watch::Sender<Option<NodeId>>,
     pub images: watch::Sender<Arc<Image>>,
+    pub directories: Vec<PathBuf>,
     pub metrics: Arc<Metrics>,
     pub stop: mpsc::UnboundedSender<Stop>,
 }
@@ -58,6 +61,17 @@ impl quorum::Listener for QuorumListener {
         if let Some(broker) = self.broker.get() {
             post(broker, broker::ControllerKnown(leader));
         }
+    }
+
+    /// This waits for the disk once in a cluster's life for each level.
+    fn level(&mut self, level: FormatLevel) -> Result<(), String> {
+        for dir in &self.directories {
+            raise_level(dir, level).map_err(|error| {
+                format!("format level {level} cannot be stored: {}", explain(&error))
+            })?;
+        }
+        self.metrics.format_level.set(level.0.into());
+        Ok(())
     }
 
     fn fatal(&mut self, reason: String) {

@@ -4,10 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::{Actor, Addr, AsyncContext, Context};
-use kraft_model::metadata::{
-    BrokerRegistration, Endpoint, Image, METADATA_VERSION, METADATA_VERSION_FEATURE,
-    OLDEST_METADATA_VERSION,
-};
+use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, Image};
 use kraft_model::{BrokerEpoch, Incarnation};
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
@@ -192,11 +189,7 @@ fn registration(
         broker: config.node_id,
         incarnation: identity.incarnation,
         endpoints,
-        features: vec![(
-            METADATA_VERSION_FEATURE.to_owned(),
-            OLDEST_METADATA_VERSION,
-            METADATA_VERSION,
-        )],
+        features: Feature::registered(config.newest_level),
         rack: config.rack.clone(),
         directories: identity.data_ids(),
         previous_epoch: match partitions.has_damage() {

@@ -3,26 +3,24 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId};
 
 use super::checkpoint::{self, Checkpoint, PartitionOffsets};
 use super::durable;
 use super::error::{Context, StorageError, is_disk_full};
+use super::level::{self, FORMAT_KEY};
 use super::metadata_log::METADATA_LOG;
 use super::session::{self, Session};
 use super::snapshot::Snapshots;
 use super::voters::VoterNode;
 use crate::fs::{self, File, Mode};
 
-const META_PROPERTIES: &str = "meta.properties";
+pub(super) const META_PROPERTIES: &str = "meta.properties";
 /// The same file until the directory has all that belongs to a formatted one.
 const UNFINISHED: &str = "meta.properties.tmp";
 const LOCK: &str = ".lock";
 const CLEAN_SHUTDOWN: &str = ".kraft_cleanshutdown";
-
-/// Only kraft writes this key to `meta.properties`. Without it, the file is from Apache Kafka.
-const FORMAT_KEY: &str = "kraft.format";
-const FORMAT: u32 = 1;
 
 /// The contents of `meta.properties` (Kafka's format, version 1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -106,8 +104,9 @@ pub fn format_with(
         deleted.context("delete", &path)?;
     }
     let text = format!(
-        "version=1\ncluster.id={cluster}\nnode.id={node}\ndirectory.id={}\n{FORMAT_KEY}={FORMAT}\n",
-        properties.directory
+        "version=1\ncluster.id={cluster}\nnode.id={node}\ndirectory.id={}\n{FORMAT_KEY}={}\n",
+        properties.directory,
+        level::NEW_DIRECTORY
     );
     let (unfinished, path) = (dir.join(UNFINISHED), dir.join(META_PROPERTIES));
     durable::write(&unfinished, text.as_bytes()).context("write", &unfinished)?;
@@ -170,23 +169,9 @@ fn new_directory_id() -> DirectoryId {
 /// If the file is missing, incomplete, or not from kraft.
 pub fn read_meta(dir: &Path) -> Result<MetaProperties, StorageError> {
     let path = dir.join(META_PROPERTIES);
-    let Some(bytes) = durable::read_if_there(&path).context("read", &path)? else {
-        return Err(StorageError::NotFormatted { dir: dir.to_owned() });
-    };
-    let text = String::from_utf8_lossy(&bytes);
-    let value = |key: &str| {
-        let lines = text.lines().filter(|line| !line.starts_with('#'));
-        let mut pairs = lines.filter_map(|line| line.split_once('='));
-        pairs.find(|(found, _)| found.trim() == key).map(|(_, value)| value.trim().to_owned())
-    };
-    match value(FORMAT_KEY) {
-        None => return Err(StorageError::ForeignKafka { dir: dir.to_owned() }),
-        Some(version) if version != FORMAT.to_string() => {
-            let dir = dir.to_owned();
-            return Err(StorageError::FormatVersion { dir, version, supported: FORMAT });
-        }
-        Some(_) => {}
-    }
+    let text = level::read(dir)?;
+    let value = |key: &str| level::value(&text, key);
+    level::parse(dir, &text, FormatLevel::NEWEST)?;
     let invalid = |reason: String| StorageError::MetaProperties { path: path.clone(), reason };
     let required = |key: &str| value(key).ok_or_else(|| invalid(format!("'{key}' is missing")));
     let id = |key: &str, error: kraft_model::InvalidUuid| invalid(format!("{key}: {error}"));

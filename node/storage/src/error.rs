@@ -65,7 +65,11 @@ pub enum StorageError {
     #[error("{} is already formatted, for node {node} of cluster {cluster}", dir.display())]
     AlreadyFormatted { dir: PathBuf, cluster: ClusterId, node: NodeId },
 
-    #[error("{} is formatted as version {version}; this kraft reads version {supported}", dir.display())]
+    #[error(
+        "{} has format level {version}, and this release reads levels up to {supported}: start the release to which \
+         the cluster was upgraded",
+        dir.display()
+    )]
     FormatVersion { dir: PathBuf, version: String, supported: u32 },
 
     #[error("{}: {reason}", path.display())]

@@ -28,6 +28,7 @@ mod free_space;
 pub mod fs;
 mod index;
 mod jobs;
+mod level;
 mod limits;
 mod log;
 mod log_path;
@@ -63,6 +64,7 @@ pub use files::OpenFiles;
 pub use free_space::{ensure_free_space, file_system_size};
 pub use jobs::{DeleteJob, FlushJob, Flushed};
 pub use kraft_records::{BatchError, RecordBatch, Records};
+pub use level::{raise_level, read_level};
 pub use log::{LogConfig, SegmentedLog};
 pub use log_path::LogPath;
 pub use manager::{

@@ -105,7 +105,7 @@ fn produce_is_advertised_from_0_and_features_with_a_minimum_of_0_only_from_versi
             let produce = response.api_keys.iter().find(|key| key.api_key == 0).expect("Produce");
             assert_eq!((produce.min_version, produce.max_version), (0, 13));
             let names: Vec<_> = response.supported_features.iter().map(|f| &*f.name).collect();
-            assert_eq!(names.contains(&"group.version"), version == 4, "version {version}");
+            assert_eq!(names.contains(&"transaction.version"), version == 4, "version {version}");
             let metadata = &response.finalized_features[0];
             assert_eq!((&*metadata.name, metadata.max_version_level), ("metadata.version", 25));
         }

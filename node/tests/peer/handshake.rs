@@ -118,7 +118,11 @@ fn frame(kind: u8, header: &[u8], attachments: &[u8]) -> Vec<u8> {
 
 /// All bytes that a node sends until the end of the handshake, without waiting for responses.
 fn whole_handshake() -> Vec<u8> {
-    let hello = Hello {
+    handshake_with(&hello())
+}
+
+fn hello() -> Hello {
+    Hello {
         cluster: ClusterId(77),
         node: NodeId(9),
         directory: DirectoryId(9),
@@ -130,11 +134,53 @@ fn whole_handshake() -> Vec<u8> {
         probe: false,
         ticket: 0,
         received: 0,
-    };
+    }
+}
+
+fn handshake_with(hello: &impl serde::Serialize) -> Vec<u8> {
     let none = Vec::<u32>::new();
     let hello = cbor::encode(&(&none, hello)).expect("plain types");
     let ready = cbor::encode(&(&none, ())).expect("plain types");
     [&PREFACE[..], &frame(1, &hello, b""), &frame(3, &ready, b"")].concat()
+}
+
+#[tokio::test]
+async fn the_two_releases_without_levels_are_told_apart_by_their_fields() {
+    #[derive(serde::Serialize)]
+    struct First {
+        cluster: ClusterId,
+        node: NodeId,
+        directory: DirectoryId,
+        controller: bool,
+        broker: bool,
+        incarnation: Incarnation,
+        versions: (u8, u8),
+        endpoint: (String, u16),
+        probe: bool,
+    }
+    let second = Hello { versions: (1, 1), ..hello() };
+    let Hello { cluster, node, directory, controller, broker, incarnation, versions, .. } = second;
+    let (endpoint, probe) = (second.endpoint.clone(), false);
+    let first = First {
+        cluster,
+        node,
+        directory,
+        controller,
+        broker,
+        incarnation,
+        versions,
+        endpoint,
+        probe,
+    };
+    for (bytes, level) in
+        [(handshake_with(&first), 1), (handshake_with(&second), 2), (whole_handshake(), 3)]
+    {
+        let mut home = start(1, anybody(), quick()).await;
+        let mut stream = TcpStream::connect(home.endpoint()).await.expect("it listens");
+        stream.write_all(&bytes).await.expect("it reads");
+        home.up().await;
+        assert_eq!(home.links.newest_of(node).map(|it| it.0), Some(level));
+    }
 }
 
 #[tokio::test]

@@ -5,5 +5,6 @@ mod certificates;
 mod handshake;
 mod identity;
 mod issuing;
+mod levels;
 mod links;
 mod support;

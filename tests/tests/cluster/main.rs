@@ -5,6 +5,7 @@ mod bad_input;
 mod clients;
 mod disks;
 mod failover;
+mod features;
 mod full_disk;
 mod groups;
 mod joining;

@@ -67,3 +67,8 @@ fn the_transactions_hold() {
 fn the_consumers_hold() {
     hold("consumers");
 }
+
+#[test]
+fn the_levels_hold() {
+    hold("levels");
+}

@@ -3,17 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::metadata::config::MIN_INSYNC_REPLICAS;
-use crate::metadata::{ConfigRecord, Record, ResourceKind};
-
-/// The newest metadata.version (K5). New clusters use it.
-pub const METADATA_VERSION: i16 = 25;
-
-/// The oldest metadata.version that Kafka 4 supports (3.3-IV3), and so the lowest that brokers
-/// report.
-pub const OLDEST_METADATA_VERSION: i16 = 7;
-
-/// The name of the feature whose level is the metadata.version.
-pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
+use crate::metadata::{
+    ConfigRecord, METADATA_VERSION, METADATA_VERSION_FEATURE, Record, ResourceKind,
+};
 
 /// The part of the node's configuration that the controller uses.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

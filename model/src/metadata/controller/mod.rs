@@ -1,9 +1,10 @@
-//! The controller (K1 to K6): the [coordinator](crate::coordinator) over the metadata log.
+//! The controller (K1 to K8): the [coordinator](crate::coordinator) over the metadata log.
 //!
 //! Most operations are pure functions: they read the latest image and return a
 //! [`ControllerResult`](scope::ControllerResult). Each kind has a file: `registration` (B1),
 //! `heartbeat` (B2 to B4), `peers` (dead processes), `topics` with `placement` (P1), `configs`,
-//! `partitions` (P3, P5 to P8), `users`, `quotas`, `acls` (A41). `operations` is the list of them.
+//! `partitions` (P3, P5 to P8), `users`, `quotas`, `acls` (A41), `features` with `releases` (K7, K8).
+//! `operations` is the list of them.
 
 mod acls;
 mod active;
@@ -11,6 +12,7 @@ mod active;
 mod checked;
 mod configs;
 mod defaults;
+mod features;
 mod fencing;
 mod heartbeat;
 mod links;
@@ -21,6 +23,7 @@ mod permissions;
 mod placement;
 mod quotas;
 mod registration;
+mod releases;
 mod scope;
 mod service;
 mod suspicion;
@@ -29,8 +32,6 @@ mod traced;
 mod users;
 
 pub use active::MAX_ELECTIONS_PER_PASS;
-pub use defaults::{
-    ControllerDefaults, METADATA_VERSION, METADATA_VERSION_FEATURE, OLDEST_METADATA_VERSION,
-};
+pub use defaults::ControllerDefaults;
 pub use service::{Controller, MetadataService};
 pub use traced::Start;

@@ -1,7 +1,9 @@
 //! The controller as a coordinator: the operation for each request and event.
 
 use crate::coordinator::{Service, Unfinished};
-use crate::metadata::{Event, Fenced, Image, Notice, Record, Request, RequestId, Response, Timer};
+use crate::metadata::{
+    Event, Fenced, Image, Notice, Record, Refusal, Request, RequestId, Response, Timer,
+};
 use crate::{Epoch, ErrorCode, Rules};
 
 use super::active::Active;
@@ -25,7 +27,9 @@ impl Service for MetadataService {
 
     fn lead<R: Rules>(&self, _: Epoch, step: &mut Step<'_, R>) -> Active {
         if step.latest().features.is_empty() {
-            step.append(bootstrap(&self.defaults));
+            let mut records = bootstrap(&self.defaults);
+            records.extend(self.first_level(step.latest(), step.rules()));
+            step.append(records);
         }
         Active::begin(&self.defaults, step)
     }
@@ -52,6 +56,11 @@ impl Service for MetadataService {
             Notice::PeerGone { broker, incarnation } => self.links.gone(broker, incarnation),
             Notice::Connected { broker, incarnation } => self.links.opened(broker, incarnation),
             Notice::Disconnected { broker } => self.links.closed(broker),
+            Notice::Linked { node, newest } => self.releases.linked(node, newest),
+            Notice::Unlinked { node, is_member } => self.releases.unlinked(node, is_member),
+            Notice::Voters { voters, is_dynamic } => {
+                (self.releases.voters, self.releases.is_dynamic) = (voters, is_dynamic);
+            }
         }
     }
 
@@ -65,6 +74,7 @@ impl Service for MetadataService {
                 active.connected(&scope, broker, incarnation, step);
             }
             Notice::Disconnected { broker } => active.disconnected(broker, step),
+            Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::Voters { .. } => {}
         }
     }
 
@@ -106,6 +116,12 @@ impl MetadataService {
             }
             request => request,
         };
+        // UpdateFeatures is the way to a level, and checks what each of its updates needs.
+        if !matches!(request, Request::UpdateFeatures { .. })
+            && let Err(why) = self.check_level(image, request.level(), scope.rules)
+        {
+            return request.refused(Refusal::new(ErrorCode::UnsupportedVersion, why));
+        }
         let ControllerResult { records, response } = match request {
             Request::RegisterBroker(asked) => {
                 return active.register(scope, asked, &self.links, step);
@@ -134,6 +150,9 @@ impl MetadataService {
             }
             Request::CreateAcls { acls } => scope.create_acls(image, acls),
             Request::DeleteAcls { filters } => scope.delete_acls(image, filters),
+            Request::UpdateFeatures { updates, validate_only } => {
+                self.update_features(image, updates, *validate_only, scope.rules)
+            }
             Request::OfClient(_) => {
                 return Response::Denied(ErrorCode::ClusterAuthorizationFailed);
             }

@@ -51,7 +51,8 @@ impl Permissions<'_> {
             | Request::UnregisterBroker { .. }
             | Request::AlterUsers(_)
             | Request::CreateAcls { .. }
-            | Request::DeleteAcls { .. } => self.cluster(Alter),
+            | Request::DeleteAcls { .. }
+            | Request::UpdateFeatures { .. } => self.cluster(Alter),
             // Only brokers send these.
             Request::RegisterBroker(_)
             | Request::Heartbeat(_)

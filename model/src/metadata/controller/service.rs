@@ -5,6 +5,7 @@ use crate::{ClusterId, NodeId, Rules, Shipped};
 
 use super::defaults::ControllerDefaults;
 use super::links::Links;
+use super::releases::Releases;
 
 /// One node's controller: the coordinator over the metadata log.
 pub type Controller<R = Shipped> = Coordinator<MetadataService, R>;
@@ -20,6 +21,7 @@ pub struct MetadataService {
     pub(super) defaults: ControllerDefaults,
     /// The brokers with a link to this node (B1).
     pub(super) links: Links,
+    pub(super) releases: Releases,
 }
 
 impl Controller<Shipped> {
@@ -37,7 +39,7 @@ impl<R: Rules> Controller<R> {
         defaults: ControllerDefaults,
         rules: R,
     ) -> Self {
-        let links = Links::default();
-        Coordinator::of(MetadataService { me, cluster, defaults, links }, rules)
+        let (links, releases) = (Links::default(), Releases::default());
+        Coordinator::of(MetadataService { me, cluster, defaults, links, releases }, rules)
     }
 }

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use kraft_model::group::{self, GroupCoordinator};
 use kraft_model::log::Log;
-use kraft_model::metadata::{Controller, Image, Record};
+use kraft_model::metadata::{Controller, FormatLevel, Image, Record};
 use kraft_model::raft::{self, Message, Quorum, RaftLog};
 use kraft_model::replica::{self, Replica};
 use kraft_model::{BrokerEpoch, Epoch, NodeId, Offset, ReplicaKey, Shipped, TopicPartition};
@@ -78,6 +78,8 @@ struct State {
     /// Returns the bytes that the clients of each broker have reserved.
     memory: BTreeMap<NodeId, Box<dyn Fn() -> usize>>,
     broken: Option<Violation>,
+    /// The highest level of a committed record.
+    used_level: Option<FormatLevel>,
     steps: u64,
     moments: Vec<Moment>,
     links: BTreeMap<NodeId, Links>,
@@ -131,6 +133,16 @@ impl Judge {
     /// The epoch of a broker's committed registration.
     pub fn broker_epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.state.borrow().metadata.image.broker(broker).map(|it| it.epoch)
+    }
+
+    /// The committed format level.
+    pub fn format_level(&self) -> FormatLevel {
+        self.state.borrow().metadata.image.format_level()
+    }
+
+    /// The highest level of a committed record.
+    pub fn used_level(&self) -> FormatLevel {
+        self.state.borrow().used_level.unwrap_or(FormatLevel::TOPICS)
     }
 
     /// The links of a running process.
@@ -329,6 +341,7 @@ impl Witness for Judge {
                     state.moments.push(Moment::Registered(registered));
                 }
             }
+            state.used_level = state.used_level.max(records.iter().map(Record::level).max());
             state.durable.changed(&state.metadata, records);
             Ok(())
         });

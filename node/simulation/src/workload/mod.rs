@@ -4,6 +4,7 @@ mod compacted_topic;
 mod consumer;
 mod crowded_topic;
 mod disconnects;
+mod features;
 mod flood;
 mod generated;
 mod groups;
@@ -190,6 +191,9 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
         for name in ["quorum", "other quorum"] {
             start(&shared, voters::run(client(name), permanent.clone(), Rc::clone(&shared)));
         }
+    }
+    if shape.is_upgraded {
+        start(&shared, features::run(client("upgrader"), Rc::clone(&shared)));
     }
     let has_group = is_chosen("groups");
     if has_group {

@@ -70,6 +70,11 @@ pub enum Input {
     },
     /// The node stops: resign, so that the other controllers elect a leader at once.
     Resign,
+    /// A request of this process that the active controller's release cannot read.
+    RefuseForLevel {
+        request: metadata::Request,
+        answer: tokio::sync::oneshot::Sender<metadata::Response>,
+    },
 }
 
 impl Handler<Input> for QuorumActor {
@@ -91,12 +96,16 @@ impl Handler<Input> for QuorumActor {
             Input::LinkUp { peer, link, incarnation, roles, endpoint, is_proved } => {
                 self.discovery.peer_connected(peer, roles.controller, endpoint);
                 self.up.insert(link, Up { peer, incarnation, is_proved });
+                self.note_release(peer, context);
                 if is_proved {
                     self.link_up(peer, incarnation, context);
                 }
             }
             Input::LinkProved(link) => self.link_proved(link, context),
-            Input::LinkDown { peer, link } => self.link_down(peer, link, context),
+            Input::LinkDown { peer, link } => {
+                self.note_release(peer, context);
+                self.link_down(peer, link, context);
+            }
             Input::Gone { peer, incarnation } => self.gone(peer, incarnation, context),
             Input::Describe(answer) => {
                 // The receiver may have stopped waiting.
@@ -115,6 +124,10 @@ impl Handler<Input> for QuorumActor {
             }
             Input::Voters { by, view } => self.on_voters(by, &view, context),
             Input::Resign => self.run(Work::Quorum(raft::Event::Resign, None), context),
+            Input::RefuseForLevel { request, answer } => {
+                // The receiver may have stopped waiting.
+                let _ = answer.send(self.controller.refuse_for_level(&request));
+            }
         }
     }
 }

@@ -19,6 +19,7 @@ mod controller_effects;
 mod describe;
 mod discovery;
 mod input;
+mod levels;
 mod platform;
 mod raft_effects;
 pub(crate) mod replay;
@@ -31,7 +32,7 @@ use std::sync::Arc;
 
 use actix::{Actor, Context};
 use kraft_model::log::Log;
-use kraft_model::metadata::{self, Controller, Image};
+use kraft_model::metadata::{self, Controller, FormatLevel, Image};
 use kraft_model::raft::{self, Quorum, RaftLog, Voters};
 use kraft_model::shell::quorum::QuorumShell;
 use kraft_model::shell::{self, Replies};
@@ -70,6 +71,14 @@ pub trait Listener: 'static {
     /// The active controller in this epoch, if it is known.
     fn controller(&mut self, leader: Option<NodeId>, epoch: Epoch);
 
+    /// The cluster is at this level, which this node supports. Nothing of the level is published before this returns.
+    ///
+    /// # Errors
+    /// Why the node cannot continue.
+    fn level(&mut self, _: FormatLevel) -> Result<(), String> {
+        Ok(())
+    }
+
     /// An invariant is violated or the disk has failed, so the process must stop.
     fn fatal(&mut self, reason: String);
 }
@@ -105,6 +114,8 @@ pub struct QuorumActor {
     replayed_epoch: Epoch,
     /// Bytes replayed since the last snapshot.
     unsnapshotted: u64,
+    /// The format level that was last replayed.
+    level: Option<FormatLevel>,
     links: Links,
     answer_links: AnswerLinks,
     listener: Box<dyn Listener>,
@@ -176,6 +187,7 @@ impl QuorumActor {
             replayed: Offset::ZERO,
             replayed_epoch: Epoch::default(),
             unsnapshotted: 0,
+            level: None,
             links,
             answer_links: AnswerLinks::default(),
             listener,
@@ -287,6 +299,8 @@ impl Actor for QuorumActor {
 
     fn started(&mut self, context: &mut Self::Context) {
         context.set_mailbox_capacity(limits::QUORUM_MAILBOX);
+        self.note_own_release(context);
+        self.note_voters(context);
         if let Err(failure) = self.load_snapshot(context) {
             return self.fatal(format!("the metadata snapshot cannot be loaded: {failure}"));
         }

@@ -53,6 +53,7 @@ impl QuorumActor {
             matches!(record, Record::RegisterBroker(_) | Record::UnregisterBroker { .. })
         });
         self.step_controller(Event::Committed { base, records, end }, context);
+        self.follow_level();
         // An image that violates an invariant is not published.
         if self.stopped {
             return Ok(());
@@ -87,6 +88,7 @@ impl QuorumActor {
         self.replayed_epoch = id.epoch;
         info!(end = %id.end, topics = image.topics.len(), "snapshot loaded");
         self.step_controller(Event::Loaded(Box::new(image)), context);
+        self.follow_level();
         if !self.stopped {
             self.listener.skipped();
             self.know_brokers();

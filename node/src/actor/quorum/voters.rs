@@ -99,6 +99,7 @@ impl QuorumActor {
         let ids: Vec<i32> = self.quorum.voters().iter().map(|voter| voter.id.0).collect();
         info!(voters = ?ids, at = ?self.quorum.voters_at().map(|at| at.0), "the voters have changed");
         self.connect_to_voters();
+        self.note_voters(context);
         // This includes removed voters: the record may be lost, and one of them may become the
         // leader.
         let mut linked: Vec<NodeId> =

@@ -1,6 +1,7 @@
 //! ApiVersions: what is served, and the features of broker and cluster (KIP-35, KIP-511, KIP-584).
 
 use kraft_model::ErrorCode;
+use kraft_model::metadata::Feature;
 use proto_kafka::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -8,9 +9,6 @@ use proto_kafka::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
 use super::wire::string;
 use super::{Api, Call, TABLE, Versions};
-
-/// Clients give each transaction an epoch of its own (T20). Every release with transactions supports this.
-const TRANSACTION_VERSION: (&str, i16) = ("transaction.version", 2);
 
 impl Api for ApiVersionsRequest {
     const SERVED: Versions = 0..=4;
@@ -26,26 +24,22 @@ impl Api for ApiVersionsRequest {
             return listed(ErrorCode::InvalidRequest.code());
         }
         let cluster = call.cluster();
-        let finalized = cluster.features().chain([TRANSACTION_VERSION]);
-        let finalized = finalized.map(|(name, level)| {
+        let features = Feature::all(call.config().newest_level);
+        let levels = features.iter().map(|feature| (feature.name, cluster.level_of(feature)));
+        // Level 0 means that the feature is off.
+        let finalized = levels.filter(|(_, level)| *level > 0).map(|(name, level)| {
             FinalizedFeatureKey::default()
                 .with_name(string(name))
                 .with_min_version_level(level)
                 .with_max_version_level(level)
         });
-        let own = cluster.broker(call.config().node_id);
-        let supported = own.into_iter().flat_map(|broker| &broker.features);
-        let supported = supported.map(|(name, min, max)| (name.as_str(), *min, *max));
-        let supported = supported.chain([(TRANSACTION_VERSION.0, 0, TRANSACTION_VERSION.1)]);
         // Before version 4 clients choke on a feature whose range begins at 0 (KIP-1022).
-        let supported = supported.filter(|(_, min, _)| call.version >= 4 || *min > 0).map(
-            |(name, min, max)| {
-                SupportedFeatureKey::default()
-                    .with_name(string(name))
-                    .with_min_version(min)
-                    .with_max_version(max)
-            },
-        );
+        let supported = features.iter().filter(|it| call.version >= 4 || it.lowest > 0).map(|it| {
+            SupportedFeatureKey::default()
+                .with_name(string(it.name))
+                .with_min_version(it.lowest)
+                .with_max_version(it.highest)
+        });
         listed(super::wire::NONE)
             .with_supported_features(supported.collect())
             .with_finalized_features(finalized.collect())

@@ -16,6 +16,7 @@ mod consumer_groups;
 mod delete_records;
 mod described_transactions;
 mod elect_leaders;
+mod features;
 mod fetch;
 mod fetched;
 mod find_coordinator;
@@ -168,6 +169,7 @@ serve! {
     DescribeUserScramCredentialsRequest,
     AlterUserScramCredentialsRequest,
     DescribeQuorumRequest: without_throttle_time,
+    UpdateFeaturesRequest,
     DescribeClusterRequest,
     DescribeProducersRequest,
     UnregisterBrokerRequest,

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kraft_model::access::{Acl, AclFilter};
-use kraft_model::metadata::{Broker, Image, ScramCredential, ScramMechanism, Topic, TopicRef};
+use kraft_model::metadata::{
+    Broker, Feature, Image, ScramCredential, ScramMechanism, Topic, TopicRef,
+};
 use kraft_model::quota::Quotas;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
@@ -221,6 +223,11 @@ impl Cluster<'_> {
     /// The finalized features with their levels.
     pub fn features(&self) -> impl Iterator<Item = (&str, i16)> {
         self.image.features.iter().map(|(name, &level)| (name.as_str(), level))
+    }
+
+    /// The level of a feature that is in force.
+    pub fn level_of(&self, feature: &Feature) -> i16 {
+        feature.finalized(&self.image, self.call.config().voters.is_empty())
     }
 
     /// The offset after the last metadata record.

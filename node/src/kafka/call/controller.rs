@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use kraft_model::access::{Acl, AclFilter};
 use kraft_model::metadata::{
-    AlterUsers, ConfigChange, CreatePartitions, ElectLeaders, Image, NewTopic, OfClient,
-    ReassignPartition, Refusal, Request, ResourceKind, Response, TopicCreated, TopicDeleted,
-    TopicRef, UserChange,
+    AlterUsers, ConfigChange, CreatePartitions, ElectLeaders, Feature, FeatureUpdate, Image,
+    NewTopic, OfClient, ReassignPartition, Refusal, Request, ResourceKind, Response, TopicCreated,
+    TopicDeleted, TopicRef, UserChange,
 };
 use kraft_model::quota::QuotaChange;
 use kraft_model::raft::{VoterChange, VoterChangeError};
@@ -290,6 +290,27 @@ impl Call {
         let all = || deleted.iter().flatten();
         self.wait_for(|image| !all().any(|acl| image.acls.contains(acl))).await;
         Ok(deleted)
+    }
+
+    /// Makes all updates or none.
+    pub async fn update_features(
+        &self,
+        updates: Granted<Vec<FeatureUpdate>>,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<(), Refusal> {
+        let request = Request::UpdateFeatures { updates: updates.to_vec(), validate_only };
+        expect_answer!(self.controller(request, timeout).await, UpdateFeatures)??;
+        if !validate_only {
+            let is_dynamic = self.config().voters.is_empty();
+            let has = |image: &Image, feature: &Feature| {
+                let update = updates.iter().find(|update| update.name == feature.name);
+                update.is_none_or(|update| update.level == feature.finalized(image, is_dynamic))
+            };
+            let features = Feature::all(self.config().newest_level);
+            self.wait_for(|image| features.iter().all(|feature| has(image, feature))).await;
+        }
+        Ok(())
     }
 
     /// The logs of a broker that is unregistered do not count any more. One that runs would come back at once, but

@@ -1,7 +1,8 @@
 //! Formatting, locking and releasing a log directory.
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, NodeId};
-use kraft_storage::{LogDirectory, StorageError, format};
+use kraft_storage::{LogDirectory, StorageError, format, raise_level, read_level};
 
 use crate::support::directory;
 
@@ -18,6 +19,27 @@ fn a_directory_is_formatted_once_and_keeps_its_identity() {
     ));
     let opened = LogDirectory::open(dir.path()).unwrap();
     assert_eq!(opened.properties, formatted);
+}
+
+#[test]
+fn a_level_is_stored_only_when_old_releases_must_refuse_the_directory() {
+    let dir = directory();
+    let (path, old, new) =
+        (dir.path().join("meta.properties"), FormatLevel::GROUPS, FormatLevel::NEWEST);
+    format(dir.path(), CLUSTER, NodeId(1)).unwrap();
+    let before = format!("# a remark\n{}own = key\n", std::fs::read_to_string(&path).unwrap());
+    std::fs::write(&path, &before).unwrap();
+    raise_level(dir.path(), old).unwrap();
+    assert!(
+        before.contains("kraft.format=1\n") && std::fs::read_to_string(&path).unwrap() == before
+    );
+
+    raise_level(dir.path(), new).unwrap();
+    raise_level(dir.path(), old).unwrap();
+    let after = before.replace("kraft.format=1", &format!("kraft.format={new}"));
+    assert_eq!(std::fs::read_to_string(&path).unwrap(), after);
+    assert_eq!(read_level(dir.path(), new).unwrap(), new);
+    assert!(matches!(read_level(dir.path(), old), Err(StorageError::FormatVersion { .. })));
 }
 
 #[test]

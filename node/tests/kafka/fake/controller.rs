@@ -85,6 +85,7 @@ impl FakeBackend {
                 }
                 Response::AlterQuotas(vec![Ok(()); changes.len()])
             }
+            Request::UpdateFeatures { .. } => Response::UpdateFeatures(Ok(())),
             Request::UnregisterBroker { .. } => Response::UnregisterBroker(Ok(())),
             _ => Response::NotController { leader: None },
         }

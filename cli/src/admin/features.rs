@@ -1,0 +1,126 @@
+//! The features of a cluster, its format level among them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use kraft_client::{Client, Features};
+use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
+use serde::Serialize;
+
+use crate::output::list;
+use crate::report::{Context, Failure};
+
+/// How long brokers may need to replay a change.
+const REPLAY: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_millis(10);
+
+#[derive(Serialize)]
+pub struct Row {
+    pub name: String,
+    pub level: i16,
+    /// The levels that the newest broker supports.
+    pub min: i16,
+    pub max: i16,
+    /// The brokers that do not support `max`.
+    pub old_brokers: Vec<i32>,
+}
+
+#[derive(Serialize)]
+pub struct Change {
+    pub name: String,
+    pub from: i16,
+    pub to: i16,
+}
+
+pub async fn describe(client: &Client) -> Result<Vec<Row>, Failure> {
+    Ok(rows(&client.features().await.doing(|| "cannot describe the features".to_owned())?))
+}
+
+fn rows(brokers: &BTreeMap<i32, Features>) -> Vec<Row> {
+    let names: BTreeSet<&String> = brokers.values().flat_map(|it| it.supported.keys()).collect();
+    let row = |name: &String| {
+        let max = |features: &Features| features.supported.get(name).map(|levels| *levels.end());
+        let newest = brokers.values().max_by_key(|it| (max(it), it.epoch))?;
+        let old = brokers.iter().filter(|(_, features)| max(features) < max(newest));
+        let levels = newest.supported.get(name)?;
+        Some(Row {
+            name: name.clone(),
+            level: newest.finalized.get(name).copied().unwrap_or(0),
+            min: *levels.start(),
+            max: *levels.end(),
+            old_brokers: old.map(|(id, _)| *id).collect(),
+        })
+    };
+    names.into_iter().filter_map(row).collect()
+}
+
+/// The update to the newest format level that a broker supports.
+pub async fn newest_format(client: &Client) -> Result<FeatureUpdate, Failure> {
+    let brokers = client.features().await.doing(|| "cannot describe the features".to_owned())?;
+    match rows(&brokers).into_iter().find(|row| row.name == FORMAT_FEATURE) {
+        Some(row) => Ok(FeatureUpdate { name: row.name, level: row.max, is_downgrade: false }),
+        None => Err(Failure::new("cannot raise the format level")
+            .because(format!(
+                "no broker has a release with format level {} (brokers: {})",
+                FormatLevel::NEWEST,
+                list(brokers.keys())
+            ))
+            .next("upgrade all nodes first; for Apache Kafka name the features, as FEATURE=LEVEL")),
+    }
+}
+
+/// Returns when all brokers that respond have the new levels.
+pub async fn update(
+    client: &Client,
+    updates: &[FeatureUpdate],
+    is_dry_run: bool,
+) -> Result<Vec<Change>, Failure> {
+    let before = describe(client).await?;
+    client
+        .update_features(updates, is_dry_run)
+        .await
+        .doing(|| "no feature was changed".to_owned())?;
+    if !is_dry_run {
+        wait_for_brokers(client, updates).await;
+    }
+    let change = |update: &FeatureUpdate| Change {
+        name: update.name.clone(),
+        from: before.iter().find(|row| row.name == update.name).map_or(0, |row| row.level),
+        to: update.level,
+    };
+    Ok(updates.iter().map(change).collect())
+}
+
+/// The change is committed, so a broker that stays behind is no failure.
+async fn wait_for_brokers(client: &Client, updates: &[FeatureUpdate]) {
+    let has = |features: &Features, update: &FeatureUpdate| {
+        !features.supported.contains_key(&update.name)
+            || features.finalized.get(&update.name).copied().unwrap_or(0) == update.level
+    };
+    let has_all = |features: &Features| updates.iter().all(|update| has(features, update));
+    let end = Instant::now() + REPLAY;
+    let wait = async {
+        while client.features().await.is_ok_and(|all| !all.values().all(has_all)) {
+            tokio::time::sleep(POLL).await;
+        }
+    };
+    drop(tokio::time::timeout_at(end.into(), wait).await);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_broker_describes_a_feature_and_the_others_are_named() {
+        let new = |level, epoch| Features {
+            supported: [("f".to_owned(), 1..=3)].into(),
+            finalized: [("f".to_owned(), level)].into(),
+            epoch,
+        };
+        let old = Features { epoch: 9, ..Features::default() };
+        let rows = rows(&[(4, new(2, 7)), (5, old), (6, new(3, 8))].into());
+        let [Row { level: 3, min: 1, max: 3, old_brokers, .. }] = &rows[..] else { panic!() };
+        assert_eq!(old_brokers, &[5]);
+    }
+}

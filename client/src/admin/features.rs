@@ -1,0 +1,121 @@
+//! The features of a cluster, and their levels (KIP-584).
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use kraft_model::metadata::FeatureUpdate;
+use proto_kafka::messages::update_features_request::FeatureUpdateKey;
+use proto_kafka::messages::{ApiKey, ApiVersionsResponse, UpdateFeaturesRequest};
+
+use super::text;
+use crate::connection::{Connection, api_versions_request};
+use crate::error::ClientError;
+use crate::retry::retrying;
+use crate::routing::Client;
+
+const UPGRADE: i8 = 1;
+const SAFE_DOWNGRADE: i8 = 2;
+
+/// The features according to one broker.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Features {
+    /// The levels that its release supports.
+    pub supported: BTreeMap<String, RangeInclusive<i16>>,
+    /// The levels of the cluster. A feature that is missing is at level 0.
+    pub finalized: BTreeMap<String, i16>,
+    /// Grows with the broker's metadata.
+    pub epoch: i64,
+}
+
+impl From<ApiVersionsResponse> for Features {
+    fn from(response: ApiVersionsResponse) -> Features {
+        let supported = response.supported_features.iter();
+        let supported = supported.map(|it| (it.name.to_string(), it.min_version..=it.max_version));
+        let finalized = response.finalized_features.iter();
+        let finalized = finalized.map(|it| (it.name.to_string(), it.max_version_level));
+        Features {
+            supported: supported.collect(),
+            finalized: finalized.collect(),
+            epoch: response.finalized_features_epoch,
+        }
+    }
+}
+
+impl Client {
+    /// The features according to each broker that responds. There is at least one.
+    pub async fn features(&self) -> Result<BTreeMap<i32, Features>, ClientError> {
+        retrying(self.options(), async || {
+            let (mut all, mut last) = (BTreeMap::new(), ClientError::UnknownBroker(-1));
+            for id in self.refresh(Some(&[])).await?.brokers.into_keys() {
+                match self.features_of(id).await {
+                    Ok(features) => drop(all.insert(id, features)),
+                    Err(error) => last = error,
+                }
+            }
+            if all.is_empty() { Err(last) } else { Ok(all) }
+        })
+        .await
+    }
+
+    async fn features_of(&self, broker: i32) -> Result<Features, ClientError> {
+        let (request, timeout) = (api_versions_request(), self.options().request_timeout);
+        let response = self.broker(broker).await?.call(&request, timeout).await?;
+        ClientError::check(ApiKey::ApiVersions, response.error_code, None)?;
+        Ok(response.into())
+    }
+
+    /// Makes all updates or none.
+    pub async fn update_features(
+        &self,
+        updates: &[FeatureUpdate],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
+        let api = ApiKey::UpdateFeatures;
+        retrying(self.options(), async || {
+            let connection = self.serving(api).await?;
+            let request = request(&connection, updates, validate_only)?;
+            let request = request.with_timeout_ms(self.operation_timeout_ms());
+            let response = connection.call(&request, self.options().request_timeout).await?;
+            ClientError::check(api, response.error_code, response.error_message.as_deref())?;
+            let mut results = response.results.iter();
+            results.try_for_each(|it| {
+                ClientError::check(api, it.error_code, it.error_message.as_deref())
+            })
+        })
+        .await
+    }
+
+    /// A connection to a broker that has the API, if there is one. During an upgrade only some do.
+    async fn serving(&self, api: ApiKey) -> Result<Arc<Connection>, ClientError> {
+        let any = self.any().await?;
+        if any.version(api).is_err() {
+            for id in self.refresh(Some(&[])).await?.brokers.into_keys() {
+                if let Ok(other) = self.broker(id).await
+                    && other.version(api).is_ok()
+                {
+                    return Ok(other);
+                }
+            }
+        }
+        Ok(any)
+    }
+}
+
+fn request(
+    connection: &Connection,
+    updates: &[FeatureUpdate],
+    validate_only: bool,
+) -> Result<UpdateFeaturesRequest, ClientError> {
+    let version = connection.version(ApiKey::UpdateFeatures)?;
+    let keys = updates.iter().map(|update| {
+        let key = FeatureUpdateKey::default().with_feature(text(&update.name));
+        let key = key.with_max_version_level(update.level);
+        match version {
+            0 => key.with_allow_downgrade(update.is_downgrade),
+            _ => key.with_upgrade_type(if update.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE }),
+        }
+    });
+    let request = UpdateFeaturesRequest::default().with_feature_updates(keys.collect());
+    Ok(request.with_validate_only(validate_only))
+}

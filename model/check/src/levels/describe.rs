@@ -1,0 +1,65 @@
+//! The model's name, its bounds and its steps in words.
+
+use std::fmt::Write;
+
+use crate::Checked;
+
+use super::actions::{Action, Wish};
+use super::config::LevelsModel;
+use super::invariants::INVARIANTS;
+use super::state::State;
+
+const NAMES: [&str; 3] = ["the active controller", "the other voter", "the broker"];
+
+impl Checked for LevelsModel {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn bounds(&self) -> String {
+        let LevelsModel { old, stops, batches, .. } = self;
+        format!(
+            "2 voters and 1 broker, upgraded from format level {old}, {stops} stops, {batches} batches"
+        )
+    }
+
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = sentence(*action);
+        for record in after.log.iter().skip(before.log.len()).flatten() {
+            let _ = write!(text, "\nappended, of level {}: {record:?}", record.level());
+        }
+        text
+    }
+
+    fn rule_of(&self, property: &str) -> &'static str {
+        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
+        invariant.map_or("", |(.., rule)| rule)
+    }
+}
+
+fn sentence(action: Action) -> String {
+    match action {
+        Action::Stop { node, keeps_log: true } => format!("{} stops", NAMES[node]),
+        Action::Stop { node, .. } => {
+            format!("{} stops; its uncommitted records are lost", NAMES[node])
+        }
+        Action::Start { node, release } => {
+            format!("{} starts with the release of level {release}", NAMES[node])
+        }
+        Action::Link(node) => format!("{} connects to the active controller", NAMES[node]),
+        Action::Replay(node) => format!("{} replays the committed records", NAMES[node]),
+        Action::Register => "the broker registers".to_owned(),
+        Action::Commit => "a batch is committed".to_owned(),
+        Action::Ask(wish) => format!("an operator asks to {}", wanted(wish)),
+    }
+}
+
+fn wanted(wish: Wish) -> &'static str {
+    match wish {
+        Wish::Raise => "raise the format level",
+        Wish::LowerTransactionVersion => "lower transaction.version",
+        Wish::RaiseAndLower => "raise the format level and lower transaction.version",
+        Wish::SetQuota => "set a quota",
+        Wish::Unregister => "unregister the broker",
+    }
+}

@@ -1,0 +1,187 @@
+//! Format levels (K7): what a release must know to read a record, a message or a directory.
+//!
+//! The matches here have no default arm, so that nothing new compiles without its level.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::features::{FORMAT_FEATURE, METADATA_VERSION_FEATURE};
+use super::{Image, Record, Refusal, Request, Response};
+use crate::group::OFFSETS_TOPIC;
+use crate::transaction::TRANSACTIONS_TOPIC;
+
+/// A set of metadata records, messages between nodes, and files. Each level contains those below it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct FormatLevel(pub i16);
+
+impl FormatLevel {
+    /// Topics, their logs and the quorum.
+    pub const TOPICS: FormatLevel = FormatLevel(1);
+    /// Groups, transactions, compaction, users, ACLs and quotas.
+    pub const GROUPS: FormatLevel = FormatLevel(2);
+    /// UpdateFeatures, and the level itself in the metadata and in `meta.properties`.
+    pub const FEATURES: FormatLevel = FormatLevel(3);
+
+    /// The highest level that this release supports. It supports all lower ones.
+    pub const NEWEST: FormatLevel = FormatLevel::FEATURES;
+
+    /// The level of a cluster or a registration that names none: the releases up to it know no levels.
+    pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
+
+    /// The highest level of a broker that has registered with these features.
+    pub fn supported_by(features: &[(String, i16, i16)]) -> FormatLevel {
+        let format = features.iter().find(|(name, ..)| name == FORMAT_FEATURE);
+        format.map_or(FormatLevel::UNRECORDED, |&(_, _, highest)| FormatLevel(highest))
+    }
+
+    /// The record that raises a cluster to this level.
+    pub fn record(self) -> Record {
+        Record::FeatureLevel { name: FORMAT_FEATURE.to_owned(), level: self.0 }
+    }
+}
+
+impl fmt::Display for FormatLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl Image {
+    /// The highest level that the cluster may use.
+    pub fn format_level(&self) -> FormatLevel {
+        self.features.get(FORMAT_FEATURE).map_or(FormatLevel::UNRECORDED, |&it| FormatLevel(it))
+    }
+}
+
+/// Coordinators exist only where their topics do, so the topics stand for all that coordinators write and send.
+fn of_topic(name: &str) -> FormatLevel {
+    match name {
+        OFFSETS_TOPIC | TRANSACTIONS_TOPIC => FormatLevel::GROUPS,
+        _ => FormatLevel::TOPICS,
+    }
+}
+
+impl Record {
+    /// The level that a node needs to replay this record.
+    pub fn level(&self) -> FormatLevel {
+        match self {
+            Record::RegisterBroker(_)
+            | Record::UnregisterBroker { .. }
+            | Record::BrokerRegistrationChange(_)
+            | Record::RegisterController(_)
+            | Record::RemoveTopic { .. }
+            | Record::Partition(_)
+            | Record::PartitionChange(_)
+            | Record::Config(_)
+            | Record::ProducerIds { .. }
+            | Record::ClearElr { .. }
+            | Record::NoOp => FormatLevel::TOPICS,
+            Record::Topic { name, .. } => of_topic(name),
+            Record::AccessControlEntry(_)
+            | Record::RemoveAccessControlEntry(_)
+            | Record::UserScramCredential { .. }
+            | Record::RemoveUserScramCredential { .. }
+            | Record::SaltSecret { .. }
+            | Record::ClientQuota { .. } => FormatLevel::GROUPS,
+            Record::FeatureLevel { name, level } => match name.as_str() {
+                METADATA_VERSION_FEATURE => FormatLevel::TOPICS,
+                FORMAT_FEATURE => FormatLevel(*level),
+                // An older broker does not list the feature, and so could not register any more (K5).
+                _ => FormatLevel::FEATURES,
+            },
+        }
+    }
+}
+
+impl Request {
+    /// The level that a controller needs to read this request, and the cluster to carry it out.
+    pub fn level(&self) -> FormatLevel {
+        match self {
+            Request::RegisterBroker(_)
+            | Request::Heartbeat(_)
+            | Request::UnregisterBroker { .. }
+            | Request::DeleteTopics { .. }
+            | Request::CreatePartitions { .. }
+            | Request::AlterConfigs { .. }
+            | Request::AlterPartition(_)
+            | Request::ElectLeaders(_)
+            | Request::ReassignPartitions { .. }
+            | Request::AllocateProducerIds { .. } => FormatLevel::TOPICS,
+            Request::CreateTopics { topics, .. } => {
+                topics.iter().map(|it| of_topic(&it.name)).fold(FormatLevel::TOPICS, Ord::max)
+            }
+            Request::AlterUsers(_)
+            | Request::CreateAcls { .. }
+            | Request::DeleteAcls { .. }
+            | Request::AlterQuotas { .. } => FormatLevel::GROUPS,
+            Request::OfClient(of_client) => of_client.request.level().max(FormatLevel::GROUPS),
+            Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
+        }
+    }
+
+    /// The response that refuses all of this request for its level. Whoever can send the request can read it.
+    pub fn refused(&self, refusal: Refusal) -> Response {
+        fn each<I, T>(items: &[I], refused: impl Fn(&I) -> T) -> Vec<T> {
+            items.iter().map(refused).collect()
+        }
+        let no = || refusal.clone();
+        match self {
+            Request::CreateTopics { topics, .. } => {
+                Response::CreateTopics(each(topics, |it| (it.name.clone(), Err(no()))))
+            }
+            Request::AlterUsers(asked) => {
+                let mut users = each(&asked.changes, |it| it.user.clone());
+                users.sort();
+                users.dedup();
+                Response::AlterUsers(each(&users, |user| (user.clone(), Err(no()))))
+            }
+            Request::CreateAcls { acls } => Response::CreateAcls(each(acls, |_| Err(no()))),
+            Request::DeleteAcls { .. } => Response::DeleteAcls(Err(refusal)),
+            Request::AlterQuotas { changes, .. } => {
+                Response::AlterQuotas(each(changes, |_| Err(no())))
+            }
+            Request::UpdateFeatures { .. } => Response::UpdateFeatures(Err(refusal)),
+            Request::OfClient(of_client) => of_client.request.refused(refusal),
+            // These are of the first level, and are refused only inside `OfClient`.
+            Request::RegisterBroker(_)
+            | Request::Heartbeat(_)
+            | Request::UnregisterBroker { .. }
+            | Request::DeleteTopics { .. }
+            | Request::CreatePartitions { .. }
+            | Request::AlterConfigs { .. }
+            | Request::AlterPartition(_)
+            | Request::ElectLeaders(_)
+            | Request::ReassignPartitions { .. }
+            | Request::AllocateProducerIds { .. } => Response::Denied(refusal.code),
+        }
+    }
+}
+
+impl Response {
+    /// The level that a node needs to read this response.
+    pub fn level(&self) -> FormatLevel {
+        match self {
+            Response::RegisterBroker(_)
+            | Response::Heartbeat(_)
+            | Response::UnregisterBroker(_)
+            | Response::CreateTopics(_)
+            | Response::DeleteTopics(_)
+            | Response::CreatePartitions(_)
+            | Response::AlterConfigs(_)
+            | Response::AlterPartition(_)
+            | Response::ElectLeaders(_)
+            | Response::ReassignPartitions(_)
+            | Response::AllocateProducerIds(_) => FormatLevel::TOPICS,
+            // The first level has another number for `NotController`.
+            Response::NotController { .. }
+            | Response::CreateAcls(_)
+            | Response::DeleteAcls(_)
+            | Response::Denied(_)
+            | Response::TooLarge
+            | Response::AlterUsers(_)
+            | Response::AlterQuotas(_) => FormatLevel::GROUPS,
+            Response::UpdateFeatures(_) => FormatLevel::FEATURES,
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! An upgrade during the faults: nodes change between the previous release and this one, until all get this one.
+//!
+//! One voter keeps the previous release up to then, so that no attempt to use the new level may succeed before.
+
+use std::time::Duration;
+
+use kraft_model::metadata::FormatLevel;
+
+use super::{Cluster, Failure};
+use crate::shape::PREVIOUS_LEVEL;
+
+impl Cluster {
+    pub(super) fn change_release(&mut self) {
+        let Some(last) = self.upgraded_last else { return };
+        let (at, back) = (self.random.usize(..self.nodes.len()), self.later());
+        if self.random.usize(..self.faults.count) == 0 {
+            return self.complete_upgrade();
+        }
+        let node = &mut self.nodes[at];
+        if node.id == last || node.has_failed() {
+            return;
+        }
+        node.install(if self.random.u8(..4) == 0 { PREVIOUS_LEVEL } else { FormatLevel::NEWEST });
+        match self.random.bool() {
+            true => node.stop(back),
+            false => node.kill(&self.network, back),
+        }
+        self.changed_releases += 1;
+    }
+
+    /// Afterwards no process of the previous release runs. Does nothing while a process ends on a failed disk.
+    fn complete_upgrade(&mut self) {
+        if self.nodes.iter().any(|node| node.has_failed()) {
+            return;
+        }
+        for at in 0..self.nodes.len() {
+            let back = self.later();
+            let node = &mut self.nodes[at];
+            node.install(FormatLevel::NEWEST);
+            if node.running_release().is_some_and(|newest| newest < FormatLevel::NEWEST) {
+                node.kill(&self.network, back);
+            }
+        }
+        self.upgraded_last = None;
+    }
+
+    pub(super) fn finish_upgrade(&mut self) -> Result<(), Failure> {
+        self.wait_until("a process ends when its disk fails", Duration::from_secs(30), |cluster| {
+            cluster.upgraded_last?;
+            cluster.complete_upgrade();
+            cluster.upgraded_last.map(|_| "the upgrade waits for it".to_owned())
+        })
+    }
+
+    /// K7, K8.
+    pub(super) fn judge_level(&self) -> Result<(), Failure> {
+        match self.upgraded_last.filter(|_| self.judge.used_level() > PREVIOUS_LEVEL) {
+            Some(last) => Err(Failure(format!("no record is above a voter's level: node {last}"))),
+            None => Ok(()),
+        }
+    }
+
+    /// K8. A controller that is no voter of a dynamic quorum need not follow the log.
+    pub(super) fn wait_for_stored_levels(&mut self) -> Result<(), Failure> {
+        self.wait_until(
+            "every directory has the cluster's level",
+            Duration::from_secs(15),
+            |cluster| {
+                let shape = &cluster.shape;
+                let mut nodes = cluster.nodes.iter();
+                let found = nodes.find(|node| {
+                    (!shape.is_dynamic || shape.brokers.contains(&node.id))
+                        && !node.has_newest_level()
+                });
+                found.map(|node| format!("node {}", node.id))
+            },
+        )
+    }
+}

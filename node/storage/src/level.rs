@@ -1,0 +1,80 @@
+//! The format level of a directory, in its `meta.properties` (K8).
+
+use std::path::Path;
+
+use kraft_model::metadata::FormatLevel;
+
+use super::directory::META_PROPERTIES;
+use super::durable;
+use super::error::{Context, StorageError};
+
+/// Only kraft writes this key. Without it, the file is from Apache Kafka.
+pub(super) const FORMAT_KEY: &str = "kraft.format";
+
+/// A new directory may be for a cluster of any level, so every release must accept it.
+pub(super) const NEW_DIRECTORY: FormatLevel = FormatLevel::TOPICS;
+
+/// The level of a formatted directory. Does not lock it.
+///
+/// # Errors
+///
+/// If kraft has not formatted it, or its level is above `newest`.
+pub fn read_level(dir: &Path, newest: FormatLevel) -> Result<FormatLevel, StorageError> {
+    parse(dir, &read(dir)?, newest)
+}
+
+/// From now on releases without this level refuse the directory. The caller holds its lock.
+///
+/// # Errors
+///
+/// As [`read_level`], and I/O errors.
+pub fn raise_level(dir: &Path, level: FormatLevel) -> Result<(), StorageError> {
+    let text = read(dir)?;
+    // The releases of the unrecorded levels accept no other value than that of a new directory.
+    if level <= parse(dir, &text, FormatLevel::NEWEST)?.max(FormatLevel::UNRECORDED) {
+        return Ok(());
+    }
+    let raised = text.lines().map(|line| match value(line, FORMAT_KEY) {
+        Some(_) => format!("{FORMAT_KEY}={level}\n"),
+        None => format!("{line}\n"),
+    });
+    let path = dir.join(META_PROPERTIES);
+    durable::replace_file(&path, raised.collect::<String>().as_bytes()).context("write", &path)
+}
+
+/// The text of the directory's `meta.properties`.
+pub(super) fn read(dir: &Path) -> Result<String, StorageError> {
+    let path = dir.join(META_PROPERTIES);
+    match durable::read_if_there(&path).context("read", &path)? {
+        Some(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        None => Err(StorageError::NotFormatted { dir: dir.to_owned() }),
+    }
+}
+
+pub(super) fn parse(
+    dir: &Path,
+    text: &str,
+    newest: FormatLevel,
+) -> Result<FormatLevel, StorageError> {
+    let Some(version) = value(text, FORMAT_KEY) else {
+        return Err(StorageError::ForeignKafka { dir: dir.to_owned() });
+    };
+    match version.parse().map(FormatLevel) {
+        Ok(level) if (NEW_DIRECTORY..=newest).contains(&level) => Ok(level),
+        Ok(level) if level > newest => {
+            let supported = newest.0.unsigned_abs().into();
+            Err(StorageError::FormatVersion { dir: dir.to_owned(), version, supported })
+        }
+        _ => Err(StorageError::MetaProperties {
+            path: dir.join(META_PROPERTIES),
+            reason: format!("{FORMAT_KEY} is '{version}', which is no format level"),
+        }),
+    }
+}
+
+/// The value of a key in the text of a properties file.
+pub(super) fn value(text: &str, key: &str) -> Option<String> {
+    let lines = text.lines().filter(|line| !line.starts_with('#'));
+    let mut pairs = lines.filter_map(|line| line.split_once('='));
+    pairs.find(|(found, _)| found.trim() == key).map(|(_, value)| value.trim().to_owned())
+}
