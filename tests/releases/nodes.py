@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/upgrading.md"
 
@@ -83,15 +84,24 @@ class Cluster:
         output(call(release, "up", "--detach", "--port", 0, "--dir", self.dir, *options))
         status = json.loads(output(call(release, "status", "--output", "json", "--dir", self.dir)))
         output(call(release, "down", "--dir", self.dir))
-        self.bootstrap = ",".join(status["bootstrap"])
+        brokers = status["bootstrap"]
+        self.bootstrap = brokers if isinstance(brokers, str) else ",".join(brokers)
         folders = [it.parent for it in self.dir.glob("*/data")]
         self.nodes = sorted((Node(self, folder, release) for folder in folders), key=lambda it: it.id)
+        self.wait_for("topics", "create", "first", "--replication-factor", 3, check=lambda _: True)
 
     def call(self, *arguments, **options):
         return call(self.cli, *arguments, "--bootstrap-server", self.bootstrap, **options)
 
     def run(self, *arguments, **options):
         return output(self.call(*arguments, **options))
+
+    def wait_for(self, *arguments, check):
+        """Repeats a command until it succeeds, with an output that passes the check."""
+        end = time.monotonic() + 60
+        while (done := self.call(*arguments)).returncode != 0 or not check(done.stdout):
+            assert time.monotonic() < end, done
+            time.sleep(0.1)
 
     def refusal(self, *arguments):
         done = self.call(*arguments)

@@ -188,7 +188,7 @@ def upgrade_from_the_first_level(first):
             node.start()
             # An old broker does not have the API.
             cluster.bootstrap = everyone.split(",")[0]
-            wait_until_in_sync(cluster)
+            cluster.wait_for("topics", "describe", "orders", "--output", "json", check=is_in_sync)
             if old := {it.id for it in cluster.nodes[count:]}:
                 assert named(cluster.refusal(*quota)) == old
                 assert named(cluster.refusal("features", "upgrade")) == old
@@ -199,14 +199,8 @@ def upgrade_from_the_first_level(first):
         print("a cluster with nodes of format level 1 refuses quotas until the last one is upgraded")
 
 
-def wait_until_in_sync(cluster):
-    end = time.monotonic() + 60
-    while True:
-        done = cluster.call("topics", "describe", "orders", "--output", "json")
-        if done.returncode == 0 and len(json.loads(done.stdout)[0]["partitions"][0]["isr"]) == 3:
-            return
-        assert time.monotonic() < end, f"the replicas are not in sync: {done}"
-        time.sleep(0.1)
+def is_in_sync(described):
+    return len(json.loads(described)[0]["partitions"][0]["isr"]) == 3
 
 
 def main():

@@ -1,6 +1,6 @@
 //! Format levels and features of real clusters. `tests/releases/upgrade.py` mixes real releases.
 
-use kraft_tests::Local;
+use kraft_tests::local::Local;
 use serde_json::json;
 
 fn level(local: &Local, name: &str) -> i64 {

@@ -21,8 +21,8 @@ pub(super) const PREVIOUS: LevelsModel = LevelsModel {
     name: "levels",
     rules: Mutated(None),
     old: FormatLevel(FormatLevel::NEWEST.0 - 1),
-    stops: 5,
-    batches: 5,
+    stops: 4,
+    batches: 4,
 };
 
 pub(super) const FIRST: LevelsModel =
