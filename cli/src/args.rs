@@ -10,7 +10,7 @@ use clap::{FromArgMatches, Subcommand};
 
 use crate::commands::{
     acls, bench, brokers, check, completion, configs, consume, control, down, faults, groups,
-    log_dump, logs, produce, quorum, quotas, roll, run, status, storage, topics, trace,
+    log_dump, logs, produce, quorum, quotas, roll, run, sim, status, storage, topics, trace,
     transactions, ui, up, users, wait,
 };
 use crate::node::{self, NodeArgs};
@@ -64,6 +64,7 @@ pub enum Command {
     Log(log_dump::LogArgs),
     Check(check::CheckArgs),
     Trace(trace::TraceArgs),
+    Sim(sim::SimArgs),
     Bench(bench::BenchArgs),
     Completion(completion::CompletionArgs),
     /// Print the version
@@ -112,6 +113,7 @@ impl Command {
             Command::Log(args) => log_dump::run(args),
             Command::Check(args) => check::run(args),
             Command::Trace(args) => trace::run(args),
+            Command::Sim(args) => sim::run(args),
             Command::Bench(args) => bench::run(args),
             Command::Completion(args) => completion::run(args, help::command()),
             Command::Version => line(concat!("kraft ", env!("CARGO_PKG_VERSION"))),
@@ -217,6 +219,9 @@ mod tests {
             "trace replay d --at 7 --show effects",
             "trace replay d --step",
             "trace show d --machine 4/orders-0 --from 5 --effects",
+            "sim --seeds 10 --first 5 --steps 1000 --threads 2",
+            "sim --seed 7 --shrink --story f --without ring,kill --without-strikes 3,4",
+            "sim --mutate all --report f --output json",
             "bench produce t --records 1000 --size 100",
             "bench latency t --rate 1000 --seconds 5",
         ];

@@ -24,6 +24,7 @@ pub mod quotas;
 pub mod roll;
 pub mod run;
 mod select;
+pub mod sim;
 pub mod status;
 pub mod storage;
 mod target;

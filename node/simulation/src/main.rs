@@ -13,6 +13,7 @@ use std::time::Instant;
 use clap::Parser;
 use kraft_model::Bug;
 use kraft_simulation::Setup;
+use serde_json::json;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
@@ -34,6 +35,9 @@ struct Args {
     /// Print the simplest run that fails like this one.
     #[arg(long, requires = "seed")]
     shrink: bool,
+    /// Print the result as JSON, for 'kraft sim': {seed, counts: {NAME: COUNT}, failure: {property, how}}.
+    #[arg(long, requires = "seed", conflicts_with = "shrink")]
+    json: bool,
     /// Other random numbers in the same cluster.
     #[arg(long, requires = "seed", default_value_t = 0)]
     variant: u64,
@@ -106,7 +110,7 @@ fn main() -> ExitCode {
     }
     match (args.seed.map(|seed| args.setup(seed)), &bugs[..]) {
         (Some(setup), [] | [_]) if args.shrink => shrink::run(setup, bugs.first().copied()),
-        (Some(setup), [] | [_]) => one(setup, bugs.first().copied()),
+        (Some(setup), [] | [_]) => one(setup, bugs.first().copied(), args.json),
         (None, [] | [_]) if args.report.is_none() => many(&args, bugs.first().copied()),
         _ => bug_search::run(
             &bugs,
@@ -117,7 +121,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn one(setup: Setup, bug: Option<Bug>) -> ExitCode {
+fn one(setup: Setup, bug: Option<Bug>, as_json: bool) -> ExitCode {
     let filter = EnvFilter::try_from_env("KRAFT_LOG").unwrap_or_else(|_| EnvFilter::new("off"));
     tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -125,16 +129,26 @@ fn one(setup: Setup, bug: Option<Bug>) -> ExitCode {
         .with_writer(std::io::stderr)
         .init();
     bug.into_iter().for_each(kraft_model::inject);
-    match kraft_simulation::run(setup) {
-        Ok(counts) => {
-            println!("{}", totals::list(&counts));
-            ExitCode::SUCCESS
+    let seed = setup.seed;
+    let result = kraft_simulation::run(setup);
+    let (counts, result) = (result.clone().unwrap_or_default(), result.map(drop));
+    match &result {
+        _ if as_json => {
+            let how = result.as_ref().err().map(ToString::to_string);
+            let failure = how.map(|how| json!({ "property": property(&how), "how": how }));
+            println!("{}", json!({ "seed": seed, "counts": counts, "failure": failure }));
         }
-        Err(failure) => {
-            println!("{failure}");
-            ExitCode::FAILURE
-        }
+        Ok(()) => println!("{}", totals::list(&counts)),
+        Err(failure) => println!("{failure}"),
     }
+    ExitCode::from(u8::from(result.is_err()))
+}
+
+/// The broken promise: the reason of a failure without its circumstances.
+fn property(reason: &str) -> &str {
+    // A node checks some invariants itself.
+    let reason = reason.split("violates an invariant: ").last().unwrap_or_default();
+    reason.split(": ").next().unwrap_or_default().trim_end()
 }
 
 fn many(args: &Args, bug: Option<Bug>) -> ExitCode {
