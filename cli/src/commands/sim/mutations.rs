@@ -77,7 +77,7 @@ fn search_one(args: &SimArgs, simulator: &Simulator, bug: Bug) -> Result<Searche
     let seeds = args.seeds(if expected == Some(true) { SEEDS_TO_FIND } else { SEEDS_TO_SURVIVE });
     let mut failed = Vec::new();
     let mut runs = simulator.run_each(seeds, Some(bug), |run| {
-        if run.failure.is_some() {
+        if run.failure.is_some() && failed.iter().all(|seed| run.seed < *seed) {
             match simulator.run(run.seed, None)?.failure {
                 Some(broken) => output::notice(&format!(
                     "seed {} fails without the bug, too: {}",

@@ -100,8 +100,8 @@ impl Simulator {
         let take =
             || next.fetch_update(Relaxed, Relaxed, |seed| (seed < seeds.end).then(|| seed + 1));
         thread::scope(|scope| {
-            // After an error nobody receives, which ends the threads.
-            let (sender, results) = mpsc::channel();
+            // The threads wait for `goes_on`. After an error nobody receives, which ends them.
+            let (sender, results) = mpsc::sync_channel(0);
             for _ in (0..self.threads).zip(seeds.clone()) {
                 let sender = sender.clone();
                 scope.spawn(move || {
