@@ -1,0 +1,88 @@
+//! What commands say about the contents of a cluster, without what changes at a restart.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use kraft_tests::local::Local;
+use kraft_tests::wait::PATIENCE;
+use serde_json::Value;
+
+use crate::program::{run, words};
+
+/// By their commands.
+pub type Answers = BTreeMap<String, Value>;
+
+/// The end of a log moves when its open transaction is aborted.
+const CHANGING: [&str; 7] =
+    ["leader", "leader_epoch", "isr", "offline", "coordinator", "end", "lag"];
+/// Whole records, in the same form by the options of the first release and of later ones.
+const PRINTED: &str =
+    "--print-timestamp --print-partition --print-offset --print-headers --print-key";
+const FORMATTED: &str = r"--format %T\t%p\t%o\t%h\t%k\t%v\n --null -";
+
+pub fn ask(local: &Local, commands: &[&str]) -> Answers {
+    commands.iter().map(|command| ((*command).to_owned(), answer(local, command))).collect()
+}
+
+pub fn assert_same(local: &Local, recorded: &Answers) {
+    for (command, recorded) in recorded {
+        // New leaders raise their high watermarks a moment later.
+        let (deadline, mut found) = (Instant::now() + PATIENCE, answer(local, command));
+        while !includes(&found, recorded) && Instant::now() < deadline {
+            found = answer(local, command);
+        }
+        let is_same = includes(&found, recorded);
+        assert!(is_same, "kraft {command}\nthe release: {recorded}\nthis build:  {found}");
+    }
+}
+
+fn answer(local: &Local, command: &str) -> Value {
+    if !command.starts_with("consume ") {
+        return lasting(local.json(&words(command)));
+    }
+    let form = if run(local, "consume --help").contains("--format") { FORMATTED } else { PRINTED };
+    let records = run(local, &format!("{command} --from-beginning --exit-at-end {form}"));
+    // Partitions arrive in any order.
+    let mut lines: Vec<&str> = records.lines().collect();
+    lines.sort_unstable();
+    lines.into()
+}
+
+fn lasting(value: Value) -> Value {
+    match value {
+        Value::Array(items) => items.into_iter().map(lasting).collect(),
+        Value::Object(mut fields) => {
+            fields.retain(|name, _| !CHANGING.contains(&name.as_str()));
+            let field = |(name, value): (String, Value)| match name.as_str() {
+                "configs" => (name, stored_configs(&value)),
+                _ => (name, lasting(value)),
+            };
+            fields.into_iter().map(field).collect()
+        }
+        other => other,
+    }
+}
+
+/// Those of the metadata, by their names. Those of a node's file contain its ports and paths.
+fn stored_configs(configs: &Value) -> Value {
+    let is_stored = |config: &&Value| {
+        config["source"].as_str().is_some_and(|source| source.starts_with("dynamic"))
+    };
+    let stored = configs.as_array().into_iter().flatten().filter(is_stored);
+    stored
+        .map(|config| (config["name"].as_str().expect("a name"), config["value"].clone()))
+        .collect()
+}
+
+/// Objects may have more fields. Everything else is equal.
+fn includes(found: &Value, recorded: &Value) -> bool {
+    match (found, recorded) {
+        (Value::Object(found), Value::Object(recorded)) => recorded
+            .iter()
+            .all(|(name, value)| found.get(name).is_some_and(|found| includes(found, value))),
+        (Value::Array(found), Value::Array(recorded)) => {
+            found.len() == recorded.len() && found.iter().zip(recorded).all(|(a, b)| includes(a, b))
+        }
+        _ => found == recorded,
+    }
+}

@@ -1,0 +1,67 @@
+//! What a release has offered still works, and what it has stored still opens.
+//!
+//! Each release has a folder in `tests/releases`, which `record.sh` there has written with the release's own
+//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster ([`clusters`]).
+
+mod clusters;
+mod offers;
+mod program;
+mod requests;
+mod sim;
+
+use std::fs;
+use std::path::PathBuf;
+
+use offers::{Items, assert_offered};
+use program::{releases, root};
+
+#[test]
+fn stopped_clusters_open_whole() {
+    releases().iter().for_each(|release| clusters::open(&release.join("stopped.tar.gz")));
+}
+
+#[test]
+fn killed_clusters_open_whole() {
+    releases().iter().for_each(|release| clusters::open(&release.join("killed.tar.gz")));
+}
+
+#[test]
+fn commands_and_options_remain() {
+    assert_offered(&["command", "option", "value"], offers::command_line::confirmed);
+}
+
+#[test]
+fn exit_codes_json_fields_metrics_and_routes_remain() {
+    assert_offered(
+        &["config", "exit", "json", "metric", "model", "notice", "route"],
+        offers::tour::offered,
+    );
+}
+
+#[test]
+fn configuration_keys_remain() {
+    assert_offered(&["key"], offers::keys::confirmed);
+}
+
+#[test]
+fn environment_variables_remain() {
+    assert_offered(&["variable"], |_| offers::variables::offered());
+}
+
+#[test]
+fn functions_of_the_kits_remain() {
+    assert_offered(&["kit"], |_| offers::kits::offered(&root()));
+}
+
+#[test]
+#[ignore = "tests/releases/record.sh runs it with the program of a release"]
+fn record() {
+    let path = |name| PathBuf::from(std::env::var_os(name).expect("record.sh sets the variable"));
+    let (source, folder) = (path("KRAFT_TEST_SOURCE"), path("KRAFT_TEST_RECORD"));
+    let items: Items = offers::record(&source);
+    fs::create_dir_all(&folder).expect("a folder for the release");
+    let lines: String = items.iter().map(|item| format!("{item}\n")).collect();
+    fs::write(folder.join("offered.txt"), lines).expect("the folder is writable");
+    clusters::record(&items, clusters::End::Stopped, &folder.join("stopped.tar.gz"));
+    clusters::record(&items, clusters::End::Killed, &folder.join("killed.tar.gz"));
+}

@@ -1,0 +1,141 @@
+//! The routes of a node, of the live page and of `kraft run --docker-api`, and the metrics.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
+use std::process::Stdio;
+
+use kraft_tests::wait::PATIENCE;
+
+use super::observer::Observer;
+use crate::program::words;
+
+const OF_NODE: [&str; 5] = ["/metrics", "/health", "/live", "/ready", "/settled"];
+
+/// Those with `true` have JSON whose fields do not depend on the time.
+const OF_PAGE: [(&str, bool); 21] = [
+    ("GET /", false),
+    ("GET /events", false),
+    ("POST /topics/orders/messages", false),
+    ("GET /topics/orders", true),
+    ("GET /topics/orders/messages", true),
+    ("GET /topics/orders/live", false),
+    ("GET /groups", true),
+    ("GET /groups/classic", true),
+    ("GET /history", false),
+    ("POST /load/start", false),
+    ("POST /load/stop", false),
+    ("POST /nodes/3/network/10", false),
+    ("POST /nodes/3/network/cut", false),
+    ("POST /nodes/3/network/silent", false),
+    ("POST /nodes/3/network/works", false),
+    ("POST /heal", false),
+    ("POST /nodes/3/pause", false),
+    ("POST /nodes/3/resume", false),
+    ("POST /nodes/3/hold", false),
+    ("POST /nodes/3/restart", false),
+    ("POST /nodes/2/kill", false),
+];
+
+/// `tests/containers/run.sh` starts containers, too.
+const OF_DOCKER: [&str; 13] = [
+    "GET /_ping",
+    "GET /version",
+    "GET /v1.44/info",
+    "GET /images/json",
+    "GET /images/apache/kafka/json",
+    "POST /images/create?fromImage=apache/kafka",
+    "GET /networks",
+    "GET /networks/bridge",
+    "POST /containers/create?name=kafka",
+    "GET /containers/json",
+    "GET /containers/kafka/json",
+    "POST /containers/kafka/stop",
+    "DELETE /containers/kafka",
+];
+
+/// A message for the page, and a container for Docker.
+const BODY: &str = r#"{"key": "key", "value": "value", "Image": "apache/kafka"}"#;
+
+/// The status and the body of the response. A stream of events has no body here.
+fn exchange(mut stream: impl Read + Write, request: &str, token: &str) -> Option<(u16, String)> {
+    let body = if request.starts_with("POST") { BODY } else { "" };
+    let headers =
+        format!("host: localhost\r\nx-kraft-token: {token}\r\ncontent-length: {}", body.len());
+    stream.write_all(format!("{request} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes()).ok()?;
+    let (mut reader, mut head, mut body) = (BufReader::new(stream), String::new(), String::new());
+    while !head.ends_with("\r\n\r\n") && reader.read_line(&mut head).ok()? > 0 {}
+    if !head.contains("text/event-stream") {
+        reader.read_to_string(&mut body).ok()?;
+    }
+    Some((head.split(' ').nth(1)?.parse().ok()?, body))
+}
+
+fn over_tcp(address: &str, request: &str, token: &str) -> Option<(u16, String)> {
+    let stream = TcpStream::connect(address).ok()?;
+    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+    exchange(stream, request, token)
+}
+
+/// Repeats the request until it succeeds as in the releases.
+fn visit(
+    observer: &mut Observer,
+    route: &str,
+    has_json: bool,
+    send: impl Fn() -> Option<(u16, String)>,
+) {
+    let starts = [format!("route {route} "), format!("json {route}: ")];
+    let is_own = |item: &str| starts.iter().any(|start| item.starts_with(start));
+    observer.repeat(is_own, |observer| {
+        let Some((status, body)) = send().filter(|(status, _)| *status < 300) else { return };
+        observer.items.insert(format!("route {route} {status}"));
+        if let Some(json) = serde_json::from_str(&body).ok().filter(|_| has_json) {
+            observer.note_json(route, "", &json);
+        }
+    });
+}
+
+pub fn node(observer: &mut Observer, address: &str) {
+    for request in OF_NODE.map(|path| format!("GET {path}")) {
+        visit(observer, &format!("node {request}"), false, || over_tcp(address, &request, ""));
+    }
+}
+
+/// Each metric with its type, and each of its labels.
+pub fn metrics(observer: &mut Observer, address: &str) {
+    let (_, text) = over_tcp(address, "GET /metrics", "").unwrap_or_default();
+    for line in text.lines() {
+        if let Some(name_and_type) = line.strip_prefix("# TYPE ") {
+            observer.items.insert(format!("metric {name_and_type}"));
+        } else if let Some((name, labels)) = line.split_once('{').filter(|_| !line.starts_with('#'))
+        {
+            let labels = labels.split("\",").filter_map(|label| Some(label.split_once('=')?.0));
+            observer.items.extend(labels.map(|label| format!("metric {name} {{{label}}}")));
+        }
+    }
+}
+
+pub fn page(observer: &mut Observer, address: &str) {
+    let (_, document) = over_tcp(address, "GET /", "").unwrap_or_default();
+    let token = document.split("name=\"kraft-token\" content=\"").nth(1).unwrap_or_default();
+    let token = token.split('"').next().unwrap_or_default();
+    for (request, has_json) in OF_PAGE {
+        visit(observer, &format!("page {request}"), has_json, || over_tcp(address, request, token));
+    }
+}
+
+pub fn docker(observer: &mut Observer) {
+    let mut command = observer.local.command(&words("run --docker-api -- sh -c"));
+    command.arg("echo $DOCKER_HOST; cat").stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut run = command.stderr(Stdio::null()).spawn().expect("kraft starts");
+    let mut host = String::new();
+    BufReader::new(run.stdout.as_mut().expect("a pipe")).read_line(&mut host).expect("text");
+    if let Some(socket) = host.trim().strip_prefix("unix://") {
+        for request in OF_DOCKER {
+            let send = || exchange(UnixStream::connect(socket).ok()?, request, "");
+            visit(observer, &format!("docker {request}"), false, send);
+        }
+    }
+    // This closes its input.
+    run.wait().expect("it ends");
+}

@@ -1,0 +1,315 @@
+//! Every command once, most of them on a real cluster. The lists of the releases contain these steps, so add
+//! steps, and do not change any.
+
+use std::os::unix::net::UnixDatagram;
+
+use kraft_tests::binary::simulation_dir;
+use kraft_tests::cluster::free_ports;
+use kraft_tests::eventually;
+use serde_json::Value;
+
+use super::observer::Observer;
+use super::{Items, http};
+use crate::program::{append, files, has_extension, printed, words, write};
+use crate::requests::Brokers;
+
+const CLUSTER: &str = "TWtVM09FVkJOVGN3TlRKRQ";
+const NODE: &str = "\
+process.roles=controller
+node.id=1
+log.dirs=data
+listeners=CONTROLLER://127.0.0.1:19093
+controller.listener.names=CONTROLLER
+controller.quorum.bootstrap.servers=127.0.0.1:19093
+";
+
+/// They run until somebody ends them. The cluster of the tour runs the first two.
+const ENDLESS: [&str; 3] = ["node", "supervise", "ui"];
+
+pub fn offered(wanted: &Items) -> Items {
+    let parts = [without_cluster, simulations, with_cluster, with_secure_cluster];
+    std::thread::scope(|scope| {
+        let visit = |part: fn(&mut Observer)| {
+            scope.spawn(move || {
+                let mut observer = Observer::new(wanted);
+                part(&mut observer);
+                observer.items
+            })
+        };
+        parts.map(visit).into_iter().flat_map(|part| part.join().expect("a part ends")).collect()
+    })
+}
+
+/// The commands with options that no step runs.
+pub fn unvisited(items: &Items) -> Vec<&str> {
+    let has = |start: String| items.iter().any(|item| item.starts_with(&start));
+    let steps = items.iter().filter_map(|item| item.strip_prefix("exit ")?.split_once(": "));
+    let steps: Vec<String> = steps.map(|(_, line)| format!("{line} ")).collect();
+    let commands = items.iter().filter_map(|item| item.strip_prefix("command "));
+    commands
+        .filter(|command| has(format!("option {command} -")) && !ENDLESS.contains(command))
+        .filter(|command| !steps.iter().any(|step| step.starts_with(&format!("{command} "))))
+        .collect()
+}
+
+fn without_cluster(observer: &mut Observer) {
+    let dir = observer.local.dir.path().to_owned();
+    write(&dir.join("node.properties"), NODE);
+    observer.run_all(&[
+        "--version",
+        "version",
+        "completion bash",
+        "no-such-command",
+        "status --no-such-option",
+        "status --dir nowhere",
+        "topics list --dir nowhere",
+        "storage random-uuid",
+        &format!("storage format | --cluster-id {CLUSTER} --config node.properties --standalone"),
+        "storage info | --config node.properties",
+        "storage set-epoch | --config node.properties --epoch 5",
+        "check --states 100 | quorum",
+        "check --mutate majority-is-half | --report found.json",
+        "check --replay | found.json",
+        "check no-such-model",
+        "run --docker-api -- false",
+        "run --docker-api -- ./missing",
+    ]);
+    let models = observer.run("check --list").unwrap_or_default();
+    observer.items.extend(names(&models).map(|name| format!("model {name}")));
+    http::docker(observer);
+}
+
+fn names(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(|item| item["name"].as_str())
+}
+
+fn simulations(observer: &mut Observer) {
+    observer.environment.push(("PATH", simulation_dir().into()));
+    observer.run_all(&[
+        "sim | --seeds 1 --steps 2000",
+        "sim --seed 5 | --steps 5000 --mutate majority-is-half",
+        "sim --mutate majority-is-half | --steps 5000 --threads 1",
+        "sim --mutate no-such-bug",
+    ]);
+}
+
+/// Three controllers, and the broker 4.
+fn with_cluster(observer: &mut Observer) {
+    let dir = observer.local.dir.path().to_owned();
+    let (metrics, page) = (address(), free_ports(1)[0]);
+    let systemd = UnixDatagram::bind(dir.join("notices")).expect("a socket");
+    observer.environment.push(("NOTIFY_SOCKET", dir.join("notices").into()));
+    let has_page = printed(&observer.local.output(&["up", "--help"])).contains("--ui-port");
+    let options = if has_page { format!("--ui-port {page}") } else { String::new() };
+    observer.run_with("up | --detach --port 0 --controllers 3 --brokers 1", &options);
+    let (mut notice, _) = ([0; 7], systemd.set_nonblocking(true));
+    if systemd.recv(&mut notice).is_ok() {
+        observer.items.insert(format!("notice {}", String::from_utf8_lossy(&notice)));
+    }
+    drop(systemd);
+    let settings = format!(
+        "metrics.listener={metrics}\ntrace.dir=traces\ngroup.initial.rebalance.delay.ms=0\n\
+         offsets.topic.num.partitions=1\nbroker.rack=north\n"
+    );
+    append(&observer.local.cluster_dir().join("node-4/node.properties"), &settings);
+    observer.run("restart 4");
+    eventually("the broker is back", || {
+        let brokers = observer.local.json(&["brokers", "list"]);
+        (brokers["brokers"][0]["rack"] == "north" && brokers["brokers"][0]["fenced"] == false)
+            .then_some(())
+    });
+    topics(observer);
+    http::node(observer, &metrics);
+    if observer.run("groups list").is_some() {
+        groups(observer);
+        transactions(observer, &metrics);
+        kafkas_tools(observer);
+    }
+    http::metrics(observer, &metrics);
+    quorum(observer);
+    faults(observer);
+    if has_page {
+        http::page(observer, &format!("127.0.0.1:{page}"));
+    }
+    observer.run("down");
+    stored_files(observer);
+}
+
+fn address() -> String {
+    format!("127.0.0.1:{}", free_ports(1)[0])
+}
+
+fn topics(observer: &mut Observer) {
+    observer.run_all(&[
+        "topics create | orders --config index.interval.bytes=1",
+        "topics create | orders",
+        "topics alter | orders --partitions 2",
+        "topics create | other",
+        "topics delete | other",
+        "configs alter | topic orders --set retention.ms=100000000",
+        "produce orders",
+        "bench produce | load --records 100",
+        "bench consume | load --records 100",
+        "bench latency | load --rate 100 --seconds 1 --warmup 0",
+    ]);
+    for _ in 0..3 {
+        observer.local.feed(&words("produce orders --partition 0 --key-separator :"), b"k:v\n");
+    }
+    observer.ask(&[
+        "topics list",
+        "topics describe | orders",
+        "topics describe no-such-topic",
+        "brokers list",
+        "brokers describe | 4",
+        "logs 4 --lines 1",
+        "status",
+        "status --verify",
+    ]);
+    if observer.run("produce orders --header source=tour").is_some() {
+        observer.local.feed(&words("produce orders -p 0 -K : -H source=tour"), b"\xff:\xff\n");
+    }
+    observer.ask(&["consume | orders --from-beginning --exit-at-end"]);
+    for (kind, name) in [("topic", "orders"), ("broker", "4")] {
+        let step = format!("configs describe {kind} | {name} --all");
+        let configs = observer.run(&step).unwrap_or_default()["configs"].take();
+        let has_effect = |config: &&Value| config["without_effect"].is_null();
+        let configs = configs.as_array().into_iter().flatten().filter(has_effect);
+        let names = configs.filter_map(|config| config["name"].as_str());
+        observer.items.extend(names.map(|name| format!("config {kind} {name}")));
+    }
+}
+
+fn groups(observer: &mut Observer) {
+    let brokers = Brokers::of(&observer.local);
+    brokers.commit(&brokers.join_classic("classic"), 1);
+    observer.run("consume --group finished | orders --from-beginning --exit-at-end");
+    observer.ask(&["groups list --output json", "groups describe | classic"]);
+    observer.run_all(&[
+        "groups reset-offsets | finished --topic orders --to-earliest",
+        "groups delete | finished",
+        "groups delete classic",
+        "quotas set | producer_byte_rate=1000000 --client-id other",
+        "quotas set | connection_creation_rate=100 --ip 192.0.2.1",
+        "quotas set | consumer_byte_rate=1000000 --user ann",
+    ]);
+    observer.ask(&["quotas list"]);
+}
+
+fn transactions(observer: &mut Observer, metrics: &str) {
+    observer.run("topics create | transfers");
+    Brokers::of(&observer.local).begin("writer", "transfers");
+    observer.ask(&["transactions list", "transactions describe | writer"]);
+    observer.run_all(&[
+        "kafka-transactions list",
+        "kafka-transactions describe --transactional-id writer",
+        "kafka-transactions describe-producers --topic transfers --partition 0",
+    ]);
+    // Labels appear only with values.
+    let has_labels = |observer: &mut Observer, name: &str| {
+        http::metrics(observer, metrics);
+        observer.items.iter().any(|item| item.contains(name) && item.contains('{')).then_some(())
+    };
+    observer.run("quotas set | producer_byte_rate=1000 --client-id kraft");
+    eventually("a client is throttled", || {
+        observer.local.feed(&words("produce load"), &[b'x'; 4_000]);
+        has_labels(observer, "_quota_")
+    });
+    observer.run("quotas remove | --client-id kraft");
+    eventually("a group lags", || has_labels(observer, "_consumergroup_"));
+    let is_own = |item: &str| item.starts_with("metric ") && !item.contains("certificate_expires");
+    observer.repeat(is_own, |observer| http::metrics(observer, metrics));
+    // Without its coordinator the transaction hangs.
+    observer.run("topics delete | __transaction_state");
+    let find = "transactions find-hanging | transfers --max-transaction-timeout 0s";
+    eventually("the transaction hangs", || observer.run(find)?.get(0).map(drop));
+    observer.run_all(&[
+        "kafka-transactions find-hanging --broker-id 4",
+        "transactions abort | transfers/0 --start-offset 0",
+        "kafka-transactions abort --topic transfers --partition 0 --start-offset 0",
+    ]);
+}
+
+fn kafkas_tools(observer: &mut Observer) {
+    // Their output has Kafka's form.
+    let json = observer.environment.remove(0);
+    observer.run_all(&[
+        "kafka-topics --list",
+        "kafka-console-producer --topic orders",
+        "kafka-console-consumer --topic orders --from-beginning --max-messages 1",
+        "kafka-consumer-groups --list",
+        "kafka-configs --describe --entity-type topics --entity-name orders",
+        "kafka-broker-api-versions",
+    ]);
+    observer.environment.insert(0, json);
+}
+
+fn quorum(observer: &mut Observer) {
+    observer.ask(&["quorum status", "quorum replicas"]);
+    let leader = observer.local.json(&["quorum", "status"])["leader"].take();
+    let follower = if leader == 3 { "2" } else { "3" };
+    observer.run_with("quorum remove-voter", follower);
+    eventually("the controller is a voter again", || {
+        let answer =
+            observer.local.output(&words(&format!("quorum add-voter {follower} --output json")));
+        let added = serde_json::from_slice(&answer.stdout).ok()?;
+        observer.note_json("quorum add-voter", "", &added);
+        Some(())
+    });
+    observer.run("quorum add-voter 9");
+}
+
+fn faults(observer: &mut Observer) {
+    observer.run_all(&[
+        "cut 3",
+        "slow 2 10ms",
+        "answer produce orders/0 NOT_LEADER_OR_FOLLOWER",
+        "pause 3",
+    ]);
+    observer.run_all(&[
+        "resume 3",
+        "heal",
+        "kill 3 --stay-down",
+        "kill 9",
+        "restart 3",
+        "wait orders",
+    ]);
+}
+
+fn stored_files(observer: &mut Observer) {
+    let log = observer.local.cluster_dir().join("node-4/data/orders-0");
+    for extension in ["log", "index", "timeindex"] {
+        let file = files(&log).into_iter().find(|file| has_extension(file, extension));
+        let copy = format!("{:020}.{extension}", 0);
+        std::fs::copy(file.expect("a segment"), observer.local.dir.path().join(&copy))
+            .expect("a copy");
+        observer.run(&format!("log dump | {copy} --records"));
+    }
+    observer
+        .run_all(&["trace replay | traces --until 50", "trace show | traces --until 50 --effects"]);
+}
+
+fn with_secure_cluster(observer: &mut Observer) {
+    let metrics = address();
+    let up = "up --secure | --detach --port 0 --combined 1";
+    if observer.run_with(up, &format!("--set metrics.listener={metrics}")).is_none() {
+        return;
+    }
+    write(&observer.local.dir.path().join("password"), "the-password-of-a-test");
+    observer.run_all(&[
+        "users add | ann --password-file password",
+        "users certificate | ann",
+        "acls allow | ann read --topic orders",
+        "acls deny | ann write --topic orders",
+    ]);
+    observer.ask(&["users list", "acls list"]);
+    observer.run_all(&["acls remove | --user ann", "users remove | ann", "roll"]);
+    let is_own = |item: &str| item.starts_with("metric kraft_certificate");
+    observer.repeat(is_own, |observer| http::metrics(observer, &metrics));
+
+    let config = "--config controller.properties";
+    let tls =
+        "peer.tls.ca=tls/ca.pem\npeer.tls.certificate=tls/node.pem\npeer.tls.key=tls/node.key\n";
+    write(&observer.local.dir.path().join("controller.properties"), [NODE, tls].concat());
+    observer.run(&format!("storage format | -t {CLUSTER} {config} --standalone --new-authority"));
+    observer.run(&format!("storage token | {config} --node-id 2"));
+}

@@ -1,0 +1,58 @@
+//! The environment variables that the program reads, and those that it sets for other commands.
+
+use kraft_tests::local::Local;
+
+use super::Items;
+use crate::program::{printed, words, write};
+
+/// A variable, a value, and a command that prints something else with it. None of them starts a node.
+const READ: [(&str, &str, &str); 12] = [
+    ("KRAFT_OUTPUT", "json", "check --list"),
+    ("KRAFT_DIR", "elsewhere", "status"),
+    ("KRAFT_CONFIG", "elsewhere", "node"),
+    ("KRAFT_BOOTSTRAP_SERVER", "no-address", "topics list"),
+    ("KRAFT_CLUSTER", "staging", "topics list"),
+    ("XDG_CONFIG_HOME", "elsewhere", "topics list --cluster staging"),
+    ("KRAFT_JOIN_TOKEN", "no-token", "storage format --join -N --config node.properties"),
+    ("KRAFT_LOG", "off", "node --config node.properties"),
+    // These stand for all keys.
+    ("KRAFT_LOG_FLUSH", "never", "node --config node.properties"),
+    ("KAFKA_LOG_FLUSH", "never", "node --from-environment --config node.properties"),
+    ("KAFKA_PROCESS_ROLES", "none", "node --from-environment --config node.properties"),
+    ("CLUSTER_ID", "no-id", "node --from-environment --config node.properties"),
+];
+
+/// A controller that logs a warning, and cannot start: its directory is not formatted, and it has no voters.
+const NODE: &str = "\
+process.roles=controller
+node.id=1
+log.dirs=data
+listeners=CONTROLLER://127.0.0.1:0
+controller.listener.names=CONTROLLER
+controller.quorum.bootstrap.servers=127.0.0.1:1
+num.network.threads=1
+";
+
+pub fn offered() -> Items {
+    let local = Local::empty();
+    write(&local.dir.path().join("node.properties"), NODE);
+    let printed_with = |line: &str, variable: Option<(&str, &str)>| {
+        let mut command = local.command(&words(line));
+        command.env_clear().env("HOME", local.dir.path()).envs(variable);
+        printed(&command.output().expect("kraft runs"))
+    };
+    let mut items = Items::new();
+    for (name, value, line) in READ {
+        // Only the lengths, because logs have times.
+        if printed_with(line, Some((name, value))).len() != printed_with(line, None).len() {
+            items.insert(format!("variable {name}"));
+        }
+    }
+    for line in ["run --combined 1", "run --docker-api"] {
+        let set = printed_with(&format!("{line} -- /usr/bin/env"), None);
+        let names = set.lines().filter_map(|line| Some(line.split_once('=')?.0));
+        let names = names.filter(|name| *name != "HOME" && !name.contains(' '));
+        items.extend(names.map(|name| format!("variable {name} is set by {line}")));
+    }
+    items
+}
