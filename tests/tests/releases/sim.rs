@@ -31,8 +31,8 @@ fn a_report_counts_records_and_only_the_faults_that_are_not_left_out() {
     }
     let has_faults = |report: &Value| {
         let mut faults = report["faults"].as_array().expect("a list").iter();
-        // No kind includes forged messages.
-        faults.any(|fault| fault[1] != 0 && fault[0] != "forged messages")
+        // Some faults, such as forged messages, are of no kind.
+        faults.any(|fault| fault[1] != 0 && kinds.split(',').any(|kind| fault[0] == kind))
     };
     assert!(has_faults(&all), "{all}");
     // This also shows that kraft-simulation knows the parts of every kind.
