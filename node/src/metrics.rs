@@ -222,6 +222,9 @@ fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
         gauge.set(value.load(Ordering::Relaxed));
         registry.register(name, help, gauge);
     }
+    // Alerts that were written for the first release ask for it.
+    let help = "Replicas on a failed disk: none, because a broker whose disk fails stops";
+    registry.register("partitions_offline", help, Gauge::<i64>::default());
     let counters: [(&str, &str, &AtomicU64); 9] = [
         ("bytes_in", "Bytes of record batches that producers appended", &partitions.bytes_in),
         ("bytes_out", "Bytes of record batches that consumers read", &partitions.bytes_out),

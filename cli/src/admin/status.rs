@@ -15,7 +15,7 @@ use crate::cluster::{
 };
 use crate::quorum;
 use crate::report::Failure;
-use crate::verify::Report;
+use crate::verify::{Report, with_first_names};
 
 /// The longest time for one request: a status must come at once.
 const QUESTION: Duration = Duration::from_millis(300);
@@ -33,7 +33,7 @@ pub struct ClusterStatus {
     /// The faults that `kraft cut` and similar commands have ordered, a text for each.
     pub faults: Vec<String>,
     pub nodes: Vec<NodeStatus>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
     pub verify: Option<Report>,
 }
 

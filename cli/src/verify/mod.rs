@@ -14,6 +14,7 @@
 mod broker_dirs;
 mod data;
 mod entry;
+mod first_names;
 mod history;
 mod metadata;
 mod partitions;
@@ -25,6 +26,7 @@ mod watermarks;
 use kraft_model::Offset;
 use kraft_node::storage::Depth;
 
+pub use first_names::with_first_names;
 pub use history::{Decision, history};
 pub use report::Report;
 pub use snapshot::ClusterRef;

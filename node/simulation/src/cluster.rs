@@ -195,9 +195,12 @@ impl Cluster {
         self.has_lost_log || self.nodes.iter().any(|node| node.had_faulty_disk)
     }
 
-    fn suffer(&mut self) -> Result<(), Failure> {
-        for _ in 0..self.faults.count {
-            self.fault();
+    fn suffer(&mut self, setup: &Setup) -> Result<(), Failure> {
+        for number in 1..=self.faults.count {
+            if setup.has(&format!("fault {number}")) {
+                tracing::info!("fault {number} is due");
+                self.fault();
+            }
             self.change_release();
             for _ in 0..self.random.u64(0..=self.faults.pause) {
                 if self.steps.is_some_and(|most| self.judge.steps() >= most) {
@@ -266,6 +269,8 @@ impl Cluster {
             self.counts.iter().map(|(it, count)| (it.name(), *count)).collect();
         counts.insert("acknowledged records", self.workload.borrow().history.acknowledged() as u64);
         counts.insert("changed releases", self.changed_releases);
+        counts.insert("read records", self.workload.borrow().history.read_records() as u64);
+        counts.insert("metadata records", self.judge.metadata_records());
         counts.insert("steps", self.judge.steps());
         counts.insert("simulated seconds", clock::elapsed().as_secs());
         counts
@@ -283,16 +288,22 @@ pub fn parts() -> Vec<&'static str> {
 /// # Errors
 /// The first broken promise.
 pub fn run(setup: Setup) -> Result<Counts, Failure> {
+    let (counts, result) = run_and_count(setup);
+    result.map(|()| counts)
+}
+
+/// The same, with the counts also of a run that fails.
+pub fn run_and_count(setup: Setup) -> (Counts, Result<(), Failure>) {
     clock::start(setup.random());
     // A new thread has no random numbers from before.
     let run = std::thread::spawn(move || errors::watch(|| run_here(&setup)));
-    run.join().unwrap_or_else(|_| Err(Failure("a process has panicked".to_owned())))
+    run.join()
+        .unwrap_or_else(|_| (Counts::new(), Err(Failure("a process has panicked".to_owned()))))
 }
 
-fn run_here(setup: &Setup) -> Result<Counts, Failure> {
+fn run_here(setup: &Setup) -> (Counts, Result<(), Failure>) {
     let mut cluster = Cluster::new(setup);
-    cluster.run_for(Duration::from_secs(1))?;
-    cluster.suffer()?;
-    cluster.finish()?;
-    Ok(cluster.count())
+    let result = cluster.run_for(Duration::from_secs(1));
+    let result = result.and_then(|()| cluster.suffer(setup)).and_then(|()| cluster.finish());
+    (cluster.count(), result)
 }

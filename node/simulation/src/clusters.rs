@@ -31,12 +31,15 @@ pub fn start(setup: &Setup, bug: Option<Bug>) -> Output {
     command(setup, bug).output().expect("this program can be started")
 }
 
-/// The broken promise: the reason of a failure without its circumstances.
 pub fn promise(run: &Output) -> String {
-    let reason = String::from_utf8_lossy(&run.stdout);
+    property(&String::from_utf8_lossy(&run.stdout)).to_owned()
+}
+
+/// The broken promise: the reason of a failure without its circumstances.
+pub fn property(reason: &str) -> &str {
     // A node checks some invariants itself.
     let reason = reason.split("violates an invariant: ").last().unwrap_or_default();
-    reason.split(": ").next().unwrap_or_default().trim_end().to_owned()
+    reason.split(": ").next().unwrap_or_default().trim_end()
 }
 
 /// Calls `work` on as many threads as there are processors.

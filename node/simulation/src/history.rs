@@ -51,6 +51,10 @@ impl History {
         self.acknowledged.len()
     }
 
+    pub fn read_records(&self) -> usize {
+        self.read.len()
+    }
+
     pub fn breaks(&mut self, what: String) {
         self.broken.get_or_insert(what);
     }

@@ -29,5 +29,5 @@ mod setup;
 mod shape;
 mod workload;
 
-pub use cluster::{Counts, Failure, parts, run};
+pub use cluster::{Counts, Failure, parts, run, run_and_count};
 pub use setup::Setup;

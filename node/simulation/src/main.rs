@@ -18,7 +18,7 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 
-use clusters::{arguments, on_threads, start};
+use clusters::{arguments, on_threads, property, start};
 use swarm::Swarm;
 use totals::Totals;
 
@@ -47,7 +47,7 @@ struct Args {
     /// End the faults and the writes of a cluster after so many steps of its state machines.
     #[arg(long)]
     steps: Option<u64>,
-    /// Leave out these clients and kinds of faults.
+    /// Leave out these clients and kinds of faults, or single faults: "fault 3".
     #[arg(long, requires = "seed", value_delimiter = ',')]
     without: Vec<String>,
     /// The number of clusters.
@@ -102,9 +102,11 @@ fn main() -> ExitCode {
         eprintln!("there is no such bug");
         return ExitCode::FAILURE;
     };
-    if let Some(part) =
-        args.without.iter().find(|part| !kraft_simulation::parts().contains(&part.as_str()))
-    {
+    let is_part = |part: &str| {
+        let number = part.strip_prefix("fault ").map(str::parse::<u32>);
+        number.is_some_and(|number| number.is_ok()) || kraft_simulation::parts().contains(&part)
+    };
+    if let Some(part) = args.without.iter().find(|part| !is_part(part)) {
         eprintln!("a run has no part '{part}', only: {}", kraft_simulation::parts().join(", "));
         return ExitCode::FAILURE;
     }
@@ -130,8 +132,7 @@ fn one(setup: Setup, bug: Option<Bug>, as_json: bool) -> ExitCode {
         .init();
     bug.into_iter().for_each(kraft_model::inject);
     let seed = setup.seed;
-    let result = kraft_simulation::run(setup);
-    let (counts, result) = (result.clone().unwrap_or_default(), result.map(drop));
+    let (counts, result) = kraft_simulation::run_and_count(setup);
     match &result {
         _ if as_json => {
             let how = result.as_ref().err().map(ToString::to_string);
@@ -142,13 +143,6 @@ fn one(setup: Setup, bug: Option<Bug>, as_json: bool) -> ExitCode {
         Err(failure) => println!("{failure}"),
     }
     ExitCode::from(u8::from(result.is_err()))
-}
-
-/// The broken promise: the reason of a failure without its circumstances.
-fn property(reason: &str) -> &str {
-    // A node checks some invariants itself.
-    let reason = reason.split("violates an invariant: ").last().unwrap_or_default();
-    reason.split(": ").next().unwrap_or_default().trim_end()
 }
 
 fn many(args: &Args, bug: Option<Bug>) -> ExitCode {

@@ -7,7 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The counters that are not faults.
-const RESULTS: [&str; 3] = ["steps", "simulated seconds", "acknowledged records"];
+const RESULTS: [&str; 5] =
+    ["steps", "simulated seconds", "acknowledged records", "read records", "metadata records"];
 
 pub struct Totals {
     began: Instant,

@@ -120,6 +120,11 @@ impl Judge {
         self.state.borrow().elections.epoch()
     }
 
+    /// The number of committed records in the metadata log.
+    pub fn metadata_records(&self) -> u64 {
+        self.state.borrow().elections.committed().0.0.unsigned_abs()
+    }
+
     /// The committed voters.
     pub fn voters(&self) -> raft::Voters {
         self.state.borrow().voters.latest()
