@@ -10,8 +10,8 @@ use clap::{FromArgMatches, Subcommand};
 
 use crate::commands::{
     acls, bench, brokers, check, completion, configs, consume, control, down, faults, features,
-    groups, log_dump, logs, produce, quorum, quotas, roll, run, sim, status, storage, topics, trace,
-    transactions, ui, up, users, wait,
+    groups, log_dump, logs, produce, quorum, quotas, roll, run, sim, status, storage, topics,
+    trace, transactions, ui, up, users, wait,
 };
 use crate::node::{self, NodeArgs};
 use crate::output::line;

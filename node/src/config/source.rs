@@ -91,7 +91,11 @@ pub(super) fn collect(
         .into_iter()
         .fold(config::Config::builder(), |builder, layer| builder.add_source(FlatLayer(layer)));
     match builder.build() {
-        Ok(config) => flat(config.cache, ""),
+        Ok(config) => {
+            let unquoted =
+                |(key, given): (String, Given)| (key[1..key.len() - 1].to_owned(), given);
+            flat(config.cache, "").into_iter().map(unquoted).collect()
+        }
         Err(error) => {
             errors.push(ConfigError::Syntax {
                 origin: "configuration".to_owned(),
@@ -111,17 +115,11 @@ impl Source for FlatLayer {
         Box::new(self.clone())
     }
 
+    /// The crate takes a key in quotes as it is. In others the dots are a path, and `log.flush` would then replace
+    /// `log.flush.interval.ms`, or the other way round.
     fn collect(&self) -> Result<Map<String, Value>, config::ConfigError> {
         let value = |given: &Given| Value::new(Some(&given.origin), given.value.clone());
-        Ok(self.0.iter().map(|(key, given)| (key.clone(), value(given))).collect())
-    }
-
-    /// Adds every key unchanged. The default implementation would treat the dots as a path.
-    fn collect_to(&self, cache: &mut Value) -> Result<(), config::ConfigError> {
-        if let ValueKind::Table(table) = &mut cache.kind {
-            table.extend(self.collect()?);
-        }
-        Ok(())
+        Ok(self.0.iter().map(|(key, given)| (format!("'{key}'"), value(given))).collect())
     }
 }
 

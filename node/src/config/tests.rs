@@ -68,6 +68,15 @@ fn a_later_layer_overrides_an_earlier_one() {
 }
 
 #[test]
+fn a_key_is_not_lost_beside_one_that_begins_with_it() {
+    // The order of a hash map must not decide.
+    for _ in 0..20 {
+        let both = ["log.flush=before-ack", "log.flush.interval.ms=5"];
+        assert_eq!(loaded(&both).expect("valid").0.flush, FlushPolicy::BeforeAck);
+    }
+}
+
+#[test]
 fn the_file_that_comes_with_kafka_works_as_it_is() {
     let directory = tempfile::tempdir().expect("a scratch directory");
     let text = "
