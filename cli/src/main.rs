@@ -4,8 +4,8 @@
 //! processes on this machine and their supervisor), `admin` (describing and changing a cluster),
 //! `quorum` (requests to controllers without a broker), `verify` (checks the logs of a cluster by
 //! the invariants of the models), `ui` (the live page), `docker` (a stand-in for it), `node`
-//! (running this process as a node; `container` and `ready` are what its surroundings need), and
-//! `log` (the node's log output).
+//! (running this process as a node; `container`, `parent` and `ready` are what its surroundings
+//! need), and `log` (the node's log output).
 
 mod access;
 mod admin;
@@ -22,6 +22,7 @@ mod log;
 mod moment;
 mod node;
 mod output;
+mod parent;
 mod progress;
 mod quorum;
 mod ready;

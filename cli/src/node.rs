@@ -7,10 +7,9 @@ use kraft_node::config::{
     ConfigErrors, Directories, NodeConfig, Sources, Warning, is_secret, variable_of_key,
 };
 use kraft_node::storage;
-use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 
 use crate::report::Failure;
-use crate::{container, log, ready};
+use crate::{container, log, parent, ready};
 
 /// Run one node in this process until it gets SIGTERM
 #[derive(Clone, Debug, clap::Args)]
@@ -42,7 +41,7 @@ pub struct NodeArgs {
 
 pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     if let Some(supervisor) = args.supervisor {
-        end_with(supervisor)?;
+        parent::end_with(supervisor)?;
     }
     let in_container = args.from_environment;
     let mounted = || in_container.then(container::mounted_configuration).flatten();
@@ -77,17 +76,6 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
             None => report,
         }
     })
-}
-
-/// A node ends with its supervisor: otherwise it would run unsupervised.
-fn end_with(supervisor: i32) -> Result<(), Failure> {
-    set_parent_process_death_signal(Some(Signal::TERM))
-        .map_err(|error| Failure::new("cannot watch the supervisor").because(error))?;
-    // The supervisor may have ended before the line above.
-    if getppid().is_none_or(|parent| parent.as_raw_nonzero().get() != supervisor) {
-        return Err(Failure::new("the supervisor ended before this node started"));
-    }
-    Ok(())
 }
 
 /// The whole configuration that [`run`] would start a node with.

@@ -55,7 +55,36 @@ pub fn roots(trusted: Vec<CertificateDer<'static>>) -> Result<Arc<RootCertStore>
 
 /// The authorities that this computer trusts, as Java's clients use those of their runtime.
 pub fn roots_of_system() -> Result<Arc<RootCertStore>, String> {
-    let found = rustls_native_certs::load_native_certs();
-    roots(found.certs)
-        .map_err(|_| "is not set, and this computer has no list of authorities".to_owned())
+    #[cfg(not(target_os = "macos"))]
+    let found = rustls_native_certs::load_native_certs().certs;
+    #[cfg(target_os = "macos")]
+    let found = in_pem_file(std::env::var_os("SSL_CERT_FILE"));
+    roots(found).map_err(|_| "is not set, and this computer has no list of authorities".to_owned())
+}
+
+/// The certificates in the file `named`, or else in that of macOS. Its keychain is not read: that needs
+/// Apple's frameworks, and the program could then be linked only on a Mac.
+#[cfg(any(target_os = "macos", test))]
+fn in_pem_file(named: Option<std::ffi::OsString>) -> Vec<CertificateDer<'static>> {
+    let bytes = std::fs::read(named.unwrap_or_else(|| "/etc/ssl/cert.pem".into()));
+    crate::store::pem_certificates(&bytes.unwrap_or_default()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::issue::Authority;
+
+    #[test]
+    fn all_authorities_in_a_pem_file_with_comments_are_trusted() {
+        let dir = tempfile::tempdir().expect("a directory for the test");
+        let path = dir.path().join("cert.pem");
+        assert!(roots(in_pem_file(Some(path.clone().into()))).is_err());
+        let entry = |name| {
+            let pem = Authority::new(name).expect("a key can be made").certificate;
+            format!("### {name}\n\n=== /CN={name}\nCertificate:\n    Data:\n{pem}")
+        };
+        std::fs::write(&path, entry("first") + &entry("second")).expect("it is writable");
+        assert_eq!(roots(in_pem_file(Some(path.into()))).expect("both are valid").len(), 2);
+    }
 }

@@ -21,6 +21,7 @@ mod logins;
 mod port_owner;
 mod ports;
 mod process;
+mod ps;
 mod readiness;
 mod restart;
 mod secure;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::time::Duration;
 
 use super::port_owner::port_owner;
 use crate::report::Failure;
@@ -14,8 +15,8 @@ const CONTROLLER_ABOVE: u16 = 10_000;
 const HOST_ABOVE: u16 = 20_000;
 /// The distance between the ports for clients with certificates and with passwords.
 const LOGIN_ABOVE: u16 = 100;
-/// The range for `--port 0`. It is below Linux's ephemeral range, because an outgoing connection
-/// could take a port from that range before the node binds it.
+/// The range for `--port 0`. It is below the ephemeral ranges of Linux and macOS, because an outgoing
+/// connection could take a port from there before the node binds it.
 const SEARCH: std::ops::Range<u16> = 10_000..32_000;
 
 /// Chooses free ports, each once.
@@ -62,8 +63,17 @@ impl Ports {
     }
 
     fn is_free(&self, port: u16) -> bool {
-        !self.taken.contains(&port) && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
+        let can_bind =
+            !self.taken.contains(&port) && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+        can_bind && (cfg!(target_os = "linux") || !is_served(port))
     }
+}
+
+/// On macOS, 127.0.0.1 can be bound while another program listens on all addresses at that port. A node
+/// would then take that program's clients.
+fn is_served(port: u16) -> bool {
+    let address = (Ipv4Addr::LOCALHOST, port).into();
+    TcpStream::connect_timeout(&address, Duration::from_millis(200)).is_ok()
 }
 
 /// The first port for clients in containers, beside brokers from `broker` on.
@@ -112,6 +122,15 @@ mod tests {
         let this = format!("port {port} is in use by '");
         assert!(failure.to_string().contains(&this), "{failure}");
         assert!(failure.to_string().contains(&std::process::id().to_string()), "{failure}");
+    }
+
+    #[test]
+    fn a_listener_on_all_addresses_is_noticed_without_binding() {
+        let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).expect("some port is free");
+        assert!(!is_served(socket.local_addr().expect("it is bound").port()));
+        let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).expect("some port is free");
+        assert!(is_served(listener.local_addr().expect("it is bound").port()));
     }
 
     #[test]

@@ -6,6 +6,7 @@ use rustix::process::Pid;
 pub use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
+use super::ps;
 use crate::report::Failure;
 
 /// The time for an orderly end, and then for one by SIGKILL.
@@ -15,7 +16,7 @@ const END_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ProcessId {
     pub pid: i32,
-    /// In clock ticks since the machine's boot, from `/proc`; 0 where there is no `/proc`.
+    /// On Linux in clock ticks since the machine's boot, elsewhere as [`ps::stat`] has it.
     pub start_time: u64,
 }
 
@@ -54,7 +55,9 @@ impl ProcessId {
     /// Sends `signal` to this process, never to another with the same pid. False if it has ended.
     pub fn signal(self, signal: Signal) -> bool {
         let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.is_alive()) else { return false };
-        rustix::process::kill_process(pid, signal).is_ok()
+        let is_sent = rustix::process::kill_process(pid, signal).is_ok();
+        ps::expire();
+        is_sent
     }
 
     /// Waits until it has ended; false if `deadline` comes first.
@@ -89,8 +92,13 @@ pub fn end(processes: &[ProcessId], force: bool) -> Result<(), Failure> {
     )))
 }
 
-/// State letter and start time. The name in parentheses may hold anything, parentheses too.
+/// State letter and start time.
 fn read_stat(pid: i32) -> Option<(char, u64)> {
+    if cfg!(target_os = "linux") { stat_in_proc(pid) } else { ps::stat(pid) }
+}
+
+/// The name in parentheses may hold anything, parentheses too.
+fn stat_in_proc(pid: i32) -> Option<(char, u64)> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_whitespace();

@@ -7,7 +7,7 @@
 //! ```
 
 use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -16,6 +16,23 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{info, warn};
 
 use crate::limits::{DESCRIPTORS_FOR_FILES, DESCRIPTORS_WANTED};
+use crate::sysctl;
+
+/// The soft limit that every macOS accepts.
+const OPEN_MAX: u64 = 10_240;
+
+/// On macOS the hard limit is usually infinite, but the kernel has a limit of its own.
+static KERNEL_LIMIT: LazyLock<Option<u64>> =
+    LazyLock::new(|| cfg!(target_os = "macos").then(|| limit_by_sysctl("kern.maxfilesperproc")));
+
+fn limit_by_sysctl(name: &str) -> u64 {
+    sysctl::read(name).and_then(|limit| limit.parse().ok()).unwrap_or(OPEN_MAX)
+}
+
+/// The highest soft limit that has an effect. `None` is infinite.
+fn highest(hard: Option<u64>, of_kernel: Option<u64>) -> Option<u64> {
+    hard.into_iter().chain(of_kernel).min()
+}
 
 /// The share of each use. The rest is for listeners, metrics, checkpoints and files that are open
 /// for a short time.
@@ -59,7 +76,7 @@ impl Descriptors {
 fn raise() -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let count = |limit: Option<u64>| limit.map_or(usize::MAX, |limit| limit as usize);
-    let hard = count(maximum);
+    let hard = count(highest(maximum, *KERNEL_LIMIT));
     let wanted = hard - DESCRIPTORS_FOR_FILES.min(hard / 8);
     let raised = Rlimit { current: Some(wanted as u64), maximum };
     match setrlimit(Resource::Nofile, raised) {
@@ -110,7 +127,8 @@ fn with_reserve<T>(open: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
     let usual = getrlimit(Resource::Nofile);
     // If this fails, there is no reserve.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: usual.maximum, ..usual });
+    let current = highest(usual.maximum, *KERNEL_LIMIT);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current, ..usual });
     let result = open();
     let _ = setrlimit(Resource::Nofile, usual);
     result
@@ -119,6 +137,21 @@ fn with_reserve<T>(open: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_infinite_hard_limit_ends_at_the_limit_of_the_kernel() {
+        assert_eq!(highest(None, Some(61_440)), Some(61_440));
+        assert_eq!(highest(Some(256), Some(61_440)), Some(256));
+        assert_eq!(highest(Some(524_288), None), Some(524_288));
+        assert_eq!(highest(None, Some(limit_by_sysctl("kern.unknown"))), Some(OPEN_MAX));
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_limit_of_the_kernel_is_read_by_sysctl() {
+        let limit = std::fs::read_to_string("/proc/sys/fs/nr_open").expect("Linux has it");
+        assert_eq!(limit_by_sysctl("fs.nr_open").to_string(), limit.trim());
+    }
 
     #[test]
     fn the_shares_leave_an_eighth_of_the_descriptors_for_other_uses() {

@@ -43,6 +43,7 @@ mod scan;
 mod segment;
 mod session;
 mod snapshot;
+mod sysctl;
 mod timestamp;
 mod truncate;
 mod truncation_notes;

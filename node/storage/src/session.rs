@@ -9,18 +9,21 @@
 //! epoch, the next one can ask the controller for it.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use kraft_model::{BrokerEpoch, Incarnation};
 
 use super::durable;
 use super::error::{Context, StorageError};
-use crate::fs;
+use crate::{fs, sysctl};
 
 pub(super) const SESSION: &str = ".kraft_session";
 
-/// Linux has an id for each boot. On other systems every kill counts as a power failure, as in
+/// Linux and macOS have an id for each boot. Without one, every kill counts as a power failure, as in
 /// Kafka.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+static BOOT_OF_MACOS: LazyLock<Option<String>> =
+    LazyLock::new(|| sysctl::read("kern.bootsessionuuid"));
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Session {
@@ -36,6 +39,9 @@ impl From<BrokerEpoch> for Session {
 }
 
 fn boot() -> Option<String> {
+    if cfg!(target_os = "macos") && !fs::is_replaced() {
+        return BOOT_OF_MACOS.clone();
+    }
     let id = fs::read_to_string(BOOT_ID).ok()?;
     Some(id.trim().to_owned()).filter(|id| !id.is_empty())
 }

@@ -16,6 +16,7 @@ use super::{Mode, claims, with};
 /// An open file, or an open directory that will be synced.
 #[derive(Debug)]
 pub enum File {
+    /// Of the kernel, on macOS too.
     Linux(fs::File),
     /// Of the file system that has [replaced](super::replace) Linux.
     Other(Box<dyn OpenFile>),
@@ -167,11 +168,12 @@ impl File {
         }
     }
 
-    /// Reserves space for the first `size` bytes, if the file system can.
+    /// Reserves space for the first `size` bytes of an empty file, if the file system can.
     pub fn reserve(&self, size: u64) -> io::Result<()> {
         match self {
             File::Linux(file) => match fallocate(file, FallocateFlags::empty(), 0, size) {
-                Err(Errno::OPNOTSUPP) => Ok(()),
+                // These are two numbers on macOS.
+                Err(error) if [Errno::OPNOTSUPP, Errno::NOTSUP].contains(&error) => Ok(()),
                 result => Ok(result?),
             },
             File::Other(_) => Ok(()),
@@ -185,7 +187,8 @@ impl File {
         }
     }
 
-    /// Waits until the file is on disk, but not its name: that belongs to the directory.
+    /// Waits until the file is on disk, but not its name: that belongs to the directory. On macOS
+    /// `std` uses F_FULLFSYNC, because fsync leaves data in the drive's cache there.
     #[track_caller]
     pub fn sync_all(&self) -> io::Result<()> {
         let synced = match self {

@@ -9,7 +9,7 @@ use super::claims::Claims;
 use super::file::{File, Status};
 use super::{FileSystem, Mode};
 
-pub(super) struct Linux;
+pub(crate) struct Linux;
 
 impl FileSystem for Linux {
     fn open(&self, path: &Path, mode: Mode) -> io::Result<File> {

@@ -18,7 +18,7 @@ use std::rc::Rc;
 
 use claims::Claims;
 pub use file::{File, OpenFile, Status};
-use linux::Linux;
+pub(crate) use linux::Linux;
 
 use crate::descriptors::retry_for_descriptor;
 

@@ -133,6 +133,14 @@ impl Directory {
         if !fs::exists(path).map_err(failed("look for"))? {
             return Ok(());
         }
+        // On macOS the name may lead to the log of another topic, which is in use.
+        let mut alike = fs::list(&self.path).map_err(failed("list"))?;
+        alike.retain(|entry| entry.as_os_str().eq_ignore_ascii_case(path));
+        if matches!(&alike[..], [other] if other != path) {
+            let why = "the name of another topic differs only in case, which this file system \
+                       ignores; move the log directory to a case-sensitive volume";
+            return Err(failed("create")(io::Error::new(io::ErrorKind::AlreadyExists, why)));
+        }
         if has_records(path).map_err(failed("list"))? {
             let away =
                 LogPath::new(path).rename_as(DirSuffix::Stray).map_err(failed("set aside"))?;

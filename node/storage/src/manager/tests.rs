@@ -1,5 +1,6 @@
 //! Names and checkpoints of logs that are created and deleted.
 
+mod case;
 mod losses;
 
 use std::path::PathBuf;
