@@ -53,12 +53,13 @@ fn overview(command: &Command) -> String {
     let others = shown().map(Command::get_name).filter(|name| !grouped.contains(name));
     let others: Vec<&str> = others.collect();
     let groups = GROUPS.into_iter().chain([("Everything else", &others[..])]);
+    let width = shown().map(|command| command.get_name().len()).max().unwrap_or_default();
     for (title, names) in groups {
         // Writing to a String cannot fail.
         let _ = write!(text, "\n{title}:\n");
         for command in names.iter().filter_map(|name| shown().find(|it| it.get_name() == *name)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            let _ = writeln!(text, "  {:<11}{about}", command.get_name());
+            let _ = writeln!(text, "  {:<width$}  {about}", command.get_name());
         }
     }
     text + "\n" + AFTER
@@ -72,8 +73,20 @@ mod tests {
     fn every_command_is_listed_once() {
         let (command, text) = (command(), overview(&command()));
         for command in command.get_subcommands().filter(|command| !command.is_hide_set()) {
-            let name = format!("\n  {:<11}", command.get_name());
+            let name = format!("\n  {} ", command.get_name());
             assert_eq!(text.matches(&name).count(), 1, "{text}");
         }
+    }
+
+    #[test]
+    fn all_descriptions_begin_in_one_column_after_a_gap() {
+        let text = overview(&command());
+        let rows = text.lines().filter_map(|line| line.strip_prefix("  "));
+        let columns = rows.map(|row| {
+            let (name, about) = row.split_once("  ").unwrap_or_else(|| panic!("no gap: {row}"));
+            assert!(command().find_subcommand(name).is_some(), "no gap: {row}");
+            row.len() - about.trim_start().len()
+        });
+        assert_eq!(columns.collect::<std::collections::BTreeSet<_>>().len(), 1, "{text}");
     }
 }
