@@ -4,7 +4,10 @@ set -euo pipefail
 kraft=$(realpath "$1") output=$(realpath "$2")
 cd "$(dirname "$0")"
 version=$("$kraft" --version | cut -d ' ' -f 2)-1
-maintainer='The kraft maintainers <kraft-rs@users.noreply.github.com>'
+# A package must name a maintainer: that is whoever builds it.
+name=${DEBFULLNAME:-$(git config user.name || id -un)}
+address=${DEBEMAIL:-$(git config user.email || echo "$(id -un)@$(uname -n)")}
+maintainer="$name <$address>"
 architecture=$(dpkg --print-architecture)
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
@@ -15,6 +18,7 @@ install -D "$kraft" "$root/usr/bin/kraft"
 install -D -m 644 kraft@.service "$root/lib/systemd/system/kraft@.service"
 install -D -m 644 1.properties "$root/etc/kraft/1.properties"
 install -D -m 644 copyright "$doc/copyright"
+gzip -9n < ../../docs/operating.md > "$doc/operating.md.gz"
 gzip -9n < ../../CHANGELOG.md > "$doc/changelog.gz"
 gzip -9n > "$doc/changelog.Debian.gz" << END
 kraft-kafka ($version) unstable; urgency=medium
@@ -38,7 +42,6 @@ Priority: optional
 Depends: adduser
 Conflicts: kraft
 Installed-Size: $(du -sk "$root" | cut -f 1)
-Homepage: https://github.com/kraft-rs/kraft
 Description: Kafka cluster of brokers and controllers in one program
  kraft serves Kafka's producers, consumers and admin clients, without a JVM. A
  node is a service: kraft@1 has its settings in /etc/kraft/1.properties. The
