@@ -1,34 +1,78 @@
 #!/usr/bin/env bash
-# Builds kraft's packages into target/dist: dist/build.sh [image] [deb] [python] [java] [node], by default all of them.
-# All have the same static program, which needs a Linux kernel and nothing else. KRAFT names one to use instead of building it.
+# Builds kraft's packages: dist/build.sh [--target TARGET] [program] [image] [deb] [python] [java] [node], by default all
+# that the target has. They go to target/dist, or with --target to target/dist/TARGET, and all have the same program.
+# KRAFT names one to use instead of building it. docs/installing.md lists the tools for each target.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-out=$PWD/target/dist
-mkdir -p "$out"
-machine=$(uname -m)
+fail() {
+  echo "dist/build.sh: $*" >&2
+  exit 2
+}
 
-if [ -z "${KRAFT:-}" ]; then
+case $(uname -sm) in
+  "Darwin arm64") host=aarch64-apple-darwin ;;
+  *) host=$(uname -m)-unknown-$(uname -s | tr '[:upper:]' '[:lower:]')-gnu ;;
+esac
+target=$host out=$PWD/target/dist
+if [ "${1:-}" = --target ]; then
+  [ $# -gt 1 ] || fail "--target needs a value"
+  target=$2 out=$out/$2
+  shift 2
+fi
+machine=${target%%-*}
+case $target in
+  x86_64-unknown-linux-gnu) os=linux cpu=x64 wheel=manylinux2014_x86_64.musllinux_1_1_x86_64 ;;
+  aarch64-unknown-linux-gnu) os=linux cpu=arm64 wheel=manylinux2014_aarch64.musllinux_1_1_aarch64 ;;
+  aarch64-apple-darwin) os=darwin cpu=arm64 wheel=macosx_13_0_arm64 ;;
+  *) fail "no packages for $target: use x86_64-unknown-linux-gnu, aarch64-unknown-linux-gnu or aarch64-apple-darwin" ;;
+esac
+possible=(program python node)
+if [ "$target" = "$host" ] && [ $os = linux ]; then
+  possible+=(image deb java)
+fi
+[ $# -gt 0 ] || set -- "${possible[@]}"
+for package in "$@"; do
+  [[ " ${possible[*]} " = *" $package "* ]] || fail "'$package' cannot be built for $target here: choose from ${possible[*]}"
+done
+
+# The program for Linux is static: it needs a kernel and nothing else.
+for_linux() {
   # Without the kernel's own random numbers as the only source, a static program needs /dev/random. A panic ends the process,
   # so that nothing reads unwind tables.
-  RUSTFLAGS='-C target-feature=+crt-static -C force-unwind-tables=no --cfg getrandom_backend="linux_getrandom"'
+  local flags='-C target-feature=+crt-static -C force-unwind-tables=no --cfg getrandom_backend="linux_getrandom"'
+  if [ "$target" != "$host" ]; then
+    local gcc=$machine-linux-gnu-gcc
+    command -v "$gcc" > /dev/null || fail "$gcc is missing: on Debian, install gcc-${machine/_/-}-linux-gnu"
+    flags+=" -C linker=$gcc"
   # Since this version, static programs unpack such relocations, which need 0.6 MB less.
-  libc=$(getconf GNU_LIBC_VERSION)
-  if printf '2.36\n%s\n' "${libc#* }" | sort --check=quiet --version-sort; then
-    RUSTFLAGS+=' -C link-arg=-Wl,-z,pack-relative-relocs'
+  elif printf 'glibc 2.36\n%s\n' "$(getconf GNU_LIBC_VERSION)" | sort --check=quiet --version-sort; then
+    flags+=' -C link-arg=-Wl,-z,pack-relative-relocs'
   fi
-  export RUSTFLAGS
-  cargo build --package kraft --profile dist --target "$machine-unknown-linux-gnu"
-  cp "${CARGO_TARGET_DIR:-target}/$machine-unknown-linux-gnu/dist/kraft" "$out/kraft"
-  KRAFT=$out/kraft
-fi
-export KRAFT
+  RUSTFLAGS=$flags cargo build "$@"
+}
+for_darwin() {
+  export MACOSX_DEPLOYMENT_TARGET=13.0
+  if [ "$target" = "$host" ]; then
+    cargo build "$@"
+  else
+    command -v cargo-zigbuild > /dev/null || fail "cargo-zigbuild is missing: pip install cargo-zigbuild ziglang"
+    cargo zigbuild "$@"
+  fi
+}
 
+mkdir -p "$out"
+if [ -z "${KRAFT:-}" ]; then
+  [ -d "$(rustc --print target-libdir --target "$target")" ] || fail "Rust has no library for $target: rustup target add $target"
+  "for_$os" --locked --package kraft --release --target "$target"
+  KRAFT=${CARGO_TARGET_DIR:-target}/$target/release/kraft
+fi
+[ "$KRAFT" -ef "$out/kraft" ] || install "$KRAFT" "$out/kraft"
+export KRAFT=$out/kraft
+
+program() { :; }
 image() { dist/image/build.py "$KRAFT" "$out/kraft-image.tar"; }
 deb() { dist/deb/build.sh "$KRAFT" "$out"; }
-python() {
-  KRAFT_WHEEL_PLATFORM=manylinux2014_$machine.musllinux_1_1_$machine \
-    python3 -m pip wheel --quiet --no-deps --wheel-dir "$out" kits/python
-}
+python() { KRAFT_WHEEL_PLATFORM=$wheel python3 -m pip wheel --quiet --no-deps --wheel-dir "$out" kits/python; }
 java() {
   mkdir -p "$out/resources/kraft"
   cp "$KRAFT" "$out/resources/kraft/kraft-$machine"
@@ -38,12 +82,11 @@ java() {
 node() {
   rm -rf "$out/node"
   cp -r kits/node "$out/node"
-  install -D "$KRAFT" "$out/node/bin/kraft"
-  (cd "$out/node" && npm pkg set "os[0]=linux" "cpu[0]=$(command node -p process.arch)" &&
-    npm pack --silent --pack-destination "$out" > /dev/null)
+  mkdir -p "$out/node/bin"
+  cp "$KRAFT" "$out/node/bin/kraft"
+  (cd "$out/node" && npm pkg set "os[0]=$os" "cpu[0]=$cpu" && npm pack --silent --pack-destination "$out" > /dev/null)
 }
 
-[ $# -gt 0 ] || set -- image deb python java node
 for package in "$@"; do
   "$package"
 done

@@ -1,24 +1,68 @@
 #!/usr/bin/env bash
-# Installs the packages of dist/build.sh in empty directories, and starts a cluster with each: dist/test.sh [deb] [python]
-# [java] [node]. tests/containers/run.sh tests the image.
+# Installs kraft in each way, outside the checkout, and starts a cluster with it: dist/test.sh [WAY]..., by default all.
+#   program image deb python java node   the packages of dist/build.sh
+#   arm64 macos                          those of dist/build.sh --target; arm64 needs qemu-user-static and Linux 6.7
+#   cargo-git pip-git                    from the last commit. Each compiles kraft; with CARGO_TARGET_DIR only what is new
+#   crates                               `cargo package`, which compiles each crate from its archive
+# tests/containers/run.sh has more tests of the image.
 set -euo pipefail
-packages=$(cd "$(dirname "$0")/../target/dist" && pwd)
+top=$(cd "$(dirname "$0")/.." && pwd)
+packages=$top/target/dist
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 unset KRAFT
 
+# The kraft in this directory starts a cluster without any other program or variable.
+works() {
+  local topics
+  topics=$(env -i "PATH=$(realpath "$1")" kraft run --topic orders -- kraft topics list)
+  grep orders <<< "$topics"
+}
+
+cargo-git() {
+  cargo install --quiet --root from-cargo --git "file://$top" kraft
+  works from-cargo/bin
+  local size
+  size=$(wc -c < from-cargo/bin/kraft)
+  echo "$size bytes"
+  [ "$size" -le 35000000 ]
+}
+pip-git() {
+  python3 -m venv from-pip
+  from-pip/bin/pip install --quiet --no-cache-dir "git+file://$top#subdirectory=kits/python"
+  works from-pip/bin
+  from-pip/bin/python -c 'import kraft_kafka'
+}
+crates() { (cd "$top" && CARGO_PROFILE_DEV_DEBUG=0 cargo package --quiet --locked --workspace); }
+
+program() {
+  install -D "$packages/kraft" alone/kraft
+  works alone
+}
+image() {
+  mkdir -p image/root
+  tar -xf "$packages/kraft-image.tar" -C image
+  local layer topics
+  layer=$(python3 -c 'import json; print(json.load(open("image/manifest.json"))[0]["Layers"][0])')
+  tar -xf "image/$layer" -C image/root --no-same-owner
+  touch image/root/dev/null
+  topics=$(unshare --map-root-user --mount --pid --fork sh -c 'mount --bind /dev/null image/root/dev/null &&
+    exec unshare --root image/root --mount-proc env -i PATH=/usr/bin kraft run --topic orders -- kraft topics list')
+  grep orders <<< "$topics"
+}
 deb() {
   command -v lintian > /dev/null || apt-get install -qq -y --no-install-recommends lintian
   lintian --allow-root --fail-on error "$packages"/*.deb
   dpkg-deb --extract "$packages"/*.deb deb
-  deb/usr/bin/kraft run --combined 1 --topic orders -- deb/usr/bin/kraft topics describe orders
+  works deb/usr/bin
   sed -i "s#/usr/bin/kraft#$work/deb/usr/bin/kraft#; /^User=/d" deb/lib/systemd/system/kraft@.service
   systemd-analyze verify --man=no deb/lib/systemd/system/kraft@.service
 }
 python() {
   python3 -m venv venv
   venv/bin/pip install --quiet pytest "$packages"/*.whl
+  works venv/bin
   cat > test_orders.py << 'END'
 def test_orders(kafka):
     kafka.run("topics", "create", "orders", "--replication-factor", "3")
@@ -40,6 +84,9 @@ public class Orders {
 }
 END
   command java --class-path "$(echo "$packages"/kraft-junit-*.jar)" Orders.java
+  jar --extract --file "$packages"/kraft-junit-*.jar kraft
+  install -D kraft/kraft-* from-jar/kraft
+  works from-jar
 }
 node() {
   npm install --silent --no-audit --no-fund "$packages"/kraft-kafka-*.tgz
@@ -52,10 +99,36 @@ require('kraft-kafka').Kafka.start({ topics: ['orders'] }).then(async kafka => {
 })
 END
   command node orders.js
-  npx kraft --version
+  works node_modules/.bin
 }
 
-[ $# -gt 0 ] || set -- deb python java node
+# pip and npm accept the packages of a target for its platform, and both bring its program: TARGET WHEEL_PLATFORM OS
+foreign() {
+  local from=$packages/$1
+  python3 -m pip install --quiet --no-deps --no-compile --platform "$2" --target "$1/pip" "$from"/*.whl
+  cmp "$1/pip/bin/kraft" "$from/kraft"
+  npm install --silent --no-audit --no-fund --force --prefix "$1/npm" "$from"/*.tgz
+  cmp "$1/npm/node_modules/.bin/kraft" "$from/kraft"
+  [ "$(command node -p "const it = require('./$1/npm/node_modules/kraft-kafka/package.json'); it.os + ' ' + it.cpu")" = "$3 arm64" ]
+}
+arm64() {
+  local target=aarch64-unknown-linux-gnu
+  foreign $target manylinux2014_aarch64 linux
+  file "$packages/$target/kraft" | grep 'ARM aarch64.*static'
+  # kraft starts its nodes itself, so the kernel has to call qemu. It does so only in this namespace.
+  KRAFT=$work/$target/pip/bin/kraft unshare --map-root-user --mount bash -ec '
+    mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
+    grep ^: /usr/lib/binfmt.d/qemu-aarch64.conf > /proc/sys/fs/binfmt_misc/register
+    "$KRAFT" run --topic orders -- "$KRAFT" topics list
+    "$0" README.md' "$top/tests/pages.py"
+}
+# Nothing here can run it.
+macos() {
+  foreign aarch64-apple-darwin macosx_13_0_arm64 darwin
+  file "$packages/aarch64-apple-darwin/kraft" | grep 'Mach-O 64-bit arm64 executable.*NOUNDEFS'
+}
+
+[ $# -gt 0 ] || set -- program image deb python java node arm64 macos cargo-git pip-git crates
 for package in "$@"; do
   printf '== %s\n' "$package"
   "$package"
