@@ -63,8 +63,8 @@ for_darwin() {
 mkdir -p "$out"
 if [ -z "${KRAFT:-}" ]; then
   [ -d "$(rustc --print target-libdir --target "$target")" ] || fail "Rust has no library for $target: rustup target add $target"
-  "for_$os" --locked --package kraft --release --target "$target"
-  KRAFT=${CARGO_TARGET_DIR:-target}/$target/release/kraft
+  "for_$os" --locked --package kraft --profile dist --target "$target"
+  KRAFT=${CARGO_TARGET_DIR:-target}/$target/dist/kraft
 fi
 [ "$KRAFT" -ef "$out/kraft" ] || install "$KRAFT" "$out/kraft"
 export KRAFT=$out/kraft

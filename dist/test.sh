@@ -116,6 +116,7 @@ arm64() {
   foreign $target manylinux2014_aarch64 linux
   file "$packages/$target/kraft" | grep 'ARM aarch64.*static'
   # kraft starts its nodes itself, so the kernel has to call qemu. It does so only in this namespace.
+  # shellcheck disable=SC2016
   KRAFT=$work/$target/pip/bin/kraft unshare --map-root-user --mount bash -ec '
     mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
     grep ^: /usr/lib/binfmt.d/qemu-aarch64.conf > /proc/sys/fs/binfmt_misc/register
