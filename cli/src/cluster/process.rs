@@ -99,7 +99,8 @@ fn read_stat(pid: i32) -> Option<(char, u64)> {
 
 /// The name in parentheses may hold anything, parentheses too.
 fn stat_in_proc(pid: i32) -> Option<(char, u64)> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    // qemu-user makes up `/proc/PID/stat` for a process itself, with another start time than others see.
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/stat")).ok()?;
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_whitespace();
     let state = fields.next()?.chars().next()?;
