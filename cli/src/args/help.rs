@@ -27,7 +27,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "features",
         ],
     ),
-    ("Proof and measurement", &["check", "trace", "log", "bench"]),
+    ("Proof and measurement", &["check", "sim", "trace", "log", "bench"]),
 ];
 
 const ABOUT: &str = "A Kafka cluster for your tests and your laptop, which you may break";

@@ -7,8 +7,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The counters that are not faults.
-const RESULTS: [&str; 5] =
-    ["steps", "simulated seconds", "acknowledged records", "read records", "metadata records"];
+const RESULTS: [&str; 6] = [
+    "steps",
+    "simulated seconds",
+    "acknowledged records",
+    "read records",
+    "metadata records",
+    "changed releases",
+];
 
 pub struct Totals {
     began: Instant,

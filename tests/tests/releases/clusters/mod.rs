@@ -84,6 +84,8 @@ pub fn open(archive: &Path) {
         log_in(&local, &login_server);
     }
     write_more(&local);
+    let raise = run(&local, "features upgrade --dry-run");
+    assert!(raise.contains("already"), "'kraft up' has not raised the level: {raise}");
     run(&local, "status --verify --verify-checksums");
 }
 

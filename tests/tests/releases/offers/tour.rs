@@ -193,6 +193,11 @@ fn groups(observer: &mut Observer) {
         "quotas set | consumer_byte_rate=1000000 --user ann",
     ]);
     observer.ask(&["quotas list"]);
+    observer.run_all(&[
+        "features describe",
+        "features upgrade",
+        "features downgrade | transaction.version=1 --dry-run",
+    ]);
 }
 
 fn transactions(observer: &mut Observer, metrics: &str) {
