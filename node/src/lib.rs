@@ -9,7 +9,6 @@
 
 pub mod actor;
 pub mod audit;
-mod cbor_reader;
 pub mod config;
 pub mod coordinator;
 pub mod date;

@@ -56,7 +56,11 @@ pub fn encode<T: Serialize>(value: &T) -> Result<Bytes, CborError> {
 /// If a limit is exceeded, or the value is not a `T`.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CborError> {
     scan(bytes)?;
-    crate::cbor_reader::read(bytes).map_err(CborError::Decode)
+    // A new deserializer each time, because its depth counter is not restored after an error.
+    let mut deserializer = serde_cbor::Deserializer::from_slice(bytes).disable_legacy_enums();
+    let value = T::deserialize(&mut deserializer).map_err(CborError::Decode)?;
+    deserializer.end().map_err(CborError::Decode)?;
+    Ok(value)
 }
 
 /// The same as a tokio-serde format, for framed transports.
