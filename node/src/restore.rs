@@ -17,7 +17,7 @@ use crate::fs;
 use crate::peer::record::{UnreadableBatch, decode_batch};
 use crate::storage::{
     METADATA_LOG, MetaProperties, MetadataView, Snapshots, StorageError, VoterNode, format_with,
-    read_quorum_state, write_quorum_state,
+    raise_level, read_quorum_state, write_quorum_state,
 };
 
 /// The contents of a copy of a metadata log.
@@ -125,7 +125,7 @@ pub fn format_restored(
     let beyond = copy.image.clone().continue_above(known);
     let (image, epoch) =
         beyond.ok_or_else(|| failed("its epochs or offsets have reached the maximum"))?;
-    format_with(dir, properties, |log| {
+    let formatted = format_with(dir, properties, |log| {
         fs::create_dir_all(log).map_err(|source| StorageError::Io {
             operation: "create",
             path: log.to_owned(),
@@ -135,5 +135,7 @@ pub fn format_restored(
         write_snapshot(&Snapshots::new(log), id, voters, &image)
             .map_err(|reason| failed(&reason))?;
         write_quorum_state(log, &StoredState { epoch, ..StoredState::default() })
-    })
+    })?;
+    raise_level(dir, image.format_level())?;
+    Ok(formatted)
 }

@@ -176,26 +176,25 @@ def upgrade_under_load(old):
 
 
 def upgrade_from_the_first_level(first):
-    with Cluster(first, "--combined", 3) as cluster:
+    with Cluster(first, "--controllers", 1, "--brokers", 3) as cluster:
         cluster.run("topics", "create", "orders", "--replication-factor", 3)
         cluster.cli, quota = NEW, ["quotas", "set", "producer_byte_rate=1000000", "--user", "ann"]
-        everyone = cluster.bootstrap
+        # The broker that is upgraded first. An old one does not have the API for quotas.
+        cluster.bootstrap = cluster.bootstrap.split(",")[0]
         for count, node in enumerate(cluster.nodes, 1):
-            cluster.run("produce", "orders", input=f"{count}\n")
             node.stop()
             node.program.unlink()
             node.program.symlink_to(NEW)
             node.start()
-            # An old broker does not have the API.
-            cluster.bootstrap = everyone.split(",")[0]
             cluster.wait_for("topics", "describe", "orders", "--output", "json", check=is_in_sync)
-            if old := {it.id for it in cluster.nodes[count:]}:
+            cluster.run("produce", "orders", input=f"{count}\n")
+            if count > 1 and (old := {it.id for it in cluster.nodes[count:]}):
                 assert named(cluster.refusal(*quota)) == old
                 assert named(cluster.refusal("features", "upgrade")) == old
             cluster.check_that_all_run()
         cluster.run(*quota)
         cluster.run("features", "upgrade")
-        assert cluster.run("consume", "orders", "--group", "g", "--from-beginning", "--exit-at-end").split() == ["1", "2", "3"]
+        assert cluster.run("consume", "orders", "--group", "g", "--from-beginning", "--exit-at-end").split() == list("1234")
         print("a cluster with nodes of format level 1 refuses quotas until the last one is upgraded")
 
 

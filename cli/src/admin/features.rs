@@ -76,6 +76,11 @@ pub async fn update(
     is_dry_run: bool,
 ) -> Result<Vec<Change>, Failure> {
     let before = describe(client).await?;
+    // Brokers accept level 0 for any name, which would hide a typing error.
+    if let Some(unknown) = updates.iter().find(|it| before.iter().all(|row| row.name != it.name)) {
+        return Err(Failure::new(format!("the cluster has no feature {}", unknown.name))
+            .next("list the features with 'kraft features describe'"));
+    }
     client
         .update_features(updates, is_dry_run)
         .await

@@ -36,6 +36,7 @@ enum FeaturesCommand {
     },
     /// Lower features, such as transaction.version=1
     Downgrade {
+        /// The features with their new levels
         #[arg(required = true, value_name = "FEATURE=LEVEL", value_parser = level)]
         levels: Vec<(String, i16)>,
         /// Only check whether it is possible

@@ -1,8 +1,7 @@
 //! The features that a cluster announces, and their levels (K5, KIP-584).
 
-use serde::{Deserialize, Serialize};
-
-use super::{FormatLevel, Image};
+use super::Image;
+use super::level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
 
 /// The newest metadata.version (K5). New clusters use it.
 pub const METADATA_VERSION: i16 = 25;
@@ -10,12 +9,6 @@ pub const METADATA_VERSION: i16 = 25;
 /// The oldest metadata.version that Kafka 4 supports (3.3-IV3), and so the lowest that brokers
 /// report.
 pub const OLDEST_METADATA_VERSION: i16 = 7;
-
-/// The name of the feature whose level is the metadata.version.
-pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
-
-/// The name of the feature whose level is the [`FormatLevel`].
-pub const FORMAT_FEATURE: &str = "kraft.format";
 
 /// At level 2 clients give each transaction an epoch of its own (T20). Brokers serve the requests of all levels.
 pub const TRANSACTION_FEATURE: &str = "transaction.version";
@@ -61,13 +54,4 @@ impl Feature {
             name => image.features.get(name).copied().unwrap_or(self.highest),
         }
     }
-}
-
-/// A new level for a feature.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct FeatureUpdate {
-    pub name: String,
-    pub level: i16,
-    /// The level may stay or fall. Otherwise it may stay or rise.
-    pub is_downgrade: bool,
 }

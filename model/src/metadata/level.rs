@@ -6,10 +6,15 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::features::{FORMAT_FEATURE, METADATA_VERSION_FEATURE};
 use super::{Image, Record, Refusal, Request, Response};
 use crate::group::OFFSETS_TOPIC;
 use crate::transaction::TRANSACTIONS_TOPIC;
+
+/// The name of the feature whose level is the metadata.version.
+pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
+
+/// The name of the feature whose level is the [`FormatLevel`].
+pub const FORMAT_FEATURE: &str = "kraft.format";
 
 /// A set of metadata records, messages between nodes, and files. Each level contains those below it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -51,6 +56,15 @@ impl Image {
     /// The highest level that the cluster may use.
     pub fn format_level(&self) -> FormatLevel {
         self.features.get(FORMAT_FEATURE).map_or(FormatLevel::UNRECORDED, |&it| FormatLevel(it))
+    }
+
+    /// Whether the metadata has something that the first level lacks, so that its release cannot run the cluster any more.
+    pub(super) fn has_left_first_level(&self) -> bool {
+        let has_topic = |name: &str| self.topic_ids.contains_key(name);
+        self.format_level() > FormatLevel::UNRECORDED
+            || has_topic(OFFSETS_TOPIC)
+            || has_topic(TRANSACTIONS_TOPIC)
+            || !(self.acls.is_empty() && self.quotas.is_empty() && self.salt_secret.is_empty())
     }
 }
 

@@ -37,12 +37,9 @@ pub use controller::{
     Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, Start,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
-pub use features::{
-    FORMAT_FEATURE, Feature, FeatureUpdate, METADATA_VERSION, METADATA_VERSION_FEATURE,
-    OLDEST_METADATA_VERSION, TRANSACTION_FEATURE,
-};
+pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};
 pub use image::{Broker, Configs, Image, Partitions, Topic};
-pub use level::FormatLevel;
+pub use level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
 pub use partition::{Brokers, Partition, effective_min_isr};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,
@@ -51,8 +48,8 @@ pub use record::{
 pub use replay::{ReplayError, Touched, touched};
 pub use request::{
     AlterAnswer, AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange,
-    ConfigOp, CreatePartitions, ElectLeaders, ElectionType, HeartbeatReply, IsrProposal, NewTopic,
-    OfClient, ReassignPartition, Refusal, Request, Response, ShrinkReason, TopicCreated,
-    TopicDeleted, TopicRef,
+    ConfigOp, CreatePartitions, ElectLeaders, ElectionType, FeatureUpdate, HeartbeatReply,
+    IsrProposal, NewTopic, OfClient, ReassignPartition, Refusal, Request, Response, ShrinkReason,
+    TopicCreated, TopicDeleted, TopicRef,
 };
 pub use users::{ScramCredential, ScramMechanism, UserChange};

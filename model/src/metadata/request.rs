@@ -11,7 +11,6 @@ use crate::{
     PartitionEpoch, Secret, TopicId, TopicPartition,
 };
 
-use super::features::FeatureUpdate;
 use super::record::{Endpoint, ResourceKind};
 use super::users::UserChange;
 
@@ -230,6 +229,15 @@ pub struct AlterUsers {
     /// Random bytes, which become [`super::Image::salt_secret`] if the cluster has none.
     #[serde(with = "crate::secret::exposed")]
     pub salt_secret: Secret,
+}
+
+/// A new level for a feature.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct FeatureUpdate {
+    pub name: String,
+    pub level: i16,
+    /// The level may stay or fall. Otherwise it may stay or rise.
+    pub is_downgrade: bool,
 }
 
 /// ISR proposals of a leader for its partitions (P3).

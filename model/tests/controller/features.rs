@@ -153,4 +153,7 @@ fn a_node_of_the_first_level_keeps_groups_off_also_while_it_is_down() {
     assert!(cluster.create_topic(new_topic("orders")).is_ok());
     cluster.link(8, OLD);
     assert!(cluster.create_topic(new_topic("__consumer_offsets")).is_ok());
+    // Such a node cannot replay this topic, whatever comes after it.
+    cluster.link(5, FormatLevel::TOPICS);
+    assert!(cluster.create_topic(new_topic("__transaction_state")).is_ok());
 }

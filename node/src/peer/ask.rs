@@ -42,7 +42,11 @@ pub(super) async fn ask(
     let (newest, purpose) = (FormatLevel::NEWEST, Purpose::Probe(ticket));
     match handshake::greet(stream, local, newest, peer, purpose, |_| Ok(())).await {
         Ok((_, hello)) => {
-            let has_dialled = ticket != 0 && hello.ticket == ticket;
+            // The release of the first level has no tickets. There the incarnation at the endpoint is all the evidence.
+            let has_dialled = match hello.newest() {
+                FormatLevel::TOPICS => ticket == 0,
+                _ => ticket != 0 && hello.ticket == ticket,
+            };
             let Hello { incarnation, directory, .. } = hello;
             Answer::Node { incarnation, directory, has_dialled }
         }

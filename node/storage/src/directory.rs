@@ -9,14 +9,13 @@ use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId};
 use super::checkpoint::{self, Checkpoint, PartitionOffsets};
 use super::durable;
 use super::error::{Context, StorageError, is_disk_full};
-use super::level::{self, FORMAT_KEY};
+use super::level::{self, FORMAT_KEY, META_PROPERTIES};
 use super::metadata_log::METADATA_LOG;
 use super::session::{self, Session};
 use super::snapshot::Snapshots;
 use super::voters::VoterNode;
 use crate::fs::{self, File, Mode};
 
-pub(super) const META_PROPERTIES: &str = "meta.properties";
 /// The same file until the directory has all that belongs to a formatted one.
 const UNFINISHED: &str = "meta.properties.tmp";
 const LOCK: &str = ".lock";

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use kraft_model::metadata::FormatLevel;
 
-use super::directory::META_PROPERTIES;
 use super::durable;
 use super::error::{Context, StorageError};
+
+pub(super) const META_PROPERTIES: &str = "meta.properties";
 
 /// Only kraft writes this key. Without it, the file is from Apache Kafka.
 pub(super) const FORMAT_KEY: &str = "kraft.format";
@@ -59,22 +60,29 @@ pub(super) fn parse(
     let Some(version) = value(text, FORMAT_KEY) else {
         return Err(StorageError::ForeignKafka { dir: dir.to_owned() });
     };
+    let invalid = |reason| StorageError::MetaProperties { path: dir.join(META_PROPERTIES), reason };
+    if let Some(other) = values(text, FORMAT_KEY).find(|other| *other != version) {
+        return Err(invalid(format!(
+            "{FORMAT_KEY} is both {version} and {other}: keep the higher one"
+        )));
+    }
     match version.parse().map(FormatLevel) {
         Ok(level) if (NEW_DIRECTORY..=newest).contains(&level) => Ok(level),
         Ok(level) if level > newest => {
             let supported = newest.0.unsigned_abs().into();
             Err(StorageError::FormatVersion { dir: dir.to_owned(), version, supported })
         }
-        _ => Err(StorageError::MetaProperties {
-            path: dir.join(META_PROPERTIES),
-            reason: format!("{FORMAT_KEY} is '{version}', which is no format level"),
-        }),
+        _ => Err(invalid(format!("{FORMAT_KEY} is '{version}', which is no format level"))),
     }
 }
 
 /// The value of a key in the text of a properties file.
 pub(super) fn value(text: &str, key: &str) -> Option<String> {
-    let lines = text.lines().filter(|line| !line.starts_with('#'));
-    let mut pairs = lines.filter_map(|line| line.split_once('='));
-    pairs.find(|(found, _)| found.trim() == key).map(|(_, value)| value.trim().to_owned())
+    values(text, key).next()
+}
+
+fn values(text: &str, key: &str) -> impl Iterator<Item = String> {
+    let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.starts_with('#'));
+    let pairs = lines.filter_map(|line| line.split_once(['=', ':']));
+    pairs.filter(move |(found, _)| found.trim() == key).map(|(_, value)| value.trim().to_owned())
 }

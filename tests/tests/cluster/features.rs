@@ -26,6 +26,8 @@ fn a_new_cluster_has_the_newest_level_and_keeps_a_lowered_transaction_version() 
     assert_eq!(local.json(&["features", "upgrade"]), same);
     let (code, error) = local.failure(&["features", "upgrade", "transaction.version=1"]);
     assert!(code == 1 && error.contains("needs a downgrade"), "{error}");
+    let (_, error) = local.failure(&["features", "downgrade", "transactions.version=0"]);
+    assert!(error.contains("has no feature transactions.version"), "{error}");
 
     local.run(&["features", "downgrade", "transaction.version=1", "--dry-run"]);
     assert_eq!(level(&local, "transaction.version"), 2);
@@ -39,6 +41,18 @@ fn a_new_cluster_has_the_newest_level_and_keeps_a_lowered_transaction_version() 
 fn every_directory_has_the_level_and_a_release_without_it_changes_nothing() {
     let local = Local::up(&["--controllers", "1", "--brokers", "1"]);
     local.run(&["down"]);
+    let (restored, copy) =
+        (local.dir.path().join("restored"), local.cluster_dir().join("node-1/data"));
+    let config = "process.roles=controller\nnode.id=1\nlog.dirs=restored\ncontroller.listener.names=C\n\
+                  listeners=C://127.0.0.1:19093\ncontroller.quorum.voters=1@127.0.0.1:19093\n";
+    std::fs::write(local.dir.path().join("node.properties"), config).expect("it is writable");
+    let cluster = std::fs::read_to_string(copy.join("meta.properties")).expect("it is formatted");
+    let cluster = cluster.lines().find_map(|line| line.strip_prefix("cluster.id=")).expect("an id");
+    let copy = copy.to_string_lossy();
+    local.run(&["storage", "format", "-t", cluster, "-c", "node.properties", "--restore", &copy]);
+    let text = std::fs::read_to_string(restored.join("meta.properties")).expect("it is formatted");
+    assert!(text.contains("kraft.format=3\n"), "{text}");
+
     for node in ["node-1", "node-2"].map(|name| local.cluster_dir().join(name)) {
         let (meta, lock) = (node.join("data/meta.properties"), node.join("data/.lock"));
         let text = std::fs::read_to_string(&meta).expect("it is formatted");

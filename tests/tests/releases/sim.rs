@@ -42,9 +42,11 @@ fn a_report_counts_records_and_only_the_faults_that_are_not_left_out() {
 
 #[test]
 fn a_story_has_the_numbers_of_its_faults_and_they_can_be_left_out() {
-    let first = report("--mutate restart-as-leader --steps 5000 --threads 1", 0)[0].take();
+    // An ambush has no number, and can come before the first fault.
+    let bug = "--mutate restart-as-leader --steps 5000 --without ambush";
+    let first = report(&format!("{bug} --threads 1"), 0)[0].take();
     assert_eq!((&first["fate"], &first["as_expected"]), (&json!("to be caught"), &json!(true)));
-    let again = format!("--mutate restart-as-leader --steps 5000 --seed {}", first["seed"]);
+    let again = format!("{bug} --seed {}", first["seed"]);
     let violation = report(&again, 3)["violations"][0].take();
     assert_eq!(violation["property"], first["property"]);
     assert!(violation["steps"].as_u64() > Some(0), "{violation}");

@@ -93,12 +93,6 @@ pub fn left_out(aim: Option<&str>, without: &[String]) -> BTreeSet<&'static str>
     chosen.flat_map(|(_, parts)| parts.iter().copied()).collect()
 }
 
-/// The kinds that the report counts, also if they have not happened.
-pub fn counted() -> impl Iterator<Item = &'static str> {
-    let parts = KINDS.into_iter().flat_map(|(_, parts)| parts);
-    parts.filter(|part| !VOTERS.contains(part)).map(|part| reported_as(part))
-}
-
 /// The name of a part in the report: its kind, if it has one.
 pub fn reported_as(part: &str) -> &str {
     KINDS.into_iter().find(|(_, parts)| parts.contains(&part)).map_or(part, |(kind, _)| kind)

@@ -53,7 +53,7 @@ impl Violation {
 impl Report {
     pub fn of(runs: Vec<Run>, time: Duration) -> Report {
         let mut sums: BTreeMap<String, u64> =
-            faults::counted().map(|kind| (kind.into(), 0)).collect();
+            faults::kinds().map(|kind| (kind.into(), 0)).collect();
         for (name, count) in runs.iter().flat_map(|run| &run.counts) {
             *sums.entry(faults::reported_as(name).to_owned()).or_default() += count;
         }

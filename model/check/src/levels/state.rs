@@ -152,6 +152,9 @@ impl State {
         if raises(record) && lacking.clone().any(|node| self.is_member(node)) {
             return Some(Broken::EarlyRaise);
         }
-        lacking.any(|node| self.nodes[node].is_linked).then_some(Broken::Unreadable)
+        // The first levels are not recorded. Once the second one is used, the first release is lost in any case.
+        let is_second = |it: &Record| it.level() == FormatLevel::GROUPS;
+        let is_in_use = is_second(record) && self.records().any(|it| is_second(it) || raises(it));
+        (!is_in_use && lacking.any(|node| self.nodes[node].is_linked)).then_some(Broken::Unreadable)
     }
 }

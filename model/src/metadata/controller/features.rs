@@ -1,8 +1,8 @@
 //! Which requests the cluster's format level allows (K7), and changes of features (K8).
 
-use crate::metadata::features::{FORMAT_FEATURE, TRANSACTION_FEATURE};
 use crate::metadata::{
-    Feature, FeatureUpdate, FormatLevel, Image, Record, Refusal, Request, Response,
+    FORMAT_FEATURE, Feature, FeatureUpdate, FormatLevel, Image, Record, Refusal, Request, Response,
+    TRANSACTION_FEATURE,
 };
 use crate::{Bug, ErrorCode, Rules};
 
@@ -37,7 +37,9 @@ impl MetadataService {
         level: FormatLevel,
         rules: impl Rules,
     ) -> Result<(), String> {
-        if level == FormatLevel::TOPICS || rules.injects(Bug::RecordAboveLevel) {
+        // A node that cannot replay the metadata as it is must not switch off what the cluster already uses.
+        let is_in_use = level == FormatLevel::GROUPS && image.has_left_first_level();
+        if level == FormatLevel::TOPICS || is_in_use || rules.injects(Bug::RecordAboveLevel) {
             return Ok(());
         }
         let (current, obstacles) =
@@ -110,6 +112,12 @@ impl MetadataService {
         if level == current {
             return Ok(Change::None);
         }
+        if name == FORMAT_FEATURE && level < current {
+            return Err(
+                "A format level cannot be lowered: older releases cannot read what it has stored."
+                    .into(),
+            );
+        }
         if is_downgrade != (level < current) {
             let (direction, request) =
                 if is_downgrade { ("above", "an upgrade") } else { ("below", "a downgrade") };
@@ -118,10 +126,6 @@ impl MetadataService {
             ));
         }
         match feature.name {
-            FORMAT_FEATURE if is_downgrade => Err(
-                "A format level cannot be lowered: older releases cannot read what it has stored."
-                    .into(),
-            ),
             FORMAT_FEATURE => match self.releases.against_raise(image, FormatLevel(level), rules) {
                 obstacles if obstacles.is_empty() => Ok(Change::Record),
                 obstacles => Err(obstacles.to_string()),

@@ -43,6 +43,21 @@ fn a_level_is_stored_only_when_old_releases_must_refuse_the_directory() {
 }
 
 #[test]
+fn a_level_is_read_as_people_write_it_and_two_levels_are_refused() {
+    let (dir, newest) = (directory(), FormatLevel::NEWEST);
+    let level = |text: &str| {
+        std::fs::write(dir.path().join("meta.properties"), text).unwrap();
+        read_level(dir.path(), newest).map_err(|error| error.to_string())
+    };
+    for text in
+        ["kraft.format: 3\r\n", "\u{feff}kraft.format = 3", "kraft.format=3\nkraft.format=3"]
+    {
+        assert_eq!(level(text), Ok(FormatLevel(3)), "{text}");
+    }
+    assert!(level("kraft.format=3\nkraft.format=99").is_err_and(|it| it.contains("both 3 and 99")));
+}
+
+#[test]
 fn directories_with_other_files_are_refused_and_not_changed() {
     let dir = directory();
     let kafkas = "#\n#Mon Jan 01 00:00:00 UTC 2024\nversion=1\nnode.id=1\n\
