@@ -336,4 +336,20 @@ bugs! {
     RaiseWithoutVoters = "raise-without-voters",
     /// K8: the release of a stopped node is unknown, whatever it ran last.
     RaiseWithStoppedNode = "raise-with-stopped-node",
+    /// D1: the loss of one log does not count for the other logs of its broker.
+    LossOfWholeBroker = "loss-of-whole-broker",
+    /// D1: a replica whose log is missing without a trace is not electable.
+    MissingLogCounts = "missing-log-counts",
+    /// D2: an election without an eligible replica takes the longest log, not the first one.
+    ElectFirstLog = "elect-first-log",
+    /// D3: a leader that has only its disk as evidence resigns for a follower with a longer log.
+    ShorterLogLeads = "shorter-log-leads",
+    /// D3: a follower does not truncate committed records, also if it is outside the ISR.
+    TruncateCommitted = "truncate-committed",
+    /// D5: only the leader applies retention.
+    FollowerDeletes = "follower-deletes",
+    /// D6: a deletion is confirmed when every electable replica has the new start.
+    ConfirmDeletionAtOnce = "confirm-deletion-at-once",
+    /// D6: a follower joins the ISR only with the leader's start.
+    JoinBelowStart = "join-below-start",
 }

@@ -244,6 +244,9 @@ pub const FETCHERS_PER_PEER: usize = 256;
 /// 1000, because nothing wakes its fetcher. Here new metadata does.
 pub const REFUSED_FETCH_BACKOFF: Duration = Duration::from_millis(50);
 
+/// A replica repeats its report to the controller after this time. An election may wait for it.
+pub const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
 /// The pause before a fetcher starts again on a link whose queue was full.
 pub const LINK_FULL_BACKOFF: Duration = Duration::from_millis(20);
 

@@ -202,7 +202,7 @@ impl Metrics {
 
 /// Adds the present values of the shards' metrics.
 fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
-    let gauges: [(&str, &str, &AtomicI64); 5] = [
+    let gauges: [(&str, &str, &AtomicI64); 7] = [
         ("partitions_hosted", "Replicas on this broker", &partitions.replicas),
         ("partitions_led", "Partitions that this broker leads", &partitions.leaders),
         (
@@ -216,16 +216,19 @@ fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
             &partitions.under_min_isr,
         ),
         ("fetches_waiting", "Fetches that wait for records", &partitions.fetches_waiting),
+        ("partitions_offline", "Replicas in a log directory that has failed", &partitions.offline),
+        (
+            "partitions_damaged",
+            "Replicas with damaged records that wait for their repair",
+            &partitions.damaged,
+        ),
     ];
     for (name, help, value) in gauges {
         let gauge: Gauge = Gauge::default();
         gauge.set(value.load(Ordering::Relaxed));
         registry.register(name, help, gauge);
     }
-    // Alerts that were written for the first release ask for it.
-    let help = "Replicas on a failed disk: none, because a broker whose disk fails stops";
-    registry.register("partitions_offline", help, Gauge::<i64>::default());
-    let counters: [(&str, &str, &AtomicU64); 9] = [
+    let counters: [(&str, &str, &AtomicU64); 14] = [
         ("bytes_in", "Bytes of record batches that producers appended", &partitions.bytes_in),
         ("bytes_out", "Bytes of record batches that consumers read", &partitions.bytes_out),
         ("bytes_read", "Bytes read from logs for consumers", &partitions.bytes_read),
@@ -235,6 +238,27 @@ fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
         ("isr_shrinks", "ISRs that lost a member", &partitions.isr_shrinks),
         ("isr_expands", "ISRs that gained a member", &partitions.isr_expands),
         ("peer_messages", "Messages to other brokers", &partitions.peer_messages),
+        (
+            "log_bytes_scrubbed",
+            "Bytes of logs that were checked for damage",
+            &partitions.bytes_scrubbed,
+        ),
+        (
+            "log_damage_found",
+            "Damaged ranges of records, and damaged indexes of aborted transactions",
+            &partitions.damage_found,
+        ),
+        ("log_repairs", "Logs that were made whole again", &partitions.repairs),
+        (
+            "log_bytes_repaired",
+            "Bytes fetched from other replicas for repairs",
+            &partitions.bytes_repaired,
+        ),
+        (
+            "log_records_given_up",
+            "Committed records that the leader's log has replaced",
+            &partitions.records_given_up,
+        ),
     ];
     for (name, help, value) in counters {
         let counter: Counter = Counter::default();

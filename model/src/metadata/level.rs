@@ -27,9 +27,11 @@ impl FormatLevel {
     pub const GROUPS: FormatLevel = FormatLevel(2);
     /// UpdateFeatures, and the level itself in the metadata and in `meta.properties`.
     pub const FEATURES: FormatLevel = FormatLevel(3);
+    /// Reports about logs, their repair from other replicas, and checksums of checkpoints.
+    pub const REPAIRS: FormatLevel = FormatLevel(4);
 
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::FEATURES;
+    pub const NEWEST: FormatLevel = FormatLevel::REPAIRS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
@@ -131,6 +133,7 @@ impl Request {
             | Request::AlterQuotas { .. } => FormatLevel::GROUPS,
             Request::OfClient(of_client) => of_client.request.level().max(FormatLevel::GROUPS),
             Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
+            Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
         }
     }
 
@@ -156,6 +159,8 @@ impl Request {
                 Response::AlterQuotas(each(changes, |_| Err(no())))
             }
             Request::UpdateFeatures { .. } => Response::UpdateFeatures(Err(refusal)),
+            Request::RegisterWithLogs(..) => Response::RegisterBroker(Err(refusal)),
+            Request::ReportLogs(_) => Response::ReportLogs(Err(refusal.code)),
             Request::OfClient(of_client) => of_client.request.refused(refusal),
             // These are of the first level, and are refused only inside `OfClient`.
             Request::RegisterBroker(_)
@@ -196,6 +201,7 @@ impl Response {
             | Response::AlterUsers(_)
             | Response::AlterQuotas(_) => FormatLevel::GROUPS,
             Response::UpdateFeatures(_) => FormatLevel::FEATURES,
+            Response::ReportLogs(_) => FormatLevel::REPAIRS,
         }
     }
 }

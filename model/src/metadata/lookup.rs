@@ -4,9 +4,9 @@ use crate::replica::View;
 use crate::{BrokerEpoch, Bug, NodeId, Rules, TopicId, TopicPartition};
 
 use super::config::{self, MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
-use super::partition::{Brokers, Policy};
+use super::partition::{Brokers, LogEnd, Policy};
 use super::record::Endpoint;
-use super::{Broker, Image, Partition, ResourceKind, Topic};
+use super::{Broker, FormatLevel, Image, Partition, ResourceKind, Topic};
 
 impl Image {
     pub fn topic(&self, id: TopicId) -> Option<&Topic> {
@@ -118,5 +118,13 @@ impl Brokers for Image {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.broker(broker).map(|broker| broker.epoch)
+    }
+
+    fn log_end(&self, _: TopicPartition, _: NodeId) -> LogEnd {
+        if self.format_level() < FormatLevel::REPAIRS {
+            LogEnd::Unreported
+        } else {
+            LogEnd::Awaited
+        }
     }
 }

@@ -18,6 +18,7 @@ mod event;
 mod features;
 mod image;
 mod level;
+mod logs;
 mod lookup;
 pub mod partition;
 mod record;
@@ -40,6 +41,7 @@ pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
 pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};
 pub use image::{Broker, Configs, Image, Partitions, Topic};
 pub use level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
+pub use logs::{Finding, Inventory, LogReport, ReportLogs};
 pub use partition::{Brokers, Partition, effective_min_isr};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,

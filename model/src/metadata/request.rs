@@ -11,6 +11,7 @@ use crate::{
     PartitionEpoch, Secret, TopicId, TopicPartition,
 };
 
+use super::logs::{Inventory, ReportLogs};
 use super::record::{Endpoint, ResourceKind};
 use super::users::UserChange;
 
@@ -19,28 +20,62 @@ use super::users::UserChange;
 pub enum Request {
     RegisterBroker(BrokerRegistration),
     Heartbeat(BrokerHeartbeat),
-    UnregisterBroker { broker: NodeId },
-    CreateTopics { topics: Vec<NewTopic>, validate_only: bool },
-    DeleteTopics { topics: Vec<TopicRef> },
-    CreatePartitions { topics: Vec<CreatePartitions>, validate_only: bool },
-    AlterConfigs { changes: Vec<ConfigChange>, validate_only: bool },
+    UnregisterBroker {
+        broker: NodeId,
+    },
+    CreateTopics {
+        topics: Vec<NewTopic>,
+        validate_only: bool,
+    },
+    DeleteTopics {
+        topics: Vec<TopicRef>,
+    },
+    CreatePartitions {
+        topics: Vec<CreatePartitions>,
+        validate_only: bool,
+    },
+    AlterConfigs {
+        changes: Vec<ConfigChange>,
+        validate_only: bool,
+    },
     AlterPartition(AlterPartition),
     ElectLeaders(ElectLeaders),
-    ReassignPartitions { partitions: Vec<ReassignPartition> },
-    AllocateProducerIds { broker: NodeId, epoch: BrokerEpoch },
+    ReassignPartitions {
+        partitions: Vec<ReassignPartition>,
+    },
+    AllocateProducerIds {
+        broker: NodeId,
+        epoch: BrokerEpoch,
+    },
     AlterUsers(AlterUsers),
-    CreateAcls { acls: Vec<Acl> },
-    DeleteAcls { filters: Vec<AclFilter> },
+    CreateAcls {
+        acls: Vec<Acl>,
+    },
+    DeleteAcls {
+        filters: Vec<AclFilter>,
+    },
     OfClient(Box<OfClient>),
-    AlterQuotas { changes: Vec<QuotaChange>, validate_only: bool },
-    UpdateFeatures { updates: Vec<FeatureUpdate>, validate_only: bool },
+    AlterQuotas {
+        changes: Vec<QuotaChange>,
+        validate_only: bool,
+    },
+    UpdateFeatures {
+        updates: Vec<FeatureUpdate>,
+        validate_only: bool,
+    },
+    /// The response is [`Response::RegisterBroker`].
+    RegisterWithLogs(BrokerRegistration, Inventory),
+    ReportLogs(ReportLogs),
 }
 
 impl Request {
     /// The broker that the request speaks for. It comes from that broker's own process.
     pub fn speaks_for(&self) -> Option<NodeId> {
         match self {
-            Request::RegisterBroker(registration) => Some(registration.broker),
+            Request::RegisterBroker(registration) | Request::RegisterWithLogs(registration, _) => {
+                Some(registration.broker)
+            }
+            Request::ReportLogs(reports) => Some(reports.broker),
             Request::Heartbeat(heartbeat) => Some(heartbeat.broker),
             Request::AlterPartition(proposals) => Some(proposals.broker),
             Request::AllocateProducerIds { broker, .. } => Some(*broker),
@@ -105,6 +140,7 @@ pub enum Response {
     AlterQuotas(Vec<Result<(), Refusal>>),
     /// All updates are made, or none.
     UpdateFeatures(Result<(), Refusal>),
+    ReportLogs(Result<(), ErrorCode>),
 }
 
 /// The result for a topic that was to be deleted: its id and name, or an error.
@@ -146,7 +182,7 @@ pub struct BrokerRegistration {
     /// [`BrokerEpoch::NONE`], because unflushed records may be lost (L6).
     pub previous_epoch: BrokerEpoch,
     /// Whether flushed or committed records are missing. The replicas then leave the ISR and the
-    /// ELR even if B1 would keep them.
+    /// ELR even if B1 would keep them, except those in the [`Inventory`].
     pub damaged: bool,
 }
 

@@ -67,6 +67,7 @@ impl<R: Rules> Replica<R> {
                 follower.lag = Lag::None;
             }
         }
+        self.health.is_reporting = false;
         if !self.is_leader() {
             let Partition { replicas, leader, leader_epoch, isr, .. } = self.view.partition;
             let isr = if keeps_membership { isr.intersect(&[self.me]) } else { Nodes::new() };
@@ -97,6 +98,7 @@ impl<R: Rules> Replica<R> {
             producers,
             ending,
             followers,
+            health,
         } = self;
         let View { partition, min_isr, brokers, flush_before_ack } = view;
         hash_partition(partition, state);
@@ -107,10 +109,18 @@ impl<R: Rules> Replica<R> {
             state.write_u64(epoch.0 as u64);
         }
         role.hash(state);
+        if health.may_report {
+            health.hash(state);
+        }
         state.write_u64(high_watermark.0 as u64);
         state.write_u64(pair(followers.len() as i32, producers.len() as i32));
-        for Progress { node, fetched, end, broker_epoch, leader_end, lag } in followers {
-            state.write_u64(pair(node.0, *lag as i32 * 2 + i32::from(*fetched)));
+        for Progress { node, fetched, end, broker_epoch, leader_end, has_start, lag } in followers {
+            state.write_u64(pair(
+                node.0,
+                *lag as i32 * 4
+                    + i32::from(*has_start && health.may_report) * 2
+                    + i32::from(*fetched),
+            ));
             state.write_u64(end.0 as u64);
             state.write_u64(broker_epoch.0 as u64);
             state.write_u64(leader_end.0 as u64);

@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::inline::InlineVec;
 use crate::limits::MAX_REPLICAS;
-use crate::metadata::{IsrProposal, Partition};
+use crate::metadata::{IsrProposal, LogReport, Partition};
 use crate::transaction::TransactionVersion;
 use crate::{
     BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
 };
 
+use super::Objection;
 use super::message::{Fetch, FetchOutcome, FetchPosition, Fetched};
 
 /// Identifies a produce request within one shard, so that its response finds the right connection.
@@ -76,6 +77,23 @@ pub enum Event<B> {
         epoch: ProducerEpoch,
         sequence: i32,
     },
+    /// The cluster has the format level for reports and objections. [`Event::View`] follows.
+    MayReport,
+    /// Whether the log has damaged records that another replica may have (D4).
+    Damaged(bool),
+    /// Damaged records were replaced by those of another replica.
+    Repaired,
+    /// A follower's [`Effect::Object`].
+    Objection {
+        follower: NodeId,
+        broker_epoch: BrokerEpoch,
+        objection: Objection,
+    },
+    /// The leader's [`Effect::Overrule`].
+    Overruled {
+        leader: NodeId,
+        objection: Objection,
+    },
 }
 
 impl<B> Event<B> {
@@ -114,6 +132,13 @@ impl<B> Event<B> {
             &Event::Announced { producer, epoch, sequence } => {
                 Event::Announced { producer, epoch, sequence }
             }
+            Event::MayReport => Event::MayReport,
+            Event::Damaged(is_damaged) => Event::Damaged(*is_damaged),
+            Event::Repaired => Event::Repaired,
+            &Event::Objection { follower, broker_epoch, objection } => {
+                Event::Objection { follower, broker_epoch, objection }
+            }
+            &Event::Overruled { leader, objection } => Event::Overruled { leader, objection },
         }
     }
 }
@@ -168,6 +193,27 @@ pub enum Effect {
     },
     /// This replica has broken an invariant by what it did or has stored.
     Violation(&'static str),
+    /// Send this to the controller. It may be lost.
+    Report(LogReport),
+    /// Send this to the leader. It may be lost.
+    Object {
+        leader: NodeId,
+        objection: Objection,
+    },
+    /// Send the objection back to its follower. It may be lost.
+    Overrule {
+        follower: NodeId,
+        objection: Objection,
+    },
+    /// The leader has resigned, because `holder` has records that it lacks. For logs.
+    Resigned {
+        holder: NodeId,
+    },
+    /// The next fetch will truncate these committed records. Keep a copy, unless a user has allowed their loss.
+    GaveUp {
+        from: Offset,
+        to: Offset,
+    },
 }
 
 pub type Effects = Vec<Effect>;
@@ -224,6 +270,8 @@ pub enum Timer {
     AlterRetry,
     /// Fetch again after the leader has refused (`replica.fetch.backoff.ms`).
     FetchRetry,
+    /// Repeat the report about the log.
+    Report,
 }
 
 /// The part of the metadata that a replica knows: its partition, and the brokers that hold it.

@@ -5,7 +5,8 @@ use crate::{Bug, EpochEnd, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::{FetchState, Follower, Role};
 use super::{
-    DataLog, Effect, Effects, FetchOutcome, FetchPosition, Fetched, Producers, Replica, Timer,
+    DataLog, Effect, Effects, FetchOutcome, FetchPosition, Fetched, Objection, Producers, Replica,
+    Timer,
 };
 
 impl<R: Rules> Replica<R> {
@@ -97,7 +98,9 @@ impl<R: Rules> Replica<R> {
         if log_start > log.start() {
             log.advance_start(log_start);
         }
-        if has_records {
+        self.health.is_confirmed = self.health.may_report;
+        // D6: the leader waits for the new start.
+        if has_records || (self.health.may_report && log.start() > own_start) {
             self.fetch(log, fx);
         }
     }
@@ -112,7 +115,7 @@ impl<R: Rules> Replica<R> {
             return self.pause(fx);
         }
         if self.holds_committed(to) {
-            return self.reject(fx);
+            return self.reject(leader_end.end.min(own_end), fx);
         }
         self.truncate(log, to, fx);
         self.fetch(log, fx);
@@ -156,7 +159,7 @@ impl<R: Rules> Replica<R> {
     ) {
         let end = log.end();
         if end > leader_end && self.holds_committed(leader_end) {
-            return self.reject(fx);
+            return self.reject(leader_end, fx);
         }
         if end > leader_end && leader_end >= log.start() {
             self.truncate(log, leader_end, fx);
@@ -170,15 +173,21 @@ impl<R: Rules> Replica<R> {
         self.fetch(log, fx);
     }
 
-    /// Whether a truncation to `to` would remove committed records. Only a replica in the ISR can
-    /// be sure of them.
+    /// D3: whether a truncation to `to` would remove committed records. Where objections cannot be sent, a replica
+    /// outside the ISR must assume an unclean election.
     fn holds_committed(&self, to: Offset) -> bool {
-        to < self.high_watermark && self.committed_isr().contains(&self.me)
+        let objects = self.health.may_report && !self.rules.injects(Bug::TruncateCommitted);
+        to < self.high_watermark && (objects || self.committed_isr().contains(&self.me))
     }
 
-    /// The leader lacks committed records. This replica keeps its own.
-    fn reject(&mut self, fx: &mut Effects) {
+    /// The leader lacks the committed records from `at` on. This replica keeps its own.
+    fn reject(&mut self, at: Offset, fx: &mut Effects) {
         let leader = self.view.partition.leader;
+        if let Some(leader) = leader.filter(|_| self.health.may_report) {
+            let objection = Objection { leader_epoch: self.leader_epoch(), at };
+            fx.push(Effect::Object { leader, objection });
+            return self.pause(fx);
+        }
         fx.push(Effect::Reject {
             leader,
             why: "it lacks committed records that this in-sync replica has: its log was damaged or restored",

@@ -71,6 +71,7 @@ impl<R: Rules> Replica<R> {
         let reached_epoch =
             follower.end >= leader.epoch_start || self.rules.injects(Bug::JoinBeforeEpochStart);
         follower.fetched
+            && (follower.has_start || self.rules.injects(Bug::JoinBelowStart))
             && reached_commit
             && reached_epoch
             && !self.committed_isr().contains(&follower.node)
@@ -83,7 +84,7 @@ impl<R: Rules> Replica<R> {
     }
 
     /// The broker epoch of `node`, and whether it is active (B5).
-    fn registration(&self, node: NodeId) -> Option<(BrokerEpoch, bool)> {
+    pub(super) fn registration(&self, node: NodeId) -> Option<(BrokerEpoch, bool)> {
         let brokers = self.view.brokers.iter();
         brokers.filter(|broker| broker.0 == node).map(|broker| (broker.1, broker.2)).next()
     }

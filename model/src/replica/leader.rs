@@ -141,6 +141,12 @@ impl<R: Rules> Replica<R> {
 
     pub(super) fn on_fetch<L: DataLog>(&mut self, log: &mut L, fetch: Fetch, fx: &mut Effects) {
         let outcome = match self.refuse_fetch(log, &fetch) {
+            Some(FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. })
+                if self.is_outdone_by(log, &fetch) =>
+            {
+                self.resign_for(log, fetch.follower, fetch.broker_epoch, fx);
+                FetchOutcome::Refused(ErrorCode::NotLeaderOrFollower)
+            }
             Some(refusal) => refusal,
             None => {
                 self.observe_fetch(log, &fetch, fx);
@@ -205,7 +211,10 @@ impl<R: Rules> Replica<R> {
         else {
             return;
         };
-        if follower.observe(fetch.position.offset, fetch.broker_epoch, end) {
+        // The followers of older releases do not report a new start.
+        let has_start = fetch.position.log_start >= log.start() || !self.health.may_report;
+        let has_moved = std::mem::replace(&mut follower.has_start, has_start) != has_start;
+        if follower.observe(fetch.position.offset, fetch.broker_epoch, end) || has_moved {
             self.propose_isr(log, fx);
             self.advance_and_acknowledge(log, fx);
         }

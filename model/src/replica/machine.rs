@@ -6,6 +6,7 @@ use crate::metadata::{Partition, effective_min_isr};
 use crate::{Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules, TopicPartition};
 
 use super::progress::Progress;
+use super::recovery::Health;
 use super::role::{Follower, Leader, Role};
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer, View};
 
@@ -13,7 +14,7 @@ use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer,
 ///
 /// | role | while the view | when it ends |
 /// |---|---|---|
-/// | `Idle` | names no leader, or this broker is not a replica | |
+/// | `Idle` | names no leader, this broker is not a replica, or it has resigned (D3) | |
 /// | `Leader` | names this broker as leader | waiting requests fail with NOT_LEADER_OR_FOLLOWER |
 /// | `Follower` | names another leader | `StopFetching` |
 ///
@@ -32,6 +33,7 @@ pub struct Replica<R> {
     pub(super) ending: Vec<EndedTransaction>,
     /// On the leader: one for each other replica. Otherwise empty.
     pub(super) followers: InlineVec<Progress, MAX_REPLICAS>,
+    pub(super) health: Health,
 }
 
 /// The high watermark after a start (L6). The checkpoint is only valid for the log that existed
@@ -78,6 +80,7 @@ impl<R: Rules> Replica<R> {
             producers,
             ending: Vec::new(),
             followers: InlineVec::new(),
+            health: Health::default(),
         }
     }
 
@@ -91,7 +94,21 @@ impl<R: Rules> Replica<R> {
     pub fn step<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
         let before = self.mark(log);
         match event {
-            Event::View(view) => self.on_view(log, *view, fx),
+            Event::View(view) => {
+                self.on_view(log, *view, fx);
+                self.report(log, fx);
+            }
+            Event::MayReport => self.on_may_report(log, fx),
+            Event::Damaged(is_damaged) => {
+                self.health.is_damaged = is_damaged;
+                self.report(log, fx);
+            }
+            Event::Repaired => self.on_repaired(log, fx),
+            Event::Objection { follower, broker_epoch, objection } => {
+                self.on_objection(log, (follower, broker_epoch), objection, fx);
+            }
+            Event::Overruled { leader, objection } => self.on_overruled(leader, objection, fx),
+            Event::Timeout(Timer::Report) => self.report(log, fx),
             Event::Append { request, batch, acks, origin } => {
                 self.on_append(log, request, batch, acks, origin, fx);
             }
@@ -119,6 +136,8 @@ impl<R: Rules> Replica<R> {
             }
             Event::StartMoved(start) => {
                 self.high_watermark = self.high_watermark.max(start);
+                let may_report = self.health.may_report;
+                self.followers.iter_mut().for_each(|it| it.has_start &= !may_report);
                 fx.push(Effect::WakeFetches);
             }
         }
@@ -142,6 +161,7 @@ impl<R: Rules> Replica<R> {
         match (partition.leader, &self.role) {
             _ if !partition.replicas.contains(&self.me) => self.become_idle(fx),
             (None, _) => self.become_idle(fx),
+            _ if self.resigned_for().is_some() => {}
             (Some(leader), Role::Leader(_)) if leader == self.me && !new_epoch => {
                 self.on_partition_changed(log, &before, fx);
             }
@@ -195,7 +215,7 @@ impl<R: Rules> Replica<R> {
     }
 
     /// There is no leader, or this broker is no longer a replica.
-    fn become_idle(&mut self, fx: &mut Effects) {
+    pub(super) fn become_idle(&mut self, fx: &mut Effects) {
         if matches!(self.role, Role::Idle) {
             return;
         }

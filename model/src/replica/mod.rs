@@ -1,5 +1,5 @@
 //! One partition on one broker: rules L1 to L7 (leader and follower), I1 to I5 (idempotent
-//! producers), T23 to T30 (transactions), F1 and F2.
+//! producers), T23 to T30 (transactions), F1, F2, and D2 to D6 (logs that may be wrong).
 //!
 //! ```text
 //!                 ┌── Append, Fetch (by followers) ─────┐
@@ -27,6 +27,7 @@ mod progress;
 #[cfg(feature = "check")]
 mod projected;
 mod query;
+mod recovery;
 mod role;
 #[cfg(any(test, feature = "check"))]
 pub mod small_log;
@@ -45,4 +46,5 @@ pub use producers::{EndedTransaction, ProducedBatch, ProducerEntry, ProducerStan
 #[cfg(feature = "check")]
 pub use projected::{FollowerState, LeaderState};
 pub use query::Readable;
+pub use recovery::Objection;
 pub use traced::Start;

@@ -16,6 +16,8 @@ pub(super) struct Progress {
     /// The leader's log end at the follower's last fetch. A follower that reaches it was caught up
     /// at that time.
     pub leader_end: Offset,
+    /// D6: the follower has deleted all that the leader has.
+    pub has_start: bool,
     pub lag: Lag,
 }
 

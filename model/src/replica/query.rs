@@ -3,10 +3,10 @@
 use std::hash::{Hash, Hasher};
 
 use crate::metadata::Partition;
-use crate::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Rules};
+use crate::{Bug, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::{FetchState, Follower, Leader, Role};
-use super::{DataLog, FetchPosition, Producers, Replica};
+use super::{DataLog, FetchPosition, Producers, Replica, View};
 
 /// The range that a consumer may read (F2): from `log_start` up to `high_watermark`, exclusively.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -22,9 +22,19 @@ impl<R: Rules> Replica<R> {
     /// Hashes everything except the rules, for the digests of a trace. Of producers and waiting
     /// requests it hashes only the number, unless `thorough`.
     pub(crate) fn hash_state(&self, thorough: bool, hasher: &mut impl Hasher) {
-        let Replica { rules: _, id, me, view, role, high_watermark, producers, ending, followers } =
-            self;
-        (id, me, view, high_watermark, ending, followers).hash(hasher);
+        let Replica {
+            rules: _,
+            id,
+            me,
+            view,
+            role,
+            high_watermark,
+            producers,
+            ending,
+            followers,
+            health,
+        } = self;
+        (id, me, view, high_watermark, ending, followers, health).hash(hasher);
         match role {
             Role::Leader(Leader { epoch_start, proposal, waiting: _, first_batches: _ })
                 if !thorough =>
@@ -68,6 +78,11 @@ impl<R: Rules> Replica<R> {
     /// The ISR in force, as far as this replica knows.
     pub fn isr(&self) -> &[NodeId] {
         self.committed_isr()
+    }
+
+    /// The last metadata that this replica has received.
+    pub fn view(&self) -> &View {
+        &self.view
     }
 
     /// The partition, as far as this replica knows.
@@ -205,6 +220,28 @@ impl<R: Rules> Replica<R> {
         } else {
             Ok(before)
         }
+    }
+
+    /// D5: whether this replica applies retention. Followers only delete below the leader's start.
+    pub fn decides_retention(&self) -> bool {
+        self.is_leader() || self.rules.injects(Bug::FollowerDeletes)
+    }
+
+    /// D6: whether this is a leader whose start is that of every replica that a clean election could choose.
+    pub fn is_start_replicated(&self) -> bool {
+        let Role::Leader(leader) = &self.role else { return false };
+        let Partition { isr, elr, .. } = &self.view.partition;
+        let is_electable =
+            |node| isr.contains(&node) || elr.contains(&node) || leader.proposal.may_contain(node);
+        let mut electable = self.followers.iter().filter(|it| is_electable(it.node));
+        !self.health.may_report
+            || self.rules.injects(Bug::ConfirmDeletionAtOnce)
+            || electable.all(|it| it.fetched && it.has_start)
+    }
+
+    /// Whether the cluster's format level has reports and repairs.
+    pub fn may_report(&self) -> bool {
+        self.health.may_report
     }
 
     pub(super) fn check_epoch(&self, current: Option<LeaderEpoch>) -> Result<(), ErrorCode> {

@@ -7,7 +7,7 @@ use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Message, Recipient, SpawnHandle,
 };
 use kraft_model::broker::{Broker, Effect, Effects, Event, PreviousEpoch, Start, Timer};
-use kraft_model::metadata::{BrokerRegistration, Request, Response};
+use kraft_model::metadata::{BrokerRegistration, Inventory, Request, Response};
 use kraft_model::trace::Track;
 use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset, Shipped};
 use tracing::{error, info, warn};
@@ -42,6 +42,7 @@ pub struct Lifecycle {
     recorder: Recorder,
     track: Option<Track>,
     registration: BrokerRegistration,
+    inventory: Option<Inventory>,
     /// An earlier process that has ended while it registered (L6).
     unfinished: Option<Incarnation>,
     controller: ControllerClient,
@@ -88,6 +89,7 @@ impl Lifecycle {
             recorder,
             config,
             registration,
+            inventory: None,
             unfinished,
             controller,
             supervisor,
@@ -95,6 +97,12 @@ impl Lifecycle {
             in_flight: None,
             refusal: String::new(),
         }
+    }
+
+    /// D1: with this, a loss counts only for the logs that have it.
+    #[must_use]
+    pub fn with_inventory(self, inventory: Option<Inventory>) -> Lifecycle {
+        Lifecycle { inventory, ..self }
     }
 
     fn step(&mut self, event: Event, context: &mut Context<Self>) {
@@ -158,10 +166,11 @@ impl Lifecycle {
     }
 
     fn register(&mut self, incarnation: Incarnation, context: &mut Context<Self>) {
-        let request = Request::RegisterBroker(BrokerRegistration {
-            incarnation,
-            ..self.registration.clone()
-        });
+        let registration = BrokerRegistration { incarnation, ..self.registration.clone() };
+        let request = match self.inventory.clone() {
+            Some(inventory) => Request::RegisterWithLogs(registration, inventory),
+            None => Request::RegisterBroker(registration),
+        };
         self.send_request(request, context, |actor, response| {
             let answer = match response {
                 Response::RegisterBroker(Ok(epoch)) => Some(Ok(epoch)),

@@ -129,6 +129,8 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         retention_check_interval: reader.millis("log.retention.check.interval.ms"),
         watermark_checkpoint_interval: reader
             .millis("replica.high.watermark.checkpoint.interval.ms"),
+        scrub_bytes_per_second: reader.number("log.scrub.bytes.per.second").unsigned_abs(),
+        scrub_interval: reader.millis("log.scrub.interval.ms"),
         time_slice: TIME_SLICE,
         newest_level: kraft_model::metadata::FormatLevel::NEWEST,
         producer_id_expiration: reader.millis("producer.id.expiration.ms"),

@@ -117,6 +117,8 @@ pub struct NodeConfig {
     pub(crate) default_replication_factor: i16,
     pub(crate) retention_check_interval: Duration,
     pub(crate) watermark_checkpoint_interval: Duration,
+    pub(crate) scrub_bytes_per_second: u64,
+    pub(crate) scrub_interval: Duration,
     /// [`crate::limits::TIME_SLICE`]. It has no key: tests and the simulator shorten it.
     pub time_slice: Duration,
     /// The highest format level that the node supports. No key sets it: simulations lower it to run older releases.

@@ -53,9 +53,10 @@ pub enum FrameKind {
     HighWatermarksFound = 29,
     Transaction = 30,
     TransactionAnswer = 31,
+    Repair = 32,
 }
 
-const KINDS: [FrameKind; 19] = [
+const KINDS: [FrameKind; 20] = [
     FrameKind::Hello,
     FrameKind::Refusal,
     FrameKind::Ready,
@@ -75,6 +76,7 @@ const KINDS: [FrameKind; 19] = [
     FrameKind::HighWatermarksFound,
     FrameKind::Transaction,
     FrameKind::TransactionAnswer,
+    FrameKind::Repair,
 ];
 
 impl FrameKind {

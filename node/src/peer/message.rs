@@ -2,7 +2,7 @@
 
 use kraft_model::metadata::{FormatLevel, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
-use kraft_model::replica::{FetchOutcome, FetchPosition, Marker};
+use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
 use kraft_model::transaction::{self, Producer, TransactionVersion};
 use kraft_model::{
     BrokerEpoch, Epoch, ErrorCode, NodeId, Offset, PartitionEpoch, TopicPartition, raft,
@@ -76,6 +76,11 @@ pub enum Message {
     /// Prevents the timeout of an idle link. The response is [`Message::Pong`].
     Ping,
     Pong,
+    /// Between two replicas of a partition. It may be lost, and is repeated.
+    Repair {
+        id: TopicPartition,
+        repair: Repair<Records>,
+    },
 }
 
 impl Message {
@@ -96,6 +101,7 @@ impl Message {
             | Message::HighWatermarksFound { .. }
             | Message::Transaction { .. }
             | Message::TransactionAnswer { .. } => FormatLevel::GROUPS,
+            Message::Repair { .. } => FormatLevel::REPAIRS,
             Message::Controller { request, .. } => request.level(),
             Message::ControllerReply { response, .. } => response.level(),
         }
@@ -142,6 +148,60 @@ pub struct FetchedPartition {
     pub position: FetchPosition,
     /// `Records { records: None, .. }`: only the high watermark or the log start has moved.
     pub outcome: FetchOutcome<Option<Records>>,
+}
+
+/// About records that one replica lacks. `B` stands for records.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Repair<B> {
+    /// D3: from a follower to its leader.
+    Objection {
+        broker_epoch: BrokerEpoch,
+        objection: Objection,
+    },
+    Overruled(Objection),
+    /// D9: the sender's records at these offsets are damaged. The response is [`Repair::Found`].
+    Wanted {
+        from: Offset,
+        to: Offset,
+    },
+    Found {
+        from: Offset,
+        supply: Supply<B>,
+    },
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Supply<B> {
+    /// Committed records, beginning with the first wanted one.
+    Records(B),
+    /// The replica may have them, but does not know yet that they are committed.
+    Later,
+    /// The replica does not have them.
+    Never,
+}
+
+impl<B> Repair<B> {
+    /// The same message with `f(records)` in place of its records.
+    pub(super) fn try_map<C, E>(
+        self,
+        f: impl FnOnce(B) -> Result<Supply<C>, E>,
+    ) -> Result<Repair<C>, E> {
+        Ok(match self {
+            Repair::Objection { broker_epoch, objection } => {
+                Repair::Objection { broker_epoch, objection }
+            }
+            Repair::Overruled(objection) => Repair::Overruled(objection),
+            Repair::Wanted { from, to } => Repair::Wanted { from, to },
+            Repair::Found { from, supply } => {
+                let supply = match supply {
+                    Supply::Records(records) => f(records)?,
+                    Supply::Later => Supply::Later,
+                    Supply::Never => Supply::Never,
+                };
+                Repair::Found { from, supply }
+            }
+        })
+    }
 }
 
 /// The questions that brokers ask each other about transactions.

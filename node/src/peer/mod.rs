@@ -43,7 +43,7 @@ pub use hello::Hello;
 pub use known::Endpoint;
 pub use links::{Admit, LinkHandler, Links};
 pub use message::{
-    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, QuorumView, ReplicaFetch,
-    ReplicaFetched, TransactionAnswer, TransactionQuestion, VoterView,
+    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, QuorumView, Repair,
+    ReplicaFetch, ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion, VoterView,
 };
 pub use wire::{decode_frame, encode_message};

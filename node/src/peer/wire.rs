@@ -10,8 +10,8 @@ use tokio_util::codec::{Decoder, Encoder};
 
 use super::frame::{FrameCodec, FrameError, FrameKind, Incoming, Outgoing};
 use super::message::{
-    CleanPoint, FetchedPartition, Message, QuorumView, ReplicaFetch, ReplicaFetched,
-    TransactionAnswer, TransactionQuestion,
+    CleanPoint, FetchedPartition, Message, QuorumView, Repair, ReplicaFetch, ReplicaFetched,
+    Supply, TransactionAnswer, TransactionQuestion,
 };
 use super::trust::Trust;
 use crate::storage::VoterEndpoint;
@@ -95,6 +95,12 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
         Message::VotersChanged { id, result } => {
             Outgoing::new(FrameKind::VotersChanged, &(id, result), attachments)
         }
+        Message::Repair { id, repair } => {
+            let mut attach =
+                |it| put(Some(it), &mut attachments).map_or(Supply::Later, Supply::Records);
+            let body = repair.try_map(|it| Ok::<_, FrameError>(attach(it)))?;
+            Outgoing::new(FrameKind::Repair, &(id, body), attachments)
+        }
         Message::Ping => Outgoing::new(FrameKind::Ping, &(), attachments),
         Message::Pong => Outgoing::new(FrameKind::Pong, &(), attachments),
     }
@@ -153,12 +159,22 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
             let (id, result) = plain::<(u64, Result<(), VoterChangeError>)>(frame)?;
             Ok(Message::VotersChanged { id, result })
         }
+        FrameKind::Repair => repair(frame),
         FrameKind::Ping => plain(frame).map(|()| Message::Ping),
         FrameKind::Pong => plain(frame).map(|()| Message::Pong),
         kind @ (FrameKind::Hello | FrameKind::Refusal | FrameKind::Ready) => {
             Err(FrameError::Unexpected(kind))
         }
     }
+}
+
+fn repair(frame: &Incoming) -> Result<Message, FrameError> {
+    let ((id, body), attachments) = frame.read::<(TopicPartition, Repair<Attached>)>()?;
+    let mut attachments = Attachments::new(attachments);
+    let repair = body.try_map(|index| {
+        attachments.optional(Some(index)).map(|it| it.map_or(Supply::Later, Supply::Records))
+    })?;
+    attachments.done(Message::Repair { id, repair })
 }
 
 /// The body of a kind without attachments.

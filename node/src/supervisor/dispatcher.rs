@@ -116,6 +116,14 @@ fn replicate(
             }
             return None;
         }
+        LinkEvent::Received {
+            peer, is_proved, message: Message::Repair { id, repair }, ..
+        } => {
+            if is_proved {
+                replication.repair(peer, id, repair);
+            }
+            return None;
+        }
         LinkEvent::Up { peer, link, .. } => replication.link_up(peer, link),
         LinkEvent::Down { peer, link, .. } => replication.link_down(peer, link),
         _ => {}
@@ -221,6 +229,7 @@ impl ControlEvents {
             Message::ReplicaFetch(_)
             | Message::ReplicaFetched(_)
             | Message::CleanPoints(_)
+            | Message::Repair { .. }
             | Message::HighWatermarks { .. }
             | Message::HighWatermarksFound { .. }
             | Message::Transaction { .. }

@@ -101,6 +101,7 @@ impl NodeSupervisor {
         let for_clients = bind_all(listeners::of_broker(&config), config.roles.broker)?;
 
         let (log, stored) = open_metadata_log(&config)?;
+        let metadata_end = kraft_model::log::Log::end(&log);
         let workers = start_workers(&config)?;
         let own_endpoints = controller_endpoints(&config, &for_peers);
         let endpoint = peer_endpoint(&config, &for_clients, &for_peers, &own_endpoints);
@@ -172,6 +173,7 @@ impl NodeSupervisor {
                     identity,
                     workers,
                     shards,
+                    metadata_end,
                     bound: for_clients,
                     links,
                     controller: client,

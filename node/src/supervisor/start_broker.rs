@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actix::{Actor, Addr, AsyncContext, Context};
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, Image};
-use kraft_model::{BrokerEpoch, Incarnation};
+use kraft_model::{BrokerEpoch, Incarnation, Offset};
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
 
@@ -41,6 +41,8 @@ pub struct Parts {
     pub identity: Identity,
     pub workers: Vec<Worker>,
     pub shards: ShardThreads,
+    /// The end of the metadata log that this process has found.
+    pub metadata_end: Offset,
     /// The bound listeners.
     pub bound: Vec<Bound>,
     pub connections: Connections,
@@ -69,7 +71,8 @@ pub async fn start_broker(
         origin: identity.origin(),
     };
     let directories = identity.data().iter().map(DirectoryState::from).collect();
-    let partitions = Partitions::start(config.clone(), directories, outside, parts.shards);
+    let partitions =
+        Partitions::start_at(identity.level(), config.clone(), directories, outside, parts.shards);
     let partitions = partitions.await.map_err(NodeError::Partitions)?;
     metrics.of_partitions(partitions.metrics().clone());
 
@@ -137,7 +140,9 @@ pub async fn start_broker(
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
 
-    let registration = registration(&config, &identity, &partitions, advertised);
+    let inventory = partitions.take_inventory(parts.metadata_end);
+    let registration =
+        registration(&config, &identity, &partitions, inventory.is_some(), advertised);
     let unfinished = unfinished_registration(&identity, registration.previous_epoch);
     let lifecycle = Lifecycle::new(
         config.clone(),
@@ -146,7 +151,8 @@ pub async fn start_broker(
         controller,
         context.address().recipient(),
         Recorder::open(config.trace.as_ref(), identity.origin(), "broker")?,
-    );
+    )
+    .with_inventory(inventory);
     Ok(context.run(BrokerSupervisor {
         config,
         identity: Some(identity),
@@ -180,6 +186,7 @@ fn registration(
     config: &NodeConfig,
     identity: &Identity,
     partitions: &Partitions,
+    has_inventory: bool,
     mut endpoints: Vec<Endpoint>,
 ) -> BrokerRegistration {
     // Controllers that do not know this listener's name use the first one.
@@ -192,8 +199,10 @@ fn registration(
         features: Feature::registered(config.newest_level),
         rack: config.rack.clone(),
         directories: identity.data_ids(),
-        previous_epoch: match partitions.has_damage() {
-            // With damaged logs no earlier registration counts, however the last process ended.
+        previous_epoch: match partitions.lacks_checkpoints()
+            || partitions.has_damage() && !has_inventory
+        {
+            // If any log may be damaged, no earlier registration counts, however the last process ended.
             true => BrokerEpoch::NONE,
             false => identity.previous_epoch(),
         },

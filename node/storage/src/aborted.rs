@@ -15,13 +15,14 @@ use bytes::{Buf, BufMut};
 use kraft_model::replica::{BatchHeader, EndedTransaction};
 use kraft_model::{Offset, ProducerId};
 
+use super::aborted_checksums::Checksum;
 use super::error::{Context, StorageError};
 use super::files::FileKind;
 use super::index::{Entry, entry_count, partition_point};
 use super::log::SegmentedLog;
 use super::producers::SnapshotSource;
 use super::segment::LogFiles;
-use crate::fs::{self, File};
+use crate::fs::File;
 use kraft_records::RecordBatch;
 
 const VERSION: i16 = 0;
@@ -80,11 +81,10 @@ impl SegmentedLog {
         };
         let mut bytes = Vec::new();
         entry.put(&mut bytes);
-        let written = self.home.create(FileKind::Aborted, base).and_then(|file| {
-            let count = u64::from(entry_count::<Aborted>(&file)?);
-            file.write_all_at(&bytes, count * Aborted::SIZE as u64)
-        });
-        self.names_changed |= self.with_aborted.insert(base);
+        self.names_changed |= !self.with_aborted.contains_key(&base);
+        let index = self.with_aborted.entry(base).or_default();
+        let written =
+            self.home.create(FileKind::Aborted, base).and_then(|file| index.append(&file, &bytes));
         if let Err(source) = written {
             let path = self.home.path(FileKind::Aborted, base);
             self.fail(StorageError::Io { operation: "write", path, source });
@@ -103,8 +103,9 @@ impl SegmentedLog {
         mut below: Offset,
     ) -> io::Result<(Vec<AbortedTransaction>, Offset)> {
         let mut found = Vec::new();
-        for &base in self.with_aborted.range(self.segment_base(from)..) {
+        for (&base, index) in self.with_aborted.range(self.segment_base(from)..) {
             let file = self.home.open(FileKind::Aborted, base)?;
+            index.verify(&file)?;
             let count = entry_count::<Aborted>(&file)?;
             let mut next = partition_point(&file, count, |entry: Aborted| entry.marker < from)?;
             while next < count {
@@ -133,29 +134,14 @@ impl SegmentedLog {
     /// Removes the entries of the records that were truncated.
     pub(super) fn truncate_aborted(&mut self) -> io::Result<()> {
         let end = self.end();
-        let Some(&base) = self.with_aborted.last() else { return Ok(()) };
+        let Some((&base, index)) = self.with_aborted.iter_mut().next_back() else { return Ok(()) };
         let file = self.home.open(FileKind::Aborted, base)?;
-        let count = entry_count::<Aborted>(&file)?;
-        let left = partition_point(&file, count, |entry: Aborted| entry.marker < end)?;
-        file.set_len(u64::from(left) * Aborted::SIZE as u64)
-    }
-
-    /// Finds the files when the log is opened. Those from `scanned` on may be incomplete after a crash,
-    /// and are written again if their segments have any markers.
-    pub(super) fn load_aborted(&mut self, scanned: Option<Offset>) -> Result<(), StorageError> {
-        let listed = self.home.place.within(|dir| fs::list(dir));
-        for path in listed.context("list", &self.dir())? {
-            let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-            let base = name.strip_suffix(".txnindex").and_then(|base| base.parse().ok());
-            self.with_aborted.extend(base.map(Offset));
-        }
-        let Some(scanned) = scanned else { return Ok(()) };
-        for (transaction, stable) in self.ended_from(scanned)? {
-            if !transaction.commits {
-                self.note_aborted(&transaction, stable);
-            }
-        }
-        Ok(())
+        // A wrong index keeps its checksum, so that it is rebuilt.
+        let Ok(bytes) = index.checksum.read(&file) else { return Ok(()) };
+        let entries = bytes.chunks_exact(Aborted::SIZE).map(Aborted::take);
+        let left = entries.take_while(|entry| entry.marker < end).count() * Aborted::SIZE;
+        *index = Checksum::of(&bytes[..left]).into();
+        file.set_len(left as u64)
     }
 
     /// The transactions whose markers are in the log from this offset on, and below which offset all
@@ -191,11 +177,10 @@ pub(super) struct AbortedRanges {
 
 impl AbortedRanges {
     /// Reads the files of these segments, which are in order.
-    pub fn read(log: &LogFiles, segments: &[Offset]) -> io::Result<AbortedRanges> {
+    pub fn read(log: &LogFiles, segments: &[(Offset, Checksum)]) -> io::Result<AbortedRanges> {
         let mut ranges = AbortedRanges::default();
-        for &base in segments {
-            let file = log.open(FileKind::Aborted, base)?;
-            let bytes = read(&file, 0, entry_count::<Aborted>(&file)?)?;
+        for &(base, checksum) in segments {
+            let bytes = checksum.read(&*log.open(FileKind::Aborted, base)?)?;
             for entry in bytes.chunks_exact(Aborted::SIZE).map(Aborted::take) {
                 ranges.entries.insert(entry.marker, entry);
                 let of_producer = ranges.by_producer.entry(entry.producer).or_default();

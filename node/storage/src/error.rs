@@ -98,8 +98,9 @@ impl StorageError {
     }
 
     /// Whether a file could be read, but does not contain what was written.
-    pub(crate) fn is_damage(&self) -> bool {
-        matches!(self, StorageError::Io { source, .. } if source.kind() == io::ErrorKind::InvalidData)
+    pub fn is_damage(&self) -> bool {
+        use io::ErrorKind::{InvalidData, UnexpectedEof};
+        matches!(self, StorageError::Io { source, .. } if matches!(source.kind(), InvalidData | UnexpectedEof))
     }
 }
 

@@ -130,13 +130,16 @@ impl<E: Entry> GrowingIndex<E> {
         !self.pending.is_empty()
     }
 
+    pub fn pending_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(self.pending.len() * E::SIZE);
+        self.pending.iter().for_each(|entry| entry.put(&mut bytes));
+        bytes
+    }
+
     /// Writes the pending entries after those on disk. If that fails, they stay pending and are
     /// written to the same position later.
     pub fn spill(&mut self, file: &File) -> io::Result<()> {
-        let mut bytes = Vec::with_capacity(self.pending.len() * E::SIZE);
-        for entry in &self.pending {
-            entry.put(&mut bytes);
-        }
+        let bytes = self.pending_bytes();
         let position = u64::from(self.on_disk) * E::SIZE as u64;
         file.write_all_at(&bytes, position)?;
         self.on_disk += self.pending.len() as u32;

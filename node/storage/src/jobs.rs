@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use kraft_model::Offset;
 
-use super::checkpoint;
 use super::dir_suffix::DirSuffix;
 use super::error::{Context, StorageError};
 use super::files::FileKind;
@@ -14,6 +13,7 @@ use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
 use super::producers::{self, SnapshotSource};
+use super::{aborted_checksums, checkpoint};
 use crate::fs::{self, File};
 use crate::limits::FLUSH_SEGMENTS;
 
@@ -33,7 +33,8 @@ pub struct FlushJob {
     /// before the truncated file.
     sync_dir_first: bool,
     sync_dir: bool,
-    epochs: Option<String>,
+    /// The names and contents of small files to replace.
+    texts: Vec<(&'static str, String)>,
     /// Producer snapshots to write at the ends of newly sealed segments.
     producers: Vec<(Offset, SnapshotSource)>,
     limit: FlushLimit,
@@ -83,11 +84,11 @@ impl FlushJob {
             let (path, file) = file?;
             file.sync_data().map_err(|source| StorageError::Flush { path, source })?;
         }
-        if let Some(text) = self.epochs {
-            match place.replace_file(checkpoint::EPOCHS, text.as_bytes()) {
+        for (name, text) in self.texts {
+            match place.replace_file(name, text.as_bytes()) {
                 Err(_) if place.is_deleted() => {}
                 // No fsync has failed, so a full disk has lost nothing.
-                written => written.context("write", &place.dir().join(checkpoint::EPOCHS))?,
+                written => written.context("write", &place.dir().join(name))?,
             }
         }
         for (at, source) in self.producers {
@@ -185,25 +186,39 @@ impl SegmentedLog {
         }
         if end > self.active.base && self.active.size > 0 {
             files.extend(self.handles(self.active.base, &[FileKind::Log]));
-            if self.with_aborted.contains(&self.active.base) {
+            if self.with_aborted.contains_key(&self.active.base) {
                 files.extend(self.handles(self.active.base, &[FileKind::Aborted]));
             }
         }
         self.sealed.iter_mut().take(below).for_each(|segment| segment.is_unsynced = false);
-        let producers =
-            sealed_ends.into_iter().map(|at| (at, SnapshotSource::below(self, at))).collect();
+        let checksums =
+            sealed_ends.last().and_then(|_| self.aborted_checksums(end.min(self.active.base)));
+        let producers = sealed_ends.into_iter().filter_map(|at| self.snapshot_order(at)).collect();
         let epochs = std::mem::take(&mut self.epochs_changed)
-            .then(|| checkpoint::epochs_text(self.epochs.entries()));
+            .then(|| (checkpoint::EPOCHS, checkpoint::epochs_text(self.epochs.entries())));
         FlushJob {
             end,
             place: self.home.place.clone(),
             files,
             sync_dir_first: !self.truncation_notes.is_empty(),
             sync_dir: std::mem::take(&mut self.names_changed),
-            epochs,
+            texts: epochs.into_iter().chain(checksums).collect(),
             producers,
             limit: self.flush_limits.for_job(),
         }
+    }
+
+    /// The state of the producers behind a hole is not known.
+    fn snapshot_order(&self, at: Offset) -> Option<(Offset, SnapshotSource)> {
+        let is_known = self.holes().first().is_none_or(|hole| at <= hole.from);
+        is_known.then(|| (at, SnapshotSource::below(self, at)))
+    }
+
+    /// The file for the segments that begin below `end`. A log without aborted transactions needs none.
+    fn aborted_checksums(&mut self, end: Offset) -> Option<(&'static str, String)> {
+        self.has_aborted_checksums |= !self.with_aborted.is_empty();
+        let text = || (aborted_checksums::NAME, aborted_checksums::text(&self.with_aborted, end));
+        self.has_aborted_checksums.then(text)
     }
 
     fn handles(
@@ -266,8 +281,9 @@ impl SegmentedLog {
             }
         }
         if self.active.size > SNAPSHOT_WORTH {
-            job.producers.push((end, SnapshotSource::below(self, end)));
+            job.producers.extend(self.snapshot_order(end));
         }
+        job.texts.extend(self.aborted_checksums(end));
         job
     }
 }

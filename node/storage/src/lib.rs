@@ -13,7 +13,10 @@
 //! crash, and [`DataView`] and [`MetadataView`] read the logs of another process.
 
 mod aborted;
+mod aborted_checksums;
+mod aborted_rebuild;
 mod checkpoint;
+mod checksummed;
 mod cleaner;
 pub mod clock;
 mod control;
@@ -39,15 +42,19 @@ mod producers;
 mod quorum_state;
 mod read;
 mod recovery;
+mod repair;
 mod retention;
 mod scan;
 mod segment;
 mod session;
 mod snapshot;
+mod start_note;
 mod sysctl;
 mod timestamp;
+mod topic_file;
 mod truncate;
 mod truncation_notes;
+mod verify;
 mod view;
 mod voters;
 
@@ -72,13 +79,15 @@ pub use manager::{
     Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray, sync_names,
 };
 pub use metadata_log::{ForgetDamage, METADATA_LOG, MetadataLog, MetadataRecovery};
-pub use partition::{PartitionLog, read_topic};
+pub use partition::PartitionLog;
 pub use quorum_state::{read_quorum_state, set_quorum_epoch, write_quorum_state};
 pub use read::ReadPlan;
 pub use recovery::{Damage, OpenState, Recovery, mark_as_reported};
+pub use repair::{CheckJob, Checked, Findings, Hole, RepairJob, Repaired};
 pub use scan::{Scan, Verdict, former_end, scan_segment};
 pub use snapshot::{SNAPSHOT_CHUNK, SnapshotReader, SnapshotWriter, Snapshots};
 pub use timestamp::{TimestampHit, TimestampPlan};
+pub use topic_file::read_topic;
 pub use truncation_notes::DeleteTruncationNotes;
 pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};
 pub use voters::{VoterEndpoint, VoterNode};

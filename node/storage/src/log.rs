@@ -10,7 +10,7 @@
 //! All functions here return after a copy into the page cache or a rename. Work that waits for the
 //! disk is returned as a job ([`FlushJob`](super::FlushJob), [`DeleteJob`](super::DeleteJob)).
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -19,6 +19,7 @@ use kraft_model::cleaner::CleanPoints;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{EpochEnd, Offset};
 
+use super::aborted_checksums::AbortedIndex;
 use super::cleaner::Grant;
 use super::error::StorageError;
 use super::files::{FileKind, OpenFiles};
@@ -26,8 +27,10 @@ use super::flush_limit::FlushLimits;
 use super::limits::MANY_SEGMENTS;
 use super::log_path::LogPath;
 use super::read::{Floor, ReadPlan};
+use super::repair::Hole;
 use super::segment::{ActiveSegment, LogFiles, Segment, roll_time};
 use super::truncation_notes::TruncationNote;
+use super::verify::{Expected, Verified};
 use kraft_records::{RecordBatch, Records, STAMP};
 
 /// The topic settings that a log needs.
@@ -100,7 +103,17 @@ pub struct SegmentedLog {
     pub(super) clean_points: CleanPoints,
     pub(super) cleaning: Option<Grant>,
     /// The segments with abort markers, by their first offsets.
-    pub(super) with_aborted: BTreeSet<Offset>,
+    pub(super) with_aborted: BTreeMap<Offset, AbortedIndex>,
+    pub(super) has_aborted_checksums: bool,
+    /// Whether the directory's format level has the files of holes and of the log's start.
+    pub(super) may_repair: bool,
+    pub(super) noted_start: Option<Offset>,
+    /// Damaged records that are still in their segments, and the holes with a file and a gap.
+    pub(super) holes: Vec<Hole>,
+    pub(super) bridged: Vec<Hole>,
+    /// Rises when written batches are removed or replaced.
+    pub(super) version: u64,
+    verified: Arc<Verified>,
     failure: OnceLock<StorageError>,
 }
 
@@ -130,7 +143,14 @@ impl SegmentedLog {
             flush_limits: FlushLimits::default(),
             clean_points: CleanPoints::default(),
             cleaning: None,
-            with_aborted: BTreeSet::new(),
+            with_aborted: BTreeMap::new(),
+            has_aborted_checksums: false,
+            may_repair: false,
+            noted_start: None,
+            holes: Vec::new(),
+            bridged: Vec::new(),
+            version: 0,
+            verified: Arc::default(),
             failure: OnceLock::new(),
         }
     }
@@ -322,6 +342,43 @@ impl SegmentedLog {
             max_bytes,
             is_tail,
         ))
+    }
+
+    /// D8: as [`SegmentedLog::read`], but the plan returns only valid batches, and ends before a hole.
+    pub(super) fn checked_read(
+        &self,
+        from: Offset,
+        max_bytes: usize,
+        below: Offset,
+    ) -> io::Result<ReadPlan> {
+        let hole = self.holes().into_iter().find(|hole| hole.to > from).map(|hole| hole.from);
+        if from < below && hole.is_some_and(|hole| hole <= from) {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the records wait for their repair",
+            ));
+        }
+        let plan = self.read(from, max_bytes, hole.map_or(below, |hole| hole.min(below)))?;
+        Ok(plan.expecting(|floor| {
+            let ((segment, end), epochs) = (self.segment_at(from), self.epochs.entries());
+            let first = epochs.partition_point(|(_, start)| *start <= from).saturating_sub(1);
+            Expected {
+                segment: segment.base..end,
+                floor: if floor.position == 0 { segment.base } else { self.active.last_appended() },
+                epochs: epochs[first..].to_vec(),
+                verified: Some(Arc::clone(&self.verified)),
+                refuses_transactions: false,
+            }
+        }))
+    }
+
+    /// The segment that contains `offset`, or the nearest one, and its end.
+    pub(super) fn segment_at(&self, offset: Offset) -> (Segment, Offset) {
+        if offset >= self.active.base || self.sealed.is_empty() {
+            return (self.active.as_segment(), self.end());
+        }
+        let after = self.sealed.partition_point(|segment| segment.base <= offset).max(1);
+        (self.sealed[after - 1], self.sealed.get(after).map_or(self.active.base, |next| next.base))
     }
 
     /// Records a truncation before it happens: the checkpoints of the log directory are no longer

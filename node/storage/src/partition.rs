@@ -2,6 +2,7 @@
 //! `partition.metadata`.
 
 mod machine;
+mod repair;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,6 @@ use kraft_model::{LeaderEpoch, Offset, TopicId};
 
 use super::aborted::AbortedTransaction;
 use super::cleaner::{CleanJob, Cleaned, CleaningOrder};
-use super::durable;
 use super::error::{Context, StorageError};
 use super::files::OpenFiles;
 use super::jobs::{DeleteJob, FlushJob, Flushed};
@@ -22,6 +22,7 @@ use super::log_path::{self, LogPath};
 use super::read::ReadPlan;
 use super::recovery::{OpenState, Recovery};
 use super::timestamp::TimestampPlan;
+use super::topic_file::{self, read_topic};
 use super::truncation_notes::{DeleteTruncationNotes, TruncationNote};
 use crate::fs;
 
@@ -58,7 +59,7 @@ impl PartitionLog {
         // Also if the log stays empty, an orderly stop must sync the name of its file.
         log.names_changed = true;
         let fill = |unfinished: &Path| {
-            fs::write(unfinished.join(METADATA), topic_text(topic))?;
+            fs::write(unfinished.join(topic_file::NAME), topic_file::text(topic))?;
             if is_named {
                 log.truncation_notes.push(TruncationNote::ALL.note(unfinished)?);
             }
@@ -81,12 +82,22 @@ impl PartitionLog {
         files: Arc<OpenFiles>,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery), StorageError> {
+        PartitionLog::load(SegmentedLog::empty(dir, config, files, state.log_start), topic, state)
+    }
+
+    /// As [`PartitionLog::open`], for a log that has not read its directory yet.
+    pub(crate) fn load(
+        log: SegmentedLog,
+        topic: TopicId,
+        state: OpenState,
+    ) -> Result<(PartitionLog, Recovery), StorageError> {
+        let (dir, config) = (&log.dir(), log.config);
         let found = read_topic(dir)?;
         let mismatch = || StorageError::TopicId { dir: dir.to_owned(), expected: topic, found };
         if found.is_some_and(|found| found != topic) {
             return Err(mismatch());
         }
-        let (mut log, recovery) = SegmentedLog::open(dir, config, files, state)?;
+        let (mut log, recovery) = log.load(state)?;
         log.load_clean_points().context("read the clean points in", dir)?;
         let is_empty = log.start() == log.end() && recovery.damage.is_none();
         // A crash may lose this file together with the records. If there are records, their topic
@@ -95,8 +106,8 @@ impl PartitionLog {
             if !is_empty {
                 return Err(mismatch());
             }
-            let path = dir.join(METADATA);
-            fs::write(&path, topic_text(topic)).context("write", &path)?;
+            let path = dir.join(topic_file::NAME);
+            fs::write(&path, topic_file::text(topic)).context("write", &path)?;
         }
         // An earlier process may have been killed before it synced the file.
         let mut log = PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None };
@@ -143,9 +154,9 @@ impl PartitionLog {
     ///
     /// # Errors
     ///
-    /// If a segment cannot be opened.
+    /// If a segment cannot be opened, or the records are known to be damaged.
     pub fn read(&self, from: Offset, max_bytes: usize, below: Offset) -> io::Result<ReadPlan> {
-        self.log.read(from, max_bytes, below)
+        self.log.checked_read(from, max_bytes, below)
     }
 
     /// The aborted transactions with records from `from` on, up to the returned offset. That is `below`, unless
@@ -308,22 +319,7 @@ impl PartitionLog {
 
     fn sync_metadata(&mut self) {
         if std::mem::take(&mut self.metadata_is_unsynced) {
-            self.log.extra_sync = Some(METADATA);
+            self.log.extra_sync = Some(topic_file::NAME);
         }
     }
-}
-
-/// The file that contains the topic's id. It is synced before any segment counts as flushed.
-const METADATA: &str = "partition.metadata";
-
-fn topic_text(topic: TopicId) -> String {
-    format!("version: 0\ntopic_id: {topic}\n")
-}
-
-/// `None` if the file is missing or incomplete.
-pub fn read_topic(dir: &Path) -> Result<Option<TopicId>, StorageError> {
-    let path = dir.join(METADATA);
-    let content = durable::read_if_there(&path).context("read", &path)?.unwrap_or_default();
-    let topic = |line: &str| line.strip_prefix("topic_id: ")?.trim().parse().ok();
-    Ok(String::from_utf8_lossy(&content).lines().find_map(topic))
 }

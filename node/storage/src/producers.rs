@@ -168,6 +168,10 @@ fn remove_snapshots(place: &LogPath, is_void: impl Fn(Offset) -> bool) {
     }
 }
 
+pub(super) fn has_snapshot(place: &LogPath, at: Offset) -> bool {
+    place.within(|dir| fs::exists(dir.join(snapshot_name(at)))).unwrap_or(false)
+}
+
 fn snapshot_name(at: Offset) -> String {
     format!("{:020}.snapshot", at.0)
 }
@@ -260,18 +264,25 @@ fn decode_entry(mut entry: &[u8], batches: &mut &[u8]) -> Option<ProducerEntry> 
 impl SegmentedLog {
     /// I1: the producer state after all records below `to`.
     pub fn producers_at(&self, to: Offset) -> Producers {
+        self.try_producers_at(to).unwrap_or_else(|source| {
+            let path = self.dir();
+            self.fail(StorageError::Io { operation: "read the batches in", path, source });
+            Producers::default()
+        })
+    }
+
+    pub(super) fn try_producers_at(&self, to: Offset) -> io::Result<Producers> {
         let (covered, mut producers) = latest_snapshot(&self.home.place, to);
-        let source = SnapshotSource::below(self, to);
         let replay = |header: BatchHeader| {
             if header.end <= to {
                 producers.replay(&header);
             }
         };
-        if let Err(source) = source.visit(covered, replay) {
-            let path = self.dir();
-            self.fail(StorageError::Io { operation: "read the batches in", path, source });
+        // A snapshot at the end of a damaged segment makes it unnecessary to read that one.
+        if covered < to {
+            SnapshotSource::below(self, to).visit(covered, replay)?;
         }
-        producers
+        Ok(producers)
     }
 }
 

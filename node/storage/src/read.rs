@@ -8,6 +8,8 @@ use bytes::Bytes;
 use kraft_model::Offset;
 
 use crate::fs::File;
+pub(super) use crate::verify::not_a_batch;
+use crate::verify::{Expected, OUT_OF_ORDER};
 use kraft_records::{BatchError, HEADER, MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once when reading headers: the distance between two index entries, and one header with a
@@ -70,10 +72,6 @@ impl<'a> HeaderWalk<'a> {
     }
 }
 
-pub(super) fn not_a_batch(error: BatchError) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, error)
-}
-
 /// The position from which to search for an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Floor {
@@ -105,6 +103,34 @@ pub(super) fn locate(file: &File, size: u64, floor: Floor, offset: Offset) -> io
     })
 }
 
+/// As [`locate`], but each batch on the way must begin where the one before it ends, and there must be one with `offset`.
+fn locate_exactly(
+    file: &File,
+    size: u64,
+    floor: Floor,
+    offset: Offset,
+    expected: &Expected,
+) -> io::Result<u64> {
+    let mut walk = HeaderWalk::new(file, size);
+    let (mut position, mut base) = match floor.last.map(|last| (last, walk.at(floor.position))) {
+        None => (floor.position, expected.floor),
+        Some((last, Ok(batch))) if batch.last_offset() == last && batch.base <= offset => {
+            (floor.position, batch.base)
+        }
+        Some(_) => (0, expected.segment.start),
+    };
+    loop {
+        let batch = walk.at(position)?;
+        if batch.base != base {
+            return Err(not_a_batch(OUT_OF_ORDER));
+        }
+        if batch.end() > offset {
+            return Ok(position);
+        }
+        (position, base) = (position + batch.size as u64, batch.end());
+    }
+}
+
 /// A planned read of whole batches. It is made by the log, and run by a thread that may wait for
 /// the disk.
 #[derive(Debug)]
@@ -116,6 +142,7 @@ pub struct ReadPlan {
     is_tail: bool,
     /// The log has no batch at or above `below`.
     is_to_end: bool,
+    expected: Option<Box<Expected>>,
 }
 
 #[derive(Debug)]
@@ -128,12 +155,28 @@ struct Source {
 impl ReadPlan {
     /// A plan that reads nothing.
     pub(super) fn nothing(at: Offset) -> ReadPlan {
-        ReadPlan { source: None, from: at, below: at, max_bytes: 0, is_tail: true, is_to_end: true }
+        ReadPlan {
+            source: None,
+            from: at,
+            below: at,
+            max_bytes: 0,
+            is_tail: true,
+            is_to_end: true,
+            expected: None,
+        }
     }
 
     pub(super) fn new(file: Arc<File>, size: u64, floor: Floor, from: Offset) -> ReadPlan {
         let source = Some(Source { file, floor, size });
-        ReadPlan { source, from, below: from, max_bytes: 0, is_tail: false, is_to_end: false }
+        ReadPlan {
+            source,
+            from,
+            below: from,
+            max_bytes: 0,
+            is_tail: false,
+            is_to_end: false,
+            expected: None,
+        }
     }
 
     pub(super) fn bounded(
@@ -144,6 +187,21 @@ impl ReadPlan {
         is_tail: bool,
     ) -> ReadPlan {
         ReadPlan { below, max_bytes, is_tail, is_to_end: below >= end, ..self }
+    }
+
+    pub(super) fn expecting(self, expected: impl FnOnce(Floor) -> Expected) -> ReadPlan {
+        let expected = self.source.as_ref().map(|source| Box::new(expected(source.floor)));
+        ReadPlan { expected, ..self }
+    }
+
+    /// For a receiver that checks the checksums itself.
+    pub fn skip_checksums(&mut self) {
+        self.expected.iter_mut().for_each(|expected| expected.verified = None);
+    }
+
+    /// The read ends before the first batch of a transaction.
+    pub fn refuse_transactions(&mut self) {
+        self.expected.iter_mut().for_each(|expected| expected.refuses_transactions = true);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -179,10 +237,27 @@ impl ReadPlan {
     ///
     /// As [`ReadPlan::run`].
     pub fn run_within(self, has_room: impl FnOnce(usize) -> bool) -> io::Result<Option<Bytes>> {
+        let Some(Source { file, floor, size }) = &self.source else {
+            return Ok(Some(Bytes::new()));
+        };
+        let status = file.status()?;
+        let size = status.size.min(*size);
+        let Some(expected) = &self.expected else {
+            return self.read_at(file, size, locate(file, size, *floor, self.from)?, has_room);
+        };
+        let position = locate_exactly(file, size, *floor, self.from, expected)?;
+        let Some(bytes) = self.read_at(file, size, position, has_room)? else { return Ok(None) };
+        Ok(Some(bytes.slice(..expected.valid_part(status, position, &bytes)?)))
+    }
+
+    fn read_at(
+        &self,
+        file: &File,
+        size: u64,
+        position: u64,
+        has_room: impl FnOnce(usize) -> bool,
+    ) -> io::Result<Option<Bytes>> {
         let nothing = Ok(Some(Bytes::new()));
-        let Some(Source { file, floor, size }) = self.source else { return nothing };
-        let size = size.min(file.size()?);
-        let position = locate(&file, size, floor, self.from)?;
         if position >= size {
             return nothing;
         }

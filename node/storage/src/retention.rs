@@ -101,6 +101,10 @@ impl SegmentedLog {
         self.start = start;
         self.flushed = self.flushed.max(start);
         self.epochs_changed |= self.epochs.advance_start(start);
+        self.fit_holes();
+        if self.may_repair {
+            self.note_start(Some(start));
+        }
     }
 
     /// Renames the `count` oldest sealed segments for deletion.

@@ -5,10 +5,12 @@
 //! *torn tail*, and no flushed record is lost. Anything else was once a valid batch: *damage*.
 
 use std::io;
+use std::ops::Range;
 
 use kraft_model::Offset;
 
 use crate::fs::File;
+use crate::verify::OUT_OF_ORDER;
 use kraft_records::{BatchError, HEADER, MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once. A larger batch is read whole.
@@ -62,7 +64,7 @@ pub(super) fn scan_below(
     mut visit: impl FnMut(u64, &RecordBatch),
 ) -> io::Result<Scan> {
     let size = file.size()?;
-    let mut window = Window { file, size, bytes: Vec::new(), start: 0 };
+    let mut window = Window::new(file, size);
     let (mut position, mut end, mut epoch) = (0, base, i32::MIN);
     let verdict = loop {
         if position == size || next == Some(end) {
@@ -89,25 +91,30 @@ pub(super) fn scan_below(
 /// I/O errors.
 pub fn former_end(file: &File, position: u64, at_least: Offset) -> io::Result<Offset> {
     let size = file.size()?;
-    let mut window = Window { file, size, bytes: Vec::new(), start: 0 };
+    let mut window = Window::new(file, size);
     let (mut position, mut end) = (position, at_least);
-    while let Some((at, batch)) = window.next_batch(position, end)? {
+    while let Some((at, batch)) = window.next_batch(position, end, None)? {
         position = at + batch.size as u64;
         end = batch.end();
     }
     Ok(end)
 }
 
-struct Window<'a> {
+/// Reads a file in large pieces.
+pub(super) struct Window<'a> {
     file: &'a File,
     size: u64,
     bytes: Vec<u8>,
     start: u64,
 }
 
-impl Window<'_> {
+impl<'a> Window<'a> {
+    pub fn new(file: &'a File, size: u64) -> Window<'a> {
+        Window { file, size, bytes: Vec::new(), start: 0 }
+    }
+
     /// `count` bytes at `position`, or fewer at the file's end.
-    fn at(&mut self, position: u64, count: usize) -> io::Result<&[u8]> {
+    pub fn at(&mut self, position: u64, count: usize) -> io::Result<&[u8]> {
         let left = (self.size - position) as usize;
         let count = count.min(left);
         let held = position >= self.start
@@ -120,7 +127,8 @@ impl Window<'_> {
         Ok(&self.bytes[from..from + count])
     }
 
-    fn batch(
+    /// The batch at `position`, if it is valid, begins at `base`, and has at least this epoch.
+    pub fn batch(
         &mut self,
         position: u64,
         base: Offset,
@@ -131,7 +139,7 @@ impl Window<'_> {
             Err(error) => return Ok(Err(error)),
         };
         if batch.base != base {
-            return Ok(Err(BatchError::Malformed("the batch does not follow the one before it")));
+            return Ok(Err(OUT_OF_ORDER));
         }
         if batch.leader_epoch.0 < epoch {
             return Ok(Err(BatchError::Malformed("the leader epoch goes back")));
@@ -143,6 +151,18 @@ impl Window<'_> {
         Ok(batch.verify(bytes).map(|()| batch))
     }
 
+    /// The batch at `position`, if it is valid and begins at one of these offsets.
+    pub fn valid_batch(
+        &mut self,
+        position: u64,
+        bases: Range<Offset>,
+    ) -> io::Result<Option<RecordBatch>> {
+        match RecordBatch::read_header(self.at(position, HEADER)?) {
+            Ok(it) if bases.contains(&it.base) => Ok(self.batch(position, it.base, i32::MIN)?.ok()),
+            _ => Ok(None),
+        }
+    }
+
     /// Decides between an incomplete write and damage.
     fn judge(&mut self, position: u64, end: Offset, error: BatchError) -> io::Result<Verdict> {
         if self.has_hole(position)? {
@@ -151,7 +171,8 @@ impl Window<'_> {
         let is_short = matches!(error, BatchError::Short { .. });
         // A write that was cut is always the last one. If there is a valid batch after it, this is
         // damage.
-        if is_short && self.is_cut(position)? && self.next_batch(position + 1, end)?.is_none() {
+        if is_short && self.is_cut(position)? && self.next_batch(position + 1, end, None)?.is_none()
+        {
             return Ok(Verdict::Torn);
         }
         Ok(Verdict::Damaged(error))
@@ -187,12 +208,13 @@ impl Window<'_> {
     }
 
     /// The first valid batch at or after `position` whose base offset is at or above `from`. The
-    /// base offset is not covered by the CRC, so it must not be higher than the skipped bytes could
-    /// contain records.
-    fn next_batch(
+    /// base offset is not covered by the CRC, so it must be below `below`, or without that
+    /// not higher than the skipped bytes could contain records.
+    pub fn next_batch(
         &mut self,
         mut position: u64,
         from: Offset,
+        below: Option<Offset>,
     ) -> io::Result<Option<(u64, RecordBatch)>> {
         let (size, start) = (self.size, position);
         while position + HEADER as u64 <= size {
@@ -201,7 +223,7 @@ impl Window<'_> {
                 let batch = RecordBatch::read_header(&bytes[at..]).ok()?;
                 let fits = batch.size as u64 <= size - position - at as u64;
                 let passed = (position - start) as i64 + at as i64;
-                let follows = (0..=passed).contains(&batch.base.since(from));
+                let follows = (from..below.unwrap_or(from.plus(passed + 1))).contains(&batch.base);
                 (fits && follows).then_some((at, batch))
             });
             let Some((at, batch)) = candidate else {

@@ -41,6 +41,14 @@ impl LogFiles {
         kind.path(&self.place.dir(), base.0)
     }
 
+    /// Whether something has removed the name of this open file, or given it to another one.
+    pub fn is_detached(&self, kind: FileKind, base: Offset, file: &File) -> io::Result<bool> {
+        match self.place.within(|dir| fs::status(kind.path(dir, base.0))) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
+            named => Ok(named?.inode != file.status()?.inode),
+        }
+    }
+
     /// Deletes a file if it exists.
     pub fn remove(&self, kind: FileKind, base: Offset) -> io::Result<()> {
         let removed = self.place.within(|dir| fs::remove_file(kind.path(dir, base.0)));
@@ -116,7 +124,12 @@ impl Segment {
             self.confirm(home, &log, entry)
         };
         match indexed() {
-            Ok(Some(largest)) => Ok(Some(largest)),
+            // D7: the index may have lost its end.
+            Ok(Some(largest)) => {
+                let floor = self.floor(home, largest.offset);
+                let position = super::read::locate(&log, self.size, floor, largest.offset)?;
+                largest_from(&log, self.size, position, Some(largest))
+            }
             _ => largest_from(&log, self.size, 0, None),
         }
     }
@@ -269,6 +282,17 @@ impl ActiveSegment {
             let _ = home.remove_indexes(self.base);
         }
         Segment { base: self.base, size: self.size, largest: self.largest, is_unsynced: true }
+    }
+
+    /// The contents of the offset index and the time index of a complete segment of which no entry was written.
+    pub fn into_indexes(mut self) -> [Vec<u8>; 2] {
+        self.note_time();
+        [self.offsets.pending_bytes(), self.times.pending_bytes()]
+    }
+
+    /// The offset of the last append.
+    pub fn last_appended(&self) -> Offset {
+        self.last_append.0
     }
 
     /// Writes the remaining index entries at a clean stop, so that the indexes are complete at the

@@ -32,6 +32,7 @@ impl SegmentedLog {
             return;
         }
         let to = to.max(self.start);
+        self.version += 1;
         let cut = self.lower_clean_point(to).and_then(|()| self.try_truncate(to));
         if let Err(source) = cut.and_then(|()| self.truncate_aborted()) {
             let path = self.home.path(FileKind::Log, self.active.base);
@@ -46,6 +47,7 @@ impl SegmentedLog {
         self.flushed = self.flushed.min(self.end());
         self.epochs_changed |= self.epochs.truncate(self.end());
         self.flush_limits.lower(self.end());
+        self.fit_holes();
         producers::remove_snapshots_above(&self.home.place, self.end());
     }
 
@@ -95,6 +97,7 @@ impl SegmentedLog {
         if self.failure().is_some() {
             return;
         }
+        self.note_start(None);
         let bases: Vec<_> = self.sealed.iter().map(|segment| segment.base).collect();
         let bases = bases.into_iter().chain([self.active.base]);
         let replaced = self.lower_clean_point(Offset::ZERO).and_then(|()| {
@@ -111,6 +114,7 @@ impl SegmentedLog {
         self.active = ActiveSegment::new(start);
         (self.start, self.flushed) = (start, start);
         self.epochs.clear();
+        self.fit_holes();
         self.flush_limits.lower(Offset::ZERO);
         producers::remove_snapshots_above(&self.home.place, Offset(-1));
         (self.epochs_changed, self.names_changed) = (true, true);
@@ -139,6 +143,7 @@ impl SegmentedLog {
     /// Renames a segment's files; [`SegmentedLog::take_garbage`] deletes them. The names are
     /// unique, because the same base offset may soon be used again.
     pub(super) fn rename_away(&mut self, base: Offset) -> io::Result<()> {
+        self.version += 1;
         for kind in FileKind::ALL {
             self.garbage_count += 1;
             let number = self.garbage_count;

@@ -61,6 +61,11 @@ impl TruncationNote {
     }
 }
 
+/// Whether the checkpoints may be those of other records than the log in `dir` has now.
+pub(super) fn has_truncation_notes(dir: &Path) -> bool {
+    fs::list(dir).unwrap_or_default().iter().any(|path| path.to_string_lossy().ends_with(SUFFIX))
+}
+
 /// Deletes such files after new checkpoints were written.
 #[derive(Debug)]
 pub struct DeleteTruncationNotes {

@@ -127,6 +127,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("default.replication.factor", Kind::Short(1, SHORT), "1", "The replication factor of a new topic if the request contains none."),
     key("log.retention.check.interval.ms", Kind::Long(1, ANY), "300000", "The time between two checks for segments that can be deleted."),
     key("replica.high.watermark.checkpoint.interval.ms", Kind::Long(1, ANY), "5000", "The time between two checkpoints of the high watermarks."),
+    key("log.scrub.bytes.per.second", Kind::Long(0, ANY), "4194304", "The most bytes a second that the background scan for damaged records reads. 0: no scan; reads still check what they return."),
+    key("log.scrub.interval.ms", Kind::Long(1, INT), "30000", "The shortest time from the beginning of one background scan of all logs to the next, and from the start to the first."),
     key("log.cleaner.enable", Kind::Bool, "true", "Whether the broker compacts logs whose cleanup.policy contains 'compact'."),
     stored("log.cleaner.threads", Kind::Int(0, INT), "1", "The number of logs that are compacted at a time. 0: none."),
     live("log.cleaner.dedupe.buffer.size", Kind::Long(i64::MIN, ANY), "134217728", "The memory for the keys of all logs that are being compacted, in bytes."),

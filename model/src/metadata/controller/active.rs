@@ -6,6 +6,7 @@ use crate::metadata::{Fenced, Response, ShrinkReason, Timer};
 use crate::{Bug, NodeId, Offset, Rules};
 
 use super::defaults::ControllerDefaults;
+use super::reports::LogEnds;
 use super::scope::{ControllerResult, DecisionContext};
 use super::service::Step;
 use super::suspicion::Suspicion;
@@ -20,6 +21,9 @@ pub struct Active {
     /// Brokers that sent a heartbeat within the session timeout (B3).
     pub(super) sessions: BTreeMap<NodeId, Session>,
     pub(super) suspicion: Suspicion,
+    pub(super) log_ends: LogEnds,
+    /// D1: how far the last process of each broker has replayed the metadata. This outlasts its session.
+    pub(super) replayed: BTreeMap<NodeId, Offset>,
 }
 
 /// The data from a broker's heartbeats.
@@ -79,6 +83,7 @@ impl Active {
         step.append(records);
         if let Response::UnregisterBroker(Ok(())) = response {
             self.end_session(broker, step);
+            self.replayed.remove(&broker);
             step.report(Fenced { broker, reason: ShrinkReason::Unregistered });
         }
         response
@@ -98,6 +103,7 @@ impl Active {
                 step.set_timer(Timer::Balance);
             }
             Timer::UncleanSweep => {
+                self.log_ends.forget_past(step.latest());
                 let records = scope.sweep(step.latest(), MAX_ELECTIONS_PER_PASS);
                 step.append(records);
                 step.set_timer(Timer::UncleanSweep);

@@ -24,6 +24,7 @@ mod placement;
 mod quotas;
 mod registration;
 mod releases;
+mod reports;
 mod scope;
 mod service;
 mod suspicion;

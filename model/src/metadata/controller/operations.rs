@@ -117,15 +117,22 @@ impl MetadataService {
             request => request,
         };
         // UpdateFeatures is the way to a level, and checks what each of its updates needs.
-        if !matches!(request, Request::UpdateFeatures { .. })
-            && let Err(why) = self.check_level(image, request.level(), scope.rules)
+        // What brokers say about their logs causes only records of the first level.
+        if !matches!(
+            request,
+            Request::UpdateFeatures { .. } | Request::RegisterWithLogs(..) | Request::ReportLogs(_)
+        ) && let Err(why) = self.check_level(image, request.level(), scope.rules)
         {
             return request.refused(Refusal::new(ErrorCode::UnsupportedVersion, why));
         }
         let ControllerResult { records, response } = match request {
             Request::RegisterBroker(asked) => {
-                return active.register(scope, asked, &self.links, step);
+                return active.register(scope, asked, None, &self.links, step);
             }
+            Request::RegisterWithLogs(asked, logs) => {
+                return active.register(scope, asked, Some(logs), &self.links, step);
+            }
+            Request::ReportLogs(asked) => scope.report_logs(image, &mut active.log_ends, asked),
             Request::Heartbeat(asked) => return active.heartbeat(scope, asked, step),
             Request::UnregisterBroker { broker } => return active.unregister(scope, *broker, step),
             Request::CreateTopics { topics, validate_only } => {
@@ -139,7 +146,7 @@ impl MetadataService {
                 scope.alter_configs(image, changes, *validate_only)
             }
             Request::AlterPartition(asked) => scope.alter_partition(image, asked),
-            Request::ElectLeaders(asked) => scope.elect_leaders(image, asked),
+            Request::ElectLeaders(asked) => scope.elect_leaders(image, &active.log_ends, asked),
             Request::ReassignPartitions { partitions } => scope.reassign(image, partitions),
             Request::AllocateProducerIds { broker, epoch } => {
                 scope.allocate_producer_ids(image, *broker, *epoch)

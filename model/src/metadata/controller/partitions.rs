@@ -10,6 +10,7 @@ use crate::metadata::{
 };
 use crate::{Bug, ErrorCode, NodeId, Rules, TopicPartition};
 
+use super::reports::{LogEnds, Reported};
 use super::scope::{ControllerResult, DecisionContext};
 use super::topics::{check_replicas, check_room};
 
@@ -65,7 +66,13 @@ impl<R: Rules> DecisionContext<R> {
         Ok((record, if moved { Err(ErrorCode::NewLeaderElected) } else { Ok(()) }))
     }
 
-    pub fn elect_leaders(&self, image: &Image, asked: &ElectLeaders) -> ControllerResult {
+    pub fn elect_leaders(
+        &self,
+        image: &Image,
+        ends: &LogEnds,
+        asked: &ElectLeaders,
+    ) -> ControllerResult {
+        let brokers = &Reported { image, ends };
         let mut records = Vec::new();
         let mut results = Vec::new();
         let mut seen = BTreeSet::new();
@@ -75,12 +82,13 @@ impl<R: Rules> DecisionContext<R> {
             } else if records.len() == MAX_RECORDS_PER_BATCH {
                 Err(ErrorCode::PolicyViolation)
             } else {
-                self.elect_one(image, id, asked.kind).map(|record| records.push(record))
+                self.elect_one(brokers, id, asked.kind).map(|record| records.push(record))
             };
             results.push((id, result));
         }
         if asked.partitions.is_none() {
-            let all = image.partitions().map(|(id, _)| (id, self.elect_one(image, id, asked.kind)));
+            let all =
+                image.partitions().map(|(id, _)| (id, self.elect_one(brokers, id, asked.kind)));
             let needed = all.filter(|(_, result)| *result != Err(ErrorCode::ElectionNotNeeded));
             for (id, result) in needed.take(MAX_RECORDS_PER_BATCH) {
                 results.push((id, result.map(|record| records.push(record))));
@@ -91,11 +99,11 @@ impl<R: Rules> DecisionContext<R> {
 
     fn elect_one(
         &self,
-        image: &Image,
+        brokers: &Reported,
         id: TopicPartition,
         kind: ElectionType,
     ) -> Result<Record, ErrorCode> {
-        let unknown = ErrorCode::UnknownTopicOrPartition;
+        let (image, unknown) = (brokers.image, ErrorCode::UnknownTopicOrPartition);
         let topic = image.topic(id.topic).ok_or(unknown)?;
         let partition = image.partition(id).ok_or(unknown)?;
         let preferred = partition.replicas.first().copied();
@@ -115,8 +123,9 @@ impl<R: Rules> DecisionContext<R> {
             return Err(ErrorCode::ElectionNotNeeded);
         }
         let policy = self.policy(image, topic);
-        let record =
-            self.change(id, partition, Cause::Elect(election), policy, image).ok_or(unavailable)?;
+        let record = self
+            .change(id, partition, Cause::Elect(election), policy, brokers)
+            .ok_or(unavailable)?;
         let leader = match &record {
             Record::PartitionChange(PartitionChange { leader, .. }) => leader.flatten(),
             _ => None,

@@ -55,6 +55,8 @@ impl Permissions<'_> {
             | Request::UpdateFeatures { .. } => self.cluster(Alter),
             // Only brokers send these.
             Request::RegisterBroker(_)
+            | Request::RegisterWithLogs(..)
+            | Request::ReportLogs(_)
             | Request::Heartbeat(_)
             | Request::AlterPartition(_)
             | Request::AllocateProducerIds { .. }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::metadata::partition::Cause;
+use crate::metadata::partition::Restart;
 use crate::metadata::{
-    Broker, BrokerRegistration, Fenced, Image, Partition, Record, Refusal, RegisterBroker,
+    Broker, BrokerRegistration, Fenced, Image, Inventory, Record, Refusal, RegisterBroker,
     Response, ShrinkReason,
 };
-use crate::{BrokerEpoch, Bug, DirectoryId, ErrorCode, Rules};
+use crate::{BrokerEpoch, Bug, DirectoryId, ErrorCode, NodeId, Rules};
 
 use super::active::Active;
 use super::links::Links;
@@ -19,10 +19,11 @@ impl Active {
         &mut self,
         scope: &DecisionContext<R>,
         asked: &BrokerRegistration,
+        logs: Option<&Inventory>,
         links: &Links,
         step: &mut Step<'_, R>,
     ) -> Response {
-        match self.try_register(scope, asked, links, step) {
+        match self.try_register(scope, asked, logs, links, step) {
             Ok(epoch) => Response::RegisterBroker(Ok(epoch)),
             Err(refusal) => Response::RegisterBroker(Err(refusal)),
         }
@@ -32,6 +33,7 @@ impl Active {
         &mut self,
         scope: &DecisionContext<R>,
         asked: &BrokerRegistration,
+        logs: Option<&Inventory>,
         links: &Links,
         step: &mut Step<'_, R>,
     ) -> Result<BrokerEpoch, Refusal> {
@@ -43,14 +45,11 @@ impl Active {
         let (mut records, reason) = match before {
             Some(old) if kept.is_none() => {
                 self.check_old_process(old, asked, links)?;
-                let cause = possible_loss(old, asked);
-                let broker = asked.broker;
-                let depends = |it: &Partition| {
-                    it.depends_on(broker) && !scope.rules.injects(Bug::RestartKeepsIsr)
-                };
-                let latest = step.latest();
-                let left = scope.change_all(latest, latest, &depends, cause).collect();
-                (left, (cause != Cause::Left(broker)).then_some(ShrinkReason::UncleanRestart))
+                let restart = self.restart(old, asked, logs);
+                let is_clean =
+                    restart.is_intact && !restart.has_any_loss && !restart.is_rolled_back;
+                let left = scope.restarted(step.latest(), asked.broker, restart, logs);
+                (left, (!is_clean).then_some(ShrinkReason::UncleanRestart))
             }
             _ => (Vec::new(), None),
         };
@@ -67,9 +66,29 @@ impl Active {
         }
         if is_new {
             self.sessions.remove(&asked.broker);
+            self.replayed.remove(&asked.broker);
         }
         self.touch(asked.broker, step);
         Ok(epoch)
+    }
+
+    /// The possible loss of the replicas between the old process and the new one (L6), for a log that is not in `logs`.
+    fn restart(
+        &self,
+        old: &Broker,
+        asked: &BrokerRegistration,
+        logs: Option<&Inventory>,
+    ) -> Restart {
+        let is_intact = asked.previous_epoch == old.epoch;
+        let has_any_loss = asked.damaged || has_lost_a_disk(old, asked);
+        let replayed = logs.zip(self.replayed.get(&old.id)).filter(|_| is_intact);
+        Restart {
+            is_intact,
+            // Without an inventory a loss can be that of any log.
+            has_log: logs.is_none() && !has_any_loss,
+            has_any_loss,
+            is_rolled_back: replayed.is_some_and(|(logs, &end)| logs.metadata_end < end),
+        }
     }
 
     /// A new process can register with the id of an old one whose session has expired. It can do so
@@ -97,14 +116,26 @@ impl Active {
     }
 }
 
-/// The possible loss of the replicas between the old process and the new one (L6).
-fn possible_loss(old: &Broker, asked: &BrokerRegistration) -> Cause {
-    if asked.damaged || has_lost_a_disk(old, asked) {
-        Cause::LostLog(old.id)
-    } else if asked.previous_epoch == old.epoch {
-        Cause::Left(old.id)
-    } else {
-        Cause::LostTail(old.id)
+impl<R: Rules> DecisionContext<R> {
+    /// The changes of the partitions that depend on a broker's last process.
+    fn restarted(
+        &self,
+        image: &Image,
+        broker: NodeId,
+        restart: Restart,
+        logs: Option<&Inventory>,
+    ) -> Vec<Record> {
+        let mut records = Vec::new();
+        for topic in image.topics.values().filter(|_| !self.rules.injects(Bug::RestartKeepsIsr)) {
+            let mut policy = None;
+            for (id, partition) in topic.numbered().filter(|(_, it)| it.depends_on(broker)) {
+                let has_log = logs.map_or(restart.has_log, |logs| logs.has(id));
+                let cause = Restart { has_log, ..restart }.cause(broker, partition, self.rules);
+                let policy = *policy.get_or_insert_with(|| self.policy(image, topic));
+                records.extend(self.change(id, partition, cause, policy, image));
+            }
+        }
+        records
     }
 }
 

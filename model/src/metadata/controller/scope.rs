@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 
 use crate::limits::PRODUCER_ID_BLOCK;
-use crate::metadata::partition::{Brokers, Cause, Policy, change};
+use crate::metadata::partition::{Brokers, Cause, LogEnd, Policy, change};
 use crate::metadata::{Image, Partition, Record, Refusal, Response, Topic};
 use crate::{BrokerEpoch, Bug, ClusterId, ErrorCode, NodeId, Rules, TopicPartition};
 
@@ -128,13 +128,6 @@ impl ControllerResult {
     }
 }
 
-impl Partition {
-    /// Whether the broker is in the ISR or ELR, or the last known leader.
-    pub(super) fn depends_on(&self, broker: NodeId) -> bool {
-        [&self.isr, &self.elr, &self.last_known_elr].iter().any(|nodes| nodes.contains(&broker))
-    }
-}
-
 /// The brokers of the image, with one of them already active, because the record for that is about
 /// to be appended.
 pub(super) struct Unfencing<'a> {
@@ -149,5 +142,9 @@ impl Brokers for Unfencing<'_> {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.image.epoch(broker)
+    }
+
+    fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {
+        self.image.log_end(id, broker)
     }
 }

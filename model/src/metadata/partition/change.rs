@@ -7,7 +7,7 @@ use crate::inline::Nodes;
 use crate::metadata::{Partition, PartitionChange, effective_min_isr};
 use crate::{Bug, NodeId, Rules, TopicPartition};
 
-use super::{Brokers, Policy};
+use super::{Brokers, LogEnd, Policy};
 
 /// An event that changes a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -29,6 +29,9 @@ pub enum Cause {
     Reassigned { target: Nodes },
     /// The reassignment is cancelled. [`super::reassign`] has allowed it (P7).
     Cancelled,
+    /// The leader has ended its epoch, because `successor` has more records (D3). If that one is gone, the leader
+    /// succeeds itself.
+    Resigned { successor: NodeId },
 }
 
 /// Which replicas an election may choose, and in which order (P5).
@@ -38,7 +41,7 @@ pub enum Election {
     Online,
     /// The first replica if it is eligible, otherwise as `Online`.
     Preferred,
-    /// As `Online`, but if no replica is eligible, the first active one. This can lose records.
+    /// As `Online`, but if no replica is eligible, the active one with the longest log (D2). This can lose records.
     Unclean,
 }
 
@@ -55,7 +58,7 @@ pub fn change<R: Rules>(
     draft.apply_cause(cause);
     draft.finish_reassignment();
     draft.update_elr();
-    draft.elect();
+    draft.elect(id);
     draft.remember_last_leader();
     let change = draft.record(id);
     (!change.is_empty()).then_some(change)
@@ -71,6 +74,8 @@ struct Draft<'a, B, R> {
     lossy: Option<NodeId>,
     /// The broker whose log is lost completely.
     gone: Option<NodeId>,
+    /// The next leader, if the present one has resigned.
+    successor: Option<NodeId>,
     election: Election,
     /// The cause is only an election.
     is_election: bool,
@@ -111,7 +116,23 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
             _ => Election::Online,
         };
         let (after, is_election) = (*before, matches!(cause, Cause::Elect(_)));
-        Draft { before, after, leaving, lossy, gone, election, is_election, policy, brokers, rules }
+        let successor = match cause {
+            Cause::Resigned { successor } => Some(successor),
+            _ => None,
+        };
+        Draft {
+            before,
+            after,
+            leaving,
+            lossy,
+            gone,
+            successor,
+            election,
+            is_election,
+            policy,
+            brokers,
+            rules,
+        }
     }
 
     fn apply_cause(&mut self, cause: Cause) {
@@ -128,7 +149,7 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
                 after.isr.retain(|&member| member != broker);
                 after.last_known_elr.retain(|&member| member != broker);
             }
-            Cause::Elect(_) => {}
+            Cause::Elect(_) | Cause::Resigned { .. } => {}
             Cause::Reassigned { target } => enter_target(after, target),
             Cause::Cancelled => {
                 let added = after.adding;
@@ -207,8 +228,8 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         effective_min_isr(self.policy.min_isr, &self.after)
     }
 
-    fn elect(&mut self) {
-        let winner = self.winner();
+    fn elect(&mut self, id: TopicPartition) {
+        let winner = self.winner(id);
         let after = &mut self.after;
         match winner {
             Winner::None => after.leader = None,
@@ -229,7 +250,10 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         self.clear_elr_if_large_enough();
     }
 
-    fn winner(&self) -> Winner {
+    fn winner(&self, id: TopicPartition) -> Winner {
+        if let Some(leader) = self.successor.filter(|&it| Some(it) != self.before.leader) {
+            return Winner::Unclean(leader);
+        }
         let replicas = &self.after.replicas;
         let preferred = replicas.first().copied();
         if self.election == Election::Preferred
@@ -243,13 +267,38 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         if let Some(&leader) = replicas.iter().find(|&&replica| self.is_electable(replica)) {
             return Winner::Clean(leader);
         }
-        if let Some(leader) = self.last_known_leader() {
-            return Winner::Unclean(leader);
+        self.best_other(id).map_or(Winner::None, Winner::Unclean)
+    }
+
+    /// D2: the leader if no replica is eligible. The active replicas compare their logs if the last known leader is
+    /// among them or an unclean election is allowed. They also do if they are all the replicas that there are: nothing
+    /// better can come then.
+    fn best_other(&self, id: TopicPartition) -> Option<NodeId> {
+        let (replicas, end) = (self.after.replicas, |node| self.brokers.log_end(id, node));
+        let mut active = replicas;
+        active.retain(|&node| self.is_active(node) && end(node) != LogEnd::Offline);
+        let first = active.first().copied().filter(|_| self.election == Election::Unclean);
+        let usual = self.last_known_leader().or(first);
+        if active.len() < 2 || end(active[0]) == LogEnd::Unreported {
+            return usual;
         }
-        match replicas.iter().find(|&&replica| self.is_active(replica)) {
-            Some(&leader) if self.election == Election::Unclean => Winner::Unclean(leader),
-            _ => Winner::None,
+        if usual.is_none() && active.len() < replicas.len() {
+            return None;
         }
+        let mut longest = None;
+        for &node in active.iter().rev() {
+            let LogEnd::Known(known) = end(node) else { return None };
+            // An empty log has no epoch. Its records were deleted, so they were committed.
+            let key = (known.epoch, known.end);
+            let is_longer = |&(_, (epoch, end)): &(NodeId, (i32, _))| match epoch.min(key.0) {
+                ..0 => key.1 >= end,
+                _ => key >= (epoch, end),
+            };
+            if longest.as_ref().is_none_or(is_longer) || self.rules.injects(Bug::ElectFirstLog) {
+                longest = Some((node, key));
+            }
+        }
+        longest.map(|(node, _)| node)
     }
 
     fn is_preferable(&self, replica: NodeId) -> bool {
@@ -300,13 +349,14 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         let (before, after) = (self.before, &self.after);
         let shrank = !before.isr.is_subset(&after.isr) && self.rules.injects(Bug::BumpOnShrink);
         let replica_left = !before.replicas.is_subset(&after.replicas) || shrank;
+        let is_new_epoch = replica_left || self.successor.is_some();
         PartitionChange {
             id,
             replicas: differing(before.replicas, after.replicas),
             isr: differing(before.isr, after.isr),
             removing: differing(before.removing, after.removing),
             adding: differing(before.adding, after.adding),
-            leader: (replica_left || before.leader != after.leader).then_some(after.leader),
+            leader: (is_new_epoch || before.leader != after.leader).then_some(after.leader),
             recovering: differing(before.recovering, after.recovering),
             elr: differing(before.elr, after.elr),
             last_known_elr: differing(before.last_known_elr, after.last_known_elr),

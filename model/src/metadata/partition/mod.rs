@@ -13,6 +13,7 @@
 mod alter;
 mod apply;
 mod change;
+mod logs;
 mod reassign;
 mod state;
 
@@ -21,10 +22,11 @@ mod tests;
 
 pub use alter::{alter, refusal};
 pub use change::{Cause, Election, change};
+pub use logs::{LogEnd, Restart, reported};
 pub use reassign::{Refused, reassign};
 pub use state::{Partition, effective_min_isr};
 
-use crate::{BrokerEpoch, NodeId};
+use crate::{BrokerEpoch, NodeId, TopicPartition};
 
 /// The state of brokers that decisions about partitions need.
 pub trait Brokers {
@@ -33,6 +35,11 @@ pub trait Brokers {
 
     /// The epoch of the broker's registration, if it has one.
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch>;
+
+    /// D2: the broker's log of a partition without a leader.
+    fn log_end(&self, _id: TopicPartition, _broker: NodeId) -> LogEnd {
+        LogEnd::Unreported
+    }
 }
 
 /// The part of a topic's configuration that concerns leaders and ISRs.

@@ -91,6 +91,15 @@ impl Shard {
             Command::Cleaned(cleaned) => self.cleaned(cleaned),
             Command::WatchLeaderships(watcher) => self.watch_leaderships(watcher),
             Command::LookAtStrays => self.look_at_strays(),
+            Command::Reported => self.reports.in_flight = false,
+            Command::ReadFailed(id, offset) => self.read_failed(id, offset),
+            Command::Checked(checked) => self.checked(checked),
+            Command::Repair { peer, id, repair } => self.repair_message(peer, id, repair),
+            Command::Repaired(repaired) => self.repaired(repaired),
+            Command::SetAside { id, log } => self.begin_again(id, log),
+            Command::DirectoryFailed(directory, failure) => {
+                self.directory_failed(&directory, &failure)
+            }
             // Handled in `handle`, because it ends the turn.
             Command::Shutdown(_) => {}
         }
@@ -103,7 +112,9 @@ impl Shard {
         self.send_answers();
         self.send_fetches();
         self.wake_fetches();
+        self.confirm_deletions();
         self.send_alterations();
+        self.send_reports();
         self.start_flush();
         self.set_wake(context);
     }
@@ -120,6 +131,8 @@ impl Shard {
         self.find_silent_followers();
         self.maintain();
         self.look_for_dirt();
+        self.scrub();
+        self.repair();
     }
 
     fn set_wake(&mut self, context: &mut Context<Shard>) {
@@ -132,6 +145,8 @@ impl Shard {
             self.waiting.at,
             self.maintenance.next_due(!self.watermarks_moved.is_empty()),
             self.cleaner.next_due(),
+            self.scrub.next_due(),
+            self.repairs.next_due(),
             (!self.slots.is_empty()).then_some(self.silence_at),
         ];
         let Some(next) = due.into_iter().flatten().min() else { return };

@@ -17,6 +17,7 @@ use super::live::LiveSettings;
 use super::maintain::Maintenance;
 use super::metrics::Metrics;
 use super::router::ReplicationRouter;
+use super::scrub::Scrub;
 use super::throttle::Meters;
 use crate::actor::replication::Fetchers;
 use crate::config::NodeConfig;
@@ -95,6 +96,10 @@ impl ShardBuilder {
             waiting: Default::default(),
             maintenance: Maintenance::new(now, config),
             cleaner: Cleaner::new(Arc::clone(&self.cleaners)),
+            deletions: Vec::new(),
+            reports: Default::default(),
+            scrub: Scrub::new(now, config),
+            repairs: Default::default(),
             watermarks_moved: Default::default(),
             tails: Default::default(),
             watermarks_at: None,

@@ -101,7 +101,7 @@ impl Shard {
     fn dirtiest(&self) -> Option<TopicPartition> {
         let now_ms = now_ms();
         let dirt = |slot: &HostedReplica| {
-            let policy = slot.settings.cleaning?;
+            let policy = slot.settings.cleaning.filter(|_| !slot.log.has_holes())?;
             let last_stable = slot.replica.last_stable();
             let dirt = slot.log.dirt(last_stable);
             // Reading the time takes a moment, and few topics have this limit.
@@ -185,6 +185,9 @@ impl Shard {
             Err(error) => {
                 let log = slot.log.dir();
                 slot.log.end_cleaning();
+                if error.is_damage() {
+                    self.scrub.suspect(id, slot.start()..slot.end());
+                }
                 self.watermarks_moved.insert(id);
                 let error = crate::storage::explain(&error);
                 tracing::warn!(log = %log.display(), error, "a log cannot be compacted, so it grows");

@@ -1,5 +1,6 @@
 //! The commands of a shard.
 
+use std::path::PathBuf;
 use std::time::Instant;
 
 use kraft_model::metadata::{IsrProposal, Response};
@@ -15,8 +16,8 @@ use super::leadership::LeadershipWatcher;
 use super::publish::ShardDelta;
 use crate::actor::replication::SessionPart;
 use crate::kafka::{ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced};
-use crate::peer::{CleanPoint, FetchedPartition};
-use crate::storage::{Cleaned, Flushed, StorageError};
+use crate::peer::{CleanPoint, FetchedPartition, Repair};
+use crate::storage::{Checked, Cleaned, Flushed, Repaired, StorageError};
 use kraft_records::Records;
 
 pub(crate) enum Command {
@@ -80,6 +81,24 @@ pub(crate) enum Command {
     WatchLeaderships(LeadershipWatcher),
     /// The metadata is complete: handle logs without a partition.
     LookAtStrays,
+    /// The controller has responded to the reports about logs, or will not.
+    Reported,
+    /// A read at this offset has failed, so the log may be damaged.
+    ReadFailed(TopicPartition, Offset),
+    Checked(CheckedLog),
+    /// A message of another replica.
+    Repair {
+        peer: NodeId,
+        id: TopicPartition,
+        repair: Repair<Records>,
+    },
+    Repaired(RepairedLog),
+    /// Keep the log with this number under another name, and begin a new one.
+    SetAside {
+        id: TopicPartition,
+        log: u64,
+    },
+    DirectoryFailed(PathBuf, DiskFailure),
     /// Flush, write checkpoints, stop.
     Shutdown(oneshot::Sender<Durability>),
 }
@@ -120,6 +139,29 @@ pub(crate) struct CleanedLog {
     pub log: u64,
     pub turn: OwnedSemaphorePermit,
     pub result: Result<Cleaned, StorageError>,
+}
+
+/// The result of the check of one segment.
+pub(crate) struct CheckedLog {
+    pub id: TopicPartition,
+    /// The log's number. The partition may have another log now.
+    pub log: u64,
+    pub from: Offset,
+    /// A failed read was its reason.
+    pub is_urgent: bool,
+    pub bytes: u64,
+    pub began: Instant,
+    pub result: Result<Checked, StorageError>,
+}
+
+/// The result of the repair of one segment.
+pub(crate) struct RepairedLog {
+    pub id: TopicPartition,
+    /// The log's number. The partition may have another log now.
+    pub log: u64,
+    /// Those from other replicas.
+    pub bytes: usize,
+    pub result: Result<Repaired, StorageError>,
 }
 
 /// A position in a log, for a client that knows this leader epoch.

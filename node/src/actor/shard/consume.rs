@@ -9,6 +9,8 @@ use kraft_model::{ErrorCode, Offset, TopicPartition};
 use tokio::sync::{Notify, oneshot};
 
 use super::Shard;
+use super::command::Command;
+use super::handle::ShardHandle;
 use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
 use crate::kafka::{Budget, FetchItem, FetchRead, FetchedItem, Taken};
@@ -191,7 +193,7 @@ impl Shard {
         let read: usize = reads.iter().map(Planned::size).sum();
         let is_over = is_over || read > 0 && self.held.discarded >= DISCARDED_READS_PER_TURN;
         if is_over || must_answer || is_full || is_enough || (room.is_short && readable > 0) {
-            return answer(held.part, reads, room, Arc::clone(&self.metrics));
+            return answer(held.part, reads, room, Arc::clone(&self.metrics), self.handle.clone());
         }
         self.held.discarded += read;
         if room.is_short {
@@ -346,7 +348,13 @@ impl Planned {
     }
 }
 
-fn answer(part: FetchPart, planned: Vec<Planned>, mut room: Room, metrics: Arc<Metrics>) {
+fn answer(
+    part: FetchPart,
+    planned: Vec<Planned>,
+    mut room: Room,
+    metrics: Arc<Metrics>,
+    shard: ShardHandle,
+) {
     let FetchPart { items, gathered, answer, .. } = part;
     let waits_for_device = planned.iter().any(|plan| matches!(plan, Planned::Later(_)));
     let finish = move || {
@@ -366,6 +374,9 @@ fn answer(part: FetchPart, planned: Vec<Planned>, mut room: Room, metrics: Arc<M
                 Planned::Failed(error) => Err(error),
                 Planned::Later(_) => Err(ErrorCode::UnknownServerError),
             };
+            if matches!(result, Err(ErrorCode::KafkaStorageError)) {
+                shard.deliver(Command::ReadFailed(item.partition, item.offset));
+            }
             fetched.push((place, FetchedItem { partition: item.partition, result }));
         }
         add(&metrics.bytes_out, bytes);

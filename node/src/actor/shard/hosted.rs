@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
+use kraft_model::metadata::config::UNCLEAN_LEADER_ELECTION;
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::replica::{Readable, Replica};
 use kraft_model::trace::Track;
@@ -30,6 +31,8 @@ pub(super) struct HostedReplica {
     pub directory: Arc<Path>,
     pub partition: Partition,
     pub is_offline: bool,
+    /// The offset from which a follower has last got records, and how often that has happened.
+    pub last_sent: (Offset, u8),
 }
 
 /// The part of a topic's configuration that a replica's shell needs. Shared by the topic's
@@ -39,6 +42,8 @@ pub(crate) struct Settings {
     pub log: LogConfig,
     pub max_message_bytes: usize,
     pub log_append_time: bool,
+    /// `unclean.leader.election.enable`: the user prefers availability to records.
+    pub unclean: bool,
     /// `None` if the topic is not compacted.
     pub cleaning: Option<CleaningPolicy>,
     pub leader_throttled: Throttled,
@@ -103,7 +108,10 @@ impl HostedReplica {
             false => (Vec::new(), high_watermark),
         };
         let max_bytes = item.max_bytes.min(room);
-        let plan = self.read(item.offset, max_bytes, below)?;
+        let mut plan = self.read(item.offset, max_bytes, below)?;
+        if item.committed_only && self.log.has_holes() {
+            plan.refuse_transactions();
+        }
         let bytes = plan.at_most().min(max_bytes);
         // At least one whole batch is read, however low the limit is.
         let at_most = plan.at_most().min(max_bytes.max(self.settings.max_message_bytes));
@@ -132,6 +140,14 @@ impl HostedReplica {
         })
     }
 
+    /// D8: whether the records from `from` on go to followers for the first time. They check the checksums, and ask
+    /// again if one is wrong.
+    pub fn sends_new_records(&mut self, from: Offset) -> bool {
+        let count = if self.last_sent.0 == from { self.last_sent.1.saturating_add(1) } else { 1 };
+        self.last_sent = (from, count);
+        from >= self.replica.high_watermark() && usize::from(count) < self.partition.replicas.len()
+    }
+
     /// Plans a follower's read, up to the log's end.
     pub fn read(
         &self,
@@ -140,7 +156,10 @@ impl HostedReplica {
         below: Offset,
     ) -> Result<ReadPlan, ErrorCode> {
         self.log.read(from, max_bytes, below).map_err(|error| {
-            tracing::warn!(topic = %self.topic, %from, %error, "cannot read a log");
+            // Holes were reported when they were found.
+            if !self.log.has_holes() {
+                tracing::warn!(topic = %self.topic, %from, %error, "cannot read a log");
+            }
             ErrorCode::KafkaStorageError
         })
     }
@@ -189,6 +208,7 @@ impl Settings {
             },
             max_message_bytes: number("max.message.bytes", 1_048_588).max(0) as usize,
             log_append_time: text("message.timestamp.type") == "LogAppendTime",
+            unclean: text(UNCLEAN_LEADER_ELECTION).trim().eq_ignore_ascii_case("true"),
             cleaning,
             leader_throttled: Throttled::read(&text("leader.replication.throttled.replicas")),
             follower_throttled: Throttled::read(&text("follower.replication.throttled.replicas")),
@@ -202,7 +222,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use kraft_model::metadata::ResourceKind;
-    use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, TOPIC_KEYS, UNCLEAN_LEADER_ELECTION};
+    use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, TOPIC_KEYS};
 
     use super::*;
     use crate::kafka::batches::TopicRules;
@@ -235,7 +255,7 @@ mod tests {
     /// Each key of a topic is read here or by the controller, or is documented as without effect.
     #[test]
     fn every_topic_key_is_read_or_has_no_effect() {
-        let asked = RefCell::new(BTreeSet::from([MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION]));
+        let asked = RefCell::new(BTreeSet::from([MIN_INSYNC_REPLICAS]));
         let ask = |name| {
             asked.borrow_mut().insert(name);
             String::new()

@@ -104,9 +104,15 @@ impl Shard {
         let (now, expiration) = (now_ms(), self.live.producer_id_expiration.as_millis() as i64);
         self.step(id, Event::ProducersChecked { now, expiration });
         let Some(slot) = self.slots.get_mut(&id).filter(|slot| !slot.is_offline) else { return };
+        if !slot.replica.decides_retention() {
+            return;
+        }
         match slot.log.retention_start(now, slot.replica.high_watermark()) {
             Ok(start) => self.move_start(id, start),
-            Err(error) => tracing::warn!(?id, %error, "cannot determine a log's age"),
+            Err(error) => {
+                tracing::warn!(?id, %error, "cannot determine a log's age");
+                self.scrub.suspect(id, slot.start()..slot.end());
+            }
         }
     }
 

@@ -28,6 +28,16 @@ pub struct Metrics {
     pub leaders: AtomicI64,
     pub under_replicated: AtomicI64,
     pub under_min_isr: AtomicI64,
+    /// Replicas in a directory that has failed, and those with holes.
+    pub offline: AtomicI64,
+    pub damaged: AtomicI64,
+    pub bytes_scrubbed: AtomicU64,
+    pub damage_found: AtomicU64,
+    /// Logs that are whole again, and the bytes that other replicas have sent for that.
+    pub repairs: AtomicU64,
+    pub bytes_repaired: AtomicU64,
+    /// Committed records that a leader has overruled (D3).
+    pub records_given_up: AtomicU64,
     /// Messages to other brokers. An idle broker sends one for each session every `max_wait_ms`.
     pub peer_messages: AtomicU64,
     /// Turns of the shards. An idle broker has few.

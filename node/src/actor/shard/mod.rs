@@ -20,6 +20,7 @@ mod clean;
 mod command;
 mod consume;
 mod coordinated;
+mod deletions;
 mod dependencies;
 mod durability;
 mod fetch;
@@ -31,13 +32,18 @@ mod leadership;
 mod live;
 mod maintain;
 mod metrics;
+mod offline;
 mod partitions;
+mod peer_repairs;
 mod produce;
 mod publish;
 mod query;
+mod repair;
 mod replicate;
+mod reports;
 mod requests;
 mod router;
+mod scrub;
 mod step;
 mod strays;
 #[cfg(test)]
@@ -120,6 +126,10 @@ struct Shard {
     waiting: throttle::Waiting,
     maintenance: Maintenance,
     cleaner: Cleaner,
+    deletions: Vec<deletions::Deletion>,
+    reports: reports::Reports,
+    scrub: scrub::Scrub,
+    repairs: repair::Repairs,
     watermarks_moved: BTreeSet<TopicPartition>,
     tails: replicate::Tails,
     watermarks_at: Option<Instant>,

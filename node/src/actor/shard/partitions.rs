@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use actix::{Actor, ArbiterHandle};
-use kraft_model::metadata::Image;
+use kraft_model::metadata::{FormatLevel, Image, Inventory};
 use kraft_model::replica::Acks;
 use kraft_model::{
     BrokerEpoch, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Shipped, TopicPartition,
@@ -24,12 +24,14 @@ use super::durability::Durability;
 use super::handle::{Envelope, ShardHandle, shard_of};
 use super::hosted::Settings;
 use super::metrics::Metrics;
+use super::offline::Survivor;
 use super::publish::{Publisher, ShardDelta};
 use super::router::ReplicationRouter;
 use super::threads::ShardThreads;
 use crate::config::NodeConfig;
 use crate::kafka::{ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced};
-use crate::limits::SEARCHES;
+use crate::limits::{SEARCHES, UNPROVED_FRAME};
+use crate::peer::cbor;
 use crate::storage::{DirectoryState, FoundLog, LogManager, OpenError};
 use crate::trace::{Recorder, TraceError};
 
@@ -52,6 +54,9 @@ pub(super) struct Inner {
     has_skipped: AtomicBool,
     is_damaged: bool,
     has_damage: bool,
+    lacks_checkpoints: bool,
+    /// The logs without a loss, until the registration has them.
+    complete: Mutex<Option<Vec<TopicPartition>>>,
 }
 
 /// Why the partitions cannot be started.
@@ -79,9 +84,27 @@ impl Partitions {
         outside: Dependencies,
         threads: ShardThreads,
     ) -> Result<Partitions, StartError> {
+        Partitions::start_at(FormatLevel::TOPICS, config, directories, outside, threads).await
+    }
+
+    /// As [`Partitions::start`], for directories of this format level.
+    pub async fn start_at(
+        level: FormatLevel,
+        config: Arc<NodeConfig>,
+        directories: Vec<DirectoryState>,
+        outside: Dependencies,
+        threads: ShardThreads,
+    ) -> Result<Partitions, StartError> {
         let ShardThreads { threads, shards, router } = threads;
         let count = shards.len();
         let disks = Arc::new(LogManager::new(directories, config.open_files, background)?);
+        if level >= FormatLevel::REPAIRS {
+            disks.allow_repairs();
+        }
+        let (broker, metadata) = (outside.broker, config.metadata_log_dir.clone());
+        let survivor =
+            Survivor { broker, disks: Arc::clone(&disks), shards: shards.clone(), metadata };
+        let outside = Dependencies { broker: Arc::new(survivor), ..outside };
         let opening = Arc::clone(&disks);
         let settings = Settings::of("", &Image::default(), &config);
         let open = move || opening.open_all(settings.log, count);
@@ -111,6 +134,8 @@ impl Partitions {
             has_skipped: AtomicBool::new(false),
             is_damaged: opened.is_damaged,
             has_damage: opened.has_damage,
+            lacks_checkpoints: opened.lacks_checkpoints,
+            complete: Mutex::new(Some(opened.complete).filter(|_| level >= FormatLevel::REPAIRS)),
         })))
     }
 
@@ -123,6 +148,21 @@ impl Partitions {
     /// or committed.
     pub fn has_damage(&self) -> bool {
         self.0.has_damage
+    }
+
+    /// Whether a loss in any log may have gone unnoticed.
+    pub fn lacks_checkpoints(&self) -> bool {
+        self.0.lacks_checkpoints
+    }
+
+    /// D1: `None` if the format level has no inventories, or this one is too large for a registration. A loss then counts
+    /// for all logs.
+    pub fn take_inventory(&self, metadata_end: Offset) -> Option<Inventory> {
+        let complete = self.0.complete.lock().unwrap_or_else(PoisonError::into_inner).take()?;
+        let inventory = Inventory::new(complete, metadata_end);
+        cbor::encode(&inventory)
+            .is_ok_and(|it| it.len() < UNPROVED_FRAME * 3 / 4)
+            .then_some(inventory)
     }
 
     pub fn metrics(&self) -> &Arc<Metrics> {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_model::metadata::{Changes, Image};
+use kraft_model::metadata::{Changes, FormatLevel, Image, effective_min_isr};
 use kraft_model::replica::{Event, Replica, Start, View};
-use kraft_model::{ErrorCode, NodeId, Shipped, TopicId, TopicPartition};
+use kraft_model::{ErrorCode, NodeId, Offset, Shipped, TopicId, TopicPartition};
 
 use super::Shard;
 use super::dependencies::DiskFailure;
@@ -54,7 +54,10 @@ impl Publisher {
         shard_of: impl Fn(TopicPartition) -> usize,
     ) -> Vec<(usize, ShardDelta)> {
         let last = std::mem::replace(&mut self.last, Arc::clone(&image));
-        let Changes { brokers, present, gone } = image.changes_since(&last, self.me);
+        let Changes { brokers, mut present, gone } = image.changes_since(&last, self.me);
+        if image.format_level() != last.format_level() {
+            present = image.changes_since(&Image::default(), self.me).present;
+        }
         let mut parts: BTreeMap<usize, ShardDelta> = BTreeMap::new();
         let new_part = || ShardDelta {
             image: Arc::clone(&image),
@@ -100,6 +103,9 @@ impl Shard {
     pub(super) fn apply(&mut self, publication: ShardDelta) {
         self.image = publication.image;
         self.live = LiveSettings::of(&self.image, &self.config);
+        if self.image.format_level() >= FormatLevel::REPAIRS {
+            self.disks.allow_repairs();
+        }
         let gone = publication.gone.into_iter().filter_map(|id| self.remove(id));
         let gone: Vec<Stray> = gone.collect();
         if publication.has_skipped {
@@ -116,11 +122,14 @@ impl Shard {
     /// Steps a replica with its new view. Creates the replica if it does not exist yet.
     fn apply_partition(&mut self, present: ChangedPartition) {
         let ChangedPartition { id, topic, settings, view } = present;
-        if !self.slots.contains_key(&id)
-            && let Err(error) = self.create(id, topic, &settings)
+        while !self.slots.contains_key(&id)
+            && let Err(error) = self.create(id, Arc::clone(&topic), &settings)
         {
+            let was_offline = self.disks.is_offline(error.directory());
             self.outside.broker.storage_failed(error.directory(), &DiskFailure::from(&error));
-            return;
+            if was_offline || !self.disks.is_offline(error.directory()) {
+                return;
+            }
         }
         let Some(slot) = self.slots.get_mut(&id) else { return };
         if slot.settings != settings {
@@ -132,10 +141,29 @@ impl Shard {
         if slot.settings.cleaning.is_some() {
             self.cleaner.expect_dirt(self.now);
         }
+        if self.image.format_level() >= FormatLevel::REPAIRS && !slot.replica.may_report() {
+            slot.log.allow_repairs();
+            let has_holes = slot.log.has_holes();
+            self.step(id, Event::MayReport);
+            if has_holes {
+                self.want_repair(id, None);
+            }
+        }
         self.step(id, Event::View(view));
         self.count(id, before);
         // Followers may have sent fetches before this broker knew the partition.
         self.sessions.changed(id);
+    }
+
+    /// D3: the follower's log is kept under another name, and an empty one takes its place.
+    pub(super) fn begin_again(&mut self, id: TopicPartition, log: u64) {
+        let slot = self.slots.get(&id).filter(|slot| slot.log.number() == log && !slot.is_offline);
+        let Some(slot) = slot.filter(|slot| !slot.partition.depends_on(self.me)) else { return };
+        let (settings, view) = (Arc::clone(&slot.settings), Box::new(*slot.replica.view()));
+        let Some(stray) = self.remove(id) else { return };
+        let topic = Arc::clone(&stray.topic);
+        self.disks.replace(stray, "it has committed records that its leader's log has replaced");
+        self.apply_partition(ChangedPartition { id, topic, settings, view });
     }
 
     pub(super) fn create(
@@ -182,6 +210,7 @@ impl Shard {
             directory,
             partition: Default::default(),
             is_offline: false,
+            last_sent: (Offset::ZERO, 0),
         };
         self.slots.insert(id, slot);
         shift(&self.metrics.replicas, false, true);
@@ -206,6 +235,7 @@ impl Shard {
         self.watermarks_moved.remove(&id);
         let slot = self.slots.remove(&id)?;
         shift(&self.metrics.replicas, true, false);
+        shift(&self.metrics.offline, slot.is_offline, false);
         Some(Stray { id, topic: slot.topic, log: slot.log })
     }
 
@@ -215,6 +245,20 @@ impl Shard {
         shift(&self.metrics.leaders, before.leads, after.leads);
         shift(&self.metrics.under_replicated, before.under_replicated, after.under_replicated);
         shift(&self.metrics.under_min_isr, before.under_min_isr, after.under_min_isr);
+        shift(&self.metrics.offline, before.is_offline, after.is_offline);
+    }
+
+    /// A leader has resigned although its metadata is the same.
+    pub(super) fn count_resigned(&self, id: TopicPartition) {
+        let Some(view) = self.slots.get(&id).map(|slot| slot.replica.view()) else { return };
+        let members = view.partition.isr.len();
+        shift(&self.metrics.leaders, true, false);
+        shift(&self.metrics.under_replicated, members < view.partition.replicas.len(), false);
+        shift(
+            &self.metrics.under_min_isr,
+            members < effective_min_isr(view.min_isr, &view.partition),
+            false,
+        );
     }
 }
 
@@ -224,11 +268,16 @@ pub(super) struct Gauges {
     leads: bool,
     under_replicated: bool,
     under_min_isr: bool,
+    is_offline: bool,
 }
 
 impl Gauges {
     pub fn of(slot: &HostedReplica) -> Gauges {
+        if slot.is_offline {
+            return Gauges { is_offline: true, ..Gauges::default() };
+        }
         Gauges {
+            is_offline: false,
             leads: slot.replica.is_leader(),
             under_replicated: slot.replica.is_under_replicated(),
             under_min_isr: slot.replica.is_under_min_isr(),

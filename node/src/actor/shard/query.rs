@@ -57,6 +57,10 @@ impl Shard {
             ListOffset::StableMaxTimestamp => (slot.log.largest_timestamp(), stable),
             ListOffset::StableTimestamp(time) => (slot.log.offset_for_timestamp(time), stable),
         };
+        if slot.log.has_holes() {
+            // The record that is searched for may be a damaged one.
+            return Err(ErrorCode::KafkaStorageError);
+        }
         Ok(Listed::Search { plan, below, epoch: leader_epoch })
     }
 
@@ -68,21 +72,6 @@ impl Shard {
         let (current, epoch) = question.asked;
         let end = self.led(question.id, current).map(|slot| slot.log.end_of_epoch(epoch.0));
         let _ = question.answer.send(end);
-    }
-
-    /// Moves the log's start. -1 means the high watermark.
-    pub(super) fn delete_records(&mut self, question: Question<i64, Offset>) {
-        let before = (question.asked != -1).then_some(Offset(question.asked));
-        let slot = self.slots.get(&question.id).ok_or(ErrorCode::UnknownTopicOrPartition);
-        let moved = slot.and_then(|slot| {
-            slot.usable()?;
-            slot.replica.deletable(before)
-        });
-        let started = moved.map(|to| {
-            self.move_start(question.id, to);
-            self.slots.get(&question.id).map_or(to, HostedReplica::start)
-        });
-        let _ = question.answer.send(started);
     }
 
     /// Moves a log's start up to `to` and steps the replica with it.
@@ -97,7 +86,11 @@ impl Shard {
 
     /// The replicas of this shard by directory. The caller adds the sizes of the file systems.
     pub(super) fn log_dirs(&mut self, answer: oneshot::Sender<Vec<LogDirInfo>>) {
-        let mut infos: Vec<_> = self.disks.paths().map(LogDirInfo::of).collect();
+        let info = |path| {
+            let error = self.disks.is_offline(path).then_some(ErrorCode::KafkaStorageError);
+            LogDirInfo { error, ..LogDirInfo::of(path) }
+        };
+        let mut infos: Vec<_> = self.disks.paths().map(info).collect();
         for (&id, slot) in &self.slots {
             let path = slot.directory.display().to_string();
             let Some(info) = infos.iter_mut().find(|info| info.path == path) else { continue };

@@ -78,15 +78,18 @@ impl Shard {
         if room == 0 || self.follower_waits(id, follower) {
             return;
         }
-        let Some(slot) = self.slots.get(&id) else { return };
+        let Some(slot) = self.slots.get_mut(&id) else { return };
         // With a limit of 0 the follower gets one batch at a time.
         let room = room.min(self.config.replica_fetch_max_bytes.max(1));
-        let plan = match slot.read(from, room, slot.end()) {
+        let mut plan = match slot.read(from, room, slot.end()) {
             Ok(plan) => plan,
             Err(error) => {
-                return self.sessions.respond(follower, id, position, FetchOutcome::Refused(error));
+                return self.send_to_follower(follower, id, position, FetchOutcome::Refused(error));
             }
         };
+        if slot.sends_new_records(from) {
+            plan.skip_checksums();
+        }
         let outcome = move |read: Result<Records, ErrorCode>| match read {
             Ok(records) => {
                 FetchOutcome::Records { records: Some(records), high_watermark, log_start }
@@ -117,6 +120,8 @@ impl Shard {
         if let FetchOutcome::Records { records: Some(records), .. } = &outcome {
             add(&self.metrics.replication_bytes_out, records.bytes.len());
             self.count_sent(id, follower, records.bytes.len());
+        } else if outcome == FetchOutcome::Refused(ErrorCode::KafkaStorageError) {
+            self.read_failed(id, position.offset);
         }
         self.sessions.respond(follower, id, position, outcome);
     }

@@ -4,14 +4,17 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use kraft_model::NodeId;
+use kraft_model::{NodeId, TopicPartition};
+use kraft_records::Records;
 
 use super::command::Command;
 use super::handle::{ShardHandle, shard_of};
 use super::requests::{PeerRequests, TransactionQuestions};
 use super::watermarks::Found;
 use crate::actor::replication::{FollowerActivity, Sequences, SessionKey, split};
-use crate::peer::{CleanPoint, LinkId, PartitionFetch, ReplicaFetch, ReplicaFetched};
+use crate::peer::{
+    CleanPoint, LinkId, PartitionFetch, Repair, ReplicaFetch, ReplicaFetched, Supply,
+};
 
 /// Passes replication messages to the shards. Links call it on their own threads, also before the
 /// shards have opened their logs: until then the queues store the messages.
@@ -91,6 +94,16 @@ impl ReplicationRouter {
                 let _ = shard.try_send(Command::CleanPoints { peer, points }, bytes);
             }
         }
+    }
+
+    /// Passes a message of another replica to the partition's shard. It may be lost, because `peer` repeats it.
+    pub fn repair(&self, peer: NodeId, id: TopicPartition, repair: Repair<Records>) {
+        let bytes = match &repair {
+            Repair::Found { supply: Supply::Records(records), .. } => records.bytes.len(),
+            _ => 0,
+        };
+        let shard = &self.shards[shard_of(id, self.shards.len())];
+        let _ = shard.try_send(Command::Repair { peer, id, repair }, bytes);
     }
 
     /// There is a link to `peer`. There may be a second one, which the other side has opened.

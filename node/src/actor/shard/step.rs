@@ -7,9 +7,11 @@ use super::Shard;
 use super::dependencies::DiskFailure;
 use super::hosted::HostedReplica;
 use super::metrics::add;
+use super::publish::Gauges;
 use crate::actor::invariants::ReplicaMark;
 use crate::actor::witness;
-use crate::limits::{ALTER_PARTITION_BACKOFF, REFUSED_FETCH_BACKOFF};
+use crate::limits::{ALTER_PARTITION_BACKOFF, REFUSED_FETCH_BACKOFF, REPORT_INTERVAL};
+use crate::peer::Repair;
 use kraft_records::Records;
 
 impl Shard {
@@ -17,6 +19,9 @@ impl Shard {
     pub(super) fn step(&mut self, id: TopicPartition, event: Event<Records>) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
         if slot.is_offline {
+            if matches!(event, Event::View(_) | Event::Timeout(Timer::Report)) {
+                self.report_offline(id);
+            }
             return;
         }
         let mut effects = std::mem::take(&mut self.effects);
@@ -75,6 +80,7 @@ impl Shard {
                     Timer::Lag(_) => self.config.replica_lag_time_max,
                     Timer::AlterRetry => ALTER_PARTITION_BACKOFF,
                     Timer::FetchRetry => REFUSED_FETCH_BACKOFF,
+                    Timer::Report => REPORT_INTERVAL,
                 };
                 self.timers.set(id, timer, self.now, after);
             }
@@ -93,6 +99,17 @@ impl Shard {
                 tracing::error!(?id, what, "a replica violates an invariant");
                 self.outside.broker.violation(what);
             }
+            Effect::Report(report) => self.reports.add(report),
+            Effect::Object { leader, objection } => {
+                let broker_epoch = self.broker_epoch();
+                self.send_repair(leader, id, Repair::Objection { broker_epoch, objection });
+            }
+            Effect::Overrule { follower, objection } => self.overrule(id, follower, objection),
+            Effect::Resigned { holder } => {
+                self.count_resigned(id);
+                tracing::warn!(?id, %holder, "this leader resigns, because a follower has records that it lacks");
+            }
+            Effect::GaveUp { from, to } => self.give_up(id, from, to),
         }
     }
 
@@ -107,15 +124,18 @@ impl Shard {
     }
 
     /// The partition's disk has failed. The partition sends no more responses, and the process
-    /// ends.
+    /// ends unless it has other disks.
     pub(super) fn fail(&mut self, id: TopicPartition, failure: &DiskFailure) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
         // Also for a partition that is offline: an fsync can fail after the disk has become full.
         self.flushes.failed(failure);
         self.outside.broker.storage_failed(&slot.directory, failure);
+        let (before, epoch) = (Gauges::of(slot), slot.replica.leader_epoch());
         if std::mem::replace(&mut slot.is_offline, true) {
             return;
         }
+        self.count(id, before);
+        self.report_leadership(id, epoch, false);
         self.fetchers.stop(id);
         self.alterations.forget(id);
         self.timers.forget(id);

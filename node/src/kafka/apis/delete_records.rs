@@ -1,5 +1,7 @@
 //! DeleteRecords: moves the start of logs forward (KIP-107).
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, Offset};
@@ -7,10 +9,15 @@ use proto_kafka::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
 use proto_kafka::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
+use tokio::time::timeout;
 
 use super::repeats::keep_first_partitions;
 use super::wire::{NONE, is_internal};
 use super::{Api, Call, Granted, Operation, Versions};
+use crate::limits::LONGEST_WAIT;
+
+/// A deletion that needs no other replica succeeds also with a timeout of 0.
+const SHORTEST_WAIT: Duration = Duration::from_secs(1);
 
 impl Api for DeleteRecordsRequest {
     const SERVED: Versions = 0..=2;
@@ -26,11 +33,14 @@ impl Api for DeleteRecordsRequest {
 
     async fn answer(self, call: &Call) -> DeleteRecordsResponse {
         let cluster = call.cluster();
+        let patience =
+            Duration::from_millis(self.timeout_ms.max(0) as u64).clamp(SHORTEST_WAIT, LONGEST_WAIT);
         let topics = self.topics.iter().map(|topic| async {
             let found = cluster.topic(Operation::Delete, &topic.name);
             let partitions = topic.partitions.iter().map(|wanted| async {
                 let index = wanted.partition_index;
-                answer(index, delete(call, found, index, wanted.offset).await)
+                let deleted = timeout(patience, delete(call, found, index, wanted.offset)).await;
+                answer(index, deleted.unwrap_or(Err(ErrorCode::RequestTimedOut)))
             });
             DeleteRecordsTopicResult::default()
                 .with_name(topic.name.clone())

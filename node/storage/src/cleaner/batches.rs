@@ -12,10 +12,20 @@ use crate::fs::File;
 use crate::limits::CLEANER_READ;
 use crate::log_path::LogPath;
 use crate::read::not_a_batch;
+use crate::segment::Segment;
+use crate::verify::OUT_OF_ORDER;
+use kraft_model::Offset;
 use kraft_records::RecordBatch;
 
 /// The maximum delay until a job notices that it should stop.
 const NOTICE: Duration = Duration::from_millis(100);
+
+/// A segment to clean, and the offset after its last one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Input {
+    pub segment: Segment,
+    pub end: Offset,
+}
 
 /// Pauses after each read for as long as the work has taken, or longer to keep the rate.
 pub(super) struct Pace {
@@ -48,14 +58,15 @@ impl Pace {
 }
 
 /// Calls `visit` with each batch from `position` on, until it breaks. Returns whether it reached
-/// the end.
+/// the end. D8: damaged batches must not decide which records stay, or get a new checksum.
 pub(super) fn visit(
     file: &File,
-    size: u64,
+    input: &Input,
     mut position: u64,
     pace: &mut Pace,
     mut visit: impl FnMut(&RecordBatch, &[u8]) -> io::Result<ControlFlow<()>>,
 ) -> io::Result<bool> {
+    let (size, mut next) = (input.segment.size, (position == 0).then_some(input.segment.base));
     while position < size {
         let left = (size - position) as usize;
         let mut bytes = file.read_at(position, CLEANER_READ.min(left))?;
@@ -66,6 +77,10 @@ pub(super) fn visit(
         let mut at = 0;
         // An incomplete batch at the end is read again as the first of the next part.
         while let Ok(batch) = RecordBatch::read(&bytes[at..]) {
+            if next.replace(batch.end()).is_some_and(|next| next != batch.base) {
+                return Err(not_a_batch(OUT_OF_ORDER));
+            }
+            batch.verify(&bytes[at..]).map_err(not_a_batch)?;
             if visit(&batch, &bytes[at..at + batch.size])?.is_break() {
                 return Ok(false);
             }
@@ -74,5 +89,5 @@ pub(super) fn visit(
         position += at as u64;
         pace.pause(at)?;
     }
-    Ok(true)
+    if next == Some(input.end) { Ok(true) } else { Err(not_a_batch(OUT_OF_ORDER)) }
 }

@@ -8,17 +8,18 @@ use std::time::{Instant, SystemTime};
 use kraft_model::cleaner::{CleanPoints, Cleaning, CleaningPolicy};
 use kraft_model::{Offset, ProducerId};
 
-use super::batches::{Pace, visit};
+use super::batches::{Input, Pace, visit};
 use super::keys::KeyMap;
 use super::lease::Lease;
 use super::output::Output;
 use super::points;
 use super::staging::{Staging, Swap};
 use crate::aborted::AbortedRanges;
+use crate::aborted_checksums::Checksum;
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
 use crate::producers::{SnapshotSource, last_batches};
-use crate::read::{Floor, locate, not_a_batch};
+use crate::read::{Floor, locate};
 use crate::segment::{LogFiles, Segment};
 use kraft_records::{RecordBatch, Retained};
 
@@ -36,20 +37,13 @@ pub struct CleaningOrder {
     pub bytes_per_second: f64,
 }
 
-/// A segment to clean, and the offset after its last one.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Input {
-    pub segment: Segment,
-    pub end: Offset,
-}
-
 /// A new segment that is ready to replace those that it covers.
 #[derive(Debug)]
 pub struct Group {
-    pub(super) swap: Swap,
-    pub(super) segment: Segment,
-    /// Whether there is an index of aborted transactions.
-    pub(super) has_aborted: bool,
+    pub(crate) swap: Swap,
+    pub(crate) segment: Segment,
+    /// That of its index of aborted transactions.
+    pub(crate) aborted: Option<Checksum>,
 }
 
 /// The result of a job, for [`PartitionLog::cleaned`](super::super::PartitionLog::cleaned).
@@ -76,7 +70,7 @@ pub struct CleanJob {
     pub(super) started: Instant,
     pub(super) plan: Option<Plan>,
     /// The segments with abort markers.
-    pub(super) with_aborted: Vec<Offset>,
+    pub(super) with_aborted: Vec<(Offset, Checksum)>,
     /// The producers with a transaction of which the cleaned log has data, but no marker yet (C6).
     pub(super) unended: HashSet<ProducerId>,
 }
@@ -149,14 +143,14 @@ impl CleanJob {
         let (clean, mut scratch) = (self.points.end(), Vec::new());
         let (mut keys, mut end) = (KeyMap::new(self.order.memory), clean);
         let aborted = AbortedRanges::read(&self.log, &self.with_aborted)?;
-        for Input { segment, .. } in self.inputs.iter().filter(|input| input.end > clean) {
+        for input @ Input { segment, .. } in self.inputs.iter().filter(|input| input.end > clean) {
             let newest = segment.largest(&self.log)?.map_or(i64::MIN, |newest| newest.timestamp);
             if !policy.is_old_enough(newest, now_ms) {
                 break;
             }
             let file = self.log.open(FileKind::Log, segment.base)?;
             let from = locate(&file, segment.size, Floor::START, clean.max(segment.base))?;
-            let is_read = visit(&file, segment.size, from, &mut self.pace, |batch, bytes| {
+            let is_read = visit(&file, input, from, &mut self.pace, |batch, bytes| {
                 if keys.is_full() {
                     return Ok(ControlFlow::Break(()));
                 }
@@ -185,7 +179,7 @@ impl CleanJob {
         let (mut last, mut modified) = (first, SystemTime::UNIX_EPOCH);
         let (mut is_changed, mut next) = (false, Some(first));
         while let Some(input) = next {
-            is_changed |= self.copy(input.segment, plan, &mut output)?;
+            is_changed |= self.copy(input, plan, &mut output)?;
             let file = self.log.open(FileKind::Log, input.segment.base)?;
             modified = modified.max(file.status()?.modified);
             last = input;
@@ -200,17 +194,17 @@ impl CleanJob {
         if !is_changed {
             return Ok(None);
         }
-        let (segment, has_aborted) = output.finish(modified)?;
+        let (segment, aborted) = output.finish(modified)?;
         let swap = staging.complete(&self.lease, last.end)?;
-        Ok(Some(Group { swap, segment, has_aborted }))
+        Ok(Some(Group { swap, segment, aborted }))
     }
 
     /// Copies the remaining records of a segment. Returns whether any were removed.
-    fn copy(&mut self, from: Segment, plan: &Plan, to: &mut Output) -> io::Result<bool> {
-        let file = self.log.open(FileKind::Log, from.base)?;
+    fn copy(&mut self, from: Input, plan: &Plan, to: &mut Output) -> io::Result<bool> {
+        let file = self.log.open(FileKind::Log, from.segment.base)?;
         let (mut is_changed, mut scratch) = (false, Vec::new());
         let unended = &mut self.unended;
-        visit(&file, from.size, 0, &mut self.pace, |batch, bytes| {
+        visit(&file, &from, 0, &mut self.pace, |batch, bytes| {
             let has_data = batch.marker.is_some() && unended.remove(&batch.producer_id);
             let is_kept = match plan.retain(batch, bytes, has_data, &mut scratch)? {
                 Retained::All => {
@@ -264,7 +258,6 @@ impl Plan {
                 || self.producers.contains(&batch.base);
             return Ok(if is_needed { Retained::All } else { Retained::None });
         }
-        batch.verify(bytes).map_err(not_a_batch)?;
         if batch.record_count == 0 || self.aborted.contains(batch) {
             return Ok(Retained::None);
         }

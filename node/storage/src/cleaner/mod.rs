@@ -22,6 +22,8 @@ mod points;
 mod staging;
 mod swap;
 
+pub(super) use job::Group;
 pub use job::{CleanJob, Cleaned, CleaningOrder};
-pub(super) use lease::Grant;
-pub(super) use staging::{Swap, is_unfinished};
+pub(super) use lease::{Grant, Lease};
+pub(super) use output::Output;
+pub(super) use staging::{Staging, Swap, is_unfinished};

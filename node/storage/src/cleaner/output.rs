@@ -7,6 +7,7 @@ use std::time::SystemTime;
 use kraft_model::{LeaderEpoch, Offset};
 
 use crate::aborted::Aborted;
+use crate::aborted_checksums::Checksum;
 use crate::files::FileKind;
 use crate::fs::File;
 use crate::index::Entry;
@@ -23,7 +24,7 @@ struct Gap {
     epoch: LeaderEpoch,
 }
 
-pub(super) struct Output {
+pub(crate) struct Output {
     home: LogFiles,
     file: Arc<File>,
     segment: ActiveSegment,
@@ -101,8 +102,8 @@ impl Output {
     }
 
     /// Flushes the segment and its indexes. Its files get the modification time `modified`, which
-    /// retention uses for records without timestamps. Returns whether there are aborted transactions.
-    pub fn finish(mut self, modified: SystemTime) -> io::Result<(Segment, bool)> {
+    /// retention uses for records without timestamps. Returns the checksum of its aborted transactions, if it has any.
+    pub fn finish(mut self, modified: SystemTime) -> io::Result<(Segment, Option<Checksum>)> {
         self.close_gap()?;
         self.write_buffer()?;
         self.file.set_modified(modified)?;
@@ -122,7 +123,10 @@ impl Output {
             }
         }
         self.home.place.sync()?;
-        Ok((Segment { is_unsynced: false, ..segment }, has_aborted))
+        Ok((
+            Segment { is_unsynced: false, ..segment },
+            has_aborted.then(|| Checksum::of(&self.aborted)),
+        ))
     }
 }
 

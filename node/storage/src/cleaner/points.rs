@@ -1,4 +1,4 @@
-//! The clean points of a log on disk: lines of `offset time`, after Kafka's two first lines.
+//! The clean points of a log on disk: lines of `offset time`, after Kafka's two first lines, and a checksum.
 
 use std::io;
 
@@ -6,8 +6,8 @@ use kraft_model::Offset;
 use kraft_model::cleaner::CleanPoints;
 
 use super::lease::{Done, Lease};
-use crate::fs;
 use crate::log_path::LogPath;
+use crate::{checksummed, fs};
 
 const NAME: &str = "clean-points";
 
@@ -31,14 +31,17 @@ fn parse(text: &str) -> Option<CleanPoints> {
 /// Without a valid file the whole log counts as dirty, which only costs time.
 pub(super) fn read(place: &LogPath) -> CleanPoints {
     let content = place.within(|dir| fs::read_to_string(dir.join(NAME)));
-    content.ok().and_then(|content| parse(&content)).unwrap_or_default()
+    // Earlier releases wrote no checksum. A wrong one is a line too many.
+    let checked =
+        |content: String| parse(checksummed::open(content.as_bytes()).unwrap_or(&content));
+    content.ok().and_then(checked).unwrap_or_default()
 }
 
 /// Replaces the file, unless the log has changed. It needs no fsync: see [`read`].
 pub(super) fn write(place: &LogPath, lease: &Lease, points: &CleanPoints) -> io::Result<()> {
     let beside = format!("{NAME}.tmp");
     let file = place.within(|dir| fs::create(dir.join(&beside)))?;
-    file.write_all_at(text(points).as_bytes(), 0)?;
+    file.write_all_at(checksummed::seal(text(points)).as_bytes(), 0)?;
     lease.complete(Done::All(points.clone()), || {
         place.within(|dir| fs::rename(dir.join(&beside), dir.join(NAME)))
     })

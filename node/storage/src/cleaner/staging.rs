@@ -41,7 +41,7 @@ pub(crate) fn is_unfinished(name: &str) -> bool {
 }
 
 /// The directory of a segment that is being written. It is deleted unless it becomes a [`Swap`].
-pub(super) struct Staging {
+pub(crate) struct Staging {
     log: LogFiles,
     name: String,
     base: Offset,

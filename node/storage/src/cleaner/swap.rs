@@ -8,8 +8,8 @@ use std::time::Instant;
 use kraft_model::Offset;
 use kraft_model::cleaner::Dirt;
 
-use super::batches::Pace;
-use super::job::{CleanJob, Cleaned, CleaningOrder, Group, Input};
+use super::batches::{Input, Pace};
+use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
 use super::lease::Lease;
 use super::points;
 use super::staging::Swap;
@@ -57,7 +57,7 @@ impl SegmentedLog {
     ) -> Option<CleanJob> {
         let inputs: std::collections::VecDeque<_> = self.cleanable(last_stable).collect();
         let end = inputs.back().map(|last| last.end)?;
-        if self.cleaning.is_some() || self.failure().is_some() {
+        if self.cleaning.is_some() || self.has_holes() || self.failure().is_some() {
             return None;
         }
         let lease = Lease::default();
@@ -75,7 +75,7 @@ impl SegmentedLog {
             points: self.clean_points.clone(),
             inputs,
             producers: SnapshotSource::below(self, end),
-            with_aborted: self.with_aborted.iter().copied().collect(),
+            with_aborted: self.with_aborted.iter().map(|(base, it)| (*base, it.checksum)).collect(),
             unended: HashSet::new(),
             segment_bytes: self.config.segment_bytes.min(i32::MAX as u64),
             interval_bytes: self.config.index_interval_bytes,
@@ -113,8 +113,8 @@ impl SegmentedLog {
         }
     }
 
-    fn put_in_place(&mut self, group: Group) -> io::Result<()> {
-        let Group { swap, segment, has_aborted: segment_has_aborted } = group;
+    pub(crate) fn put_in_place(&mut self, group: Group) -> io::Result<()> {
+        let Group { swap, segment, aborted } = group;
         let is_old = |base: Offset| (swap.base..swap.end).contains(&base);
         let first = self.sealed.partition_point(|old| old.base < swap.base);
         let old: Vec<Offset> = self.sealed[first..]
@@ -124,9 +124,8 @@ impl SegmentedLog {
             .collect();
         old.iter().try_for_each(|base| self.rename_away(*base))?;
         move_in(&self.home.place, &swap)?;
-        if segment_has_aborted {
-            self.with_aborted.insert(swap.base);
-        }
+        self.with_aborted.extend(aborted.map(|checksum| (swap.base, checksum.into())));
+        self.version += 1;
         self.sealed.splice(first..first + old.len(), [segment]);
         self.names_changed = true;
         if let Some(cleaning) = &self.cleaning {
@@ -164,6 +163,11 @@ impl SegmentedLog {
         if to >= self.clean_points.end() {
             return Ok(());
         }
+        self.forget_clean_points()
+    }
+
+    /// The whole log counts as dirty.
+    pub(crate) fn forget_clean_points(&mut self) -> io::Result<()> {
         self.clean_points = Default::default();
         self.names_changed = true;
         points::remove(&self.home.place)

@@ -5,17 +5,18 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use kraft_model::Offset;
 
 use super::Background;
-use super::found::{DirectoryState, OpenError};
-use super::homes::{Home, Listing, has_records, io_error, list};
+use super::found::{DirectoryState, OpenError, io_error};
+use super::homes::{Home, Listing, has_records, list};
 use super::offsets::{Key, Offsets};
+use crate::truncation_notes::has_truncation_notes;
 use crate::{Checkpoint, DeleteJob, DirSuffix, LogPath, OpenState, PartitionOffsets, StorageError};
-use crate::{durable, fs};
+use crate::{durable, fs, read_topic, topic_file};
 
 pub(super) struct Directory {
     pub path: Arc<Path>,
@@ -24,6 +25,10 @@ pub(super) struct Directory {
     /// The number of partitions in this directory. New partitions go to the directory with the
     /// fewest.
     pub count: AtomicUsize,
+    /// The format level has `.kraft_checkpoint`, and holes in logs.
+    pub may_repair: AtomicBool,
+    /// A write has failed. Nothing in the directory is changed any more.
+    pub is_offline: AtomicBool,
     offsets: Mutex<Offsets>,
     /// Locked while the name of a log passes to another log, because the two logs may belong to
     /// different shards. Locked before `offsets`.
@@ -50,6 +55,8 @@ impl Directory {
             was_clean: was_clean && !offsets.is_lost,
             is_intact: is_intact && !offsets.is_lost,
             count: AtomicUsize::new(0),
+            may_repair: AtomicBool::new(false),
+            is_offline: AtomicBool::new(false),
             offsets: Mutex::new(offsets),
             names: Mutex::default(),
             writing: Mutex::default(),
@@ -68,9 +75,33 @@ impl Directory {
 
     /// Lists the logs. Directories with unfinished deletions are scheduled for deletion.
     pub fn list(&self) -> Result<Listing, OpenError> {
+        self.restore_topic_files()?;
         let listing = list(&self.path)?;
         lock(&self.doomed).extend(listing.doomed.iter().cloned().map(DeleteJob::of));
         Ok(listing)
+    }
+
+    /// D7: writes each `partition.metadata` again that is unreadable or differs from the checkpoint in one letter. With any
+    /// other id, the log is that of another topic with this name.
+    fn restore_topic_files(&self) -> Result<(), OpenError> {
+        let topics = if self.is_intact { self.offsets().topics() } else { Vec::new() };
+        for ((name, partition), topic) in topics {
+            let path = self.path.join(format!("{name}-{partition}"));
+            let is_damaged = match read_topic(&path) {
+                Ok(Some(found)) => {
+                    let (found, right) = (found.to_string(), topic.to_string());
+                    found.chars().zip(right.chars()).filter(|(one, other)| one != other).count()
+                        == 1
+                }
+                Ok(None) => has_records(&path).unwrap_or(false) && !has_truncation_notes(&path),
+                Err(_) => false,
+            };
+            if is_damaged {
+                let restored = topic_file::restore(&LogPath::new(&path), topic);
+                restored.map_err(|source| io_error("repair", &self.path, &path, source))?;
+            }
+        }
+        Ok(())
     }
 
     /// Removes and returns the checkpoints of logs that are not in this directory. If they stayed,
@@ -99,7 +130,9 @@ impl Directory {
     pub fn write(&self) -> Result<(), OpenError> {
         let _alone = lock(&self.writing);
         let marks = self.offsets().begin_write();
-        marks.write(&self.path).map_err(|source| self.failed(source))?;
+        marks
+            .write(&self.path, self.may_repair.load(Ordering::Acquire))
+            .map_err(|source| self.failed(source))?;
         self.offsets().written();
         Ok(())
     }

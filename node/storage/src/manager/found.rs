@@ -70,3 +70,12 @@ pub struct FoundLog {
     pub ending: Vec<EndedTransaction>,
     pub directory: Arc<Path>,
 }
+
+pub(super) fn io_error(
+    operation: &'static str,
+    directory: &Path,
+    path: &Path,
+    source: io::Error,
+) -> OpenError {
+    OpenError::Io { operation, directory: directory.to_owned(), path: path.to_owned(), source }
+}

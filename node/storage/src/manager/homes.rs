@@ -8,7 +8,7 @@ use std::sync::Arc;
 use kraft_model::TopicPartition;
 use kraft_model::metadata::METADATA_TOPIC;
 
-use super::found::OpenError;
+use super::found::{OpenError, io_error};
 use super::offsets::Key;
 use crate::fs;
 use crate::{DirSuffix, read_topic, was_partition};
@@ -120,13 +120,4 @@ pub(super) fn has_records(path: &Path) -> io::Result<bool> {
         }
     }
     Ok(false)
-}
-
-pub(super) fn io_error(
-    operation: &'static str,
-    directory: &Path,
-    path: &Path,
-    source: io::Error,
-) -> OpenError {
-    OpenError::Io { operation, directory: directory.to_owned(), path: path.to_owned(), source }
 }

@@ -1,5 +1,6 @@
 //! All log directories of a broker: opens, creates and deletes logs, and writes the checkpoints.
 
+mod checked_offsets;
 mod directory;
 mod found;
 mod homes;
@@ -24,7 +25,7 @@ use crate::{
 };
 
 use directory::{Directory, report_stray};
-use homes::io_error;
+use found::io_error;
 use losses::Losses;
 use offsets::{Key, key};
 
@@ -74,6 +75,31 @@ impl LogManager {
         })
     }
 
+    /// The cluster's format level has the files that repairs need. Call this before the logs are opened, or as soon as
+    /// the level is raised.
+    pub fn allow_repairs(&self) {
+        self.directories.iter().for_each(|it| it.may_repair.store(true, Ordering::Release));
+    }
+
+    /// D4: gives up a directory that has failed, and returns whether this is news. `None` if the broker cannot go on
+    /// without it: it is the last one, or the controller could not be told.
+    pub fn take_offline(&self, path: &Path) -> Option<bool> {
+        let _alone = self.losses();
+        let failed = self.directories.iter().find(|it| *it.path == *path)?;
+        let may_go_on = self.is_registered.load(Ordering::Acquire)
+            && failed.may_repair.load(Ordering::Acquire)
+            && self.online().any(|other| !Arc::ptr_eq(other, failed));
+        may_go_on.then(|| !failed.is_offline.swap(true, Ordering::AcqRel))
+    }
+
+    pub fn is_offline(&self, path: &Path) -> bool {
+        !self.online().any(|it| *it.path == *path)
+    }
+
+    fn online(&self) -> impl Iterator<Item = &Arc<Directory>> {
+        self.directories.iter().filter(|it| !it.is_offline.load(Ordering::Acquire))
+    }
+
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
         self.directories.iter().map(|directory| &*directory.path)
     }
@@ -84,7 +110,7 @@ impl LogManager {
 
     fn directory_of(&self, log: &PartitionLog) -> Option<&Arc<Directory>> {
         let path = log.dir();
-        self.directories.iter().find(|one| path.parent() == Some(&*one.path))
+        self.online().find(|one| path.parent() == Some(&*one.path))
     }
 
     /// The controller has the registration with the losses, so the checkpoints are written again
@@ -120,7 +146,7 @@ impl LogManager {
         if !self.is_registered.load(Ordering::Acquire) {
             return;
         }
-        self.directories.iter().for_each(Directory::schedule_deletions);
+        self.online().for_each(Directory::schedule_deletions);
     }
 
     /// Creates the log of a new partition, in the directory with the fewest partitions. Nothing of
@@ -135,7 +161,7 @@ impl LogManager {
         metadata: Offset,
         config: LogConfig,
     ) -> Result<Option<FoundLog>, OpenError> {
-        let directory = self.directories.iter().min_by_key(|one| one.count.load(Ordering::Relaxed));
+        let directory = self.online().min_by_key(|one| one.count.load(Ordering::Relaxed));
         let directory = directory.ok_or_else(|| {
             let none = io::Error::new(io::ErrorKind::NotFound, "there is no log directory");
             io_error("create a log in", Path::new(""), Path::new(""), none)
@@ -207,23 +233,31 @@ impl LogManager {
             }
         }
         // The checkpoints must not contain a renamed log, because it would look lost.
-        for directory in &self.directories {
+        for directory in self.online() {
             if let Err(error) = directory.write() {
                 tracing::warn!(%error, "logs without a partition keep their names");
                 return;
             }
         }
-        for Stray { id, topic, log } in strays {
-            let Some(directory) = self.directory_of(&log) else { continue };
-            let _alone = directory.names();
-            let renamed = log.place().rename_as(DirSuffix::Stray);
-            directory.offsets().release_name(&key(&topic, id), log.number());
-            match renamed {
-                Ok(kept_as) => report_stray(&kept_as, why),
-                Err(error) => {
-                    let path = log.dir();
-                    tracing::warn!(path = %path.display(), %error, "cannot rename a stray log");
-                }
+        strays.into_iter().for_each(|stray| self.rename_stray(stray, why));
+    }
+
+    /// Renames a log at once, because a new log of its partition follows.
+    pub fn replace(&self, stray: Stray, why: &str) {
+        self.directory_of(&stray.log).inspect(|it| _ = it.count.fetch_sub(1, Ordering::Relaxed));
+        self.rename_stray(stray, why);
+    }
+
+    fn rename_stray(&self, Stray { id, topic, log }: Stray, why: &str) {
+        let Some(directory) = self.directory_of(&log) else { return };
+        let _alone = directory.names();
+        let renamed = log.place().rename_as(DirSuffix::Stray);
+        directory.offsets().release_name(&key(&topic, id), log.number());
+        match renamed {
+            Ok(kept_as) => report_stray(&kept_as, why),
+            Err(error) => {
+                let path = log.dir();
+                tracing::warn!(path = %path.display(), %error, "cannot rename a stray log");
             }
         }
     }
@@ -233,7 +267,7 @@ impl LogManager {
         if !self.is_registered.load(Ordering::Acquire) {
             return Ok(());
         }
-        for directory in &self.directories {
+        for directory in self.online() {
             let marks = marks.iter().filter(|mark| mark.directory == directory.path);
             let mut offsets = directory.offsets();
             let noted = marks.map(|mark| offsets.note(mark)).count();
@@ -242,7 +276,9 @@ impl LogManager {
                 directory.write()?;
             }
         }
-        for Mark { cuts, garbage, .. } in marks {
+        for Mark { cuts, garbage, .. } in
+            marks.into_iter().filter(|it| !self.is_offline(&it.directory))
+        {
             cuts.into_iter().for_each(DeleteTruncationNotes::run);
             if let Some(Err(error)) = garbage.map(DeleteJob::run) {
                 tracing::warn!(%error, "cannot delete old segments");

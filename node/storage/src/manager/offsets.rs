@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use kraft_model::log::Log;
-use kraft_model::{Offset, TopicPartition};
+use kraft_model::{Offset, TopicId, TopicPartition};
 
-use super::found::{FoundLog, OpenError};
-use crate::fs;
+use super::checked_offsets::{self, Entries, Entry};
+use super::found::{FoundLog, OpenError, io_error};
+use crate::error::Context;
 use crate::{
     Checkpoint, DeleteJob, DeleteTruncationNotes, LogPath, OpenState, PartitionLog,
     PartitionOffsets, StorageError,
 };
+use crate::{durable, fs};
 
 /// The checkpointed offsets of a partition.
 pub struct Mark {
@@ -25,6 +27,8 @@ pub struct Mark {
     pub(super) high_watermark: Offset,
     pub(super) recovery_point: Offset,
     pub(super) log_start: Offset,
+    /// That of the last committed record, or -1.
+    pub(super) epoch: i32,
     /// When it was taken; see [`next_number`].
     pub(super) taken: u64,
     /// Notes about truncations that can be deleted when this mark was written.
@@ -44,6 +48,7 @@ impl Mark {
             high_watermark: found.high_watermark,
             recovery_point: found.log.flushed(),
             log_start: found.log.start(),
+            epoch: committed_epoch(&found.log, found.high_watermark),
             taken: next_number(),
             cuts: None,
             garbage: None,
@@ -66,11 +71,18 @@ impl Mark {
             high_watermark,
             recovery_point: log.flushed(),
             log_start: log.start(),
+            epoch: committed_epoch(log, high_watermark),
             taken: next_number(),
             cuts: log.take_truncation_notes(),
             garbage: log.take_garbage(),
         }
     }
+}
+
+/// The epoch of the last record below `high_watermark`. It is -1 if there is none, or a hole may have changed it.
+pub(super) fn committed_epoch(log: &PartitionLog, high_watermark: Offset) -> i32 {
+    let is_known = !log.has_holes() && high_watermark > log.start() && high_watermark <= log.end();
+    log.epoch_at(high_watermark.plus(-1)).filter(|_| is_known).map_or(-1, |epoch| epoch.0)
 }
 
 /// Numbers the marks in the order in which they are taken, because they may be written in another
@@ -110,6 +122,8 @@ pub(super) struct Offsets {
     being_forgotten: BTreeSet<Key>,
     /// A checkpoint could not be read, or is missing.
     pub is_lost: bool,
+    /// One of the files is damaged, and the others have its content.
+    is_damaged: bool,
 }
 
 /// The content of the files.
@@ -118,11 +132,18 @@ pub(super) struct Checkpoints {
     high_watermarks: PartitionOffsets,
     recovery_points: PartitionOffsets,
     log_starts: PartitionOffsets,
+    /// All of them once more, with the topic's id and an epoch.
+    checked: Entries,
 }
 
 impl Checkpoints {
     /// Log starts are written first, because deleted records need not be on disk.
-    pub fn write(&self, directory: &Path) -> Result<(), StorageError> {
+    pub fn write(&self, directory: &Path, with_checksum: bool) -> Result<(), StorageError> {
+        if with_checksum {
+            let (path, text) =
+                (directory.join(checked_offsets::NAME), checked_offsets::text(&self.checked));
+            durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
+        }
         Checkpoint::LogStart.write(directory, &self.log_starts)?;
         Checkpoint::HighWatermark.write(directory, &self.high_watermarks)?;
         Checkpoint::RecoveryPoint.write(directory, &self.recovery_points)
@@ -132,6 +153,14 @@ impl Checkpoints {
 impl Offsets {
     /// Formatting creates all checkpoints, so a missing one was lost.
     pub fn read(directory: &Path) -> Result<Offsets, OpenError> {
+        let path = directory.join(checked_offsets::NAME);
+        let content = durable::read_if_there(&path);
+        let content = content.map_err(|source| io_error("read", directory, &path, source))?;
+        let checked = content.as_ref().and_then(|content| checked_offsets::parse(content));
+        let is_damaged = content.is_some() && checked.is_none();
+        if is_damaged {
+            tracing::warn!(path = %path.display(), "a checkpoint is damaged; Kafka's checkpoints are used");
+        }
         let mut is_lost = false;
         let mut read = |checkpoint: Checkpoint| {
             let path = directory.join(checkpoint.file_name());
@@ -146,7 +175,14 @@ impl Offsets {
                     return Err(OpenError::Log { directory, path, source });
                 }
             };
-            tracing::error!(path = %path.display(), reason = found, "a checkpoint is lost");
+            match checked {
+                Some(_) => {
+                    tracing::warn!(path = %path.display(), reason = found, "a checkpoint is lost; its copy is used")
+                }
+                None => {
+                    tracing::error!(path = %path.display(), reason = found, "a checkpoint is lost")
+                }
+            }
             is_lost = true;
             Ok(PartitionOffsets::default())
         };
@@ -154,13 +190,43 @@ impl Offsets {
             high_watermarks: read(Checkpoint::HighWatermark)?,
             recovery_points: read(Checkpoint::RecoveryPoint)?,
             log_starts: read(Checkpoint::LogStart)?,
+            checked: Entries::new(),
         };
-        Ok(Offsets { checkpoints, is_lost, ..Offsets::default() })
+        let Some(checked) = checked else {
+            return Ok(Offsets { checkpoints, is_lost, is_damaged, ..Offsets::default() });
+        };
+        let all = |offset: fn(&Entry) -> Offset| -> PartitionOffsets {
+            checked.iter().map(|(key, entry)| (key.clone(), offset(entry))).collect()
+        };
+        let (log_starts, recovery_points) = (all(|it| it.log_start), all(|it| it.recovery_point));
+        let mut high_watermarks = all(|it| it.high_watermark);
+        let is_damaged = is_lost
+            || (&log_starts, &recovery_points, &high_watermarks)
+                != (
+                    &checkpoints.log_starts,
+                    &checkpoints.recovery_points,
+                    &checkpoints.high_watermarks,
+                );
+        // The file may be an older copy, from before a truncation.
+        for (key, offset) in &mut high_watermarks {
+            *offset = checkpoints.high_watermarks.get(key).map_or(*offset, |it| *it.min(offset));
+        }
+        let checkpoints = Checkpoints { high_watermarks, recovery_points, log_starts, checked };
+        Ok(Offsets { checkpoints, is_damaged, ..Offsets::default() })
+    }
+
+    /// The topic of each log, as far as it is known.
+    pub fn topics(&self) -> Vec<(Key, TopicId)> {
+        self.checkpoints.checked.iter().map(|(key, entry)| (key.clone(), entry.topic)).collect()
+    }
+
+    pub fn checked(&self, key: &Key) -> Option<Entry> {
+        self.checkpoints.checked.get(key).copied()
     }
 
     /// The checkpointed state of a log, if there is one.
     pub fn of(&self, key: &Key) -> Option<OpenState> {
-        let Checkpoints { high_watermarks, recovery_points, log_starts } = &self.checkpoints;
+        let Checkpoints { high_watermarks, recovery_points, log_starts, .. } = &self.checkpoints;
         let [high_watermark, recovery_point, log_start] =
             [high_watermarks, recovery_points, log_starts].map(|all| all.get(key).copied());
         high_watermark.or(recovery_point).or(log_start)?;
@@ -175,7 +241,7 @@ impl Offsets {
 
     /// Removes the checkpoints of logs that are not among `homes`, and returns them.
     pub fn forget_others(&mut self, homes: &BTreeSet<Key>) -> BTreeMap<Key, OpenState> {
-        let Checkpoints { high_watermarks, recovery_points, log_starts } = &self.checkpoints;
+        let Checkpoints { high_watermarks, recovery_points, log_starts, .. } = &self.checkpoints;
         let named =
             [high_watermarks, recovery_points, log_starts].into_iter().flat_map(|all| all.keys());
         let others: BTreeSet<Key> = named.filter(|key| !homes.contains(*key)).cloned().collect();
@@ -185,9 +251,9 @@ impl Offsets {
         missing
     }
 
-    /// Whether the files may still contain a removed log.
+    /// Whether the files may still contain a removed log, or disagree.
     pub fn is_behind(&self) -> bool {
-        !self.forgotten.is_empty()
+        !self.forgotten.is_empty() || self.is_damaged
     }
 
     /// Assigns a name to a log. `metadata` is the end of the metadata for which it was created.
@@ -236,17 +302,22 @@ impl Offsets {
             && owner.noted < mark.taken
         {
             owner.noted = mark.taken;
-            let Checkpoints { high_watermarks, recovery_points, log_starts } =
+            let Checkpoints { high_watermarks, recovery_points, log_starts, checked } =
                 &mut self.checkpoints;
             high_watermarks.insert(key.clone(), mark.high_watermark);
             recovery_points.insert(key.clone(), mark.recovery_point);
-            log_starts.insert(key, mark.log_start);
+            log_starts.insert(key.clone(), mark.log_start);
+            let Mark { high_watermark, recovery_point, log_start, epoch, .. } = *mark;
+            let topic = mark.id.topic;
+            checked.insert(key, Entry { topic, log_start, high_watermark, recovery_point, epoch });
         }
     }
 
     /// Removes the checkpoints of a log.
     fn forget(&mut self, key: &Key) {
-        let Checkpoints { high_watermarks, recovery_points, log_starts } = &mut self.checkpoints;
+        let Checkpoints { high_watermarks, recovery_points, log_starts, checked } =
+            &mut self.checkpoints;
+        checked.remove(key);
         let all = [high_watermarks, recovery_points, log_starts];
         if all.into_iter().filter_map(|offsets| offsets.remove(key)).count() > 0 {
             self.forgotten.insert(key.clone());
@@ -295,6 +366,7 @@ mod tests {
             high_watermark: Offset::ZERO,
             recovery_point,
             log_start: Offset::ZERO,
+            epoch: -1,
             log: 7,
             taken: next_number(),
             cuts: None,

@@ -14,22 +14,27 @@
 //! After a power failure only flushed records are expected, and a new log may be an empty directory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use kraft_model::log::Log;
-use kraft_model::replica::{DataLog, initial_high_watermark};
+use kraft_model::replica::{EndedTransaction, Producers, initial_high_watermark};
 use kraft_model::{Offset, Shipped, TopicPartition};
 
 use super::LogManager;
+use super::checked_offsets::Entry;
 use super::directory::Directory;
 use super::found::{FoundLog, OpenError};
 use super::homes::{Home, Listing, none_twice};
 use super::losses::Losses;
-use super::offsets::{Key, Mark};
-use crate::{LogConfig, OpenState, PartitionLog, Recovery, StorageError, fs};
+use super::offsets::{Key, Mark, committed_epoch};
+use crate::truncation_notes::has_truncation_notes;
+use crate::{
+    Damage, Hole, LogConfig, OpenState, PartitionLog, Recovery, SegmentedLog, StorageError, fs,
+};
 
 /// The checkpoints of logs that are missing in a log directory.
 type Gone = BTreeMap<Key, OpenState>;
@@ -42,6 +47,10 @@ pub struct Opened {
     pub is_damaged: bool,
     /// There is damage. The logs may lack records, flushed or not.
     pub has_damage: bool,
+    /// D1: the logs that have lost no flushed or committed records. They may have holes.
+    pub complete: Vec<TopicPartition>,
+    /// The checkpoints of a directory are lost, so a loss in its logs may not show.
+    pub lacks_checkpoints: bool,
 }
 
 impl LogManager {
@@ -75,7 +84,8 @@ impl LogManager {
         let gone = self.directories.iter().zip(&listings);
         let gone: Vec<Gone> = gone.map(|(at, listing)| at.forget_missing(listing)).collect();
         let is_damaged = self.find_missing_logs(&listings, &gone, &mut losses);
-        let mut all = Opened { is_damaged, ..Opened::default() };
+        let lacks_checkpoints = self.directories.iter().any(|it| it.offsets().is_lost);
+        let mut all = Opened { is_damaged, lacks_checkpoints, ..Opened::default() };
         let next = AtomicUsize::new(0);
         let threads = if fs::is_replaced() { 1 } else { threads };
         let work = || -> Result<Vec<_>, OpenError> {
@@ -95,12 +105,14 @@ impl LogManager {
         for part in parts {
             let part = part.unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             for (is_intact, id, found, recovery) in part {
+                // Without a power failure only damage loses records, and it is unknown which ones.
+                let is_lost = recovery.damage.as_ref().is_some_and(|damage| {
+                    is_intact || damage.below_recovery_point || damage.below_high_watermark
+                });
+                all.is_damaged |= is_lost;
+                all.complete.extend(Some(id).filter(|_| !is_lost));
                 if let Some(damage) = recovery.damage {
                     all.has_damage = true;
-                    // Without a power failure only damage loses records, and it is unknown which
-                    // ones.
-                    all.is_damaged |=
-                        is_intact || damage.below_recovery_point || damage.below_high_watermark;
                     losses.set_aside.extend(damage.set_aside);
                 }
                 all.logs.push((id, found));
@@ -161,24 +173,13 @@ impl LogManager {
             path: home.path.clone(),
             source: Box::new(source),
         };
-        let read = |state| {
-            let files = Arc::clone(&self.files);
-            let (log, recovery) =
-                PartitionLog::open(&home.path, home.id.topic, config, files, state)?;
-            let ending = log.ended_from(recovery.high_watermark)?;
-            Ok((log, recovery, ending))
-        };
-        let found = read(state).or_else(|error: StorageError| match error.is_damage() {
-            // The damaged records were flushed, so that the first attempt did not look at them.
-            true if !state.scan_all => read(OpenState { clean: false, scan_all: true, ..state }),
-            _ => Err(error),
-        });
-        let (log, recovery, ending) = found.map_err(failed)?;
-        report(&home.path, &recovery);
+        let (log, recovery, ending, producers) =
+            self.read(directory, home, config, state).map_err(failed)?;
+        report(&home.path, &recovery, log.holes());
         directory.count.fetch_add(1, Ordering::Relaxed);
         let found = FoundLog {
             topic: Arc::clone(&home.topic),
-            producers: log.producers_at(log.end()),
+            producers,
             ending,
             high_watermark: initial_high_watermark(
                 Shipped,
@@ -196,6 +197,74 @@ impl LogManager {
         offsets.note(&Mark::of_found(home.id, &found));
         Ok((found, recovery))
     }
+
+    /// Reads as little as the checkpoints allow, and all of the log if that shows damage.
+    fn read(
+        &self,
+        directory: &Directory,
+        home: &Home,
+        config: LogConfig,
+        state: OpenState,
+    ) -> Result<(PartitionLog, Recovery, Vec<EndedTransaction>, Producers), StorageError> {
+        let mut log =
+            SegmentedLog::empty(&home.path, config, Arc::clone(&self.files), state.log_start);
+        log.may_repair = directory.may_repair.load(Ordering::Acquire);
+        let checked = directory.offsets().checked(&home.key()).filter(|_| directory.is_intact);
+        let read =
+            PartitionLog::load(log, home.id.topic, state).and_then(|(mut log, mut recovery)| {
+                if let Some(at) = checked.and_then(|checked| wrong_epoch(&log, &checked)) {
+                    let damage = Damage::of_epoch(&log, at);
+                    if !state.scan_all {
+                        let source = io::Error::new(io::ErrorKind::InvalidData, damage.reason);
+                        return Err(StorageError::Io {
+                            operation: "read",
+                            path: damage.file,
+                            source,
+                        });
+                    }
+                    log.truncate(at);
+                    (recovery.high_watermark, recovery.damage) = (log.end(), Some(damage));
+                }
+                let (producers, ending) =
+                    (log.producers()?, log.ended_from(recovery.high_watermark)?);
+                Ok((log, recovery, ending, producers))
+            });
+        match read {
+            // The damaged records were flushed, so that the first attempt did not look at them.
+            Err(error) if error.is_damage() && !state.scan_all => self.read(
+                directory,
+                home,
+                config,
+                OpenState { clean: false, scan_all: true, ..state },
+            ),
+            read => read,
+        }
+    }
+}
+
+/// D7: where an epoch begins that the last committed record did not have at the checkpoint.
+fn wrong_epoch(log: &PartitionLog, checked: &Entry) -> Option<Offset> {
+    let found = committed_epoch(log, checked.high_watermark);
+    let differs =
+        log.topic() == checked.topic && found.min(checked.epoch) >= 0 && found != checked.epoch;
+    let last = checked.high_watermark.plus(-1);
+    let at = if found > checked.epoch { log.epoch_start(last)? } else { last };
+    (differs && !has_truncation_notes(&log.dir())).then_some(at)
+}
+
+impl Damage {
+    fn of_epoch(log: &PartitionLog, at: Offset) -> Damage {
+        Damage {
+            file: log.dir(),
+            at,
+            position: 0,
+            reason: "a batch has another leader epoch than at the last checkpoint".to_owned(),
+            set_aside: Vec::new(),
+            below_recovery_point: at < log.flushed(),
+            below_high_watermark: true,
+            former_end: log.end(),
+        }
+    }
 }
 
 /// The checkpoints of a log. The operator may have moved the log here from another log directory.
@@ -203,14 +272,20 @@ fn state_of(directory: &Directory, home: &Home, gone: &[Gone]) -> OpenState {
     let key = home.key();
     let elsewhere = || gone.iter().find_map(|gone| gone.get(&key).copied());
     let found = directory.offsets().of(&key).or_else(elsewhere).unwrap_or_default();
-    OpenState { clean: directory.was_clean, intact: directory.is_intact, ..found }
+    // A log that is younger than the checkpoints begins at 0, unless its own files say otherwise.
+    let is_start_known =
+        found.is_start_known || directory.is_intact && directory.may_repair.load(Ordering::Acquire);
+    OpenState { clean: directory.was_clean, intact: directory.is_intact, is_start_known, ..found }
 }
 
 /// Logs the results of a recovery.
-fn report(path: &Path, recovery: &Recovery) {
+fn report(path: &Path, recovery: &Recovery, holes: Vec<Hole>) {
     let log = path.display();
     if let Some(damage) = &recovery.damage {
         tracing::error!(?damage, "a log is damaged; the missing records will be fetched again");
+    }
+    for Hole { from, to } in holes {
+        tracing::error!(%log, %from, %to, "records are damaged; they are fetched again from another replica");
     }
     if recovery.truncated_bytes > 0 {
         let bytes = recovery.truncated_bytes;

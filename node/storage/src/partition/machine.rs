@@ -95,6 +95,10 @@ impl DataLog for PartitionLog {
     }
 
     fn advance_start(&mut self, start: Offset) {
+        if start >= self.log.end() && start > self.log.start() {
+            // Otherwise the last segment of a follower would stay until the next records come.
+            self.log.roll();
+        }
         self.log.advance_start(start);
         self.unsynced_start.take_if(|restart| *restart < self.log.start());
     }

@@ -22,12 +22,7 @@ impl Opening<'_> {
             self.log.epochs = EpochCache::default();
             return Ok(());
         }
-        let path = self.log.dir().join(checkpoint::EPOCHS);
-        let content = durable::read_if_there(&path).context("read", &path)?;
-        let stored = content
-            .and_then(|content| checkpoint::parse_epochs(&path, &content).ok())
-            .and_then(EpochCache::from_entries);
-        if let Some(mut epochs) = stored {
+        if let Some(mut epochs) = self.stored_epochs()? {
             epochs.truncate(end);
             self.log.epochs = epochs;
             if self.epochs_hold(end).context("read a segment in", &self.log.dir())? {
@@ -52,6 +47,13 @@ impl Opening<'_> {
         }
         self.log.epochs.advance_start(self.log.start);
         Ok(())
+    }
+
+    pub(super) fn stored_epochs(&self) -> Result<Option<EpochCache>, StorageError> {
+        let path = self.log.dir().join(checkpoint::EPOCHS);
+        let content = durable::read_if_there(&path).context("read", &path)?;
+        let entries = content.and_then(|content| checkpoint::parse_epochs(&path, &content).ok());
+        Ok(entries.and_then(EpochCache::from_entries))
     }
 
     /// Whether the checkpoint agrees with the log: the batch at each start has this epoch, the one

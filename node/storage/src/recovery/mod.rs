@@ -29,6 +29,8 @@ const COPIED_AT_ONCE: u64 = 1 << 20;
 
 /// The suffix of damaged segments until the damage was reported.
 const DAMAGED: &str = ".log.damaged";
+/// Their suffix afterwards.
+pub(super) const REPORTED: &str = ".log.damaged.reported";
 pub(super) use names::segment_base;
 
 impl SegmentedLog {
@@ -44,8 +46,14 @@ impl SegmentedLog {
         files: Arc<OpenFiles>,
         state: OpenState,
     ) -> Result<(SegmentedLog, Recovery), StorageError> {
-        let mut log = SegmentedLog::empty(dir, config, files, state.log_start);
+        SegmentedLog::empty(dir, config, files, state.log_start).load(state)
+    }
+
+    /// As [`SegmentedLog::open`], for a log that has not read its directory yet.
+    pub(crate) fn load(self, state: OpenState) -> Result<(SegmentedLog, Recovery), StorageError> {
+        let (dir, mut log) = (&self.dir(), self);
         let (mut bases, mut state, set_aside) = log.recover_names(state)?;
+        log.start = state.log_start.max(log.start);
         if log.lacks_first_segment(&bases, state) {
             // With an empty one, the missing records are found like others that are missing in the middle.
             let path = log.home.path(FileKind::Log, state.log_start);
@@ -70,7 +78,8 @@ impl SegmentedLog {
         }
         producers::remove_snapshots_above(&log.home.place, log.end());
         producers::remove_snapshots_below(&log.home.place, log.first_base());
-        log.load_aborted(recovery.with_markers)?;
+        log.fit_holes();
+        recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
         if log.end() < log.start {
             // The records below were deleted, and their offsets must not be used again.
             log.restart_at(log.start);
@@ -304,7 +313,14 @@ impl Opening<'_> {
             log.active.spill_if_due(&log.home);
         })
         .context("read", &path)?;
-        if has_marker {
+        let is_whole = scan.verdict == Verdict::Whole && next.is_none_or(|next| next == scan.end);
+        if !is_whole && self.bridge(base, next)? {
+            self.log.epochs.truncate(base);
+            return self.recover_segment(base, next);
+        }
+        let log = &mut *self.log;
+        // The marker of a transaction may be in a hole, or the index may have the entry of one.
+        if has_marker || log.has_holes() {
             self.recovery.with_markers.get_or_insert(base);
         }
         log.epochs_changed = true;
@@ -346,6 +362,20 @@ impl Opening<'_> {
                 Ok(false)
             }
         }
+    }
+
+    /// D9: keeps the records behind damage, as far as there are any.
+    fn bridge(&mut self, base: Offset, next: Option<Offset>) -> Result<bool, StorageError> {
+        if !self.log.may_repair {
+            return Ok(false);
+        }
+        let mut later = self.bases.iter().filter(|later| **later > base);
+        let goes_on = later.any(|later| self.size(*later).is_ok_and(|size| size > 0));
+        let torn_from =
+            if self.state.intact { Offset(i64::MAX) } else { self.state.recovery_point };
+        let epochs = self.stored_epochs()?.unwrap_or_else(|| self.log.epochs.clone());
+        let bridged = self.log.bridge_damage(base, next.filter(|_| goes_on), torn_from, epochs);
+        bridged.context("save the valid parts of", &self.path(base))
     }
 
     /// Cuts a segment to `size` bytes, if it is longer: a write was incomplete, or a truncation has

@@ -6,10 +6,11 @@ use kraft_model::Offset;
 
 use crate::cleaner::{Swap, is_unfinished};
 use crate::error::{Context, StorageError};
-use crate::fs;
 use crate::log::SegmentedLog;
+use crate::repair::Hole;
 use crate::truncate::{RESTARTING, restart_path};
 use crate::truncation_notes::TruncationNote;
+use crate::{fs, start_note};
 
 use super::{DAMAGED, OpenState};
 
@@ -41,6 +42,12 @@ impl SegmentedLog {
         let truncation_notes =
             self.truncation_notes.iter().filter_map(|name| TruncationNote::parse(name));
         let state = truncation_notes.fold(state, |state, note| state.limited_by(note));
+        let noted = self.noted_start.filter(|_| begun.is_empty());
+        let state = noted.map_or(state, |start| OpenState {
+            log_start: state.log_start.max(start),
+            is_start_known: true,
+            ..state
+        });
         let dir = self.dir();
         let Some(start) = begun.pop() else {
             for swap in swaps {
@@ -88,7 +95,9 @@ impl SegmentedLog {
     fn list(&mut self) -> Result<Names, StorageError> {
         let dir = self.dir();
         let mut names = Names::default();
-        for path in fs::list(&dir).context("list", &dir)? {
+        let (mut paths, mut starts) = (fs::list(&dir).context("list", &dir)?, None);
+        paths.sort_unstable();
+        for path in paths {
             let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
             if name.ends_with(".deleted") {
                 self.garbage.push(path);
@@ -102,14 +111,20 @@ impl SegmentedLog {
                 names.damaged.push(path);
             } else if TruncationNote::parse(name).is_some() {
                 self.truncation_notes.push(name.to_owned());
+            } else if let Some(hole) = Hole::parse(name) {
+                self.bridged.push(hole);
+            } else if let Some(start) = start_note::parse(name) {
+                // A power failure can leave an earlier one. Names sort as their offsets do.
+                if let Some(earlier) = starts.replace((start, path)).map(|(_, path)| path) {
+                    self.garbage.push(earlier);
+                }
             } else if let Some(base) = segment_base(name) {
                 names.bases.push(base);
             } else if let Some(start) = name.strip_suffix(RESTARTING).and_then(segment_base) {
                 names.begun.push(start);
             }
         }
-        names.bases.sort_unstable();
-        names.begun.sort_unstable();
+        self.noted_start = starts.map(|(start, _)| start);
         Ok(names)
     }
 }

@@ -17,8 +17,8 @@ pub use data::{DataView, Depth};
 pub use metadata::{MetadataBatch, MetadataView};
 
 use super::error::{Context, StorageError};
-use super::partition::read_topic;
 use super::recovery::segment_base;
+use super::topic_file::read_topic;
 use crate::fs;
 use kraft_records::RecordBatch;
 

@@ -1,0 +1,70 @@
+//! The checks and repairs of a partition's log (D9).
+
+use kraft_model::Offset;
+use kraft_model::replica::Producers;
+
+use super::PartitionLog;
+use crate::error::{Context, StorageError};
+use crate::repair::{CheckJob, Checked, Findings, Hole, RepairJob, Repaired};
+
+impl PartitionLog {
+    /// The cluster's format level has the files that repairs need, and that of the log's start.
+    pub fn allow_repairs(&mut self) {
+        self.log.may_repair = true;
+    }
+
+    /// The offsets whose records are damaged or missing, in order.
+    pub fn holes(&self) -> Vec<Hole> {
+        self.log.holes()
+    }
+
+    pub fn has_holes(&self) -> bool {
+        self.log.has_holes()
+    }
+
+    /// The end of the segment that contains `offset`.
+    pub fn segment_end(&self, offset: Offset) -> Offset {
+        self.log.segment_at(offset).1
+    }
+
+    /// A check of the segment that contains `offset`. Report its result to [`PartitionLog::checked`].
+    pub fn check_job(&self, offset: Offset) -> CheckJob {
+        self.log.check_job(self.topic, offset)
+    }
+
+    /// Notes the holes, and replaces wrong indexes. `None` if the check must be repeated, because segments have changed.
+    pub fn checked(&mut self, checked: Checked) -> Option<Findings> {
+        self.log.checked(checked)
+    }
+
+    /// Rebuilds the wrong indexes of aborted transactions from `offset` on. Returns whether there were any.
+    pub fn restore_aborted(&mut self, offset: Offset) -> bool {
+        let first = self.log.segment_base(offset);
+        let bases: Vec<_> = self.log.with_aborted.range(first..).map(|(base, _)| *base).collect();
+        bases.into_iter().filter(|base| self.log.restore_aborted(*base)).count() > 0
+    }
+
+    /// The repair of the segment that contains `offset`. Report its result to [`PartitionLog::repaired`], or its
+    /// failure to [`PartitionLog::end_cleaning`].
+    pub fn repair_job(&mut self, offset: Offset) -> Option<RepairJob> {
+        self.log.repair_job(offset)
+    }
+
+    /// Puts the new segment in place. False if the repair must be repeated, because segments have changed.
+    pub fn repaired(&mut self, repaired: Repaired) -> bool {
+        self.log.repaired(repaired)
+    }
+
+    /// The producer state at the log's end.
+    ///
+    /// # Errors
+    /// If the batches since the last snapshot cannot be read.
+    pub fn producers(&self) -> Result<Producers, StorageError> {
+        self.log.try_producers_at(self.log.end()).context("read the batches in", &self.dir())
+    }
+
+    /// The first offset of the epoch that the record at `offset` has.
+    pub(crate) fn epoch_start(&self, offset: Offset) -> Option<Offset> {
+        self.log.epochs().entries().iter().map(|it| it.1).rfind(|start| *start <= offset)
+    }
+}

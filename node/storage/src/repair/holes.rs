@@ -1,0 +1,77 @@
+//! The offsets of a log whose records are damaged or missing.
+//!
+//! Where a gap batch stands in for them, the file `<from>-<to>.hole` distinguishes it from the gaps of compaction. It
+//! contains the damaged bytes, and is deleted when the hole is filled.
+
+use std::io;
+
+use kraft_model::Offset;
+
+use crate::fs;
+use crate::log::SegmentedLog;
+
+const SUFFIX: &str = ".hole";
+
+/// Lies within one segment.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Hole {
+    pub from: Offset,
+    /// Exclusive.
+    pub to: Offset,
+}
+
+impl Hole {
+    pub(crate) fn name(self) -> String {
+        format!("{:020}-{:020}{SUFFIX}", self.from.0, self.to.0)
+    }
+
+    pub(crate) fn parse(name: &str) -> Option<Hole> {
+        let (from, to) = name.strip_suffix(SUFFIX)?.split_once('-')?;
+        let hole = Hole { from: Offset(from.parse().ok()?), to: Offset(to.parse().ok()?) };
+        (hole.name() == name).then_some(hole)
+    }
+
+    /// The part between two offsets.
+    pub fn within(self, from: Offset, to: Offset) -> Option<Hole> {
+        let part = Hole { from: self.from.max(from), to: self.to.min(to) };
+        (part.from < part.to).then_some(part)
+    }
+}
+
+impl SegmentedLog {
+    /// The holes between the log's start and its end, in order.
+    pub fn holes(&self) -> Vec<Hole> {
+        let all = self.holes.iter().chain(&self.bridged);
+        let mut holes: Vec<_> = all.filter_map(|it| it.within(self.start, self.end())).collect();
+        holes.sort_unstable();
+        holes.dedup_by(|next, before| {
+            let overlaps = next.from < before.to;
+            before.to = if overlaps { before.to.max(next.to) } else { before.to };
+            overlaps
+        });
+        holes
+    }
+
+    pub fn has_holes(&self) -> bool {
+        !(self.holes.is_empty() && self.bridged.is_empty())
+    }
+
+    /// Forgets the holes of records that were deleted or truncated.
+    pub(crate) fn fit_holes(&mut self) {
+        let (start, end) = (self.start, self.end());
+        self.holes.retain_mut(|hole| hole.within(start, end).inspect(|it| *hole = *it).is_some());
+        self.remove_hole_files(|hole| hole.within(start, end).is_none());
+    }
+
+    /// A file that stays makes the next process fetch these records once more.
+    pub(crate) fn remove_hole_files(&mut self, is_over: impl Fn(Hole) -> bool) {
+        for hole in self.bridged.extract_if(.., |hole| is_over(*hole)) {
+            self.names_changed = true;
+            if let Err(error) = self.home.place.within(|dir| fs::remove_file(dir.join(hole.name())))
+                && error.kind() != io::ErrorKind::NotFound
+            {
+                tracing::warn!(log = %self.home.place.dir().display(), %error, "cannot delete a .hole file");
+            }
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! D9: finds damaged records, and replaces them by those of another replica.
+//!
+//! ```text
+//!  log (its shard's thread)                 job (a thread that may wait for the disk)
+//!  check_job ──────────────────────────────▶ reads one segment and its indexes
+//!  checked: holes, new indexes ◀────────────
+//!        ... the shard fetches the records of the holes ...
+//!  repair_job ─────────────────────────────▶ writes the segment again, as the cleaner does
+//!  repaired: the segment is in place ◀──────
+//! ```
+//!
+//! The records behind a hole stay, because no other replica may have them. A start that finds damage runs the second
+//! job without any records: the segment gets a gap batch, and a file notes that the gap is a [hole](holes).
+
+mod check;
+mod holes;
+mod rewrite;
+mod survey;
+
+pub use check::{CheckJob, Checked, Findings};
+pub use holes::Hole;
+pub use rewrite::{RepairJob, Repaired};
