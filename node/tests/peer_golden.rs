@@ -16,7 +16,7 @@ use kraft_model::metadata::{
 };
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_model::raft::{self, SnapshotId, Vote, VoterChange, VoterChangeError};
-use kraft_model::replica::{FetchOutcome, FetchPosition, Marker};
+use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
 use kraft_model::transaction::{Producer, TransactionVersion};
 use kraft_model::{
     BrokerEpoch, DirectoryId, Epoch, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
@@ -24,9 +24,9 @@ use kraft_model::{
 };
 use kraft_node::peer::record::{self, RecordError};
 use kraft_node::peer::{
-    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, QuorumView, ReplicaFetch,
-    ReplicaFetched, TransactionAnswer, TransactionQuestion, VoterView, decode_frame,
-    encode_message,
+    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, QuorumView, Repair,
+    ReplicaFetch, ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion, VoterView,
+    decode_frame, encode_message,
 };
 use kraft_node::storage::VoterEndpoint;
 use kraft_records::Records;
@@ -309,7 +309,17 @@ fn messages() -> Vec<(String, Message)> {
     let order = MarkerOrder { producer, marker, version, partition: ID };
     let question = TransactionQuestion::Write(vec![order]);
     let answer = TransactionAnswer::Written(vec![Ok(()), Err(ErrorCode::NotLeaderOrFollower)]);
+    let objection = Objection { leader_epoch: LeaderEpoch(4), at: Offset(10) };
+    let (from, repair) = (Offset(5), |repair| Message::Repair { id: ID, repair });
+    let records = Records::build(from, 3, 1_000, false, [&b"whole"[..]].into_iter());
     let others = [
+        (
+            "repair-objection",
+            repair(Repair::Objection { broker_epoch: BrokerEpoch(40), objection }),
+        ),
+        ("repair-overruled", repair(Repair::Overruled(objection))),
+        ("repair-wanted", repair(Repair::Wanted { from, to: Offset(9) })),
+        ("repair-found", repair(Repair::Found { from, supply: Supply::Records(records) })),
         ("controller", Message::Controller { id: 6, request: heartbeat }),
         ("controller-reply", Message::ControllerReply { id: 6, response }),
         ("replica-fetch", Message::ReplicaFetch(fetch)),

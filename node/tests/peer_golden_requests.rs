@@ -12,15 +12,15 @@ use kraft_model::access::{
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange, ConfigOp,
-    CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, FormatLevel,
-    HeartbeatReply, IsrProposal, NewTopic, OfClient, ReassignPartition, Refusal, Request,
-    ResourceKind, Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
-    TopicRef, UserChange,
+    CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, Finding, FormatLevel,
+    HeartbeatReply, Inventory, IsrProposal, LogReport, NewTopic, OfClient, ReassignPartition,
+    Refusal, ReportLogs, Request, ResourceKind, Response, ScramCredential, ScramMechanism,
+    SecurityProtocol, TopicCreated, TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
 use kraft_model::{
-    BrokerEpoch, ClusterId, DirectoryId, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
-    PartitionEpoch, Secret, TopicId, TopicPartition,
+    BrokerEpoch, ClusterId, DirectoryId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId,
+    Offset, PartitionEpoch, Secret, TopicId, TopicPartition,
 };
 use kraft_node::peer::{Hello, Message, cbor, decode_frame, encode_message};
 
@@ -113,7 +113,7 @@ fn requests() -> Vec<(&'static str, Request)> {
     let request = Request::UnregisterBroker { broker: BROKER };
     let of_client = OfClient { client, allow_without_acl: true, request };
     vec![
-        ("register-broker", Request::RegisterBroker(registration)),
+        ("register-broker", Request::RegisterBroker(registration.clone())),
         ("heartbeat", Request::Heartbeat(heartbeat)),
         ("unregister-broker", Request::UnregisterBroker { broker: BROKER }),
         ("create-topics", Request::CreateTopics { topics: vec![topic], validate_only: true }),
@@ -135,8 +135,26 @@ fn requests() -> Vec<(&'static str, Request)> {
             "update-features",
             Request::UpdateFeatures { updates: vec![lower()], validate_only: true },
         ),
+        (
+            "register-with-logs",
+            Request::RegisterWithLogs(registration.clone(), Inventory::new([ID], Offset(9))),
+        ),
+        (
+            "report-logs",
+            Request::ReportLogs(ReportLogs { broker: BROKER, epoch: EPOCH, reports: reports() }),
+        ),
         ("of-client", Request::OfClient(Box::new(of_client))),
     ]
+}
+
+fn reports() -> Vec<LogReport> {
+    let findings = [
+        Finding::Ends(EpochEnd { epoch: 2, end: Offset(70) }),
+        Finding::Lacks { holder: BROKER, epoch: EPOCH },
+        Finding::Damaged,
+        Finding::Offline,
+    ];
+    findings.map(|finding| LogReport { id: ID, leader_epoch: LeaderEpoch(4), finding }).into()
 }
 
 fn lower() -> FeatureUpdate {
@@ -198,6 +216,7 @@ fn responses() -> Vec<(&'static str, Response)> {
         ("denied", Response::Denied(ErrorCode::TopicAuthorizationFailed)),
         ("not-controller", Response::NotController { leader: Some(NodeId(3)) }),
         ("update-features", Response::UpdateFeatures(Err(refusal()))),
+        ("report-logs", Response::ReportLogs(Err(ErrorCode::StaleBrokerEpoch))),
         ("too-large", Response::TooLarge),
         (
             "alter-users",

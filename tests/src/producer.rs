@@ -39,6 +39,19 @@ pub fn transactional_batch(values: &[&[u8]], producer: Producer) -> Bytes {
 
 fn encode(values: &[&[u8]], producer: Producer, transactional: bool) -> Bytes {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as i64;
+    batch_at(values, producer, transactional, now)
+}
+
+/// A batch with this timestamp.
+///
+/// # Panics
+/// As [`batch`].
+pub fn batch_at(
+    values: &[&[u8]],
+    producer: Producer,
+    transactional: bool,
+    timestamp: i64,
+) -> Bytes {
     let record = |(delta, value): (i32, &&[u8])| Record {
         transactional,
         control: false,
@@ -49,7 +62,7 @@ fn encode(values: &[&[u8]], producer: Producer, transactional: bool) -> Bytes {
         timestamp_type: TimestampType::Creation,
         offset: delta.into(),
         sequence: if producer.sequence < 0 { -1 } else { producer.sequence + delta },
-        timestamp: now,
+        timestamp,
         key: None,
         value: Some(Bytes::copy_from_slice(value)),
         headers: Vec::new(),

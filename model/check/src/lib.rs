@@ -15,6 +15,7 @@ pub mod consumers;
 pub mod controller;
 mod count;
 mod counterexample;
+pub mod damage;
 mod explore;
 mod explorer;
 mod fingerprints;
@@ -256,6 +257,7 @@ pub fn models() -> Vec<Configuration> {
         consumers::configurations(),
         migration::configurations(),
         transactions::configurations(),
+        damage::configurations(),
         levels::configurations(),
     ];
     families.into_iter().flatten().collect()
@@ -273,6 +275,7 @@ pub fn mutations() -> Vec<Mutation> {
         consumers::mutations(),
         migration::mutations(),
         transactions::mutations(),
+        damage::mutations(),
         levels::mutations(),
     ];
     families.into_iter().flatten().collect()

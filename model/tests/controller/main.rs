@@ -10,6 +10,7 @@ mod fold;
 mod large;
 mod leadership;
 mod liveness;
+mod logs;
 mod partitions;
 mod quotas;
 mod requests;

@@ -1,5 +1,6 @@
 //! A cluster, the time of its faults, and its end.
 
+mod damage;
 mod injection;
 mod messages;
 mod moments;
@@ -70,6 +71,7 @@ struct Cluster {
     judge: Rc<Judge>,
     /// Whether a log was deleted. Its broker has a reason to log errors.
     has_lost_log: bool,
+    bad_disk: damage::BadDisk,
     /// The faults and the writes end after so many steps.
     steps: Option<u64>,
 }
@@ -111,6 +113,7 @@ impl Cluster {
             workload,
             judge,
             has_lost_log,
+            bad_disk: Default::default(),
             steps: setup.steps,
         }
     }
@@ -199,7 +202,7 @@ impl Cluster {
         for number in 1..=self.faults.count {
             if setup.has(&format!("fault {number}")) {
                 tracing::info!("fault {number} is due");
-                self.fault();
+                self.fault()?;
             }
             self.change_release();
             for _ in 0..self.random.u64(0..=self.faults.pause) {
@@ -240,6 +243,7 @@ impl Cluster {
             if self.workload.borrow().is_judged {
                 self.end_clients()?;
                 self.wait_for_stored_levels()?;
+                self.wait_for_repairs()?;
                 self.wait_for_flushes()?;
                 self.wait_for_compaction()?;
                 self.wait_for_deletions()?;
@@ -255,9 +259,13 @@ impl Cluster {
         )))
     }
 
-    fn compare_replicas(&self) -> Result<(), Failure> {
+    fn broker_disks(&self) -> Vec<(u8, State)> {
         let nodes = self.nodes.iter().filter(|node| self.shape.brokers.contains(&node.id));
-        let disks: Vec<_> = nodes.map(|node| (node.id, node.disk())).collect();
+        nodes.map(|node| (node.id, node.disk())).collect()
+    }
+
+    fn compare_replicas(&self) -> Result<(), Failure> {
+        let disks = self.broker_disks();
         for partition in 0..PARTITIONS {
             replicas::compare(&disks, &format!("{TOPIC}-{partition}")).map_err(Failure)?;
         }

@@ -69,6 +69,10 @@ faults! {
     Fence = "fenced brokers",
     /// An administrator unregisters a broker that runs.
     Unregister = "unregistered brokers",
+    /// A file beside or in a log has a changed bit, or is zeroed, cut short, removed or an older copy.
+    DamagedFile = "damaged files",
+    /// The logs of the last member of the ISR are an older copy when it starts again.
+    Rollback = "rolled back disks",
 }
 
 /// These follow certain steps (`cluster/moments.rs`). The others happen at random times.

@@ -46,6 +46,8 @@ pub struct Node {
     pub had_faulty_disk: bool,
     /// Whether its disk was replaced.
     pub has_new_disk: bool,
+    /// Whether its files were changed behind its back.
+    is_damaged: bool,
 }
 
 struct Running {
@@ -67,6 +69,10 @@ fn is_intact(disk: &State) -> bool {
     kraft_storage::is_intact(Path::new(HOME)).unwrap_or(false)
 }
 
+fn is_disk_error(error: &NodeError) -> bool {
+    matches!(error, NodeError::Fatal(reason) if reason.contains("accepts no more writes"))
+}
+
 impl Node {
     /// A node whose directory is formatted, and which starts at once.
     pub fn new(id: u8, shape: &Shape, judge: Rc<Judge>) -> Node {
@@ -85,6 +91,7 @@ impl Node {
             starts_at: Duration::ZERO,
             had_faulty_disk: false,
             has_new_disk: false,
+            is_damaged: false,
         }
     }
 
@@ -112,7 +119,7 @@ impl Node {
                 Ok(()) if !has_order => {
                     return Err(NodeError::Fatal("it has stopped without an order".to_owned()));
                 }
-                Err(error) if is_excused => {
+                Err(error) if is_excused || self.is_damaged && is_disk_error(&error) => {
                     tracing::info!(node = self.id, %error, "has ended, because its disk has failed");
                     self.starts_at = now + DISK_REPLACED;
                 }
@@ -159,7 +166,7 @@ impl Node {
             if reports_loss || has_failed {
                 self.judge.may_report_loss(NodeId(self.id.into()));
             }
-            if has_lost_data || is_intact(&before) {
+            if has_lost_data || is_intact(&before) && !self.is_damaged {
                 self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }
@@ -284,6 +291,19 @@ impl Node {
             self.disk = disk.state();
         }
         Ok(!logs.is_empty())
+    }
+
+    /// Changes its files, whether a process runs or not.
+    pub fn damage(&mut self, change: impl FnOnce(&mut State)) {
+        let mut disk = self.disk();
+        change(&mut disk);
+        match &self.running {
+            Some(running) => running.process.device().set_state(disk),
+            None => self.disk = disk,
+        }
+        self.is_damaged = true;
+        self.judge.may_report_loss(NodeId(self.id.into()));
+        self.judge.lost_flushed_records(NodeId(self.id.into()));
     }
 
     /// The process gets an order to stop, once.

@@ -8,7 +8,7 @@ use kraft_storage::{BatchView, DataView, Depth, StorageError};
 use crate::disk::{Disk, State};
 use crate::shape::HOME;
 
-fn batches(disk: &State, partition: &str) -> Result<Vec<BatchView>, String> {
+pub fn batches(disk: &State, partition: &str) -> Result<Vec<BatchView>, String> {
     Disk::insert(disk.clone());
     let dir = Path::new(HOME).join(partition);
     let read = || {

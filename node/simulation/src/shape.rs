@@ -22,9 +22,6 @@ pub const MORE_NODES: &str = "more nodes";
 /// Without it, all nodes have this release from the beginning.
 pub const UPGRADE: &str = "upgrade";
 
-/// The newest level of the release from which clusters are upgraded.
-pub const PREVIOUS_LEVEL: FormatLevel = FormatLevel(FormatLevel::NEWEST.0 - 1);
-
 /// The controllers that vote at first.
 pub const VOTERS: RangeInclusive<u8> = 1..=3;
 
@@ -54,6 +51,10 @@ pub struct Shape {
     pub has_busy_administrators: bool,
     /// The nodes begin with the previous release.
     pub is_upgraded: bool,
+    /// The newest level of that release.
+    pub previous_level: FormatLevel,
+    /// Files of one broker may be damaged, and all brokers look for that every few seconds.
+    pub has_bad_disk: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
     /// slices never end.
     has_short_slices: bool,
@@ -91,6 +92,8 @@ impl Shape {
             slowness,
             has_busy_administrators: random.bool(),
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
+            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - i16::from(setup.seed % 8 == 5)),
+            has_bad_disk: setup.seed.is_multiple_of(2),
             has_short_slices: setup.seed % 8 == 7,
             limits,
         }
@@ -124,13 +127,19 @@ impl Shape {
             "allow.plaintext=true".to_owned(),
         ];
         set.extend(self.limits.iter().cloned());
+        if self.has_bad_disk {
+            set.extend([
+                line("log.scrub.interval.ms", 8_000),
+                line("log.scrub.bytes.per.second", 1 << 28),
+            ]);
+        }
         let sources = Sources { set, ..Sources::default() };
         let (mut config, _) = NodeConfig::load(&sources).expect("the configuration is valid");
         if self.has_short_slices {
             config.time_slice = Duration::ZERO;
         }
         if self.is_upgraded {
-            config.newest_level = PREVIOUS_LEVEL;
+            config.newest_level = self.previous_level;
         }
         config
     }

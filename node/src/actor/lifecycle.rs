@@ -9,7 +9,7 @@ use actix::{
 use kraft_model::broker::{Broker, Effect, Effects, Event, PreviousEpoch, Start, Timer};
 use kraft_model::metadata::{BrokerRegistration, Inventory, Request, Response};
 use kraft_model::trace::Track;
-use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset, Shipped};
+use kraft_model::{BrokerEpoch, ErrorCode, Incarnation, NodeId, Offset, Shipped};
 use tracing::{error, info, warn};
 
 use super::controller_client::ControllerClient;
@@ -174,6 +174,13 @@ impl Lifecycle {
         self.send_request(request, context, |actor, response| {
             let answer = match response {
                 Response::RegisterBroker(Ok(epoch)) => Some(Ok(epoch)),
+                // The active controller is of an older release. The next attempt is without the inventory.
+                Response::RegisterBroker(Err(refusal))
+                    if refusal.code == ErrorCode::UnsupportedVersion
+                        && actor.inventory.take().is_some() =>
+                {
+                    None
+                }
                 Response::RegisterBroker(Err(refusal)) => {
                     warn!(code = %refusal.code, "not registered: {}", refusal.message);
                     actor.refusal = refusal.message;

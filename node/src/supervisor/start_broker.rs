@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::{Actor, Addr, AsyncContext, Context};
-use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, Image};
+use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, Image};
 use kraft_model::{BrokerEpoch, Incarnation, Offset};
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
@@ -140,9 +140,13 @@ pub async fn start_broker(
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
 
-    let inventory = partitions.take_inventory(parts.metadata_end);
+    // Below its level a missing log cannot wait for the longest one, so an inventory only helps to limit a known loss.
+    let has_level = identity.level() >= FormatLevel::REPAIRS;
+    let limits_loss = partitions.is_damaged() && config.newest_level >= FormatLevel::REPAIRS;
+    let inventory =
+        partitions.take_inventory(parts.metadata_end).filter(|_| has_level || limits_loss);
     let registration =
-        registration(&config, &identity, &partitions, inventory.is_some(), advertised);
+        registration(&config, &identity, &partitions, has_level && inventory.is_some(), advertised);
     let unfinished = unfinished_registration(&identity, registration.previous_epoch);
     let lifecycle = Lifecycle::new(
         config.clone(),

@@ -3,6 +3,7 @@
 
 mod bad_input;
 mod clients;
+mod damage;
 mod disks;
 mod failover;
 mod features;

@@ -20,7 +20,8 @@ pub struct LevelsModel {
 pub(super) const PREVIOUS: LevelsModel = LevelsModel {
     name: "levels",
     rules: Mutated(None),
-    old: FormatLevel(FormatLevel::NEWEST.0 - 1),
+    // The last level that lacks a kind of metadata record.
+    old: FormatLevel::GROUPS,
     stops: 4,
     batches: 4,
 };

@@ -54,7 +54,7 @@ pub const WITNESSES: &[(&str, Condition)] = &[
         state.nodes.iter().all(|node| node.stored == FormatLevel::NEWEST)
     }),
     ("a record of the new level is written", |_, state| {
-        state.records().any(|record| !raises(record) && record.level() == FormatLevel::NEWEST)
+        state.records().any(|record| !raises(record) && record.level() > FormatLevel::GROUPS)
     }),
     ("a quota is set", |_, state| state.records().any(|it| it.level() == FormatLevel::GROUPS)),
     ("the old release starts on a node that has missed the raise", |model, state| {

@@ -72,3 +72,8 @@ fn the_consumers_hold() {
 fn the_levels_hold() {
     hold("levels");
 }
+
+#[test]
+fn the_damage_models_hold() {
+    hold("damage");
+}

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kraft_model::NodeId;
 
-use super::Cluster;
+use super::{Cluster, Failure};
 use crate::clock;
 use crate::faults::Fault;
 use crate::shape::address;
@@ -40,19 +40,22 @@ impl Cluster {
         found.unwrap_or_else(|| self.random.usize(..self.nodes.len()))
     }
 
-    pub(super) fn fault(&mut self) {
+    pub(super) fn fault(&mut self) -> Result<(), Failure> {
         let fault = self.faults.next(&mut self.random);
-        let (Some(fault), at) = (fault, self.victim()) else { return };
+        let (Some(fault), at) = (fault, self.victim()) else { return Ok(()) };
         let other = self.random.usize(..self.nodes.len());
         let has_happened = !self.nodes[at].has_failed()
             && (self.inject_process_fault(fault, at)
                 || self.inject_disk_fault(fault, at)
+                || fault == Fault::DamagedFile && self.damage_file()
+                || fault == Fault::Rollback && self.roll_back()?
                 || self.inject_network_fault(fault, at, other)
                 || self.inject_message(fault, at, other));
         if has_happened {
             tracing::info!(fault = fault.name(), node = at + 1, other = other + 1, "happens");
         }
         self.count_if(has_happened, fault);
+        Ok(())
     }
 
     /// This and the next methods return false if the fault is of another kind, or impossible now.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use kraft_model::metadata::FormatLevel;
 
 use super::{Cluster, Failure};
-use crate::shape::PREVIOUS_LEVEL;
 
 impl Cluster {
     pub(super) fn change_release(&mut self) {
@@ -20,7 +19,11 @@ impl Cluster {
         if node.id == last || node.has_failed() {
             return;
         }
-        node.install(if self.random.u8(..4) == 0 { PREVIOUS_LEVEL } else { FormatLevel::NEWEST });
+        node.install(if self.random.u8(..4) == 0 {
+            self.shape.previous_level
+        } else {
+            FormatLevel::NEWEST
+        });
         match self.random.bool() {
             true => node.stop(back),
             false => node.kill(&self.network, back),
@@ -54,7 +57,7 @@ impl Cluster {
 
     /// K7, K8.
     pub(super) fn judge_level(&self) -> Result<(), Failure> {
-        match self.upgraded_last.filter(|_| self.judge.used_level() > PREVIOUS_LEVEL) {
+        match self.upgraded_last.filter(|_| self.judge.used_level() > self.shape.previous_level) {
             Some(last) => Err(Failure(format!("no record is above a voter's level: node {last}"))),
             None => Ok(()),
         }

@@ -10,6 +10,7 @@
 mod content;
 mod damage;
 mod handle;
+mod harm;
 mod pieces;
 mod state;
 
@@ -24,6 +25,7 @@ use kraft_storage::fs::{self, File, FileSystem, Mode, OpenFile, Status};
 use content::Content;
 pub use damage::{Damaged, is_derived};
 use handle::Handle;
+pub use harm::Harm;
 use pieces::Pause;
 use state::Inode;
 pub use state::State;

@@ -161,6 +161,11 @@ impl State {
         self.journal = later.into_iter().rev().collect();
     }
 
+    pub(super) fn sync_all_names(&mut self) {
+        self.synced = self.names.clone();
+        self.journal.clear();
+    }
+
     /// The state after a power failure. `pick` chooses one of this many versions, of which the last is
     /// the newest. All names and sizes that were not synced are from the same moment.
     pub fn after_power_failure(&self, pick: &mut dyn FnMut(usize) -> usize) -> State {

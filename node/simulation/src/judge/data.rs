@@ -25,6 +25,8 @@ pub struct Data {
     beginnings: BTreeMap<TopicPartition, Beginnings>,
     /// Nodes that have lost records, until they register again.
     pub damaged: BTreeSet<NodeId>,
+    /// The broker that has lost records without knowing it. Followers that copy its log lack them too.
+    pub rolled_back: Option<NodeId>,
 }
 
 /// The inputs of this judge: offsets and last epoch of the log, the partition, and the role.
@@ -53,7 +55,8 @@ impl Data {
         let epochs = (replica.leader_epoch(), partition.partition_epoch);
         let mark = (offsets, log.last_epoch(), epochs.0, epochs.1, replica.leader());
         let is_same = self.logs.get(&(node, id)).is_some_and(|(seen, _)| *seen == mark);
-        if is_same || metadata.unclean.contains(&id) {
+        // The epochs of records that wait for their repair are a guess.
+        if is_same || log.has_holes() || metadata.unclean.contains(&id) {
             return Ok(());
         }
         let layout = Layout::of(log);
@@ -74,6 +77,10 @@ impl Data {
         ensure(!has_role || shown.agrees(committed), SAME_READ, || {
             format!("{id:?} on node {node}: {shown:?}, committed is {committed:?}")
         })?;
+        if self.rolled_back.is_some() {
+            self.logs.remove(&(node, id));
+            return Ok(());
+        }
         let is_electable = electable(partition).contains(&node) && !self.damaged.contains(&node);
         let is_whole = !has_role || !is_latest || !is_electable || layout.contains(committed);
         ensure(is_whole, ELECTABLE, || {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_model::coordinator::Fold;
 use kraft_model::invariant::{metadata as invariant, replica as data};
 use kraft_model::metadata::partition::Policy;
-use kraft_model::metadata::{Image, IsrProposal, Partition, Record, ResourceKind};
-use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
+use kraft_model::metadata::{FormatLevel, Image, IsrProposal, Partition, Record, ResourceKind};
+use kraft_model::{BrokerEpoch, NodeId, Offset, TopicId, TopicPartition};
 
 use super::verdict::{Verdict, Violation, ensure};
 
@@ -32,6 +32,8 @@ pub struct Metadata {
     records: BTreeMap<Offset, Vec<Record>>,
     /// Partitions that an unclean election allows to lose records.
     pub unclean: BTreeSet<TopicPartition>,
+    /// Topics with an election outside ISR and ELR.
+    pub recovered: BTreeSet<TopicId>,
     /// Brokers that have had a reason to report a loss. The replicas of all others stay electable when they register.
     pub may_report_loss: BTreeSet<NodeId>,
     /// Broker epochs that were fenced after they had been active.
@@ -67,7 +69,7 @@ impl Metadata {
             let replayed = self.image.replay(Offset(offset), record);
             let error = replayed.err();
             ensure(error.is_none(), SAME_IMAGE, || format!("{record:?} at {offset}: {error:?}"))?;
-            self.note(record);
+            self.note(record, before.map(|(_, before)| before));
             if let Some((id, before)) = before {
                 self.judge_change(id, &before, &lost)?;
             }
@@ -76,13 +78,22 @@ impl Metadata {
         Ok(registered)
     }
 
-    fn note(&mut self, record: &Record) {
+    fn note(&mut self, record: &Record, before: Option<Partition>) {
         match record {
             Record::BrokerRegistrationChange(change) if change.fenced == Some(true) => {
                 self.fenced.insert((change.broker, change.epoch));
             }
             Record::PartitionChange(change) if change.recovering == Some(true) => {
-                self.unclean.insert(change.id);
+                self.recovered.insert(change.id.topic);
+                // D2, D3: neither the longest of all logs nor the successor of a leader lacks a record that any replica has.
+                let is_active =
+                    |node: &NodeId| self.image.broker(*node).is_some_and(|it| it.is_active());
+                let is_safe = before.is_some_and(|it| {
+                    it.leader.is_some_and(|it| is_active(&it)) || it.replicas.iter().all(is_active)
+                });
+                if !is_safe || self.image.format_level() < FormatLevel::REPAIRS {
+                    self.unclean.insert(change.id);
+                }
             }
             _ => {}
         }

@@ -140,6 +140,21 @@ impl Judge {
         self.state.borrow().metadata.image.broker(broker).map(|it| it.epoch)
     }
 
+    pub fn is_active(&self, broker: NodeId) -> bool {
+        self.state.borrow().metadata.image.broker(broker).is_some_and(|it| it.is_active())
+    }
+
+    /// Whether this broker may be electable without having all committed records.
+    pub fn rolled_back(&self, node: NodeId, is_behind: bool) {
+        self.state.borrow_mut().data.rolled_back = is_behind.then_some(node);
+    }
+
+    /// Whether a partition of the topic has ever had a leader from outside its ISR and ELR.
+    pub fn has_recovered(&self, topic: &str) -> bool {
+        let metadata = &self.state.borrow().metadata;
+        metadata.image.topic_named(topic).is_some_and(|it| metadata.recovered.contains(&it.id))
+    }
+
     /// The committed format level.
     pub fn format_level(&self) -> FormatLevel {
         self.state.borrow().metadata.image.format_level()

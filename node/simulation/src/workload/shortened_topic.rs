@@ -1,9 +1,11 @@
 //! A topic whose first records are deleted, often up to the middle of a batch. A follower that was away begins
 //! there.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_client::{Client, NewTopic};
+use kraft_model::metadata::FormatLevel;
 use proto_kafka::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use proto_kafka::messages::{DeleteRecordsRequest, TopicName};
 use proto_kafka::protocol::StrBytes;
@@ -17,7 +19,7 @@ const TOPIC: &str = "diary";
 pub async fn run(client: Client, shared: Workload) {
     let topic = NewTopic { partitions: Some(1), ..NewTopic::named(TOPIC) };
     create(&client, &topic, &shared).await;
-    let mut history = History::default();
+    let (mut history, mut confirmed) = (History::default(), 0);
     // A follower that returns later has no other chance than to begin where the log begins then.
     let mut last = clock::elapsed() + Duration::from_millis(fastrand::u64(0..20_000));
     while !shared.borrow().is_over {
@@ -30,7 +32,8 @@ pub async fn run(client: Client, shared: Workload) {
             }
             if clock::elapsed() < last {
                 // The leader may have changed.
-                let has_missed_it = shorten(&client).await.unwrap_or(false);
+                let has_missed_it =
+                    shorten(&client, &shared, &mut confirmed).await.unwrap_or(false);
                 if has_missed_it && fastrand::bool() {
                     last = Duration::ZERO;
                 }
@@ -41,7 +44,16 @@ pub async fn run(client: Client, shared: Workload) {
 }
 
 /// Deletes all records except the last few. Returns whether a follower is away.
-async fn shorten(client: &Client) -> Option<bool> {
+async fn shorten(client: &Client, shared: &Workload, confirmed: &mut i64) -> Option<bool> {
+    let judge = Rc::clone(&shared.borrow().judge);
+    let is_promised = judge.format_level() >= FormatLevel::REPAIRS;
+    let start = *client.earliest_offsets(TOPIC, &[0]).await.ok()?.get(&0)?;
+    if start < *confirmed && !judge.has_recovered(TOPIC) {
+        shared
+            .borrow_mut()
+            .history
+            .breaks(format!("a confirmed deletion stays: {start} is below {confirmed}"));
+    }
     let ends = client.latest_offsets(TOPIC, &[0]).await.ok()?;
     let before = (ends.get(&0)? - fastrand::i64(0..4)).max(0);
     let topic = client.refresh_topic(TOPIC).await.ok()?;
@@ -52,6 +64,10 @@ async fn shorten(client: &Client) -> Option<bool> {
         .with_partitions(vec![partition]);
     let request = DeleteRecordsRequest::default().with_timeout_ms(1_000).with_topics(vec![topic]);
     let connection = client.broker(found.leader?).await.ok()?;
-    connection.call(&request, Duration::from_secs(1)).await.ok()?;
+    let response = connection.call(&request, Duration::from_secs(1)).await.ok()?;
+    let result = response.topics.first()?.partitions.first()?;
+    if result.error_code == 0 && is_promised {
+        *confirmed = result.low_watermark;
+    }
     Some(found.isr.len() < found.replicas.len())
 }

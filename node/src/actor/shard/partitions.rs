@@ -135,7 +135,7 @@ impl Partitions {
             is_damaged: opened.is_damaged,
             has_damage: opened.has_damage,
             lacks_checkpoints: opened.lacks_checkpoints,
-            complete: Mutex::new(Some(opened.complete).filter(|_| level >= FormatLevel::REPAIRS)),
+            complete: Mutex::new(Some(opened.complete)),
         })))
     }
 
@@ -155,8 +155,7 @@ impl Partitions {
         self.0.lacks_checkpoints
     }
 
-    /// D1: `None` if the format level has no inventories, or this one is too large for a registration. A loss then counts
-    /// for all logs.
+    /// D1: `None` if it is too large for a registration. A loss then counts for all logs.
     pub fn take_inventory(&self, metadata_end: Offset) -> Option<Inventory> {
         let complete = self.0.complete.lock().unwrap_or_else(PoisonError::into_inner).take()?;
         let inventory = Inventory::new(complete, metadata_end);

@@ -1,6 +1,7 @@
 //! Checks one segment: its batches, its indexes, and that its file is still in the log's directory.
 
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 use kraft_model::epochs::EpochCache;
@@ -72,6 +73,9 @@ impl CheckJob {
     /// I/O errors that are no sign of damage.
     pub fn run(self) -> Result<Checked, StorageError> {
         let place = &self.log.place;
+        // The segments of a removed directory are written again, from their open files or from other replicas.
+        let find = |dir: &Path| if fs::is_dir(dir) { Ok(()) } else { fs::create_dir(dir) };
+        place.within(find).context("create", &place.dir())?;
         topic_file::restore(place, self.topic).context("check", &place.dir())?;
         if self.deletes_remains {
             self.delete_remains().context("delete damaged segments in", &place.dir())?;

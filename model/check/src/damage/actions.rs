@@ -1,0 +1,185 @@
+//! The actions of the model.
+
+use kraft_model::Offset;
+use kraft_model::log::Log;
+use kraft_model::metadata::Finding;
+use kraft_model::metadata::partition::Restart;
+use kraft_model::replica::small_log::{SmallBatch, SmallLog};
+use kraft_model::replica::{Acks, DataLog, Effect, Event, Fetch, Fetched, Origin, Timer};
+
+use super::config::DamageModel;
+use super::controller::{BROKERS, node};
+use super::state::{Broker, State};
+use crate::observed::{alter_response, fetch_outcome};
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Action {
+    Append(usize),
+    Replay(usize),
+    /// A fetch of this follower, its response, and the objection that may follow.
+    Fetch(usize),
+    /// The proposal of this leader, and its response.
+    Alter(usize),
+    Report(usize),
+    /// Retention or DeleteRecords asks this replica to delete all committed records.
+    Delete(usize),
+    /// The broker stops, and is fenced.
+    Stop(usize),
+    Harm(usize, Harm),
+    /// The broker starts, registers, and is unfenced.
+    Start(usize),
+}
+
+/// The ways in which a stopped broker loses its log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Harm {
+    /// Its checkpoints show the loss.
+    Lost,
+    /// No checkpoint names the log yet.
+    Vanished,
+    /// The whole disk is a copy from before the first record.
+    RolledBack,
+}
+
+const INTACT: Restart =
+    Restart { is_intact: true, has_log: true, has_any_loss: false, is_rolled_back: false };
+
+impl State {
+    pub fn list_actions(&self, model: &DamageModel, actions: &mut Vec<Action>) {
+        let left = self.left;
+        for (index, Broker { stopped, replica, log }) in self.brokers.iter().enumerate() {
+            if stopped.is_some() {
+                actions.push(Action::Start(index));
+                let harms = model.harms.iter().filter(|_| left.harms > 0 && log.end().0 > 0);
+                actions.extend(harms.map(|harm| Action::Harm(index, *harm)));
+                continue;
+            }
+            let may_delete = replica.decides_retention() && replica.high_watermark() > log.start();
+            let possible = [
+                (Action::Append(index), replica.is_leader() && left.appends > 0),
+                (Action::Replay(index), replica.reacts_to(&self.controller.view())),
+                (Action::Fetch(index), replica.is_follower()),
+                (
+                    Action::Alter(index),
+                    replica.open_proposal().is_some() || replica.is_rolled_back(),
+                ),
+                (Action::Report(index), replica.log_report(log).is_some()),
+                (Action::Delete(index), may_delete && left.deletions > 0),
+                (Action::Stop(index), left.stops > 0),
+            ];
+            actions.extend(possible.into_iter().filter(|it| it.1).map(|it| it.0));
+        }
+    }
+
+    pub fn apply(&mut self, action: Action) {
+        match action {
+            Action::Append(leader) => {
+                self.left.appends -= 1;
+                let (batch, acks) = (SmallBatch::new(self.left.appends, None), Acks::None);
+                self.step(
+                    leader,
+                    Event::Append { request: 0, batch, acks, origin: Origin::Client },
+                );
+            }
+            Action::Replay(index) => self.replay(index),
+            Action::Fetch(follower) => self.fetch(follower),
+            Action::Alter(leader) => {
+                self.step(leader, Event::Timeout(Timer::AlterRetry));
+                let Some(proposal) = self.brokers[leader].replica.open_proposal() else { return };
+                let answer = self.controller.alter(leader, &proposal);
+                self.step(leader, alter_response(proposal, answer));
+            }
+            Action::Report(index) => self.report(index),
+            Action::Delete(index) => self.delete(index),
+            Action::Stop(index) => {
+                self.left.stops -= 1;
+                let Broker { replica, log, .. } = &self.brokers[index];
+                let broker = Broker::new(index, self.rules, *log, replica.high_watermark());
+                self.brokers[index] = Broker { stopped: Some(INTACT), ..broker };
+                self.controller.fence(index);
+            }
+            Action::Harm(index, harm) => self.harm(index, harm),
+            Action::Start(index) => {
+                let Some(restart) = self.brokers[index].stopped.take() else { return };
+                self.controller.register(index, restart);
+                self.replay(index);
+            }
+        }
+    }
+
+    fn fetch(&mut self, follower: usize) {
+        self.step(follower, Event::Timeout(Timer::FetchRetry));
+        let Some((leader_id, position)) = self.brokers[follower].replica.fetching() else { return };
+        let (leader, broker_epoch) = (leader_id.0 as usize, self.controller.broker_epoch(follower));
+        if self.brokers[leader].stopped.is_some() {
+            return;
+        }
+        let fetch = Fetch { follower: node(follower), broker_epoch, position };
+        let effects = self.step(leader, Event::Fetch(fetch));
+        let Some(outcome) = fetch_outcome(&effects) else { return };
+        let outcome = outcome.map(&mut |from| self.brokers[leader].log.read(*from));
+        let before = self.brokers[follower].clone();
+        let answer = Fetched { position, outcome };
+        for effect in self.step(follower, Event::Fetched { leader: leader_id, answer }) {
+            let Effect::Object { objection, .. } = effect else { continue };
+            let event = Event::Objection { follower: node(follower), broker_epoch, objection };
+            if self.step(leader, event).iter().any(|it| matches!(it, Effect::Overrule { .. })) {
+                self.step(follower, Event::Overruled { leader: leader_id, objection });
+            }
+        }
+        // A refused fetch is repeated at once, so waiting makes no other state.
+        self.step(follower, Event::Timeout(Timer::FetchRetry));
+        self.judge_truncation(&before, follower, leader);
+    }
+
+    /// A follower may lose a committed record if the leader has committed another one at its offset. It may also if it
+    /// does not know that the record is committed, and the leader is not the broker with the older disk.
+    fn judge_truncation(&mut self, before: &Broker, follower: usize, leader: usize) {
+        let log = &self.brokers[follower].log;
+        let after = self.held(log);
+        let is_lost = |at: &Offset| *at >= log.start() && !after.contains(at);
+        let Some(lost) = self.held(&before.log).into_iter().find(is_lost) else { return };
+        let is_replaced = lost < self.brokers[leader].replica.high_watermark();
+        let is_unknown =
+            lost >= before.replica.high_watermark() && self.history.rolled_back != Some(leader);
+        self.history.has_truncated |= !is_replaced && !is_unknown;
+    }
+
+    fn report(&mut self, index: usize) {
+        let Broker { replica, log, .. } = &self.brokers[index];
+        let Some(report) = replica.log_report(log) else { return };
+        let before = self.controller.partition.leader;
+        self.controller.report(index, report);
+        let is_elected = self.controller.partition.leader != before;
+        match report.finding {
+            Finding::Lacks { .. } => self.history.has_resigned |= is_elected,
+            _ => self.history.has_compared_logs |= is_elected,
+        }
+    }
+
+    fn delete(&mut self, index: usize) {
+        self.left.deletions -= 1;
+        let Broker { replica, log, .. } = &mut self.brokers[index];
+        let start = replica.high_watermark();
+        if replica.is_leader() {
+            self.history.chosen_start = self.history.chosen_start.max(start);
+        }
+        log.advance_start(start);
+        self.step(index, Event::StartMoved(start));
+    }
+
+    fn harm(&mut self, index: usize, harm: Harm) {
+        self.left.harms -= 1;
+        let restart = match harm {
+            Harm::Lost => Restart { has_log: false, has_any_loss: true, ..INTACT },
+            Harm::Vanished => Restart { has_log: false, ..INTACT },
+            Harm::RolledBack => INTACT,
+        };
+        self.history.rolled_back = (harm == Harm::RolledBack).then_some(index);
+        let broker = Broker::new(index, self.rules, SmallLog::default(), Offset::ZERO);
+        self.brokers[index] = Broker { stopped: Some(restart), ..broker };
+        let held = (0..BROKERS).map(|other| self.held(&self.brokers[other].log).len());
+        let kept = held.max().unwrap_or(0);
+        self.history.committed = self.history.committed.iter().take(kept).copied().collect();
+    }
+}

@@ -1,0 +1,100 @@
+//! The configurations of the model, and the known bugs that they must find.
+
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
+
+use super::actions::{Action, Harm};
+use super::state::{Budget, State};
+
+pub type Condition = fn(&DamageModel, &State) -> bool;
+
+/// One configuration of the model.
+#[derive(Clone, Debug)]
+pub struct DamageModel {
+    pub name: &'static str,
+    pub rules: Mutated,
+    pub min_isr: i32,
+    pub leader_epochs: i32,
+    pub left: Budget,
+    /// One of them can happen to one stopped broker.
+    pub harms: &'static [Harm],
+    /// These actions come before all others.
+    pub prelude: &'static [Action],
+    /// The conditions that some state must meet.
+    pub witnesses: &'static [(&'static str, Condition)],
+}
+
+/// The controller learns of the loss when the broker registers. The last member of the ISR can be the one.
+pub(super) const LOSS: DamageModel = DamageModel {
+    name: "damage",
+    rules: Mutated(None),
+    min_isr: 1,
+    leader_epochs: 3,
+    left: Budget { appends: 1, stops: 3, harms: 1, deletions: 0 },
+    harms: &[Harm::Lost, Harm::Vanished],
+    prelude: &[],
+    witnesses: &[("the longest log is elected", |_, it| it.history.has_compared_logs)],
+};
+
+/// Nothing shows the loss, except the logs of the other replicas.
+pub(super) const ROLLBACK: DamageModel = DamageModel {
+    name: "damage-rollback",
+    min_isr: 2,
+    leader_epochs: 4,
+    harms: &[Harm::RolledBack],
+    witnesses: &[("a leader resigns for a follower", |_, it| it.history.has_resigned)],
+    ..LOSS
+};
+
+/// A replica that has missed a record returns to a leader that has lost it. So the next leader lacks the record too,
+/// although it has not restarted since.
+const FAILOVER: DamageModel = DamageModel {
+    name: "damage-failover",
+    leader_epochs: 5,
+    left: Budget { appends: 2, stops: 4, ..LOSS.left },
+    prelude: &[
+        Action::Stop(1),
+        Action::Replay(0),
+        Action::Append(0),
+        Action::Fetch(2),
+        Action::Fetch(2),
+        Action::Stop(2),
+        Action::Stop(0),
+        Action::Harm(0, Harm::RolledBack),
+    ],
+    ..ROLLBACK
+};
+
+/// Retention on a replica whose clock is wrong, and DeleteRecords.
+pub(super) const STARTS: DamageModel = DamageModel {
+    name: "damage-starts",
+    min_isr: 2,
+    leader_epochs: 2,
+    left: Budget { appends: 1, stops: 2, harms: 0, deletions: 1 },
+    harms: &[],
+    witnesses: &[("a deletion is confirmed", |_, it| it.history.confirmed_start.0 > 0)],
+    ..LOSS
+};
+
+/// The configurations that must hold.
+pub fn configurations() -> Vec<Configuration> {
+    vec![
+        configuration!(LOSS, Tier::Quick),
+        configuration!(ROLLBACK, Tier::Quick),
+        configuration!(FAILOVER, Tier::Quick),
+        configuration!(STARTS, Tier::Quick),
+    ]
+}
+
+/// Known bugs, each with a configuration that must find it.
+pub fn mutations() -> Vec<Mutation> {
+    vec![
+        mutation!(LossOfWholeBroker, LOSS),
+        mutation!(MissingLogCounts, LOSS),
+        mutation!(ElectFirstLog, LOSS),
+        mutation!(ShorterLogLeads, ROLLBACK),
+        mutation!(TruncateCommitted, FAILOVER),
+        mutation!(FollowerDeletes, STARTS),
+        mutation!(ConfirmDeletionAtOnce, STARTS),
+        mutation!(JoinBelowStart, STARTS),
+    ]
+}

@@ -1,0 +1,61 @@
+//! The invariants.
+
+use kraft_model::Offset;
+use kraft_model::invariant::replica::electable;
+use kraft_model::log::Log;
+
+use super::config::Condition;
+use super::state::{Broker, State};
+
+pub const KEPT: &str = "after a loss that shows, every electable replica has all committed records that any replica has";
+pub const TRUNCATED: &str =
+    "no follower truncates a committed record while a leader can be known to lack it";
+pub const OTHER: &str = "a partition whose logs are complete keeps an electable replica";
+pub const CHOSEN: &str = "no replica deletes records that no leader has deleted";
+pub const CONFIRMED: &str = "no electable replica has records whose deletion was confirmed";
+
+/// Every invariant with its rule.
+pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+    (
+        KEPT,
+        |_, state| {
+            let committed = (0..state.history.committed.len() as i64).map(Offset);
+            let has_all = |broker: &Broker| {
+                let held = state.held(&broker.log);
+                committed.clone().all(|at| at < broker.log.start() || held.contains(&at))
+            };
+            state.history.rolled_back.is_some()
+                || committed.clone().all(|at| state.is_kept(at)) && candidates(state).all(has_all)
+        },
+        "D1, D2: a replica without its log is not electable, and the longest log is elected",
+    ),
+    (
+        TRUNCATED,
+        |_, state| !state.history.has_truncated,
+        "D3: the leader resigns for a follower with a longer log, or with committed records",
+    ),
+    (
+        OTHER,
+        |_, state| !electable(&state.controller.other).is_empty(),
+        "D1: a loss counts only for its own partition",
+    ),
+    (
+        CHOSEN,
+        |_, state| state.brokers.iter().all(|it| it.log.start() <= state.history.chosen_start),
+        "D5: followers delete only below the leader's start",
+    ),
+    (
+        CONFIRMED,
+        |_, state| candidates(state).all(|it| it.log.start() >= state.history.confirmed_start),
+        "D6: the members of ISR and ELR have a start before it is confirmed, and before they join",
+    ),
+];
+
+/// The running replicas that a clean election can choose. A stopped one registers first.
+fn candidates(state: &State) -> impl Iterator<Item = &Broker> {
+    let members = electable(&state.controller.partition).to_vec();
+    members
+        .into_iter()
+        .map(|node| &state.brokers[node.0 as usize])
+        .filter(|it| it.stopped.is_none())
+}

@@ -1,0 +1,116 @@
+//! The state of the model, and the steps of its replicas.
+
+use std::hash::{Hash, Hasher};
+
+use kraft_model::inline::InlineVec;
+use kraft_model::log::Log;
+use kraft_model::metadata::partition::Restart;
+use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
+use kraft_model::replica::{Effects, Event, Producers, Replica};
+use kraft_model::{Offset, TopicPartition};
+
+use super::config::DamageModel;
+use super::controller::{BROKERS, Controller, node};
+use crate::Mutated;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct State {
+    pub brokers: [Broker; BROKERS],
+    pub controller: Controller,
+    pub history: History,
+    pub left: Budget,
+    pub rules: Mutated,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Broker {
+    /// While it is stopped: what its next registration will say.
+    pub stopped: Option<Restart>,
+    pub replica: Replica<Mutated>,
+    pub log: SmallLog,
+}
+
+impl Hash for Broker {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.stopped, self.log).hash(state);
+        self.replica.hash_variable_state(state);
+    }
+}
+
+/// The remaining part of each bound.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Budget {
+    pub appends: u8,
+    pub stops: u8,
+    pub harms: u8,
+    pub deletions: u8,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct History {
+    /// By offset. Records that only the harmed broker had are dropped with the harm.
+    pub committed: InlineVec<SmallRecord, 4>,
+    /// The highest start that a leader has chosen, and the highest that a client was told.
+    pub chosen_start: Offset,
+    pub confirmed_start: Offset,
+    /// The broker whose disk is an older copy.
+    pub rolled_back: Option<usize>,
+    /// A follower has truncated a committed record although something showed that the leader was wrong.
+    pub has_truncated: bool,
+    pub has_compared_logs: bool,
+    pub has_resigned: bool,
+}
+
+impl Broker {
+    /// A new process with this log.
+    pub fn new(index: usize, rules: Mutated, mut log: SmallLog, high_watermark: Offset) -> Broker {
+        let (id, producers) = (TopicPartition::default(), Producers::default());
+        let mut replica = Replica::new(rules, id, node(index), high_watermark, producers);
+        replica.step(&mut log, Event::MayReport, &mut Effects::new());
+        Broker { stopped: None, replica, log }
+    }
+}
+
+impl State {
+    pub fn initial(model: &DamageModel) -> State {
+        let (rules, left) = (model.rules, model.left);
+        let broker = |index| Broker::new(index, rules, SmallLog::default(), Offset::ZERO);
+        let (controller, history) = (Controller::new(rules, model.min_isr), History::default());
+        let mut state =
+            State { brokers: std::array::from_fn(broker), controller, history, left, rules };
+        (0..BROKERS).for_each(|index| state.replay(index));
+        state
+    }
+
+    pub fn replay(&mut self, index: usize) {
+        self.step(index, Event::View(Box::new(self.controller.view())));
+    }
+
+    /// Steps a replica, and notes what its clients can see afterwards.
+    pub fn step(&mut self, index: usize, event: Event<SmallBatch>) -> Effects {
+        let (Broker { replica, log, .. }, mut effects) = (&mut self.brokers[index], Effects::new());
+        replica.step(log, event, &mut effects);
+        replica.forget_irrelevant_state(false);
+        let history = &mut self.history;
+        if replica.is_leader() {
+            let offsets = (history.committed.len() as i64..replica.high_watermark().0).map(Offset);
+            offsets.map_while(|offset| log.at(offset)).for_each(|it| history.committed.push(it));
+        }
+        if replica.is_start_replicated() {
+            history.confirmed_start = history.confirmed_start.max(log.start());
+        }
+        effects
+    }
+
+    /// The offsets of the committed records that this log has.
+    pub fn held(&self, log: &SmallLog) -> Vec<Offset> {
+        let committed = (0..).map(Offset).zip(self.history.committed.iter());
+        committed.filter(|(at, record)| log.at(*at) == Some(**record)).map(|(at, _)| at).collect()
+    }
+
+    /// Whether a committed record is on some broker, or a leader has deleted it.
+    pub fn is_kept(&self, offset: Offset) -> bool {
+        offset < self.history.chosen_start
+            || self.brokers.iter().any(|broker| self.held(&broker.log).contains(&offset))
+    }
+}

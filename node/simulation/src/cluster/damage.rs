@@ -1,0 +1,179 @@
+//! One broker's disk says something plausible and wrong. It is the same broker for a whole run: the promise is about one
+//! bad replica.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use kraft_model::NodeId;
+
+use super::{CLIENTS, Cluster, Failure};
+use crate::disk::{Harm, State};
+use crate::shape::{HOME, address};
+use crate::workload::TOPIC;
+use crate::{clock, replicas};
+
+/// The topics that have three replicas all the time.
+const TOPICS: [&str; 4] = [TOPIC, "diary", "__consumer_offsets", "__transaction_state"];
+
+/// The files whose damage a partition must survive. Those of a deleted log or of an operation in progress are not.
+fn is_target(path: &Path) -> bool {
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    match path.parent() {
+        Some(dir) if dir == Path::new(HOME) => name(path).ends_with("checkpoint"),
+        Some(dir) => is_log(dir) && !name(path).ends_with(".cut"),
+        None => false,
+    }
+}
+
+fn is_log(dir: &Path) -> bool {
+    let name = dir.strip_prefix(HOME).ok().and_then(Path::to_str).unwrap_or_default();
+    name.rsplit_once('-')
+        .is_some_and(|(topic, at)| TOPICS.contains(&topic) && at.parse::<u8>().is_ok())
+}
+
+/// The bad broker, and what was done to it.
+#[derive(Default)]
+pub(super) struct BadDisk {
+    /// An earlier state of its disk.
+    older: Option<State>,
+    /// The logs with a damaged file. A second one is not damaged before a repair: it may be the copy of the first.
+    damaged: Vec<PathBuf>,
+}
+
+impl Cluster {
+    fn bad_broker(&self) -> usize {
+        usize::from(*self.shape.brokers.end() - 1)
+    }
+
+    /// Returns false if that is impossible now.
+    pub(super) fn damage_file(&mut self) -> bool {
+        let (at, back) = (self.bad_broker(), self.later());
+        if !self.may_damage() {
+            return false;
+        }
+        let disk = self.nodes[at].disk();
+        let older = self.bad_disk.older.replace(disk.clone());
+        let mut paths = disk.paths();
+        paths.retain(|path| {
+            is_target(path)
+                && disk.find(path).is_ok_and(|inode| !disk.is_dir(inode))
+                && !self.bad_disk.damaged.iter().any(|dir| path.parent() == Some(dir))
+        });
+        // There are many segments, and few files of the other kinds.
+        let kind = self.random.choice(&paths).map(|_| self.random.choice(KINDS).unwrap_or(".log"));
+        paths.retain(|path| kind.is_some_and(|kind| path.to_string_lossy().ends_with(kind)));
+        let Some(path) = self.random.choice(paths) else { return false };
+        let harm = match (self.random.u8(..6), older) {
+            (0, _) => Harm::Zeroed,
+            (1, _) => Harm::Cut(self.random.usize(..)),
+            (2, _) => Harm::Removed,
+            (3, Some(older)) => Harm::Older(Box::new(older)),
+            _ => Harm::Bit(self.random.usize(..)),
+        };
+        if self.random.bool() {
+            self.nodes[at].kill(&self.network, back);
+        }
+        tracing::info!(node = at + 1, path = %path.display(), %harm, "is damaged");
+        self.nodes[at].damage(|disk| disk.harm(&path, &harm));
+        self.bad_disk.damaged.extend(path.parent().map(Path::to_owned));
+        self.has_lost_log = true;
+        true
+    }
+
+    fn may_damage(&self) -> bool {
+        self.shape.has_bad_disk
+            && self.judge.is_whole()
+            && !self.expects_loss()
+            && self.judge.format_level() >= kraft_model::metadata::FormatLevel::REPAIRS
+    }
+
+    /// All brokers stop, the bad one last. Its logs become an older copy, and it starts first. It is elected from the ELR,
+    /// and serves old records until the others return, so clients do not reach it meanwhile.
+    pub(super) fn roll_back(&mut self) -> Result<bool, Failure> {
+        let at = self.bad_broker();
+        let older = self.nodes[at].disk();
+        self.run_for(Duration::from_millis(self.faults.pause))?;
+        // The controllers must go on without the brokers.
+        let is_alone = !self.shape.controllers.contains(self.shape.brokers.end());
+        if !is_alone || !self.may_damage() || !self.bad_disk.damaged.is_empty() {
+            return Ok(false);
+        }
+        self.network.heal();
+        self.plans.clear();
+        let faults = self.faults.clone();
+        self.faults.end();
+        let brokers: Vec<_> = self.shape.brokers.clone().map(|id| usize::from(id - 1)).collect();
+        for &broker in &brokers {
+            self.nodes[broker].kill(&self.network, Duration::MAX);
+            self.wait_until("a killed broker is fenced", Duration::from_secs(30), |cluster| {
+                cluster
+                    .judge
+                    .is_active(NodeId(broker as i32 + 1))
+                    .then(|| format!("node {}", broker + 1))
+            })?;
+        }
+        tracing::info!(node = at + 1, "is rolled back");
+        self.nodes[at].damage(|disk| {
+            disk.roll_back(&older, |path| {
+                !path.starts_with(METADATA) && !path.ends_with(".kraft_session")
+            })
+        });
+        self.judge.rolled_back(NodeId(at as i32 + 1), true);
+        (self.has_lost_log, self.bad_disk.damaged) = (true, vec![HOME.into()]);
+        self.network.cut(address(CLIENTS), self.nodes[at].address);
+        self.nodes[at].kill(&self.network, clock::elapsed());
+        self.run_for(Duration::from_secs(3))?;
+        brokers
+            .iter()
+            .filter(|it| **it != at)
+            .for_each(|it| self.nodes[*it].kill(&self.network, clock::elapsed()));
+        self.wait_until(
+            "the replicas recover from a rolled back disk",
+            Duration::from_secs(60),
+            |cluster| (!cluster.judge.is_whole()).then(|| "some are not in sync".to_owned()),
+        )?;
+        self.judge.rolled_back(NodeId(at as i32 + 1), false);
+        self.network.heal();
+        self.faults = faults;
+        Ok(true)
+    }
+
+    /// When the faults end, every replica becomes whole without a command.
+    pub(super) fn wait_for_repairs(&mut self) -> Result<(), Failure> {
+        let at = self.bad_broker();
+        self.wait_until("damaged logs are repaired", Duration::from_secs(40), |cluster| {
+            let disk = cluster.nodes[at].disk();
+            let mut logs = cluster.bad_disk.damaged.iter().filter(|dir| is_log(dir));
+            logs.find_map(|dir| {
+                let name = dir.file_name()?.to_str()?;
+                let is_hole = |path: &PathBuf| {
+                    path.starts_with(dir) && path.extension().is_some_and(|it| it == "hole")
+                };
+                let hole =
+                    disk.paths().into_iter().find(is_hole).map(|it| it.display().to_string());
+                let is_exact = name.starts_with(TOPIC);
+                hole.or_else(|| match is_exact {
+                    true => replicas::compare(&cluster.broker_disks(), name).err(),
+                    false => replicas::batches(&disk, name).err(),
+                })
+            })
+        })
+    }
+}
+
+const METADATA: &str = "/data/__cluster_metadata-0";
+
+const KINDS: [&str; 12] = [
+    ".log",
+    ".log",
+    ".log",
+    ".log",
+    "index",
+    ".txnindex",
+    "checksums",
+    ".snapshot",
+    "checkpoint",
+    "checkpoint",
+    ".metadata",
+    ".start",
+];

@@ -1,0 +1,129 @@
+//! The kinds of files, and what can happen to them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum File {
+    FirstSegment,
+    MiddleSegment,
+    LastSegment,
+    OffsetIndex,
+    TimeIndex,
+    TxnIndex,
+    TxnChecksums,
+    Snapshot,
+    Epochs,
+    TopicId,
+    StartNote,
+    HighWatermarks,
+    RecoveryPoints,
+    LogStarts,
+    OwnCheckpoint,
+    Session,
+    Offsets,
+    Transactions,
+    LogDirectory,
+    Disk,
+}
+
+use File::*;
+
+#[rustfmt::skip]
+pub const FILES: [File; 20] = [
+    FirstSegment, MiddleSegment, LastSegment, OffsetIndex, TimeIndex, TxnIndex, TxnChecksums, Snapshot, Epochs, TopicId,
+    StartNote, HighWatermarks, RecoveryPoints, LogStarts, OwnCheckpoint, Session, Offsets, Transactions, LogDirectory, Disk,
+];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Damage {
+    Bit,
+    Zeroed,
+    Cut,
+    Removed,
+    Older,
+}
+
+/// The files of a log with this ending, in order.
+pub fn of_log(log: &Path, ending: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(log).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut paths: Vec<_> = entries.filter(|it| it.to_string_lossy().ends_with(ending)).collect();
+    paths.sort();
+    paths
+}
+
+/// Files that are renamed meanwhile are left out.
+pub fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).expect("a directory");
+    for entry in fs::read_dir(from).expect("a directory").flatten() {
+        match entry.path().is_dir() {
+            true => copy(&entry.path(), &to.join(entry.file_name())),
+            false => _ = fs::copy(entry.path(), to.join(entry.file_name())),
+        }
+    }
+}
+
+impl File {
+    pub fn damages(self) -> &'static [Damage] {
+        match self {
+            StartNote => &[Damage::Removed],
+            LogDirectory => &[Damage::Removed, Damage::Older],
+            Disk => &[Damage::Older],
+            _ => &[Damage::Bit, Damage::Zeroed, Damage::Cut, Damage::Removed, Damage::Older],
+        }
+    }
+
+    fn path(self, data: &Path) -> PathBuf {
+        let log = data.join("t-0");
+        let nth = |log: &Path, ending, number: usize| of_log(log, ending).swap_remove(number);
+        match self {
+            FirstSegment => nth(&log, ".log", 0),
+            MiddleSegment => nth(&log, ".log", 1),
+            LastSegment => nth(&log, ".log", 2),
+            OffsetIndex => nth(&log, ".index", 1),
+            TimeIndex => nth(&log, ".timeindex", 1),
+            TxnIndex => nth(&log, ".txnindex", 1),
+            TxnChecksums => log.join("txnindex-checksums"),
+            Snapshot => nth(&log, ".snapshot", 1),
+            Epochs => log.join("leader-epoch-checkpoint"),
+            TopicId => log.join("partition.metadata"),
+            StartNote => nth(&log, ".start", 0),
+            HighWatermarks => data.join("replication-offset-checkpoint"),
+            RecoveryPoints => data.join("recovery-point-offset-checkpoint"),
+            LogStarts => data.join("log-start-offset-checkpoint"),
+            OwnCheckpoint => data.join(".kraft_checkpoint"),
+            Session => data.join(".kraft_session"),
+            Offsets => nth(&data.join("__consumer_offsets-0"), ".log", 0),
+            Transactions => nth(&data.join("__transaction_state-0"), ".log", 0),
+            LogDirectory => log,
+            Disk => data.to_owned(),
+        }
+    }
+
+    /// `older` is an earlier copy of the directory `data`.
+    pub fn damage(self, damage: Damage, data: &Path, older: &Path) {
+        let path = self.path(data);
+        let earlier = older.join(path.strip_prefix(data).expect("it is inside"));
+        if path.is_dir() {
+            let away = older.with_extension("away");
+            fs::rename(&path, away).expect("the directory is ours");
+            return if damage == Damage::Older {
+                copy(&earlier, &path)
+            };
+        }
+        let mut bytes = fs::read(&path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
+        let length = bytes.len();
+        match damage {
+            Damage::Bit => {
+                let (at, bit) = (fastrand::usize(..length), fastrand::u8(..8));
+                eprintln!("{self:?}: bit {bit} of byte {at} of {length}");
+                bytes[at] ^= 1 << bit;
+            }
+            Damage::Zeroed => bytes.fill(0),
+            Damage::Cut => bytes.truncate(length / 2),
+            Damage::Removed => return fs::remove_file(&path).expect("the file is ours"),
+            Damage::Older => bytes = fs::read(earlier).unwrap_or_default(),
+        }
+        fs::write(&path, bytes).expect("the file is ours");
+    }
+}

@@ -1,0 +1,155 @@
+//! Damage and deletions that are no cell of the table.
+
+use std::fs;
+use std::path::Path;
+
+use kraft_tests::producer::{Producer, batch, values};
+use kraft_tests::wire::{self, Connection};
+use kraft_tests::{Cluster, Layout, eventually};
+
+use super::files::of_log;
+use super::replicas;
+use super::scene::Scene;
+
+const KAFKA_STORAGE_ERROR: i16 = 56;
+const REQUEST_TIMED_OUT: i16 = 7;
+
+/// Changes one letter of a value.
+fn spoil(log: &Path, value: &str) {
+    let has_it = |segment: &std::path::PathBuf| {
+        let bytes = fs::read(segment).ok()?;
+        let at = bytes.windows(value.len()).position(|it| it == value.as_bytes())?;
+        Some((segment.clone(), bytes, at))
+    };
+    let (segment, mut bytes, at) = of_log(log, ".log").iter().find_map(has_it).expect("the value");
+    bytes[at] ^= 1;
+    fs::write(segment, bytes).expect("the segment is ours");
+}
+
+fn metric(cluster: &Cluster, node: i32, name: &str) -> Option<u64> {
+    use std::io::{Read, Write};
+    let mut stream =
+        std::net::TcpStream::connect(("127.0.0.1", cluster.node(node).metrics_port)).ok()?;
+    stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text).ok()?;
+    text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok())
+}
+
+#[test]
+fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() {
+    let mut scene = Scene::start(false);
+    (0..2).for_each(|round| scene.write_round(round));
+    scene.delete_first_records();
+    let brokers = scene.cluster.brokers();
+    brokers.iter().for_each(|id| scene.cluster.node_mut(*id).kill());
+    for (id, value) in brokers.iter().zip(["plain 4", "plain 5", "plain 6"]) {
+        spoil(&scene.cluster.node(*id).data_dir().join("t-0"), value);
+    }
+    brokers.iter().for_each(|id| scene.start_if_stopped(*id));
+    for &id in &brokers {
+        scene.make_leader(id);
+        scene.assert_all_is_there(id);
+    }
+    replicas::become_equal(&mut scene);
+    let one_batch = batch(&[b"plain 4"], Producer::NONE).len() as u64;
+    for id in brokers {
+        assert_eq!(metric(&scene.cluster, id, "kraft_log_bytes_repaired_total"), Some(one_batch));
+        eventually("none is damaged", || {
+            metric(&scene.cluster, id, "kraft_partitions_damaged").filter(|it| *it == 0)
+        });
+    }
+}
+
+fn produce(cluster: &Cluster, topic: &str, partition: i32, value: &str) {
+    eventually("a record is acknowledged", || {
+        let mut any = Connection::open(cluster.node(cluster.brokers()[0]).address()).ok()?;
+        let mut leader =
+            Connection::open(wire::leader_address(&mut any, topic, partition).ok()??).ok()?;
+        let batch = batch(&[value.as_bytes()], Producer::NONE);
+        wire::produce(&mut leader, topic, partition, -1, batch).ok().filter(|it| it.0 == 0)
+    });
+}
+
+#[test]
+fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_told() {
+    let mut cluster = Cluster::start(&Layout::combined(1));
+    let address = cluster.node(1).address();
+    assert_eq!(wire::create_topic(address, "t", 1, 1, &[]).expect("a response"), 0);
+    ["first", "second", "third"].into_iter().for_each(|value| produce(&cluster, "t", 0, value));
+    cluster.node_mut(1).kill();
+    let log = cluster.node(1).data_dir().join("t-0");
+    spoil(&log, "second");
+    cluster.node_mut(1).start();
+    produce(&cluster, "t", 0, "fourth");
+    let fetch = |offset| {
+        let mut connection = Connection::open(address).expect("it runs");
+        let (error, _, bytes) = wire::fetch(&mut connection, "t", 0, offset).expect("a response");
+        (error, values(&bytes).into_iter().map(|(offset, _)| offset).collect::<Vec<_>>())
+    };
+    assert_eq!(
+        [0, 1, 2].map(fetch),
+        [(0, vec![0]), (KAFKA_STORAGE_ERROR, vec![]), (0, vec![2, 3])]
+    );
+    eventually("the operator is told", || {
+        cluster.node(1).log().contains("no replica has these").then_some(())
+    });
+    let kept = fs::read(&of_log(&log, ".hole")[0]).expect("the damaged bytes");
+    assert!(kept.windows(6).any(|it| it == b"recond"));
+
+    let allow = [
+        "topics",
+        "alter",
+        "t",
+        "--set",
+        "unclean.leader.election.enable=true",
+        "--bootstrap-server",
+    ];
+    assert!(
+        cluster.kraft(&allow).arg(cluster.bootstrap()).output().expect("it runs").status.success()
+    );
+    eventually("consumers get past it", || (fetch(0) == (0, vec![0, 2, 3])).then_some(()));
+}
+
+#[test]
+fn a_broker_goes_on_without_a_log_directory_that_has_failed() {
+    let layout = Layout::split(1, 2).set("replica.high.watermark.checkpoint.interval.ms", "50");
+    let mut cluster = Cluster::format(&layout);
+    let (node, second) = (cluster.node(2), cluster.node(2).dir.join("second"));
+    let first = format!("log.dirs={}", node.data_dir().display());
+    let config = fs::read_to_string(node.config_path()).expect("its configuration");
+    let config = config.replace(&first, &format!("{first},{}", second.display()));
+    fs::write(node.config_path(), config).expect("the file is ours");
+    node.replace_disk(&cluster.cluster_id, &[]);
+    (1..=3).for_each(|id| cluster.node_mut(id).start());
+    cluster.wait_until_ready();
+    let address = cluster.node(2).address();
+    assert_eq!(wire::create_topic(address, "t", 4, 2, &[]).expect("a response"), 0);
+    (0..4).for_each(|partition| produce(&cluster, "t", partition, "before"));
+    let is_lost = [0, 1, 2, 3].map(|partition| second.join(format!("t-{partition}")).exists());
+    let lost = is_lost.iter().filter(|it| **it).count() as u64;
+    assert!((1..4).contains(&lost));
+
+    fs::rename(&second, cluster.dir.path().join("unmounted")).expect("the directory is ours");
+    (0..4).for_each(|partition| produce(&cluster, "t", partition, "after"));
+    eventually("only the replicas in that directory leave their ISRs", || {
+        let partitions = wire::describe(address, "t").ok()?;
+        partitions.iter().map(|it| !it.isr.contains(&2)).eq(is_lost).then_some(())
+    });
+    assert_eq!(metric(&cluster, 2, "kraft_partitions_offline"), Some(lost));
+    assert_eq!(wire::create_topic(address, "later", 2, 2, &[]).expect("a response"), 0);
+    (0..2).for_each(|partition| produce(&cluster, "later", partition, "on the other disk"));
+    assert!(
+        cluster.node(2).data_dir().join("later-1").exists() && !cluster.node_mut(2).has_ended()
+    );
+}
+
+#[test]
+fn a_deletion_is_not_confirmed_before_the_followers_have_it() {
+    let mut scene = Scene::start(false);
+    (0..3).for_each(|_| scene.write_plain(0));
+    scene.others.iter().for_each(|id| scene.cluster.node(*id).pause());
+    assert_eq!(scene.delete_below(2, 1_000), Some(REQUEST_TIMED_OUT));
+    scene.others.iter().for_each(|id| scene.cluster.node(*id).resume());
+    scene.delete_first_records();
+}
