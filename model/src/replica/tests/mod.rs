@@ -93,6 +93,7 @@ impl Bench {
         let is_over = |timer: &&Timer| match timer {
             Timer::FetchRetry => !self.replica.is_follower(),
             Timer::AlterRetry | Timer::Lag(_) => !self.replica.is_leader(),
+            Timer::Report => self.replica.log_report(&self.log).is_none(),
         };
         assert_eq!(
             self.timers.iter().find(is_over),
