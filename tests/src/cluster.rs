@@ -98,7 +98,7 @@ impl Layout {
     }
 }
 
-/// A running cluster. Dropping it kills all its processes.
+/// A running cluster. Dropping it kills all its processes, and fails the test if a node has panicked.
 #[derive(Debug)]
 pub struct Cluster {
     pub dir: tempfile::TempDir,
@@ -325,5 +325,6 @@ impl Drop for Cluster {
         for node in self.nodes.values_mut() {
             node.kill();
         }
+        crate::panics::assert_none(self.dir.path());
     }
 }

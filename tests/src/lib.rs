@@ -10,6 +10,7 @@ pub mod crowd;
 pub mod load;
 pub mod local;
 pub mod node;
+mod panics;
 pub mod producer;
 pub mod proxy;
 pub mod quorum;

@@ -9,11 +9,11 @@ use std::sync::OnceLock;
 use serde_json::Value;
 
 use crate::binary::binary;
-use crate::secure;
 use crate::tunnel::Tunnel;
+use crate::{panics, secure};
 
 /// An empty directory in which to run `kraft`. Dropping it stops the cluster, if one was started
-/// there.
+/// there, and fails the test if a node has panicked.
 #[derive(Debug)]
 pub struct Local {
     pub dir: tempfile::TempDir,
@@ -120,7 +120,10 @@ impl Local {
     }
 
     pub fn output(&self, arguments: &[&str]) -> Output {
-        self.command(arguments).output().expect("kraft runs")
+        let output = self.command(arguments).output().expect("kraft runs");
+        // A shared cluster is never dropped.
+        self.cluster.as_deref().into_iter().for_each(panics::assert_none);
+        output
     }
 
     /// Standard output of a command that must succeed.
@@ -164,5 +167,6 @@ impl Drop for Local {
     fn drop(&mut self) {
         // There may be no cluster.
         drop(self.output(&["down", "--force"]));
+        panics::assert_none(self.dir.path());
     }
 }

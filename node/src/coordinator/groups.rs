@@ -131,6 +131,11 @@ impl GroupCoordinators {
         Ok(GroupCoordinators { all, last: Arc::default(), commit_timeout })
     }
 
+    /// For each thread, a future that is ready when its coordinators have ended.
+    pub(crate) fn ends(&self) -> Vec<impl Future<Output = ()> + use<>> {
+        self.all.ends()
+    }
+
     /// The committed state of all groups that this broker coordinates.
     pub async fn committed(&self) -> Vec<GroupState> {
         self.all.committed().await

@@ -111,6 +111,12 @@ impl<K: Kind> Coordinators<K> {
         Ok(Coordinators { partitions: surroundings.partitions.clone(), threads })
     }
 
+    /// For each thread, a future that is ready when its runner has ended.
+    fn ends(&self) -> Vec<impl Future<Output = ()> + use<K>> {
+        let queues = self.threads.iter().map(|thread| thread.inspectors.clone());
+        queues.map(|queue| async move { queue.closed().await }).collect()
+    }
+
     /// Sends a request to the coordinator of `partition`.
     ///
     /// # Errors

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use super::brokers::Brokers;
 use super::markers::MarkerWriter;
-use super::transaction_kind::Transactions;
+use super::transaction_kind::{Ordered, Transactions};
 use super::{Coordinators, GroupCoordinators, Surroundings};
 use crate::fair_queue::Requester;
 use crate::peer::{TransactionAnswer, TransactionQuestion};
@@ -21,6 +21,8 @@ use crate::trace::TraceError;
 #[derive(Clone)]
 pub struct TransactionCoordinators {
     all: Coordinators<Transactions>,
+    /// The queue to each thread's writer of markers.
+    writers: Arc<[mpsc::UnboundedSender<Ordered>]>,
     pub(super) brokers: Brokers,
 }
 
@@ -44,7 +46,7 @@ impl TransactionCoordinators {
             images: surroundings.images.clone(),
             partitions: surroundings.partitions.clone(),
         };
-        let coordinators = TransactionCoordinators { all, brokers };
+        let coordinators = TransactionCoordinators { all, writers: queues.into(), brokers };
         // On the thread of the coordinator, an answer needs to wake no other thread.
         for (thread, ordered) in threads.iter().zip(ordered) {
             let writer = MarkerWriter {
@@ -60,6 +62,16 @@ impl TransactionCoordinators {
             async move { answering.answer(question).await }.boxed()
         }));
         Ok(coordinators)
+    }
+
+    /// For each thread, a future that is ready when its coordinators have ended.
+    pub(crate) fn ends(&self) -> Vec<impl Future<Output = ()> + use<>> {
+        self.all.ends()
+    }
+
+    /// The same for the writers of markers.
+    pub(crate) fn ends_of_writers(&self) -> Vec<impl Future<Output = ()> + use<>> {
+        self.writers.iter().cloned().map(|queue| async move { queue.closed().await }).collect()
     }
 
     /// Sends a request to the coordinator of a transactional id on this broker.

@@ -57,6 +57,12 @@ impl Settled {
         Settled(sender)
     }
 
+    /// Ready when the task has ended.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + use<> {
+        let probes = self.0.clone();
+        async move { probes.closed().await }
+    }
+
     /// The result of a check that begins after this call.
     pub async fn ask(&self) -> Verdict {
         let (probe, verdict) = oneshot::channel();

@@ -1,4 +1,4 @@
-//! The broker supervisor: partitions, client listeners and the broker's lifecycle.
+//! The broker supervisor: shards, coordinators, client listeners and the broker's lifecycle.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tracing::{error, info, warn};
 
 use super::Stop;
+use super::children::Children;
 use super::dependencies::StorageFailed;
 use super::identity::Identity;
 use crate::actor::lifecycle::{self, Lifecycle, Report};
@@ -23,6 +24,7 @@ use crate::metrics::Metrics;
 
 pub struct BrokerSupervisor {
     pub config: Arc<NodeConfig>,
+    pub children: Children,
     pub identity: Option<Identity>,
     pub partitions: Partitions,
     pub lifecycle: Addr<Lifecycle>,
@@ -220,6 +222,7 @@ impl Handler<Report> for BrokerSupervisor {
             }
             Report::Unfenced => self.partitions.look_at_strays(),
             Report::Exit(clean) => {
+                self.children.dismiss();
                 self.metrics.serving(false);
                 let partitions = self.partitions.clone();
                 let flushed = async move { partitions.shutdown().await };

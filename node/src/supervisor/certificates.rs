@@ -1,5 +1,6 @@
 //! Reads certificates again when their files change, and warns before they expire. Starts the issuer and the renewal.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -7,6 +8,7 @@ use kraft_tls::{Facts, Server};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use super::children::Children;
 use crate::config::NodeConfig;
 use crate::issuing::{Issuer, IssuingError, Renewal, Signer};
 use crate::metrics::Metrics;
@@ -40,7 +42,11 @@ impl Holder {
 }
 
 /// Starts the issuer on a controller that has the authority's key, and the renewal of a certificate from an issuer.
-pub fn start_issuing(config: &NodeConfig, links: &Links) -> Result<(), IssuingError> {
+pub fn start_issuing(
+    config: &NodeConfig,
+    links: &Links,
+    children: &Children,
+) -> Result<(), IssuingError> {
     let Some(files) = &config.peer_tls else { return Ok(()) };
     let signer = if config.roles.controller { Signer::open(files)? } else { None };
     let issuer = signer.map(|signer| Issuer::new(signer, files, &config.metadata_log_dir));
@@ -49,7 +55,12 @@ pub fn start_issuing(config: &NodeConfig, links: &Links) -> Result<(), IssuingEr
         info!(key = %files.issuer_key().display(), "this controller issues the certificates of nodes");
         links.serve_issuer(issuer.clone());
     }
-    actix_rt::spawn(Renewal { files: files.clone(), links: links.clone(), issuer }.run());
+    let renewal = Renewal { files: files.clone(), links: links.clone(), issuer };
+    children.spawn("the renewal of peer.tls.certificate", async move {
+        renewal.run().await;
+        // The certificate is not from an issuer, so there is nothing to renew.
+        pending().await
+    });
     Ok(())
 }
 

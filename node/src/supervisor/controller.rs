@@ -1,47 +1,52 @@
-//! The controller supervisor: the listeners that accept only kraft nodes.
+//! The controller supervisor: the quorum actor of a controller, and the listeners that accept only kraft nodes.
 
 use std::sync::Arc;
 
-use actix::{Actor, Addr, Context};
+use actix::{Actor, Addr, Context, Handler, Message, ResponseFuture};
 use kraft_platform::Socket;
 use tokio::runtime::Handle;
-use tokio::task::AbortHandle;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::NodeError;
+use super::children::Children;
 use super::listeners::Bound;
+use super::others::Others;
 use super::workers::Worker;
+use crate::actor::post;
+use crate::actor::quorum::{Input, QuorumActor};
 use crate::peer::Links;
 
-/// Owns the controller's listeners. The quorum and controller machines run in the quorum actor,
-/// which brokers have as well.
+/// Owns the parts of the controller role. The quorum and controller machines run in the quorum actor.
 pub struct ControllerSupervisor {
-    listeners: Vec<AbortHandle>,
+    pub children: Children,
+    pub quorum: Addr<QuorumActor>,
+    /// The brokers for which it waits when it stops.
+    pub others: Others,
 }
 
 impl ControllerSupervisor {
     /// Listens on all worker threads, or on this one if there are none.
-    pub fn start_up(
+    pub fn listen(
+        &self,
         bound: Vec<Bound>,
         links: &Links,
         workers: &[Worker],
-    ) -> Result<Addr<ControllerSupervisor>, NodeError> {
+    ) -> Result<(), NodeError> {
         let mut threads: Vec<Handle> =
             workers.iter().map(|worker| worker.runtime.clone()).collect();
         if threads.is_empty() {
             threads.push(Handle::current());
         }
-        let mut listeners = Vec::new();
         for Bound { endpoint: at, socket } in bound {
             info!(listener = %at.listener, host = %at.host, port = at.port, "listens for peers");
             let name: Arc<str> = at.listener.into();
             for thread in &threads {
                 let socket = socket.try_clone().map_err(NodeError::Runtime)?;
-                let serve = serve(links.clone(), name.clone(), socket);
-                listeners.push(thread.spawn(serve).abort_handle());
+                let serves = thread.spawn(serve(links.clone(), name.clone(), socket));
+                self.children.adopt(format_args!("listener {name}"), serves);
             }
         }
-        Ok(ControllerSupervisor { listeners }.start())
+        Ok(())
     }
 }
 
@@ -53,8 +58,24 @@ async fn serve(links: Links, name: Arc<str>, socket: Socket) {
 
 impl Actor for ControllerSupervisor {
     type Context = Context<Self>;
+}
 
-    fn stopped(&mut self, _: &mut Self::Context) {
-        self.listeners.iter().for_each(AbortHandle::abort);
+/// The last step of an orderly stop: a controller waits for other brokers that are stopping, and
+/// the quorum's leader resigns.
+#[derive(Message)]
+#[rtype(result = "()")]
+pub struct Resign;
+
+impl Handler<Resign> for ControllerSupervisor {
+    type Result = ResponseFuture<()>;
+
+    fn handle(&mut self, _: Resign, _: &mut Self::Context) -> Self::Result {
+        let (quorum, others) = (self.quorum.clone(), self.others.clone());
+        Box::pin(async move {
+            if !others.have_left().await {
+                warn!("this controller stops while other brokers are still shutting down");
+            }
+            post(&quorum, Input::Resign);
+        })
     }
 }

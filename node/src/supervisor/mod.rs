@@ -1,19 +1,21 @@
 //! The parts of a node's process, their owners, and when the process must stop.
 //!
 //! ```text
-//!   NodeSupervisor ─┬─ links to other nodes, the quorum actor, the controller client
-//!                   ├─ ControllerSupervisor: the listeners for other nodes only
-//!                   └─ BrokerSupervisor: partitions on their worker threads, listeners for clients and brokers,
-//!                                        the broker's lifecycle
+//!   NodeSupervisor ─┬─ events of links, the controller client, metrics, the watchers of clocks and certificates;
+//!                   │  without the controller role also the quorum actor, which then only follows the metadata
+//!                   ├─ ControllerSupervisor: the quorum actor, the listeners for other nodes only
+//!                   └─ BrokerSupervisor: shards, coordinators and listeners on the worker threads, the lifecycle,
+//!                                        the watchers of transactions, keys and certificates
 //! ```
 //!
-//! State of the protocols is never rebuilt inside a process. After an invariant violation or a disk
-//! failure the process stops with a message and exit code 1, and its service manager starts it
-//! again. Release builds abort on a panic for the same reason.
+//! State of the protocols is never rebuilt inside a process. After an invariant violation, a disk
+//! failure, a panic (`panics`) or the end of a supervisor's child (`children`) the process stops
+//! with a message and exit code 1, and its service manager starts it again.
 
 mod backend;
 mod broker;
 mod certificates;
+mod children;
 mod controller;
 mod dependencies;
 mod dispatcher;
@@ -22,6 +24,7 @@ mod links;
 mod listeners;
 mod node;
 mod others;
+mod panics;
 mod quorum_events;
 mod run;
 mod start_broker;
@@ -81,7 +84,8 @@ pub enum Stop {
 }
 
 /// Runs a node until it receives SIGTERM or SIGINT, or cannot continue. `on_ready` is called once, when
-/// the broker serves clients and the controller knows the quorum's leader.
+/// the broker serves clients and the controller knows the quorum's leader. From this call on, a panic on any
+/// thread ends the process with exit code 1.
 ///
 /// # Errors
 ///

@@ -13,7 +13,8 @@ use tracing::{error, warn};
 
 use super::broker;
 use super::certificates::{self, Holder};
-use super::controller::ControllerSupervisor;
+use super::children::Children;
+use super::controller::{ControllerSupervisor, Resign};
 use super::dispatcher::{ControlEvents, PeerDispatcher};
 use super::identity::Identity;
 use super::links::{controller_endpoints, peer_endpoint, start_links};
@@ -26,7 +27,7 @@ use super::workers::{self, Worker};
 use super::{NodeError, Stop};
 use crate::actor::controller_client::{ControllerClient, ControllerEvent, ControllerRequests};
 use crate::actor::post;
-use crate::actor::quorum::{self, Input, QuorumActor};
+use crate::actor::quorum::{self, QuorumActor};
 use crate::actor::shard::ShardThreads;
 use crate::actor::witness;
 use crate::config::NodeConfig;
@@ -41,18 +42,16 @@ use crate::peer::Credentials;
 use crate::storage::{LogConfig, METADATA_LOG, MetadataLog, read_quorum_state};
 use crate::trace::Recorder;
 
-/// The time for a resigning controller to send its last messages.
+/// The time for a stopping node to send its last messages.
 const FAREWELL: Duration = Duration::from_millis(50);
 
 /// Owns all parts of the process.
 pub struct NodeSupervisor {
-    quorum: Addr<QuorumActor>,
     broker: BrokerAddress,
-    _controller: Option<Addr<ControllerSupervisor>>,
+    controller: Option<Addr<ControllerSupervisor>>,
     /// A controller's directories, which stay locked. A broker's belong to its supervisor.
     _directories: Option<Identity>,
-    /// On a controller: the brokers for which it waits when it stops.
-    others: Option<Others>,
+    _children: Children,
     stop: mpsc::UnboundedSender<Stop>,
 }
 
@@ -62,13 +61,15 @@ pub struct Broker {
     images: watch::Receiver<Arc<Image>>,
     leader: watch::Receiver<Option<NodeId>>,
     address: BrokerAddress,
+    /// The node's children, of which the broker's supervisor becomes one.
+    siblings: Children,
 }
 
 impl Broker {
     /// Opens the logs. After a kill this includes reading their last segments.
     pub async fn start_up(self, threads: &Threads) -> Result<(), NodeError> {
-        let Broker { parts, images, leader, address } = self;
-        let broker = start_broker(parts, threads).await?;
+        let Broker { parts, images, leader, address, siblings } = self;
+        let broker = start_broker(parts, threads, &siblings).await?;
         // From here on the broker receives every image and leader. These are the latest ones
         // before. There can be none in between, because the quorum runs on this thread.
         let _ = address.set(broker.clone());
@@ -95,7 +96,8 @@ impl NodeSupervisor {
         let clients = descriptors.clients / if config.faults.is_some() { 2 } else { 1 };
         let descriptors = Descriptors { clients, ..descriptors };
         let metrics = Arc::new(Metrics::new(config.roles, on_ready));
-        serve_metrics(&config, &metrics).await?;
+        let children = Children::of("node", &stop);
+        serve_metrics(&config, &metrics, &children).await?;
 
         let for_peers = bind_all(listeners::of_controller(&config), config.roles.controller)?;
         let for_clients = bind_all(listeners::of_broker(&config), config.roles.broker)?;
@@ -112,17 +114,17 @@ impl NodeSupervisor {
         let dispatcher = PeerDispatcher { replication, control };
         let faults = config.faults.as_ref().map(|dir| Faults::follow(config.node_id, dir));
         let faults = faults.transpose().map_err(NodeError::Runtime)?.unwrap_or_default();
-        let credentials = peer_credentials(&config, &metrics)?;
+        let credentials = peer_credentials(&config, &metrics, &children)?;
         let links =
             start_links(&config, &identity, endpoint, credentials, &workers, faults, dispatcher);
         witness::with(|witness| witness.linked(&links));
-        certificates::start_issuing(&config, &links)?;
-        let requests = ControllerRequests::new(config.node_id, links.clone()).start();
+        certificates::start_issuing(&config, &links, &children)?;
+        let requests = ControllerRequests::new(config.node_id, links.clone());
+        let requests = children.start("the controller client", requests);
         let (leader, leader_seen) = watch::channel(None);
         let (images, image_seen) = watch::channel(Arc::default());
         let client = ControllerClient::new(requests.clone());
-        metrics.of_cluster(Settled::start(config.clone(), client.clone(), image_seen.clone()));
-        actix_rt::spawn(clocks::compare(client.clone()));
+        start_checks(&config, &client, &image_seen, &metrics, &children);
 
         let broker_address = BrokerAddress::default();
         let listener = QuorumListener {
@@ -145,25 +147,27 @@ impl NodeSupervisor {
             links: links.clone(),
             listener: Box::new(listener),
             recorder: Recorder::open(config.trace.as_ref(), identity.origin(), "quorum")?,
-        })
-        .start();
+        });
+        let of_controller = config.roles.controller.then(|| Children::of("controller", &stop));
+        let quorum = of_controller.as_ref().unwrap_or(&children).start("the quorum", quorum);
         let control = ControlEvents {
             quorum: quorum.clone().recipient(),
             requests: requests.clone(),
             metrics: metrics.clone(),
             links: links.clone(),
         };
-        actix_rt::spawn(control.run(events));
+        children.spawn("the events of links", control.run(events));
         post(&requests, ControllerEvent::LocalQuorum(quorum.clone()));
-        // After the quorum, which knows the nodes of the cluster.
-        let controller = match config.roles.controller {
-            true => Some(ControllerSupervisor::start_up(for_peers, &links, &workers)?),
-            false => None,
-        };
-
         let others =
             Others { me: config.node_id, images: image_seen.clone(), leader: leader_seen.clone() };
-        let others = config.roles.controller.then_some(others);
+        let controller =
+            of_controller.map(|children| ControllerSupervisor { children, quorum, others });
+        if let Some(controller) = &controller {
+            // After the quorum, which knows the nodes of the cluster.
+            controller.listen(for_peers, &links, &workers)?;
+        }
+        let controller = controller.map(|it| children.start("the controller's supervisor", it));
+
         let (broker, _directories) = match shards {
             Some(shards) => {
                 let parts = Parts {
@@ -178,33 +182,49 @@ impl NodeSupervisor {
                     metrics,
                     stop: stop.clone(),
                 };
-                let address = broker_address.clone();
-                (Some(Broker { parts, images: image_seen, leader: leader_seen, address }), None)
+                let (address, siblings) = (broker_address.clone(), children.clone());
+                let (images, leader) = (image_seen, leader_seen);
+                (Some(Broker { parts, images, leader, address, siblings }), None)
             }
             None => (None, Some(identity)),
         };
         let node = NodeSupervisor {
-            quorum,
             broker: broker_address,
-            _controller: controller,
+            controller,
             _directories,
-            others,
+            _children: children.clone(),
             stop,
         };
-        Ok((node.start(), broker))
+        Ok((children.start("the node's supervisor", node), broker))
     }
+}
+
+/// Starts the tasks that compare this node with the cluster.
+fn start_checks(
+    config: &Arc<NodeConfig>,
+    controller: &ControllerClient,
+    images: &watch::Receiver<Arc<Image>>,
+    metrics: &Metrics,
+    children: &Children,
+) {
+    let settled = Settled::start(config.clone(), controller.clone(), images.clone());
+    children.adopt("the probe /settled", settled.ended());
+    metrics.of_cluster(settled);
+    children.spawn("the comparison of clocks", clocks::compare(controller.clone()));
 }
 
 /// Loads `peer.tls.*`, and follows the changes of its files.
 fn peer_credentials(
     config: &NodeConfig,
     metrics: &Arc<Metrics>,
+    children: &Children,
 ) -> Result<Option<Credentials>, NodeError> {
     let Some(files) = &config.peer_tls else { return Ok(None) };
     let credentials = Credentials::load(files)
         .map_err(|source| NodeError::Tls { place: "peer.tls.*".to_owned(), source })?;
     let peers = Holder::Peers(credentials.clone());
-    actix_rt::spawn(certificates::follow("peers".to_owned(), peers, metrics.clone()));
+    let follows = certificates::follow("peers".to_owned(), peers, metrics.clone());
+    children.spawn("the watcher of peer.tls.certificate", follows);
     Ok(Some(credentials))
 }
 
@@ -244,7 +264,11 @@ fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), 
     Ok((log, stored))
 }
 
-async fn serve_metrics(config: &NodeConfig, metrics: &Arc<Metrics>) -> Result<(), NodeError> {
+async fn serve_metrics(
+    config: &NodeConfig,
+    metrics: &Arc<Metrics>,
+    children: &Children,
+) -> Result<(), NodeError> {
     let Some(bind) = &config.metrics_listener else { return Ok(()) };
     let listener = TcpListener::bind(bind).await.map_err(|source| {
         let (host, port) = bind.rsplit_once(':').unwrap_or((bind, "0"));
@@ -256,7 +280,8 @@ async fn serve_metrics(config: &NodeConfig, metrics: &Arc<Metrics>) -> Result<()
             hint: "",
         }
     })?;
-    actix_rt::spawn(metrics::serve(listener, metrics.clone(), config.allow_plaintext));
+    let serves = metrics::serve(listener, metrics.clone(), config.allow_plaintext);
+    children.spawn("metrics.listener", serves);
     Ok(())
 }
 
@@ -281,25 +306,16 @@ impl Handler<ShutDown> for NodeSupervisor {
     }
 }
 
-/// The last step of an orderly stop: a controller waits for other brokers that are stopping, and
-/// the quorum's leader resigns.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub struct Resign;
-
 impl Handler<Resign> for NodeSupervisor {
     type Result = ResponseFuture<()>;
 
     fn handle(&mut self, _: Resign, _: &mut Self::Context) -> Self::Result {
-        let (quorum, others) = (self.quorum.clone(), self.others.clone());
+        let resigned = self.controller.as_ref().map(|controller| controller.send(Resign));
         Box::pin(async move {
-            if let Some(others) = others {
-                let all = others.have_left().await;
-                if !all {
-                    warn!("this controller stops while other brokers are still shutting down");
-                }
+            if let Some(resigned) = resigned {
+                // If the actor has ended, the process stops anyway.
+                let _ = resigned.await;
             }
-            post(&quorum, Input::Resign);
             tokio::time::sleep(FAREWELL).await;
         })
     }

@@ -11,10 +11,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 use tracing::info;
 
+use super::controller::Resign;
 use super::identity::{Identity, IdentityError};
-use super::node::{NodeSupervisor, Resign, ShutDown};
+use super::node::{NodeSupervisor, ShutDown};
 use super::watchdog::{self, Threads};
-use super::{NodeError, Stop};
+use super::{NodeError, Stop, panics};
 use crate::actor::post;
 use crate::config::NodeConfig;
 use crate::descriptors::Descriptors;
@@ -27,6 +28,7 @@ const BLOCKING_THREADS: usize = 8;
 
 /// Runs a node until it stops. Remaining tasks end with the process.
 pub fn run(config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
+    panics::end_the_process();
     let descriptors = Descriptors::claim();
     watchdog::guard(move |threads| {
         let system = System::with_tokio_rt(|| {

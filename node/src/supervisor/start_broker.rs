@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use actix::{Actor, Addr, AsyncContext, Context};
+use actix::{Addr, AsyncContext, Context};
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, Image};
 use kraft_model::{BrokerEpoch, Incarnation};
 use tokio::sync::{Mutex, mpsc, watch};
@@ -12,6 +12,7 @@ use tracing::info;
 use super::backend::BrokerBackend;
 use super::broker::{BrokerSupervisor, note_registering};
 use super::certificates::{self, Holder};
+use super::children::Children;
 use super::dependencies::{PeerLinks, ShardController, ShardEvents};
 use super::identity::Identity;
 use super::listeners::{self, Bound};
@@ -55,6 +56,7 @@ pub struct Parts {
 pub async fn start_broker(
     parts: Parts,
     threads: &Threads,
+    siblings: &Children,
 ) -> Result<Addr<BrokerSupervisor>, NodeError> {
     let Parts { config, identity, workers, bound, links, controller, metrics, stop, .. } = parts;
     for (number, worker) in workers.iter().enumerate() {
@@ -71,6 +73,8 @@ pub async fn start_broker(
     let directories = identity.data().iter().map(DirectoryState::from).collect();
     let partitions = Partitions::start(config.clone(), directories, outside, parts.shards);
     let partitions = partitions.await.map_err(NodeError::Partitions)?;
+    let children = Children::of("broker", &stop);
+    children.adopt_each("the shard", partitions.ends());
     metrics.of_partitions(partitions.metrics().clone());
 
     let (image, image_seen) = watch::channel(Arc::new(Image::default()));
@@ -88,29 +92,7 @@ pub async fn start_broker(
             Arc::new(move |reason| drop(stop.send(Stop::Fatal(reason))))
         },
     };
-    let threads: Vec<_> = workers.iter().map(|worker| worker.arbiter.clone()).collect();
-    let groups = GroupCoordinators::start(config.groups.clone(), &surroundings, &threads)?;
-    let transactions = TransactionCoordinators::start(
-        config.transactions.clone(),
-        groups.clone(),
-        &surroundings,
-        &threads,
-    )?;
-    metrics.of_groups(GroupLags {
-        groups: groups.clone(),
-        partitions: partitions.clone(),
-        images: image_seen.clone(),
-        listener: config.inter_broker_listener.clone(),
-        last: Mutex::default(),
-    });
-    let held_back = Arc::new(HeldBack::new(
-        transactions.clone(),
-        partitions.clone(),
-        image_seen.clone(),
-        config.transactions.max_timeout.into(),
-    ));
-    actix_rt::spawn(held_back.clone().watch());
-    metrics.of_transactions(held_back);
+    let (groups, transactions) = start_coordinators(&surroundings, &workers, &metrics, &children)?;
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
@@ -132,7 +114,7 @@ pub async fn start_broker(
     let connections = parts.connections.clone();
     let service =
         Service { backend, links, connections: parts.connections, metrics: metrics.clone(), ends };
-    service.serve(bound, &workers)?;
+    service.serve(bound, &workers, &children)?;
     for endpoint in &advertised {
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
@@ -147,11 +129,12 @@ pub async fn start_broker(
         context.address().recipient(),
         Recorder::open(config.trace.as_ref(), identity.origin(), "broker")?,
     );
-    Ok(context.run(BrokerSupervisor {
+    let supervisor = BrokerSupervisor {
         config,
         identity: Some(identity),
         partitions,
-        lifecycle: lifecycle.start(),
+        lifecycle: children.start("the lifecycle", lifecycle),
+        children,
         listening: Some(listening),
         serves,
         image,
@@ -160,7 +143,45 @@ pub async fn start_broker(
         connections,
         metrics,
         stop,
-    }))
+    };
+    Ok(siblings.start_in("the broker's supervisor", context, supervisor))
+}
+
+/// Starts the coordinators of groups and of transactions on every worker, and what reports on them.
+fn start_coordinators(
+    surroundings: &Surroundings,
+    workers: &[Worker],
+    metrics: &Metrics,
+    children: &Children,
+) -> Result<(GroupCoordinators, TransactionCoordinators), NodeError> {
+    let Surroundings { config, partitions, images, .. } = surroundings;
+    let threads: Vec<_> = workers.iter().map(|worker| worker.arbiter.clone()).collect();
+    let groups = GroupCoordinators::start(config.groups.clone(), surroundings, &threads)?;
+    children.adopt_each("the group coordinator", groups.ends());
+    let transactions = TransactionCoordinators::start(
+        config.transactions.clone(),
+        groups.clone(),
+        surroundings,
+        &threads,
+    )?;
+    children.adopt_each("the transaction coordinator", transactions.ends());
+    children.adopt_each("the writer of markers", transactions.ends_of_writers());
+    metrics.of_groups(GroupLags {
+        groups: groups.clone(),
+        partitions: partitions.clone(),
+        images: images.clone(),
+        listener: config.inter_broker_listener.clone(),
+        last: Mutex::default(),
+    });
+    let held_back = Arc::new(HeldBack::new(
+        transactions.clone(),
+        partitions.clone(),
+        images.clone(),
+        config.transactions.max_timeout.into(),
+    ));
+    children.spawn("the watcher of open transactions", held_back.clone().watch());
+    metrics.of_transactions(held_back);
+    Ok((groups, transactions))
 }
 
 /// L6: the earlier process whose registration must be completed first. Without one, this process is stored as the one that
@@ -214,7 +235,12 @@ struct Service {
 impl Service {
     /// Serves each listener on every worker thread. A connection stays on the thread that accepts
     /// it.
-    fn serve(self, bound: Vec<Bound>, workers: &[Worker]) -> Result<(), NodeError> {
+    fn serve(
+        self,
+        bound: Vec<Bound>,
+        workers: &[Worker],
+        children: &Children,
+    ) -> Result<(), NodeError> {
         // All listeners and threads share one budget for the memory of requests.
         let limits = ConnectionLimits::of(&self.backend.config);
         witness::with(|witness| {
@@ -226,33 +252,33 @@ impl Service {
             let settings = self.backend.config.sasl.get(&at.listener).cloned();
             if let Some(tokens) = settings.as_ref().and_then(|it| it.tokens.clone()) {
                 tokens.load()?;
-                actix_rt::spawn(tokens.follow());
+                let name = format!("the watcher of the token keys of {}", at.listener);
+                children.spawn(name, tokens.follow());
             }
             let logins = settings.map(|settings| Logins { settings, failures: failures.clone() });
             let encryption = listeners::encryption(&self.backend.config, &at.listener)?;
             if let Some(server) = encryption.server.clone() {
                 let (place, holder) = (at.listener.clone(), Holder::Listener(server));
-                actix_rt::spawn(certificates::follow(place, holder, self.metrics.clone()));
+                let name = format!("the watcher of the certificate of {place}");
+                children.spawn(name, certificates::follow(place, holder, self.metrics.clone()));
             }
             info!(listener = %at.listener, host = %at.host, port = at.port, "listens for clients and brokers");
-            for worker in workers {
+            for (number, worker) in workers.iter().enumerate() {
                 let socket = socket.try_clone().map_err(NodeError::Runtime)?;
                 let bound = Bound { endpoint: at.clone(), socket };
                 let (backend, links) = (self.backend.clone(), self.links.clone());
                 let (connections, limits) = (self.connections.clone(), limits.clone());
                 let (mut ends, security) =
                     (self.ends.clone(), (encryption.clone(), logins.clone()));
-                // The channel is only closed while the process stops.
-                let _ = worker.arbiter.spawn_fn(move || {
+                let name = format!("listener {} on worker {number}", at.listener);
+                children.spawn_on(name, &worker.arbiter, move || async move {
                     let backend = Some(Rc::new(backend) as Rc<dyn Backend>);
                     let serves =
                         listeners::serve(bound, security, backend, links, connections, limits);
-                    actix_rt::spawn(async move {
-                        tokio::select! {
-                            () = serves => {}
-                            _ = ends.changed() => {}
-                        }
-                    });
+                    tokio::select! {
+                        () = serves => {}
+                        _ = ends.changed() => {}
+                    }
                 });
             }
         }

@@ -15,6 +15,7 @@ mod local_cluster;
 mod logins;
 mod lost_logs;
 mod ordered_faults;
+mod panics;
 mod permissions;
 mod probes;
 mod quorum;

@@ -60,6 +60,11 @@ impl ShardHandle {
         let _ = self.queue.send(Envelope { command, _room: None });
     }
 
+    /// Ready when the shard has ended.
+    pub async fn ended(self) {
+        self.queue.closed().await;
+    }
+
     fn queue_with(
         &self,
         command: Command,

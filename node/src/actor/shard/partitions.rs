@@ -129,6 +129,11 @@ impl Partitions {
         &self.0.metrics
     }
 
+    /// For each shard, a future that is ready when it has ended.
+    pub(crate) fn ends(&self) -> Vec<impl Future<Output = ()> + use<>> {
+        self.0.shards.iter().cloned().map(ShardHandle::ended).collect()
+    }
+
     /// The controller has the registration with the losses. Call this before anything else depends
     /// on the registration. Waits for the disk. Returns false if a write has failed, and the
     /// process is about to end.

@@ -38,9 +38,6 @@ impl Scene {
         self.load.wait_for_more(20);
         assert_eq!(wire::create_topic(self.client, "after", 1, 1, &[]).expect("an answer"), 0);
         self.cluster.wait_until_ready();
-        for node in self.cluster.nodes() {
-            assert!(!node.log().contains("panicked"), "node {}:\n{}", node.id, node.log());
-        }
         let acked = self.load.finish();
         assert_nothing_lost(&acked, &read_all("t", &[self.client]));
     }
