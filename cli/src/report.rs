@@ -77,12 +77,27 @@ impl Failure {
                 use io::Write;
                 // Standard error may be closed as well.
                 for line in self.to_string().lines() {
-                    let _ = writeln!(io::stderr(), "{}", visible(line));
+                    let _ = writeln!(io::stderr(), "{}", visible(&shortened(line)));
                 }
                 ExitCode::from(report.code)
             }
         }
     }
+}
+
+/// The line with only the beginning of each very long word, which is some input that the report quotes.
+fn shortened(line: &str) -> String {
+    const LONGEST_WORD: usize = 2_000;
+    const BEGINNING: usize = 100;
+    let word = |word: &str| match word.len() > LONGEST_WORD {
+        true => format!(
+            "{}... ({} bytes)",
+            word.chars().take(BEGINNING).collect::<String>(),
+            word.len()
+        ),
+        false => word.to_owned(),
+    };
+    line.split(' ').map(word).collect::<Vec<_>>().join(" ")
 }
 
 impl fmt::Display for Failure {

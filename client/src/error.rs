@@ -79,6 +79,24 @@ impl ClientError {
     }
 }
 
+/// Refuses a string that is too long for the protocol. A broker would close the connection without a reason, and the
+/// request would be repeated.
+pub(crate) fn check_lengths(
+    api: ApiKey,
+    texts: impl IntoIterator<Item: AsRef<str>>,
+) -> Result<(), ClientError> {
+    const LONGEST: usize = i16::MAX as usize;
+    match texts.into_iter().map(|text| text.as_ref().len()).find(|length| *length > LONGEST) {
+        Some(length) => {
+            let reason = format!(
+                "a name or a value has {length} bytes, and Kafka's protocol allows {LONGEST}"
+            );
+            Err(ClientError::Encode { api, reason })
+        }
+        None => Ok(()),
+    }
+}
+
 /// Whether Kafka calls this error code retriable.
 pub fn is_retriable_code(code: i16) -> bool {
     ResponseError::try_from_code(code).is_some_and(|error| error.is_retriable())

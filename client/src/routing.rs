@@ -10,7 +10,7 @@ use proto_kafka::messages::{ApiKey, MetadataRequest, TopicName};
 use proto_kafka::protocol::{Request, StrBytes};
 
 use crate::connection::Connection;
-use crate::error::ClientError;
+use crate::error::{ClientError, check_lengths};
 use crate::metadata::{Broker, ClusterMetadata, TopicMetadata};
 use crate::options::ClientOptions;
 use crate::retry::{Retry, retrying};
@@ -180,6 +180,7 @@ impl Client {
 
     /// Asks for `topics` (all if `None`) and remembers the answer.
     pub async fn refresh(&self, topics: Option<&[&str]>) -> Result<ClusterMetadata, ClientError> {
+        check_lengths(ApiKey::Metadata, topics.unwrap_or_default())?;
         let named = |name: &&str| {
             let name = TopicName(StrBytes::from_string((*name).to_owned()));
             MetadataRequestTopic::default().with_name(Some(name))

@@ -19,6 +19,10 @@ use crate::verify::{Report, with_first_names};
 
 /// The longest time for one request: a status must come at once.
 const QUESTION: Duration = Duration::from_millis(300);
+/// A node that `kraft slow` has made slow gets this many of its delays more: one for each step of TLS and a login.
+const DELAYS: u32 = 8;
+/// A longer delay counts as this one.
+const LONGEST_DELAY: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Serialize)]
 pub struct ClusterStatus {
@@ -35,6 +39,9 @@ pub struct ClusterStatus {
     pub nodes: Vec<NodeStatus>,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
     pub verify: Option<Report>,
+    /// The longest delay that is ordered for a node.
+    #[serde(skip)]
+    delay: Duration,
 }
 
 #[derive(Debug, Serialize)]
@@ -86,24 +93,26 @@ impl ClusterStatus {
             faults: orders.describe(),
             nodes: cluster.nodes.iter().map(node).collect(),
             verify: None,
+            delay: Duration::from_millis(orders.delays.values().copied().max().unwrap_or(0)),
         }
     }
 }
 
 impl ClusterStatus {
     /// Asks the running nodes for the active controller and the partitions. Both stay unknown unless a node
-    /// responds at once.
+    /// responds at once, apart from its ordered delay.
     pub async fn ask(&mut self, cluster: &Cluster) {
+        let patience = QUESTION + DELAYS * self.delay.min(LONGEST_DELAY);
         let options = ClientOptions {
-            connect_timeout: QUESTION,
-            request_timeout: QUESTION,
+            connect_timeout: patience,
+            request_timeout: patience,
             ..cluster.client_options()
         };
         let client = Client::new(options);
-        let partitions = tokio::time::timeout(2 * QUESTION, Partitions::ask(&client));
+        let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client));
         let controllers = cluster.controllers();
         let (views, partitions) =
-            tokio::join!(quorum::views(&controllers, &cluster.access, QUESTION), partitions);
+            tokio::join!(quorum::views(&controllers, &cluster.access, patience), partitions);
         let newest = views.values().max_by_key(|view| (view.epoch, view.leader));
         self.active_controller = newest.and_then(|view| view.leader).map(|leader| leader.0);
         self.partitions = partitions.ok().and_then(Result::ok);

@@ -11,7 +11,7 @@ use proto_kafka::messages::{ApiKey, DescribeConfigsRequest, IncrementalAlterConf
 
 use super::{first, text};
 use crate::connection::Connection;
-use crate::error::ClientError;
+use crate::error::{ClientError, check_lengths};
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -41,6 +41,7 @@ impl Client {
         kind: ResourceKind,
         name: &str,
     ) -> Result<Vec<ConfigEntry>, ClientError> {
+        check_lengths(ApiKey::DescribeConfigs, [name])?;
         let resource = DescribeConfigsResource::default()
             .with_resource_type(number(kind))
             .with_resource_name(text(name))
@@ -72,6 +73,11 @@ impl Client {
         changes: &[AlterOp],
         validate_only: bool,
     ) -> Result<(), ClientError> {
+        let texts = changes.iter().flat_map(|change| match change {
+            AlterOp::Set(key, value) => [key.as_str(), value],
+            AlterOp::Delete(key) => [key.as_str(), ""],
+        });
+        check_lengths(ApiKey::IncrementalAlterConfigs, texts.chain([name]))?;
         let change = |change: &AlterOp| match change {
             AlterOp::Set(key, value) => AlterableConfig::default()
                 .with_name(text(key))

@@ -11,7 +11,7 @@ use proto_kafka::messages::{
 };
 
 use super::{first, text, topic_name};
-use crate::error::ClientError;
+use crate::error::{ClientError, check_lengths};
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -39,6 +39,8 @@ impl Client {
         topic: &NewTopic,
         validate_only: bool,
     ) -> Result<(), ClientError> {
+        let texts = topic.configs.iter().flat_map(|(name, value)| [name, value]);
+        check_lengths(ApiKey::CreateTopics, texts.chain([&topic.name]))?;
         let configs = topic.configs.iter().map(|(name, value)| {
             CreatableTopicConfig::default().with_name(text(name)).with_value(Some(text(value)))
         });
@@ -101,6 +103,7 @@ impl Client {
 
     /// Raises a topic's partition count to `count`.
     pub async fn create_partitions(&self, topic: &str, count: i32) -> Result<(), ClientError> {
+        check_lengths(ApiKey::CreatePartitions, [topic])?;
         let wanted = CreatePartitionsTopic::default()
             .with_name(topic_name(topic))
             .with_count(count)

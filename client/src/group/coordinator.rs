@@ -4,7 +4,7 @@ use proto_kafka::messages::{ApiKey, FindCoordinatorRequest};
 
 use crate::admin::{first, text};
 use crate::connection::Connection;
-use crate::error::ClientError;
+use crate::error::{ClientError, check_lengths};
 use crate::metadata::Broker;
 use crate::retry::retrying;
 use crate::routing::Client;
@@ -31,6 +31,7 @@ impl Client {
     /// The broker that coordinates the group. Sent once.
     pub(crate) async fn coordinator(&self, group: &str) -> Result<Broker, ClientError> {
         const API: ApiKey = ApiKey::FindCoordinator;
+        check_lengths(API, [group])?;
         let connection = self.any().await?;
         let is_list = connection.version(API)? >= LIST_VERSION;
         let request = match is_list {

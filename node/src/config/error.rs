@@ -33,7 +33,8 @@ pub struct ConfigErrors(pub Vec<ConfigError>);
 
 impl fmt::Display for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, error) in self.0.iter().enumerate() {
+        const SHOWN: usize = 20;
+        for (index, error) in self.0.iter().take(SHOWN).enumerate() {
             if index > 0 {
                 writeln!(f)?;
             }
@@ -41,6 +42,9 @@ impl fmt::Display for ConfigErrors {
             if let Some(cause) = std::error::Error::source(error) {
                 write!(f, ": {cause}")?;
             }
+        }
+        if self.0.len() > SHOWN {
+            write!(f, "\nand {} more errors", self.0.len() - SHOWN)?;
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 
 mod configuration;
 mod frames;
+mod limits;
 mod machine;
 mod metadata;
 mod peers;

@@ -113,3 +113,12 @@ fn everything_arrives_later_at_a_slow_node() {
     local.run(&["heal"]);
     eventually("it is fast again", || (fetch() < Duration::from_millis(400)).then_some(()));
 }
+
+#[test]
+fn the_status_waits_for_nodes_that_are_ordered_to_be_slow() {
+    let local = Local::up(&["--combined", "1", "--topic", "t"]);
+    local.run(&["slow", "1", "400ms"]);
+    let status = local.json(&["status"]);
+    assert_eq!(status["partitions"]["count"], 1, "{status}");
+    assert_eq!(status["active_controller"], 1, "{status}");
+}

@@ -18,6 +18,8 @@ pub struct Lines {
     bytes: Vec<u8>,
     /// Where the next line begins.
     at: usize,
+    /// So many bytes of that line are known to have no newline.
+    searched: usize,
 }
 
 impl Lines {
@@ -29,7 +31,12 @@ impl Lines {
 
     pub fn next(&mut self) -> Option<&[u8]> {
         let start = self.at;
-        let length = self.bytes[start..].iter().position(|byte| *byte == b'\n')?;
+        let rest = &self.bytes[start + self.searched..];
+        let Some(more) = rest.iter().position(|byte| *byte == b'\n') else {
+            self.searched += rest.len();
+            return None;
+        };
+        let length = std::mem::take(&mut self.searched) + more;
         self.at = start + length + 1;
         Some(&self.bytes[start..start + length])
     }
