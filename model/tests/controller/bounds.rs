@@ -23,7 +23,7 @@ fn elrs(cluster: &Cluster) -> usize {
 /// records alone, and then an ELR member without these records could be elected.
 #[test]
 fn a_lower_min_isr_and_the_cleared_elrs_are_one_batch_for_any_number_of_partitions() {
-    for (partitions, batch) in [(4_999, 10_000), (5_000, 2)] {
+    for (partitions, batch) in [(4_998, 10_000), (4_999, 3)] {
         let mut cluster = brokers(2);
         cluster.create_topic(named("orders", 5_000, 2)).expect("it is created");
         cluster.create_topic(named("more", partitions, 2)).expect("it is created");

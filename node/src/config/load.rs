@@ -82,6 +82,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     let has_peer_tls = listeners.peer_tls.is_some();
     tls::check_peers(reader, &listeners.bound, has_peer_tls, access.is_some());
     check_pairs(reader);
+    check_role(reader, roles);
     NodeConfig {
         node_id,
         roles,
@@ -102,6 +103,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         rack_aware_reads: rack_aware_reads(reader),
         access,
         metrics_listener: metrics_listener(reader),
+        consumer_min_heartbeat_interval: reader.millis("group.consumer.min.heartbeat.interval.ms"),
         broker_session_timeout: reader.millis("broker.session.timeout.ms"),
         broker_heartbeat_interval: reader.millis("broker.heartbeat.interval.ms"),
         controlled_shutdown_timeout: controlled_shutdown_timeout(reader),
@@ -255,6 +257,25 @@ fn check_pairs(reader: &mut Reader) {
         let message = "above default.replication.factor: for topics that set neither, the \
                        replication factor is used";
         reader.warn("min.insync.replicas", message);
+    }
+}
+
+/// Warns about keys that look like a broker's, and are the controller's. Files are often the same for all nodes, so a
+/// default causes no warning.
+fn check_role(reader: &mut Reader, roles: Roles) {
+    const OF_CONTROLLERS: [&str; 4] = [
+        "auto.leader.rebalance.enable",
+        "leader.imbalance.check.interval.seconds",
+        "unclean.leader.election.enable",
+        "unclean.leader.election.interval.ms",
+    ];
+    for key in OF_CONTROLLERS {
+        if !roles.controller && !reader.has_default(key) {
+            reader.warn(
+                key,
+                "has no effect on a broker: the value in the active controller's file counts",
+            );
+        }
     }
 }
 

@@ -92,6 +92,7 @@ pub struct NodeConfig {
     /// The address of the metrics and health endpoint (`metrics.listener`), if configured.
     pub(crate) metrics_listener: Option<String>,
 
+    pub(crate) consumer_min_heartbeat_interval: Duration,
     pub(crate) broker_session_timeout: Duration,
     pub(crate) broker_heartbeat_interval: Duration,
     pub(crate) controlled_shutdown_timeout: Duration,
@@ -180,6 +181,11 @@ impl Directories {
 }
 
 impl NodeConfig {
+    /// The value of a key, unless it is left to its default.
+    pub(crate) fn given_number<T: std::str::FromStr>(&self, key: &str) -> Option<T> {
+        self.given.get(key)?.parse().ok()
+    }
+
     /// The log directories, and that of the metadata if it is another one.
     pub fn directories(&self) -> Vec<PathBuf> {
         all_directories(&self.log_dirs, &self.metadata_log_dir)

@@ -96,6 +96,11 @@ impl Reader {
         self.given.contains_key(key)
     }
 
+    pub fn has_default(&self, key: &'static str) -> bool {
+        let default = self.ask(key).default.unwrap_or_default();
+        self.given.get(key).is_none_or(|given| given.value.eq_ignore_ascii_case(default))
+    }
+
     /// The value, unless it is empty.
     pub fn text(&self, key: &'static str) -> Option<String> {
         self.value(key).map(|given| given.value).filter(|value| !value.is_empty())

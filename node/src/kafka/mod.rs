@@ -33,6 +33,7 @@ mod moment;
 mod pace;
 mod recently_fenced;
 mod request;
+mod round_trip;
 mod schema;
 mod shapes;
 mod topic_pattern;

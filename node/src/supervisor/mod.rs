@@ -22,6 +22,7 @@ mod dispatcher;
 mod identity;
 mod links;
 mod listeners;
+mod min_isr;
 mod node;
 mod others;
 mod panics;

@@ -24,7 +24,7 @@ use super::quorum_events::{BrokerAddress, QuorumListener};
 use super::start_broker::{Parts, start_broker};
 use super::watchdog::Threads;
 use super::workers::{self, Worker};
-use super::{NodeError, Stop};
+use super::{NodeError, Stop, min_isr};
 use crate::actor::controller_client::{ControllerClient, ControllerEvent, ControllerRequests};
 use crate::actor::post;
 use crate::actor::quorum::{self, QuorumActor};
@@ -211,6 +211,8 @@ fn start_checks(
     children.adopt("the probe /settled", settled.ended());
     metrics.of_cluster(settled);
     children.spawn("the comparison of clocks", clocks::compare(controller.clone()));
+    let follows = min_isr::follow(config.clone(), controller.clone(), images.clone());
+    children.spawn("the comparison of min.insync.replicas", follows);
 }
 
 /// Loads `peer.tls.*`, and follows the changes of its files.

@@ -1,6 +1,8 @@
 //! Groups of the consumer protocol: what the APIs ask their coordinator, and how they pass the
 //! answer on.
 
+use std::time::Duration;
+
 use kraft_model::group::*;
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 use kraft_node::kafka::{Backend, Resource};
@@ -9,6 +11,7 @@ use proto_kafka::messages::*;
 use uuid::Uuid;
 
 use crate::client::{Client, run};
+use crate::fake::FakeBackend;
 use crate::groups::{GROUP, coordinated, group_id, only};
 use crate::samples::{TOPIC, name, string};
 
@@ -221,5 +224,40 @@ fn a_consumer_group_is_described_with_the_names_of_its_topics() {
             assert!(member.target_assignment.topic_partitions.is_empty(), "there is no such topic");
             assert_eq!(groups[1].error_code, ErrorCode::GroupIdNotFound.code());
         }
+    });
+}
+
+/// The interval in the response to a heartbeat that arrives `late` after the last response.
+async fn interval_after(client: &mut Client, late: Duration) -> i32 {
+    tokio::time::advance(late).await;
+    client.call(&join(), 1).await.heartbeat_interval_ms
+}
+
+#[test]
+fn a_slow_connection_gets_more_time_between_heartbeats() {
+    run(async {
+        tokio::time::pause();
+        let (backend, _) = coordinated(|_| beat(None, None));
+        for (round_trip, interval) in [(10, 500), (1_500, 4_500), (3_000, 5_000)] {
+            let mut client = Client::connect(&backend);
+            client.call(&ApiVersionsRequest::default(), 0).await;
+            let round_trip = Duration::from_millis(round_trip);
+            assert_eq!(interval_after(&mut client, round_trip).await, interval);
+            let later = round_trip + Duration::from_secs(1);
+            assert_eq!(interval_after(&mut client, later).await, interval, "it does not grow");
+            assert_eq!(interval_after(&mut client, Duration::ZERO).await, 500, "it is quick now");
+        }
+    });
+}
+
+#[test]
+fn an_operator_can_lengthen_the_time_between_heartbeats() {
+    run(async {
+        let backend =
+            FakeBackend::with_settings(&[("group.consumer.min.heartbeat.interval.ms", "5000")]);
+        backend.add_topic(OFFSETS_TOPIC, 1);
+        backend.coordinate_by(|_, _| Some(Ok(beat(None, None))));
+        let answer = Client::connect(&backend).call(&join(), 1).await;
+        assert_eq!(answer.heartbeat_interval_ms, 5_000);
     });
 }

@@ -134,3 +134,13 @@ fn metadata_requests_create_no_topic_in_a_full_cluster_and_no_internal_topic() {
         assert_eq!(asked("one-too-many").await, unknown);
     });
 }
+
+#[test]
+fn a_topic_that_metadata_creates_has_the_partitions_of_the_brokers_file() {
+    run(async {
+        let backend = FakeBackend::with_settings(&[("num.partitions", "7")]);
+        let request = metadata(&["new"]).with_allow_auto_topic_creation(true);
+        let response = Client::connect(&backend).call(&request, 9).await;
+        assert_eq!(response.topics[0].partitions.len(), 7);
+    });
+}

@@ -3,6 +3,7 @@
 
 mod bad_input;
 mod clients;
+mod differing_files;
 mod disks;
 mod failover;
 mod features;

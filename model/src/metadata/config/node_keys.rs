@@ -141,6 +141,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("group.initial.rebalance.delay.ms", Kind::Int(0, INT), "3000", "The longest time that the first members of a group wait for others."),
     key("group.consumer.session.timeout.ms", Kind::Int(1, INT), "45000", "The time without a heartbeat after which a member of the consumer protocol is removed."),
     key("group.consumer.heartbeat.interval.ms", Kind::Int(1, INT), "5000", "The longest time between two heartbeats of the consumer protocol. Small groups send more."),
+    key("group.consumer.min.heartbeat.interval.ms", Kind::Int(1, INT), "200", "The shortest time between two heartbeats of the consumer protocol. librdkafka gives up a heartbeat that takes longer than this time, so raise it for brokers that are slow at times. (Kafka's default is 5000.)"),
     key("group.consumer.max.size", Kind::Int(1, INT), "2147483647", "The most members of a group of the consumer protocol."),
     key("group.consumer.migration.policy", Kind::OneOf(MIGRATIONS), "bidirectional", "In which direction a group with members can change its protocol: upgrade is to the consumer protocol."),
     key("offset.metadata.max.bytes", Kind::Int(0, INT), "4096", "The most characters of the text that a client can store with an offset."),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::limits::{MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
-use crate::metadata::config::{self, MIN_INSYNC_REPLICAS};
+use crate::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use crate::metadata::partition::{Cause, Election};
 use crate::metadata::{
     ConfigChange, ConfigOp, ConfigRecord, Configs, Image, Partition, Record, Refusal, ResourceKind,
@@ -96,8 +96,13 @@ fn alter(image: &Image, change: &ConfigChange, edited: &mut usize) -> Result<Vec
     let before = image.configs.get(&(change.kind, change.resource.clone()));
     let before = before.map_or(&none, |configs| &**configs);
     check_edited(before, change, edited)?;
-    let after = altered(before, change)?;
+    let mut after = altered(before, change)?;
     check_min_isr(before, &after, change)?;
+    let min_isr =
+        after.get(MIN_INSYNC_REPLICAS).and_then(|value| value.as_ref()?.trim().parse().ok());
+    if change.kind == ResourceKind::Broker && min_isr == Some(1) {
+        after.insert(MIN_ISR_OF_ONE_IS_CHOSEN, Some("true".to_owned()));
+    }
     let record = |(name, value): (&&str, &Option<String>)| {
         Record::Config(ConfigRecord {
             kind: change.kind,
@@ -189,7 +194,7 @@ fn altered<'a>(
 /// Whether a value stays although the configuration is replaced. The cluster's min.insync.replicas
 /// must always exist.
 fn is_kept(kind: ResourceKind, name: &str) -> bool {
-    kind == ResourceKind::Broker && name == MIN_INSYNC_REPLICAS
+    kind == ResourceKind::Broker && [MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN].contains(&name)
 }
 
 /// The list with the new items appended, or with the given items removed. A list that is not set

@@ -23,6 +23,7 @@ impl Api for ApiVersionsRequest {
         {
             return listed(ErrorCode::InvalidRequest.code());
         }
+        call.context.round_trip.versions_answered();
         let cluster = call.cluster();
         let features = Feature::all(call.config().newest_level);
         let levels = features.iter().map(|feature| (feature.name, cluster.level_of(feature)));

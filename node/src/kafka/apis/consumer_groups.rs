@@ -17,6 +17,7 @@ use proto_kafka::messages::{
     ConsumerGroupHeartbeatResponse, GroupId,
 };
 use proto_kafka::protocol::StrBytes;
+use tokio::time::Instant;
 
 use super::groups::state_name;
 use super::repeats::keep_first;
@@ -65,6 +66,7 @@ impl Api for ConsumerGroupHeartbeatRequest {
 }
 
 async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Beat, Refusal> {
+    let arrived = Instant::now();
     let group = call.authorize_group(Operation::Read, &request.group_id)?;
     for topic in request.subscribed_topic_names.iter().flatten() {
         call.authorize_topic(Operation::Describe, topic)?;
@@ -104,6 +106,11 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         // The next heartbeat brings the partitions. If the coordinator fails now, it will ask
         // again.
         let _ = call.resolve_pattern(group, pattern, found, among.version()).await;
+    }
+    // A member that leaves gets no interval.
+    if beat.interval > 0 {
+        let round_trip = &call.context.round_trip;
+        beat.interval = round_trip.heartbeat_interval(beat.interval, arrived, call.config());
     }
     Ok(beat)
 }

@@ -137,7 +137,7 @@ async fn create_missing(
     for name in missing {
         let error = match call.authorize_new_topic(name) {
             Ok(granted) => {
-                topics.push(granted.with(new_topic(name)));
+                topics.push(granted.with(new_topic(call, name)));
                 // The client asks again, and then there may be a controller, or this broker may have the topic.
                 ErrorCode::LeaderNotAvailable
             }
@@ -157,11 +157,12 @@ async fn create_missing(
     errors
 }
 
-fn new_topic(name: &str) -> NewTopic {
+/// As in Kafka, the broker's file comes before the controller's.
+fn new_topic(call: &Call, name: &str) -> NewTopic {
     NewTopic {
         name: name.to_owned(),
-        partitions: None,
-        replication_factor: None,
+        partitions: call.config().given_number("num.partitions"),
+        replication_factor: call.config().given_number("default.replication.factor"),
         assignments: Vec::new(),
         configs: Vec::new(),
     }

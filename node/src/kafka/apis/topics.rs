@@ -67,12 +67,39 @@ impl Api for CreateTopicsRequest {
                 let values = created.configs.iter().map(|(name, value)| (name, value));
                 configs::warn_without_effect(ResourceKind::Topic, name, values);
             }
+            for topic in &self.topics {
+                if let Some(Ok(created)) = results.get(topic.name.as_str()) {
+                    warn_of_other_defaults(call, topic, created);
+                }
+            }
         }
         let topics = self.topics.iter().map(|topic| {
             let result = results.get(topic.name.as_str()).cloned();
             created(call, topic, result.unwrap_or_else(|| Err(no_result())))
         });
         CreateTopicsResponse::default().with_topics(topics.collect())
+    }
+}
+
+/// The controller chooses the counts that a request leaves out, as in Kafka. The operator may expect those of this broker.
+fn warn_of_other_defaults(call: &Call, asked: &CreatableTopic, created: &TopicCreated) {
+    let counts = [
+        ("num.partitions", asked.num_partitions, created.partitions),
+        (
+            "default.replication.factor",
+            asked.replication_factor.into(),
+            created.replication_factor.into(),
+        ),
+    ];
+    for (key, wanted, got) in counts {
+        let file = call.config().given_number::<i32>(key).filter(|file| *file != got);
+        if let Some(file) = file.filter(|_| wanted == -1 && asked.assignments.is_empty()) {
+            tracing::warn!(
+                topic = asked.name.as_str(),
+                "{key}={file} in this broker's file has no effect on CreateTopics: the topic has got {got} from the \
+                 active controller's file. Set the key there, too"
+            );
+        }
     }
 }
 

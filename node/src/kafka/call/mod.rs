@@ -43,6 +43,7 @@ use super::backend::Backend;
 use super::batches::KnownRules;
 use super::budget::{Budget, Taken};
 use super::memory::{Memory, RequestMemory};
+use super::round_trip::RoundTrip;
 use super::waits::Waits;
 use crate::config::NodeConfig;
 use crate::limits::{FREE_ANSWER, GROUP_ID};
@@ -81,6 +82,7 @@ pub struct Context {
     /// The connection's.
     pub memory: Memory,
     pub throttle: Throttle,
+    pub(super) round_trip: RoundTrip,
     is_audited: bool,
 }
 
@@ -103,6 +105,7 @@ impl Context {
             waits,
             memory,
             throttle,
+            round_trip: RoundTrip::default(),
             is_audited,
         }
     }
@@ -153,6 +156,7 @@ impl Call {
         memory: RequestMemory,
     ) -> Call {
         let Header { api, correlation_id, version, is_newer } = header;
+        context.round_trip.asked();
         let request_bytes = memory.bytes();
         let (memory, room) = (RefCell::new(Some(memory)), RefCell::default());
         let audited = RefCell::default();
