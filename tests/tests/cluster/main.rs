@@ -4,6 +4,7 @@
 mod bad_input;
 mod clients;
 mod damage;
+mod differing_files;
 mod disks;
 mod failover;
 mod features;
@@ -16,6 +17,7 @@ mod local_cluster;
 mod logins;
 mod lost_logs;
 mod ordered_faults;
+mod panics;
 mod permissions;
 mod probes;
 mod quorum;
