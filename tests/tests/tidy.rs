@@ -100,7 +100,7 @@ fn every_open_of_a_file_waits_for_a_descriptor() {
 fn logs_use_files_only_through_the_module_fs() {
     let sources = sources("node/storage/src").into_iter();
     let is_exempt = |path: &Path| {
-        ["linux.rs", "file.rs", "free_space.rs", "tests.rs"].iter().any(|it| path.ends_with(it))
+        ["linux.rs", "file.rs", "tests.rs"].iter().any(|it| path.ends_with(it))
             || path.parent().is_some_and(|folder| folder.ends_with("tests"))
     };
     for (path, text) in sources.filter(|(path, _)| !is_exempt(path)) {

@@ -3,6 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::fs;
+
 /// The longest file name, in bytes.
 const MAX_FILE_NAME: usize = 255;
 
@@ -62,6 +64,15 @@ pub fn was_partition(dir: &Path, topic: &str, partition: i32) -> bool {
         let is_topic = found == topic || (is_cut && topic.starts_with(found));
         is_topic && number.parse() == Ok(partition)
     })
+}
+
+/// The number of stray logs in a log directory, and their bytes, as far as they can be read. Waits for the disk.
+pub fn count_strays(dir: &Path) -> (u64, u64) {
+    let entries = |dir: &Path| fs::list(dir).unwrap_or_default();
+    let mut strays = entries(dir);
+    strays.retain(|log| DirSuffix::of(log) == Some(DirSuffix::Stray));
+    let files = strays.iter().flat_map(|log| entries(log));
+    (strays.len() as u64, files.filter_map(|file| fs::status(file).ok()).map(|it| it.size).sum())
 }
 
 #[cfg(test)]

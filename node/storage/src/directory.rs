@@ -9,6 +9,7 @@ use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId};
 use super::checkpoint::{self, Checkpoint, PartitionOffsets};
 use super::durable;
 use super::error::{Context, StorageError, is_disk_full};
+use super::free_space::BALLAST;
 use super::level::{self, FORMAT_KEY, META_PROPERTIES};
 use super::metadata_log::METADATA_LOG;
 use super::session::{self, Session};
@@ -126,7 +127,7 @@ fn leftovers(dir: &Path) -> Result<Vec<PathBuf>, StorageError> {
         let name = path.file_name().unwrap_or_default();
         let is_checkpoint = || Checkpoint::ALL.iter().any(|it| name == it.file_name());
         let is_left = is_unfinished && (name == METADATA_LOG || is_checkpoint());
-        let is_usual = [LOCK, UNFINISHED, "lost+found"].iter().any(|usual| name == *usual);
+        let is_usual = [LOCK, BALLAST, UNFINISHED, "lost+found"].iter().any(|usual| name == *usual);
         if !is_usual && !is_left {
             let found = name.to_string_lossy().into_owned();
             return Err(StorageError::ForeignFiles { dir: dir.to_owned(), found });

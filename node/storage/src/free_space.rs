@@ -1,34 +1,61 @@
-//! Checks at a start that the disks have free space.
+//! Makes sure at a start that the disks have free space.
 
 use std::io;
 use std::path::Path;
 
-use rustix::fs::statvfs;
-
 use super::dir_suffix::DirSuffix;
 use super::error::{Context, StorageError};
-use crate::fs;
+use crate::fs::{self, Mode};
+
+/// A file without content. It occupies space until a node needs that to start.
+pub(super) const BALLAST: &str = ".kraft_ballast";
+
+/// Enough to start, to fetch the order to delete a topic, and to write the checkpoints without it.
+const BALLAST_BYTES: u64 = 4 * 1024 * 1024;
 
 /// A start writes checkpoints, indexes and metadata. With less space than this the process would
-/// fail at its first records, after it had become a leader.
-const FREE_SPACE: u64 = 16 * 1024 * 1024;
+/// fail after it had become a leader.
+const FREE_SPACE: u64 = BALLAST_BYTES / 2;
 
-/// Reserves [`FREE_SPACE`] in each of `dirs` for a moment. This also detects quotas and read-only
-/// disks. If there is not enough space, files that wait for deletion are deleted first, because a
-/// node that does not start would never delete them.
+/// Leaves a ballast file in each of `dirs`, and reserves 2 MiB more for a moment. This also detects
+/// quotas and read-only disks. If there is not enough space, files that wait for deletion are deleted first, because a
+/// node that does not start would never delete them. Then the node does without the ballast.
+///
+/// # Errors
+///
+/// If there is not enough space even so, or nothing can be written.
+pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
+    let is_full = |result: &Result<(), StorageError>| result.as_ref().is_err_and(|it| it.is_full());
+    let with_ballast = |dir: &Path| keep_ballast(dir).and_then(|()| reserve(dir));
+    for dir in dirs {
+        let mut found = with_ballast(dir);
+        if is_full(&found) {
+            // They may share a disk.
+            dirs.iter().for_each(|dir| clear(dir));
+            found = with_ballast(dir);
+        }
+        if is_full(&found) {
+            // If this fails, the next reservation has the error.
+            let _ = fs::remove_file(dir.join(BALLAST));
+            found = reserve(dir).inspect(|()| {
+                tracing::warn!(dir = %dir.display(), "the disk is full: this node starts in the space of its ballast file");
+            });
+        }
+        found?;
+    }
+    Ok(())
+}
+
+/// Creates the ballast file of `dir`, unless it is complete.
 ///
 /// # Errors
 ///
 /// If there is not enough space, or nothing can be written.
-pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
-    let reserve_all = || dirs.iter().try_for_each(|dir| reserve(dir));
-    match reserve_all() {
-        Err(error) if error.is_full() => {
-            dirs.iter().for_each(|dir| clear(dir));
-            reserve_all()
-        }
-        found => found,
-    }
+pub fn keep_ballast(dir: &Path) -> Result<(), StorageError> {
+    let path = dir.join(BALLAST);
+    let file = fs::open_with(Mode::Create, &path).context("create", &path)?;
+    // A copy of the directory may have the size without the blocks, so the size says nothing.
+    file.reserve(BALLAST_BYTES).context("reserve 4 MiB for", &path)
 }
 
 /// The size of the file system with `dir`, and the part that this process could still fill, in
@@ -38,16 +65,14 @@ pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
 ///
 /// If the file system does not respond.
 pub fn file_system_size(dir: &Path) -> io::Result<(u64, u64)> {
-    let size = statvfs(dir)?;
-    let bytes = |blocks: u64| blocks.saturating_mul(size.f_frsize);
-    Ok((bytes(size.f_blocks), bytes(size.f_bavail)))
+    fs::space(dir).map(|space| (space.total, space.free))
 }
 
 fn reserve(dir: &Path) -> Result<(), StorageError> {
     let path = dir.join(".room");
     let reserved = fs::create(&path).context("create", &path)?.reserve(FREE_SPACE);
     fs::remove_file(&path).context("delete", &path)?;
-    reserved.context("reserve 16 MiB in", dir)
+    reserved.context("reserve 2 MiB in", dir)
 }
 
 /// Deletes segments that retention or a truncation has renamed, and the contents of deleted logs'
@@ -71,10 +96,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reserved_space_is_released() {
+    fn only_the_ballast_stays_reserved() {
         let home = tempfile::tempdir().expect("a directory for the test");
         ensure_free_space(&[home.path()]).expect("there is room");
-        assert_eq!(std::fs::read_dir(home.path()).expect("it is there").count(), 0);
+        assert_eq!(fs::list(home.path()).expect("it is there"), [home.path().join(BALLAST)]);
     }
 
     #[test]

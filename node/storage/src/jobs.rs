@@ -13,7 +13,7 @@ use super::files::FileKind;
 use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
-use super::producers::{self, SnapshotSource};
+use super::producers::{self, Expired, SnapshotSource};
 use crate::fs::{self, File};
 use crate::limits::FLUSH_SEGMENTS;
 
@@ -37,6 +37,8 @@ pub struct FlushJob {
     /// Producer snapshots to write at the ends of newly sealed segments.
     producers: Vec<(Offset, SnapshotSource)>,
     limit: FlushLimit,
+    /// The producers that the snapshots leave out.
+    expired: Option<Expired>,
 }
 
 /// The result of a successful flush job, for [`SegmentedLog::flushed_up_to`].
@@ -57,6 +59,10 @@ impl FlushJob {
     /// The offset up to which the log is flushed after this job.
     pub fn end(&self) -> Offset {
         self.end
+    }
+
+    pub(super) fn without(self, expired: Option<Expired>) -> FlushJob {
+        FlushJob { expired, ..self }
     }
 
     /// The number of files that stay open until this job is run.
@@ -91,7 +97,7 @@ impl FlushJob {
             }
         }
         for (at, source) in self.producers {
-            producers::write_snapshot(at, &source, &self.limit)?;
+            producers::write_snapshot(at, &source, &self.limit, self.expired)?;
         }
         if self.sync_dir {
             in_place(place.sync())?;
@@ -203,6 +209,7 @@ impl SegmentedLog {
             epochs,
             producers,
             limit: self.flush_limits.for_job(),
+            expired: None,
         }
     }
 

@@ -54,7 +54,7 @@ mod voters;
 pub use aborted::AbortedTransaction;
 pub use checkpoint::{Checkpoint, PartitionOffsets};
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
-pub use dir_suffix::{DirSuffix, was_partition};
+pub use dir_suffix::{DirSuffix, count_strays, was_partition};
 pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
     read_meta, write_empty_checkpoints,
@@ -62,10 +62,11 @@ pub use directory::{
 pub use durable::{read_if_there, replace_file, sync_parent};
 pub use error::{StorageError, advice, causes, explain, is_disk_full};
 pub use files::OpenFiles;
-pub use free_space::{ensure_free_space, file_system_size};
+pub use free_space::{ensure_free_space, file_system_size, keep_ballast};
 pub use jobs::{DeleteJob, FlushJob, Flushed};
 pub use kraft_records::{BatchError, RecordBatch, Records};
 pub use level::{raise_level, read_level};
+pub use limits::SEGMENTS_AT_ONCE;
 pub use log::{LogConfig, SegmentedLog};
 pub use log_path::LogPath;
 pub use manager::{

@@ -12,11 +12,17 @@ pub const DESCRIPTORS_FOR_FILES: usize = 64;
 /// megabyte, producers and consumers wait for a few milliseconds at most.
 pub const CLEANER_READ: usize = 1024 * 1024;
 
+/// A compaction gives up when less space is free. It could take the last byte, and the next append would end the process.
+pub const CLEANER_LEAVES: u64 = 4 * 1024 * 1024;
+
+/// The segments that retention examines or renames in one step. They take a few milliseconds.
+pub const SEGMENTS_AT_ONCE: usize = 32;
+
 /// The full segments of a log that one background flush opens. With `segment.ms=1` a log gets thousands between two
 /// flushes, and each has up to four files.
 pub const FLUSH_SEGMENTS: usize = 8;
 
 /// A log with so many segments begins the next one only when the last is full, whatever `segment.ms` says. Otherwise a
-/// producer's timestamps could make a segment of each batch, and one deletion or truncation would block the thread for
-/// minutes: renaming the files of so many takes half a second. Retention also deletes no more at once.
+/// producer's timestamps could make a segment of each batch, and one truncation would block the thread for
+/// minutes: renaming the files of so many takes half a second.
 pub const MANY_SEGMENTS: usize = 10_000;

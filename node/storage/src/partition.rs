@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_model::cleaner::Dirt;
-use kraft_model::replica::EndedTransaction;
+use kraft_model::replica::{EndedTransaction, Producers};
 use kraft_model::{LeaderEpoch, Offset, TopicId};
 
 use super::aborted::AbortedTransaction;
@@ -19,6 +19,7 @@ use super::files::OpenFiles;
 use super::jobs::{DeleteJob, FlushJob, Flushed};
 use super::log::{LogConfig, SegmentedLog};
 use super::log_path::{self, LogPath};
+use super::producers::Expired;
 use super::read::ReadPlan;
 use super::recovery::{OpenState, Recovery};
 use super::timestamp::TimestampPlan;
@@ -36,6 +37,8 @@ pub struct PartitionLog {
     /// Where the log has restarted, until that is flushed. Even an empty log has lost something if a power
     /// failure brings back an earlier start: its offsets would be used again.
     unsynced_start: Option<Offset>,
+    /// The producers that new snapshots leave out. A truncation makes this void.
+    expired: Option<Expired>,
 }
 
 impl PartitionLog {
@@ -65,7 +68,7 @@ impl PartitionLog {
             Ok(())
         };
         log_path::create_atomically(dir, fill, free_name)?;
-        Ok(PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None })
+        Ok(PartitionLog::of(log, topic))
     }
 
     /// Opens the log in `dir` and recovers it if necessary. Waits for the disk.
@@ -88,6 +91,7 @@ impl PartitionLog {
         }
         let (mut log, recovery) = SegmentedLog::open(dir, config, files, state)?;
         log.load_clean_points().context("read the clean points in", dir)?;
+        log.remove_inner_snapshots();
         let is_empty = log.start() == log.end() && recovery.damage.is_none();
         // A crash may lose this file together with the records. If there are records, their topic
         // is unknown.
@@ -99,13 +103,17 @@ impl PartitionLog {
             fs::write(&path, topic_text(topic)).context("write", &path)?;
         }
         // An earlier process may have been killed before it synced the file.
-        let mut log = PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None };
+        let mut log = PartitionLog::of(log, topic);
         if config.sync_on_open && !state.clean || recovery.damage.is_some() {
             // Recovery has flushed the segments, but without this file their topic would be unknown.
             let flushed = log.flush_job().run()?;
             log.flushed_up_to(flushed);
         }
         Ok((log, recovery))
+    }
+
+    fn of(log: SegmentedLog, topic: TopicId) -> PartitionLog {
+        PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None, expired: None }
     }
 
     pub fn topic(&self) -> TopicId {
@@ -175,7 +183,7 @@ impl PartitionLog {
     /// A job that flushes the whole log. Report its result to [`PartitionLog::flushed_up_to`].
     pub fn flush_job(&mut self) -> FlushJob {
         self.sync_metadata();
-        self.log.flush_job()
+        self.log.flush_job().without(self.expired)
     }
 
     /// Whether [`PartitionLog::flush_job`] would open too many files. Flush the sealed segments first then.
@@ -194,7 +202,7 @@ impl PartitionLog {
         if self.log.has_unflushed_segments() {
             self.sync_metadata();
         }
-        self.log.sealed_flush_job()
+        self.log.sealed_flush_job().map(|job| job.without(self.expired))
     }
 
     /// A flush job has succeeded. After a truncation it may count for less than its end.
@@ -206,16 +214,32 @@ impl PartitionLog {
     /// The last flush of an orderly stop. After it the next start does not need to scan the log.
     pub fn close_job(&mut self) -> FlushJob {
         self.sync_metadata();
-        self.log.close_job()
+        self.log.close_job().without(self.expired)
     }
 
-    /// The log start that the retention settings demand (whole segments below `high_watermark`).
+    /// The log start that the retention settings demand (whole segments below `high_watermark`). If it passes
+    /// [`SEGMENTS_AT_ONCE`](crate::SEGMENTS_AT_ONCE), more may have expired.
     ///
     /// # Errors
     ///
     /// If a segment's timestamps cannot be read.
     pub fn retention_start(&mut self, now_ms: i64, high_watermark: Offset) -> io::Result<Offset> {
         self.log.retention_start(now_ms, high_watermark)
+    }
+
+    /// Whether whole segments are below the log's start, because it has passed many at once.
+    pub fn has_hidden_segments(&self) -> bool {
+        self.log.has_hidden_segments()
+    }
+
+    /// Deletes the next of these segments.
+    pub fn drop_hidden(&mut self) {
+        self.log.drop_hidden();
+    }
+
+    /// The replica has forgotten all producers but the `known` ones. Later snapshots forget them too.
+    pub fn producers_expired(&mut self, known: &Producers) {
+        self.expired = Some(Expired::all_but(known, self.log.end()));
     }
 
     /// C1: the parts that a cleaning would read, with the records that are decided and on disk.

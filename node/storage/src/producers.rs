@@ -70,11 +70,34 @@ impl SnapshotSource {
     }
 }
 
+/// The producers that a replica has forgotten. It forgets those first whose last batches are furthest back.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Expired {
+    /// Those whose last batch or marker ends below this, unless they have an open transaction.
+    below: Offset,
+    /// The log's end at that time. In an earlier snapshot, a producer that is still known may end below too.
+    as_of: Offset,
+}
+
+impl Expired {
+    /// All but the `known` ones, in a log that ends at `end`.
+    pub fn all_but(known: &Producers, end: Offset) -> Expired {
+        let idle = known.entries().filter(|entry| entry.transaction.is_none());
+        Expired { below: idle.map(|entry| entry.end).min().unwrap_or(end.plus(1)), as_of: end }
+    }
+
+    fn remove_from(self, producers: &Producers) -> Producers {
+        let stays = |entry: &&ProducerEntry| entry.transaction.is_some() || entry.end >= self.below;
+        Producers::from_entries(producers.entries().filter(stays).copied())
+    }
+}
+
 /// Writes the snapshot at `at`, unless it exists or the log was truncated below `at`.
 pub(super) fn write_snapshot(
     at: Offset,
     source: &SnapshotSource,
     limit: &FlushLimit,
+    expired: Option<Expired>,
 ) -> Result<(), StorageError> {
     let (place, name) = (&source.home.place, snapshot_name(at));
     let failed = |source| {
@@ -95,6 +118,9 @@ pub(super) fn write_snapshot(
         Ok(()) => {}
         Err(error) if is_no_failure(&error) => return Ok(()),
         Err(error) => return Err(failed(error)),
+    }
+    if let Some(expired) = expired.filter(|expired| expired.as_of <= at) {
+        producers = expired.remove_from(&producers);
     }
     match place.replace_file(&name, &encode(&producers)) {
         Err(_) if place.is_deleted() => return Ok(()),
@@ -163,7 +189,13 @@ pub(super) fn remove_snapshots_below(place: &LogPath, base: Offset) {
 }
 
 fn remove_snapshots(place: &LogPath, is_void: impl Fn(Offset) -> bool) {
-    for at in snapshots(place).into_iter().filter(|at| is_void(*at)) {
+    let void: Vec<Offset> = snapshots(place).into_iter().filter(|at| is_void(*at)).collect();
+    remove_snapshots_at(place, &void);
+}
+
+/// Deletes the snapshots at these offsets, if they exist.
+pub(super) fn remove_snapshots_at(place: &LogPath, offsets: &[Offset]) {
+    for &at in offsets {
         let _ = place.within(|dir| fs::remove_file(dir.join(snapshot_name(at))));
     }
 }
@@ -258,6 +290,16 @@ fn decode_entry(mut entry: &[u8], batches: &mut &[u8]) -> Option<ProducerEntry> 
 }
 
 impl SegmentedLog {
+    /// Deletes the snapshots inside sealed segments: those of segments that compaction has merged, and of orderly stops.
+    /// The one at the segment's base serves instead.
+    pub(super) fn remove_inner_snapshots(&self) {
+        if self.sealed.is_empty() {
+            return;
+        }
+        let is_base = |at| self.sealed.binary_search_by_key(&at, |segment| segment.base).is_ok();
+        remove_snapshots(&self.home.place, |at| at < self.active.base && !is_base(at));
+    }
+
     /// I1: the producer state after all records below `to`.
     pub fn producers_at(&self, to: Offset) -> Producers {
         let (covered, mut producers) = latest_snapshot(&self.home.place, to);

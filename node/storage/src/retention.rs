@@ -6,14 +6,14 @@ use kraft_model::Offset;
 
 use super::error::StorageError;
 use super::files::FileKind;
-use super::limits::MANY_SEGMENTS;
+use super::limits::SEGMENTS_AT_ONCE;
 use super::log::SegmentedLog;
 use super::producers;
 use super::segment::MaxTimestamp;
 
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
-    /// `high_watermark` are deleted. The caller passes the result to
+    /// `high_watermark` are deleted, at most [`SEGMENTS_AT_ONCE`]. The caller passes the result to
     /// [`SegmentedLog::advance_start`] and to the machine. If the whole active segment is too old,
     /// it is sealed first, so that an unused partition becomes empty too.
     ///
@@ -25,7 +25,7 @@ impl SegmentedLog {
         if by_time > self.sealed.len() {
             self.roll();
         }
-        let first_kept = by_time.max(self.first_within_size()).min(MANY_SEGMENTS);
+        let first_kept = by_time.max(self.first_within_size()).min(SEGMENTS_AT_ONCE);
         let kept_base = self.sealed.get(first_kept).map_or(self.active.base, |kept| kept.base);
         let mut bases = self.sealed.iter().map(|segment| segment.base).chain([self.active.base]);
         let allowed = bases.rfind(|base| *base <= kept_base && *base <= high_watermark);
@@ -33,18 +33,21 @@ impl SegmentedLog {
     }
 
     /// The number of segments that are too old, beginning with the oldest. The active segment
-    /// counts as the last one.
+    /// counts as the last one. The search ends at [`SEGMENTS_AT_ONCE`].
     fn first_young_segment(&mut self, now_ms: i64) -> io::Result<usize> {
         if self.config.retention_ms < 0 {
             return Ok(0);
         }
         let oldest = now_ms.saturating_sub(self.config.retention_ms);
-        for index in 0..self.sealed.len() {
+        for index in 0..self.sealed.len().min(SEGMENTS_AT_ONCE) {
             let largest = self.sealed[index].largest(&self.home)?;
             self.sealed[index].largest = largest;
             if self.written_ms(self.sealed[index].base, largest, now_ms)? >= oldest {
                 return Ok(index);
             }
+        }
+        if self.sealed.len() >= SEGMENTS_AT_ONCE {
+            return Ok(SEGMENTS_AT_ONCE);
         }
         let active = &self.active;
         let is_old =
@@ -83,24 +86,48 @@ impl SegmentedLog {
     }
 
     /// Removes the records below `start`. Whole segments are deleted; part of a segment is only
-    /// hidden.
+    /// hidden. So are segments beyond [`SEGMENTS_AT_ONCE`], until [`SegmentedLog::drop_hidden`].
     pub fn advance_start(&mut self, start: Offset) {
         let start = start.min(self.end());
         if start <= self.start || self.failure().is_some() {
             return;
         }
-        let bases = self.sealed.iter().skip(1).map(|s| s.base).chain([self.active.base]);
-        let passed = bases.take(self.sealed.len()).take_while(|next| *next <= start).count();
-        if passed > 0
-            && let Err(source) = self.drop_front(passed)
-        {
-            let path = self.dir();
-            self.fail(StorageError::Io { operation: "drop the front of the log in", path, source });
+        if !self.drop_below(start) {
             return;
         }
         self.start = start;
         self.flushed = self.flushed.max(start);
         self.epochs_changed |= self.epochs.advance_start(start);
+    }
+
+    /// Whether whole segments are below the log's start.
+    pub(super) fn has_hidden_segments(&self) -> bool {
+        self.passed_by(self.start) > 0
+    }
+
+    /// Deletes the next segments below the log's start.
+    pub(super) fn drop_hidden(&mut self) {
+        if self.failure().is_none() {
+            self.drop_below(self.start);
+        }
+    }
+
+    /// The number of segments that end at or below `start`, as far as one step deletes them.
+    fn passed_by(&self, start: Offset) -> usize {
+        let ends = self.sealed.iter().skip(1).map(|s| s.base).chain([self.active.base]);
+        ends.take(self.sealed.len().min(SEGMENTS_AT_ONCE)).take_while(|end| *end <= start).count()
+    }
+
+    /// Returns false if the log has failed.
+    fn drop_below(&mut self, start: Offset) -> bool {
+        let passed = self.passed_by(start);
+        if passed > 0
+            && let Err(source) = self.drop_front(passed)
+        {
+            let path = self.dir();
+            self.fail(StorageError::Io { operation: "drop the front of the log in", path, source });
+        }
+        self.failure().is_none()
     }
 
     /// Renames the `count` oldest sealed segments for deletion.
@@ -111,9 +138,14 @@ impl SegmentedLog {
             self.home.create(FileKind::Log, self.active.base)?;
         }
         let passed: Vec<Offset> = self.sealed[..count].iter().map(|segment| segment.base).collect();
-        passed.into_iter().try_for_each(|base| self.set_aside(base))?;
+        passed.iter().try_for_each(|base| self.set_aside(*base))?;
         self.sealed.drain(..count);
-        producers::remove_snapshots_below(&self.home.place, self.first_base());
+        if count == SEGMENTS_AT_ONCE && self.sealed.len() >= SEGMENTS_AT_ONCE {
+            // Listing a large directory in each step would take longer than the steps.
+            producers::remove_snapshots_at(&self.home.place, &passed);
+        } else {
+            producers::remove_snapshots_below(&self.home.place, self.first_base());
+        }
         Ok(())
     }
 }

@@ -58,10 +58,14 @@ impl SegmentedLog {
 
     fn timestamp_plan(&self, query: Query) -> TimestampPlan {
         let segments = self.sealed.iter().copied().chain([self.active.as_segment()]);
+        // Those before it are hidden.
+        let first = self.segment_base(self.start);
         TimestampPlan {
             home: self.home.clone(),
             start: self.start,
-            segments: segments.filter(|segment| segment.size > 0).collect(),
+            segments: segments
+                .filter(|segment| segment.size > 0 && segment.base >= first)
+                .collect(),
             active_floor: None,
             query,
         }

@@ -19,7 +19,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use kraft_storage::fs::claims::Claims;
-use kraft_storage::fs::{self, File, FileSystem, Mode, OpenFile, Status};
+use kraft_storage::fs::{self, File, FileSystem, Mode, OpenFile, Space, Status};
 
 use content::Content;
 pub use damage::{Damaged, is_derived};
@@ -305,6 +305,13 @@ impl FileSystem for Disk {
             if fs::is_dir(&path) { self.remove_dir_all(&path) } else { self.remove_file(&path) }?;
         }
         self.change(|| format!("deleting {}", dir.display()), |state| state.remove(dir, true))
+    }
+
+    /// Each file or write that fits counts as 16 MiB. So brokers refuse producers when 64 are left, and the disk can
+    /// still become full between two looks.
+    fn space(&self, _: &Path) -> io::Result<Space> {
+        let total = 1 << 40;
+        Ok(Space { total, free: (self.lock().room as u64).saturating_mul(16 << 20).min(total) })
     }
 
     fn claims(&self) -> &Claims {

@@ -8,9 +8,9 @@ use kraft_model::{LeaderEpoch, Offset};
 
 use crate::aborted::Aborted;
 use crate::files::FileKind;
-use crate::fs::File;
+use crate::fs::{self, File};
 use crate::index::Entry;
-use crate::limits::CLEANER_READ;
+use crate::limits::{CLEANER_LEAVES, CLEANER_READ};
 use crate::read::not_a_batch;
 use crate::segment::{ActiveSegment, LogFiles, Segment};
 use kraft_records::RecordBatch;
@@ -89,7 +89,14 @@ impl Output {
         }
         self.segment.note(self.segment.size, &batch, self.interval_bytes);
         self.buffer.extend_from_slice(bytes);
-        if self.buffer.len() >= CLEANER_READ { self.write_buffer() } else { Ok(()) }
+        if self.buffer.len() < CLEANER_READ {
+            return Ok(());
+        }
+        let space = self.home.place.within(|dir| fs::space(dir));
+        if space.is_ok_and(|space| space.free < CLEANER_LEAVES) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        self.write_buffer()
     }
 
     fn write_buffer(&mut self) -> io::Result<()> {

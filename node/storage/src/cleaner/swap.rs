@@ -57,7 +57,7 @@ impl SegmentedLog {
     ) -> Option<CleanJob> {
         let inputs: std::collections::VecDeque<_> = self.cleanable(last_stable).collect();
         let end = inputs.back().map(|last| last.end)?;
-        if self.cleaning.is_some() || self.failure().is_some() {
+        if self.cleaning.is_some() || self.failure().is_some() || self.has_hidden_segments() {
             return None;
         }
         let lease = Lease::default();
@@ -107,6 +107,7 @@ impl SegmentedLog {
             }
             Cleaned::All(lease) if is_current(&lease) => {
                 self.end_cleaning();
+                self.remove_inner_snapshots();
                 None
             }
             Cleaned::Group(..) | Cleaned::All(_) | Cleaned::Stopped => None,

@@ -168,7 +168,7 @@ impl File {
         }
     }
 
-    /// Reserves space for the first `size` bytes of an empty file, if the file system can.
+    /// Reserves space for the first `size` bytes of a file, if the file system can.
     pub fn reserve(&self, size: u64) -> io::Result<()> {
         match self {
             File::Linux(file) => match fallocate(file, FallocateFlags::empty(), 0, size) {

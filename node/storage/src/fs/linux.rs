@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::claims::Claims;
 use super::file::{File, Status};
-use super::{FileSystem, Mode};
+use super::{FileSystem, Mode, Space};
 
 pub(crate) struct Linux;
 
@@ -53,6 +53,12 @@ impl FileSystem for Linux {
 
     fn remove_dir_all(&self, dir: &Path) -> io::Result<()> {
         fs::remove_dir_all(dir)
+    }
+
+    fn space(&self, dir: &Path) -> io::Result<Space> {
+        let size = rustix::fs::statvfs(dir)?;
+        let bytes = |blocks: u64| blocks.saturating_mul(size.f_frsize);
+        Ok(Space { total: bytes(size.f_blocks), free: bytes(size.f_bavail) })
     }
 
     fn claims(&self) -> &Claims {

@@ -37,6 +37,14 @@ pub enum Mode {
     New,
 }
 
+/// The size of a file system, in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Space {
+    pub total: u64,
+    /// The part that this process could still fill.
+    pub free: u64,
+}
+
 /// The operations on paths. Their results and errors are those of `std::fs`.
 pub trait FileSystem {
     fn open(&self, path: &Path, mode: Mode) -> io::Result<File>;
@@ -47,6 +55,10 @@ pub trait FileSystem {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     fn remove_file(&self, path: &Path) -> io::Result<()>;
     fn remove_dir_all(&self, dir: &Path) -> io::Result<()>;
+    /// That of the file system with `dir`.
+    fn space(&self, _dir: &Path) -> io::Result<Space> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
     /// Those of the process that uses this file system.
     fn claims(&self) -> &Claims;
 }
@@ -100,6 +112,10 @@ pub fn write(path: impl AsRef<Path>, content: impl AsRef<[u8]>) -> io::Result<()
 
 pub fn status(path: impl AsRef<Path>) -> io::Result<Status> {
     with(|fs| fs.status(path.as_ref()))
+}
+
+pub fn space(dir: impl AsRef<Path>) -> io::Result<Space> {
+    with(|fs| fs.space(dir.as_ref()))
 }
 
 pub fn exists(path: impl AsRef<Path>) -> io::Result<bool> {

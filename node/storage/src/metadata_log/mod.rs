@@ -267,6 +267,7 @@ impl MetadataLog {
 
     /// Deletes the files that truncating and cutting have renamed.
     pub fn take_garbage(&mut self) -> Option<DeleteJob> {
+        self.log.drop_hidden();
         self.log.take_garbage()
     }
 

@@ -201,6 +201,26 @@ fn the_last_batches_of_a_producer_are_still_recognised() {
 }
 
 #[test]
+fn merged_segments_leave_no_producer_snapshots() {
+    let home = Home::new(small());
+    let mut log = home.create();
+    for _ in 0..10 {
+        seal(&mut log, home.config);
+    }
+    let all = home.files(".snapshot");
+    clean(&mut log, ORDER);
+    clean(&mut log, ORDER);
+    let bases: Vec<_> = home.files(".log").iter().map(|it| it.with_extension("snapshot")).collect();
+    assert!(bases.len() < 4 && all.len() == 9, "{bases:?}");
+    assert_eq!(home.files(".snapshot"), bases[1..]);
+    // An earlier release has left this one.
+    std::fs::write(&all[2], "").unwrap();
+    home.close(log);
+    home.reopen(OpenState::default());
+    assert_eq!(home.files(".snapshot"), bases[1..]);
+}
+
+#[test]
 fn a_follower_continues_where_its_leader_has_removed_everything() {
     let (home, other) = (Home::new(small()), Home::new(small()));
     let (mut leader, mut follower) = (home.create(), other.create());

@@ -1,9 +1,9 @@
 //! Deleting the oldest records, and beginning new segments by age.
 
-use kraft_model::Offset;
 use kraft_model::log::Log;
-use kraft_model::replica::DataLog;
-use kraft_storage::{LogConfig, OpenState};
+use kraft_model::replica::{DataLog, Producers};
+use kraft_model::{Offset, ProducerId};
+use kraft_storage::{LogConfig, OpenState, SEGMENTS_AT_ONCE};
 
 use crate::support::{Home, append, bases, batch, from_producer, last_end, small};
 
@@ -95,4 +95,59 @@ fn producer_snapshots_are_deleted_with_their_segments() {
     std::fs::write(&all[0], "").unwrap();
     let (log, _) = home.open(OpenState { log_start: Offset(150), ..OpenState::default() });
     assert_eq!((home.files(".snapshot"), log.start()), (left, Offset(150)));
+}
+
+#[test]
+fn many_segments_are_deleted_in_steps() {
+    let home = Home::new(LogConfig { segment_bytes: 1, retention_ms: 1, ..small() });
+    let mut log = home.create();
+    let step = SEGMENTS_AT_ONCE as i64;
+    (0..5 * step).for_each(|i| append(&mut log, 1, batch(1, 10, i)));
+    let flushed = log.flush_job().run().unwrap();
+    log.flushed_up_to(flushed);
+    assert_eq!(log.retention_start(10_000, log.end()).unwrap(), Offset(step));
+
+    // As DeleteRecords or a leader does.
+    let start = Offset(4 * step + 3);
+    log.advance_start(start);
+    assert_eq!(home.files(".log").len(), 4 * SEGMENTS_AT_ONCE);
+    assert_eq!(bases(&log).first(), Some(&start.0), "all are hidden at once");
+    assert_eq!(log.offset_for_timestamp(0).run().unwrap().unwrap().offset, start);
+    while log.has_hidden_segments() {
+        log.drop_hidden();
+    }
+    for suffix in [".log", ".snapshot"] {
+        assert_eq!(home.files(suffix).len(), SEGMENTS_AT_ONCE - 3, "{suffix}");
+    }
+}
+
+#[test]
+fn a_kill_between_two_steps_does_not_bring_records_back() {
+    let home = Home::new(LogConfig { segment_bytes: 1, ..small() });
+    let mut log = home.create();
+    (0..100).for_each(|i| append(&mut log, 1, batch(1, 10, i)));
+    log.advance_start(Offset(90));
+    let (log, recovery) = home.open(OpenState { log_start: Offset(90), ..OpenState::default() });
+    assert_eq!((bases(&log), recovery.damage), ((90..100).collect(), None));
+}
+
+#[test]
+fn snapshots_leave_out_the_producers_that_have_expired() {
+    for is_truncated in [false, true] {
+        let home = Home::new(LogConfig { segment_bytes: 1, ..small() });
+        let mut log = home.create();
+        (1..=2).for_each(|id| append(&mut log, 1, from_producer(1, id, 0)));
+        append(&mut log, 1, from_producer(1, 2, 1));
+        let known = log.producers_at(log.end()).get(ProducerId(2)).copied();
+        log.producers_expired(&Producers::from_entries(known));
+        if is_truncated {
+            log.truncate(Offset(2));
+        }
+        (0..3).for_each(|_| append(&mut log, 1, batch(1, 10, 1)));
+        let flushed = log.flush_job().run().unwrap();
+        log.flushed_up_to(flushed);
+        let ids = |to| log.producers_at(to).entries().map(|it| it.id.0).collect::<Vec<_>>();
+        assert_eq!(ids(log.end()), if is_truncated { vec![1, 2] } else { vec![2] });
+        assert_eq!(ids(Offset(2)), [1, 2], "a truncation would need the earlier batch of 2");
+    }
 }
