@@ -12,6 +12,7 @@ pub mod audit;
 pub mod config;
 pub mod coordinator;
 pub mod date;
+mod disk_space;
 mod fair;
 pub mod fair_queue;
 pub mod faults;

@@ -204,8 +204,14 @@ pub const LONGEST_TURN: Duration = Duration::from_secs(10);
 /// Commands that a shard handles before it sends its responses.
 pub const COMMANDS_PER_TURN: usize = 256;
 
-/// After this time for its commands, its waiting requests or retention, a shard leaves the rest for its next turn.
+/// After this time for its commands or its waiting requests, a shard leaves the rest for its next turn.
 pub const TIME_SLICE: Duration = Duration::from_millis(100);
+
+/// New metadata and retention get so many times shorter slices, because a request can meet several of them on its way.
+pub const SHORT_SLICES: u32 = 20;
+
+/// The pause between two slices of new metadata, in which the thread serves its sockets and timers.
+pub const SLICE_PAUSE: Duration = Duration::from_millis(1);
 
 /// Batches of one user or address that are compressed again, as `compression.type` requires. Each takes a thread.
 pub const RECOMPRESSING: usize = 4;

@@ -186,6 +186,7 @@ impl Metrics {
         }
         if let Some(partitions) = self.partitions.get() {
             register_partitions(&mut registry, partitions);
+            partitions.space.register(&mut registry);
             self.quotas.register(&mut registry);
         }
         registry

@@ -10,6 +10,8 @@ mod disks;
 #[path = "shard/fetching.rs"]
 mod fetching;
 mod shard_support;
+#[path = "shard/space.rs"]
+mod space;
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};

@@ -192,6 +192,17 @@ impl Node {
         kill_process(pid, signal).expect("a process that we started");
     }
 
+    /// The first value of the metric with this name. `None` if the node does not respond, or lacks it.
+    pub fn metric(&self, name: &str) -> Option<i64> {
+        use std::io::{Read, Write};
+        let mut stream = std::net::TcpStream::connect(loopback(self.metrics_port)).ok()?;
+        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").ok()?;
+        let mut text = String::new();
+        stream.read_to_string(&mut text).ok()?;
+        let line = text.lines().find(|line| line.split(['{', ' ']).next() == Some(name))?;
+        line.rsplit(' ').next()?.parse().ok()
+    }
+
     pub fn is_running(&self) -> bool {
         self.process.is_some()
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::limits::MAX_EPOCH_RISE;
 use crate::{Epoch, LeaderEpoch, Offset, PartitionEpoch};
 
-use super::{Image, Record, ReplayError};
+use super::{Image, Partition, Record, ReplayError};
 
 /// 10,000 records a second for three years. A broker's epoch is such an offset too.
 const OFFSETS: i64 = 1_000_000_000_000;
@@ -25,7 +25,19 @@ const EPOCHS: i32 = MAX_EPOCH_RISE / 2;
 /// 1,000 producers per second for three years.
 const PRODUCER_IDS: i64 = 100_000_000_000;
 
+impl Partition {
+    /// Whether its leader epoch is later than `epoch`, and not because the metadata was restored since.
+    pub fn has_gone_on_from(&self, epoch: LeaderEpoch) -> bool {
+        (1..LEADER_EPOCHS / 2).contains(&self.leader_epoch.0.saturating_sub(epoch.0))
+    }
+}
+
 impl Image {
+    /// Whether it ends at or after `end`, and not because the metadata was restored since.
+    pub fn has_gone_on_from(&self, end: Offset) -> bool {
+        (0..OFFSETS / 2).contains(&self.end.since(end))
+    }
+
     /// Replays a batch of a copied log, from `base` to `end`.
     ///
     /// # Errors
@@ -66,7 +78,7 @@ impl Image {
 #[cfg(test)]
 mod tests {
     use crate::TopicId;
-    use crate::metadata::{Partition, Topic};
+    use crate::metadata::Topic;
 
     use super::*;
 
@@ -82,6 +94,8 @@ mod tests {
         assert!(image.next_producer_id > 1_000_000_000);
         let partition = image.topics[&TopicId(1)].partitions[&0];
         assert!(partition.leader_epoch.0 > 100_000 && partition.partition_epoch.0 > 100_000);
+        assert!(copy.has_gone_on_from(Offset(40)) && !copy.has_gone_on_from(Offset(60)));
+        assert!(!image.has_gone_on_from(Offset(60)) && !partition.has_gone_on_from(LeaderEpoch(9)));
         assert_eq!(copy.continue_above(Epoch(i32::MAX - 5)), None);
         // A snapshot of it replays to the same image.
         assert_eq!(Image::load(image.end, &image.records()), Ok(image));

@@ -114,6 +114,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         replica_fetch_max_bytes: reader.count("replica.fetch.max.bytes"),
         replica_fetch_response_max_bytes: reader.count("replica.fetch.response.max.bytes"),
         flush: flush(reader),
+        min_free_bytes: reader.text("log.min.free.bytes").and_then(|bytes| bytes.parse().ok()),
         auto_create_topics: reader.flag("auto.create.topics.enable"),
         delete_topics: reader.flag("delete.topic.enable"),
         auto_leader_rebalance: reader.flag("auto.leader.rebalance.enable"),

@@ -111,6 +111,8 @@ pub struct NodeConfig {
 
     /// `log.flush`: whether acknowledgements wait for an fsync.
     pub(crate) flush: FlushPolicy,
+    /// `log.min.free.bytes`. Without it the size of the disk decides.
+    pub(crate) min_free_bytes: Option<u64>,
     pub(crate) auto_create_topics: bool,
     pub(crate) delete_topics: bool,
     pub(crate) num_partitions: i32,
@@ -180,6 +182,16 @@ impl Directories {
 }
 
 impl NodeConfig {
+    /// The time slice for new metadata and retention.
+    pub(crate) fn short_slice(&self) -> Duration {
+        self.time_slice / crate::limits::SHORT_SLICES
+    }
+
+    /// Only whole segments of the metadata log are deleted after a snapshot.
+    pub(crate) fn metadata_segment_bytes(&self) -> u64 {
+        (self.metadata_snapshot_bytes / 2).clamp(1 << 20, 1 << 30)
+    }
+
     /// The log directories, and that of the metadata if it is another one.
     pub fn directories(&self) -> Vec<PathBuf> {
         all_directories(&self.log_dirs, &self.metadata_log_dir)

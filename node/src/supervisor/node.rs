@@ -128,6 +128,7 @@ impl NodeSupervisor {
         let listener = QuorumListener {
             me: config.node_id,
             broker: broker_address.clone(),
+            shards: shards.as_ref().map(ShardThreads::router),
             requests: requests.clone(),
             leader,
             images,
@@ -224,7 +225,9 @@ fn bind_all<'a>(
 fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), NodeError> {
     let dir = config.metadata_log_dir.join(METADATA_LOG);
     let fault = |source| NodeError::MetadataLog { path: dir.display().to_string(), source };
-    let (mut log, recovery) = MetadataLog::open(&dir, LogConfig::default()).map_err(fault)?;
+    let segments =
+        LogConfig { segment_bytes: config.metadata_segment_bytes(), ..LogConfig::default() };
+    let (mut log, recovery) = MetadataLog::open(&dir, segments).map_err(fault)?;
     log.limit_reads(config.quorum_fetch_max_bytes);
     if recovery.log.truncated_bytes > 0 {
         warn!(

@@ -5,13 +5,14 @@ use std::sync::{Arc, OnceLock};
 
 use actix::Addr;
 use kraft_model::metadata::{FormatLevel, Image};
-use kraft_model::{Epoch, NodeId};
+use kraft_model::{Epoch, NodeId, TopicId};
 use tokio::sync::{mpsc, watch};
 use tracing::error;
 
 use super::Stop;
 use super::broker::{self, BrokerSupervisor};
 use crate::actor::controller_client::{ControllerEvent, ControllerRequests};
+use crate::actor::shard::ReplicationRouter;
 use crate::actor::{post, quorum};
 use crate::metrics::Metrics;
 use crate::storage::{explain, raise_level};
@@ -24,6 +25,8 @@ pub struct QuorumListener {
     pub me: NodeId,
     /// Set when the broker has opened its logs. It then receives the last image and leader.
     pub broker: BrokerAddress,
+    /// On a broker. The shards' queues exist before it has opened its logs.
+    pub shards: Option<Arc<ReplicationRouter>>,
     pub requests: Addr<ControllerRequests>,
     pub leader: watch::Sender<Option<NodeId>>,
     pub images: watch::Sender<Arc<Image>>,
@@ -45,6 +48,10 @@ impl quorum::Listener for QuorumListener {
         if let Some(broker) = self.broker.get() {
             post(broker, broker::Skipped);
         }
+    }
+
+    fn topics_deleted(&mut self, topics: &[TopicId], is_skipped: bool) {
+        self.shards.iter().for_each(|shards| shards.topics_deleted(topics, is_skipped));
     }
 
     fn controller(&mut self, leader: Option<NodeId>, epoch: Epoch) {

@@ -160,3 +160,27 @@ fn a_topic_that_is_not_in_a_snapshot_of_the_metadata_is_kept() {
             .await;
     });
 }
+
+#[test]
+fn a_replica_that_was_reassigned_meanwhile_is_deleted_unless_the_metadata_is_restored() {
+    run(async {
+        for is_restored in [false, true] {
+            let mut cluster = Cluster::start(2, &["min.insync.replicas=1"]).await;
+            cluster.create_topic(1, &[1, 2]);
+            assert!(produce(&cluster.broker(1), 0, "a", Acks::All).await.is_ok());
+            cluster.stop(1).await;
+            if is_restored {
+                cluster.restore(0);
+            }
+            cluster.elect(0, 2, &[2]);
+            cluster.assign(0, &[2]);
+            cluster.boot(NodeId(1), true).await;
+            cluster.broker(1).look_at_strays();
+            eventually("it is out of the way", async || {
+                directories(cluster.home(1), "orders-0").is_empty()
+            })
+            .await;
+            assert_eq!(directories(cluster.home(1), "-stray").len(), usize::from(is_restored));
+        }
+    });
+}

@@ -134,6 +134,11 @@ impl Cluster {
         self.publish();
     }
 
+    /// A setting of the brokers that start from now on.
+    pub fn set(&mut self, setting: String) {
+        self.settings.push(setting);
+    }
+
     fn register(&self, broker: NodeId) -> BrokerEpoch {
         let mut image = self.shared.image.lock().expect("unpoisoned");
         image.end = image.end.plus(1);
@@ -192,6 +197,11 @@ impl Cluster {
             partition.isr = nodes(isr);
         });
         self.publish();
+    }
+
+    /// Raises the leader epoch as far as restoring the metadata does.
+    pub fn restore(&self, partition: i32) {
+        self.shared.change(id(partition), |partition| partition.leader_epoch.0 += 1_000_000);
     }
 
     /// Adds replicas, as a reassignment does.

@@ -100,3 +100,42 @@ fn brokers_continue_when_their_full_disks_have_space_again() {
     log.retain(|(_, value)| value.starts_with(b"record"));
     assert_nothing_lost(&acked, &log);
 }
+
+#[test]
+fn a_broker_below_its_minimum_refuses_producers_and_deletes_topics() {
+    let layout = Layout::combined(1).set("log.min.free.bytes", "9000000000000000000");
+    let cluster = Cluster::start(&layout);
+    let node = cluster.node(1);
+    assert_eq!(wire::create_topic(node.address(), "t", 1, 1, &[]).expect("an answer"), 0);
+    let mut connection = Connection::open(node.address()).expect("it listens");
+    let produced = wire::produce(&mut connection, "t", 0, -1, batch(&[b"a"], Producer::NONE));
+    assert_eq!(produced.expect("an answer").0, 56, "KAFKA_STORAGE_ERROR");
+    assert_eq!(node.metric("kraft_log_dir_full"), Some(1));
+    assert!(node.metric("kraft_log_dir_free_bytes") > Some(0));
+    assert!(node.log().contains("log.min.free.bytes: delete a topic"), "{}", node.log());
+    assert_eq!(wire::delete_topic(node.address(), "t").expect("an answer"), 0);
+    eventually("the log is deleted", || (!node.data_dir().join("t-0").exists()).then_some(()));
+}
+
+#[test]
+fn a_node_starts_in_the_space_of_its_ballast() {
+    let mut cluster = Cluster::start(&Layout::combined(1));
+    let ballast = cluster.node(1).data_dir().join(".kraft_ballast");
+    assert_eq!(
+        wire::create_topic(cluster.node(1).address(), "t", 1, 1, &[]).expect("an answer"),
+        0
+    );
+    cluster.node_mut(1).kill();
+    // A limit of file sizes applies only to a file that grows.
+    fs::File::create(&ballast).expect("it is ours");
+    cluster.node_mut(1).limits.file_size = Some(3 * FULL);
+    cluster.node_mut(1).start();
+    cluster.wait_until_ready();
+    assert!(!ballast.exists());
+    assert_eq!(wire::delete_topic(cluster.node(1).address(), "t").expect("an answer"), 0);
+    cluster.node_mut(1).kill();
+    cluster.node_mut(1).limits.file_size = None;
+    cluster.node_mut(1).start();
+    cluster.wait_until_ready();
+    assert_eq!(fs::metadata(ballast).expect("it is back").len(), 4 * FULL);
+}

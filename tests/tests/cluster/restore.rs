@@ -122,6 +122,9 @@ fn an_old_backup_keeps_the_logs_of_younger_topics() {
         let kept = eventually("the log is set aside", || strays(&cluster, id).into_iter().next());
         let segment = fs::read(kept.join("00000000000000000000.log")).expect("a segment");
         assert!(segment.windows(5).any(|bytes| bytes == b"young"), "its record is there");
+        eventually("a metric shows it", || {
+            cluster.node(id).metric("kraft_stray_logs").filter(|strays| *strays == 1)
+        });
     }
     // The name can be used again.
     write_topic(&brokers, "young");

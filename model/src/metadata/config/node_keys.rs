@@ -169,6 +169,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
 
     // Only in kraft.
     key("log.flush", Kind::OneOf(FLUSHES), "page-cache", "When records count as replicated: in the page cache of each in-sync replica, or only on its disk."),
+    unset("log.min.free.bytes", Kind::Long(0, ANY), "The free space of a log directory below which the broker refuses producers. If it is unset: 5% of the disk, but at least 16 MiB (a quarter of a disk below 64 MiB) and at most 1 GiB."),
     key("allow.plaintext", Kind::Bool, "false", "Whether listeners without encryption can accept connections from other hosts."),
     unset("peer.tls.ca", Kind::Text, "The file with the authority that issues the certificates of nodes, in PEM. Nodes then accept only each other's certificates."),
     unset("peer.tls.certificate", Kind::Text, "The file with this node's certificate for other nodes, in PEM."),

@@ -20,10 +20,12 @@ mod describe;
 mod discovery;
 mod input;
 mod levels;
+mod pause;
 mod platform;
 mod raft_effects;
 pub(crate) mod replay;
 mod replies;
+mod skipped;
 mod timers;
 mod voters;
 
@@ -37,7 +39,7 @@ use kraft_model::raft::{self, Quorum, RaftLog, Voters};
 use kraft_model::shell::quorum::QuorumShell;
 use kraft_model::shell::{self, Replies};
 use kraft_model::trace::Track;
-use kraft_model::{ClusterId, Epoch, Incarnation, NodeId, Offset, ReplicaKey, Shipped};
+use kraft_model::{ClusterId, Epoch, Incarnation, NodeId, Offset, ReplicaKey, Shipped, TopicId};
 use tracing::{error, info};
 
 use super::Timers;
@@ -67,6 +69,9 @@ pub trait Listener: 'static {
     /// The next image is from a snapshot. The records between the last image and this one are
     /// unknown.
     fn skipped(&mut self);
+
+    /// Users have deleted these topics. `is_skipped`: in the unknown records before the next image.
+    fn topics_deleted(&mut self, _topics: &[TopicId], _is_skipped: bool) {}
 
     /// The active controller in this epoch, if it is known.
     fn controller(&mut self, leader: Option<NodeId>, epoch: Epoch);
@@ -132,6 +137,10 @@ pub struct QuorumActor {
     /// The endpoints of this controller.
     endpoints: Vec<VoterEndpoint>,
     snapshot_in_progress: bool,
+    /// The snapshot on disk, until the actor has started.
+    first_snapshot: Option<Result<(raft::SnapshotId, Image), String>>,
+    /// During a pause: the effects that follow the interrupted one.
+    postponed: Option<Vec<raft::Effect<Records>>>,
     stopped: bool,
 }
 
@@ -175,6 +184,9 @@ impl QuorumActor {
             }),
             controller: recorder.begin(&(), || metadata::Start { me: me.id, cluster, defaults }),
         };
+        // A large one takes long, and the watchdog does not watch this thread yet.
+        let first_snapshot =
+            log.snapshot().map(|id| Ok((id, replay::read_snapshot(&log.snapshots(), id)?)));
         QuorumActor {
             me,
             quorum,
@@ -201,6 +213,8 @@ impl QuorumActor {
             changes: Changes::default(),
             endpoints,
             snapshot_in_progress: false,
+            first_snapshot,
+            postponed: None,
             stopped: false,
             config,
         }
@@ -208,21 +222,28 @@ impl QuorumActor {
 
     /// Steps the machines until there is no more work.
     fn run(&mut self, first: Work, context: &mut Context<Self>) {
-        if self.stopped {
-            return;
+        if !self.stopped {
+            self.shell.add_work(first);
+            self.work(context);
         }
-        self.shell.add_work(first);
-        while let Some(work) = self.shell.next_work() {
+    }
+
+    fn work(&mut self, context: &mut Context<Self>) {
+        loop {
+            if let Some(failure) = self.log.failure() {
+                let reason = format!("the metadata log cannot be written: {}", explain(failure));
+                return self.fatal(reason);
+            }
+            if self.postponed.is_some() {
+                return;
+            }
+            let Some(work) = self.shell.next_work() else { break };
             match work {
                 Work::Quorum(event, link) => {
                     self.received_on = link;
                     self.step_quorum(event, context);
                 }
                 Work::Controller(event) => self.step_controller(event, context),
-            }
-            if let Some(failure) = self.log.failure() {
-                let reason = format!("the metadata log cannot be written: {}", explain(failure));
-                return self.fatal(reason);
             }
         }
         self.start_writes(context);
@@ -244,12 +265,11 @@ impl QuorumActor {
         if let Some(invariant) = violated.filter(|_| self.log.failure().is_none()) {
             return self.fatal(format!("the quorum violates an invariant: {invariant}"));
         }
-        for effect in effects {
-            self.run_quorum_effect(effect, context);
-        }
+        self.run_quorum_effects(effects, context);
         let runs = |timer: raft::Timer| self.timers.runs(timer.into());
         if let Some(invariant) = invariants::without_timer(&self.quorum, runs)
             && !self.stopped
+            && self.postponed.is_none()
         {
             self.fatal(format!("the quorum violates an invariant: {invariant}"));
         }
@@ -301,8 +321,12 @@ impl Actor for QuorumActor {
         context.set_mailbox_capacity(limits::QUORUM_MAILBOX);
         self.note_own_release(context);
         self.note_voters(context);
-        if let Err(failure) = self.load_snapshot(context) {
-            return self.fatal(format!("the metadata snapshot cannot be loaded: {failure}"));
+        match self.first_snapshot.take() {
+            Some(Ok((id, image))) => self.load_snapshot(id, image, context),
+            Some(Err(failure)) => {
+                return self.fatal(format!("the metadata snapshot cannot be loaded: {failure}"));
+            }
+            None => {}
         }
         info!(node = %self.me.id, end = %self.log.end(), "quorum starts");
         for voter in &self.config.voters.clone() {

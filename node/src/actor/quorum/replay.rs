@@ -1,6 +1,7 @@
 //! Replays committed records, and writes, stores and loads snapshots (K4, Q11).
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_model::log::Extent;
@@ -10,13 +11,15 @@ use kraft_model::{Epoch, Offset};
 use tracing::{debug, error, info, warn};
 
 use super::{QuorumActor, Work};
+use crate::limits::SLICE_PAUSE;
 use crate::peer::record;
 use crate::storage::{Snapshots, StorageError, VoterNode, explain};
 use kraft_records::{RecordBatch, Records};
 
 impl QuorumActor {
-    /// All records below `end` are committed. Replays the new ones.
+    /// All records below `end` are committed. Replays the new ones, in slices.
     pub(super) fn replay_committed(&mut self, end: Offset, context: &mut Context<Self>) {
+        let began = Instant::now();
         while self.replayed < end {
             let batches = self.log.read(self.replayed);
             if batches.end() <= self.replayed {
@@ -41,6 +44,12 @@ impl QuorumActor {
                 if self.stopped {
                     return;
                 }
+                if self.replayed < end && began.elapsed() >= self.config.short_slice() {
+                    let pause = tokio::time::sleep(SLICE_PAUSE);
+                    return self.pause(context, pause, move |actor, (), context| {
+                        actor.run_quorum_effect(raft::Effect::Committed(end), context);
+                    });
+                }
             }
         }
         self.snapshot_if_due(context);
@@ -52,6 +61,11 @@ impl QuorumActor {
         let changes_brokers = records.iter().any(|record| {
             matches!(record, Record::RegisterBroker(_) | Record::UnregisterBroker { .. })
         });
+        for record in &records {
+            if let Record::RemoveTopic { id } = record {
+                self.listener.topics_deleted(&[*id], false);
+            }
+        }
         self.step_controller(Event::Committed { base, records, end }, context);
         self.follow_level();
         // An image that violates an invariant is not published.
@@ -75,15 +89,32 @@ impl QuorumActor {
         }
     }
 
-    /// Loads the latest snapshot into the image, at the start and after a fetched snapshot.
-    pub(super) fn load_snapshot(&mut self, context: &mut Context<Self>) -> Result<(), String> {
-        let Some(id) = self.log.snapshot() else { return Ok(()) };
-        let mut reader = self.log.snapshots().open(id).map_err(|e| e.to_string())?;
-        let mut records = Vec::new();
-        while let Some(batch) = reader.next_batch().map_err(|e| e.to_string())? {
-            records.extend(record::decode_batch(&batch).map_err(|error| error.to_string())?);
-        }
-        let image = Image::load(id.end, &records).map_err(|error| error.to_string())?;
+    /// Another thread reads a snapshot that was fetched.
+    fn load_fetched_snapshot(&mut self, context: &mut Context<Self>) {
+        let Some(id) = self.log.snapshot() else { return };
+        let (snapshots, own) = (self.log.snapshots(), self.own_copy());
+        let read = kraft_platform::spawn_blocking(move || {
+            let image = read_snapshot(&snapshots, id)?;
+            Ok((own.map(|own| own.deleted_in(&image)).unwrap_or_default(), image))
+        });
+        self.pause(context, read, move |actor, read, context| {
+            match read.unwrap_or_else(|interrupted| Err(interrupted.to_string())) {
+                Ok((deleted, image)) => {
+                    actor.listener.topics_deleted(&deleted, true);
+                    actor.load_snapshot(id, image, context);
+                }
+                Err(error) => actor.fatal(format!("a fetched snapshot cannot be loaded: {error}")),
+            }
+        });
+    }
+
+    /// Continues with the image of a snapshot, at the start and after a fetched snapshot.
+    pub(super) fn load_snapshot(
+        &mut self,
+        id: SnapshotId,
+        image: Image,
+        context: &mut Context<Self>,
+    ) {
         self.replayed = id.end;
         self.replayed_epoch = id.epoch;
         info!(end = %id.end, topics = image.topics.len(), "snapshot loaded");
@@ -94,7 +125,6 @@ impl QuorumActor {
             self.know_brokers();
             self.publish();
         }
-        Ok(())
     }
 
     pub(super) fn store_snapshot_chunk(
@@ -110,9 +140,7 @@ impl QuorumActor {
             Ok(()) if last => {
                 self.log.snapshot_stored(snapshot);
                 self.shell.add_work(Work::Quorum(raft::Event::SnapshotInstalled(snapshot), None));
-                if let Err(error) = self.load_snapshot(context) {
-                    self.fatal(format!("a fetched snapshot cannot be loaded: {error}"));
-                }
+                self.load_fetched_snapshot(context);
             }
             Ok(()) => {}
             // The leader checks it before it sends it again.
@@ -183,6 +211,15 @@ impl QuorumActor {
     }
 }
 
+pub(super) fn read_snapshot(snapshots: &Snapshots, id: SnapshotId) -> Result<Image, String> {
+    let mut reader = snapshots.open(id).map_err(|e| e.to_string())?;
+    let mut records = Vec::new();
+    while let Some(batch) = reader.next_batch().map_err(|e| e.to_string())? {
+        records.extend(record::decode_batch(&batch).map_err(|error| error.to_string())?);
+    }
+    Image::load(id.end, &records).map_err(|error| error.to_string())
+}
+
 /// The number of records in a batch of a snapshot.
 const SNAPSHOT_BATCH: usize = 1_000;
 
@@ -205,7 +242,7 @@ pub(crate) fn write_snapshot(
 }
 
 /// The batches one by one.
-fn split(records: &Records) -> Vec<Records> {
+pub(super) fn split(records: &Records) -> Vec<Records> {
     let one = |(at, batch): (usize, RecordBatch)| Records {
         bytes: records.bytes.slice(at..at + batch.size),
         base: batch.base,

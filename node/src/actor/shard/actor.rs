@@ -31,12 +31,14 @@ impl StreamHandler<Turn<Envelope>> for Shard {
             return turn.for_each(drop);
         }
         self.now = Instant::now();
+        self.watch_space();
         for envelope in &mut turn {
             if let Command::Shutdown(done) = envelope.command {
                 self.shut_down(done);
                 context.stop();
                 return;
             }
+            self.prepare_for(&envelope.command);
             self.work_on(envelope.command);
         }
         self.end_turn(context);
@@ -50,6 +52,11 @@ impl Shard {
 
     pub(super) fn time_slice(&self) -> TimeSlice {
         TimeSlice::of(self.config.time_slice)
+    }
+
+    /// For work that no client waits for.
+    pub(super) fn short_slice(&self) -> TimeSlice {
+        TimeSlice::of(self.config.short_slice())
     }
 
     fn work_on(&mut self, command: Command) {
@@ -91,6 +98,7 @@ impl Shard {
             Command::Cleaned(cleaned) => self.cleaned(cleaned),
             Command::WatchLeaderships(watcher) => self.watch_leaderships(watcher),
             Command::LookAtStrays => self.look_at_strays(),
+            Command::TopicsDeleted { topics, is_skipped } => self.note_deleted(&topics, is_skipped),
             // Handled in `handle`, because it ends the turn.
             Command::Shutdown(_) => {}
         }
@@ -114,6 +122,7 @@ impl Shard {
         for (id, timer) in self.timers.due(now) {
             self.step(id, Event::Timeout(timer));
         }
+        self.work_off_backlog();
         self.expire_produces(now);
         self.expire_fetches(now);
         self.resume_throttled();
@@ -130,6 +139,8 @@ impl Shard {
             self.fetchers.next_due(),
             self.watermarks_at,
             self.waiting.at,
+            self.backlog.at,
+            self.metrics.space.is_full().then_some(self.space_at),
             self.maintenance.next_due(!self.watermarks_moved.is_empty()),
             self.cleaner.next_due(),
             (!self.slots.is_empty()).then_some(self.silence_at),
@@ -147,6 +158,7 @@ impl Shard {
         let handle = context.run_later(wait, |shard, context| {
             shard.wake = None;
             shard.now = Instant::now();
+            shard.watch_space();
             shard.end_turn(context);
         });
         self.wake = Some((next, handle));

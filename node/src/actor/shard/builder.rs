@@ -20,6 +20,7 @@ use super::router::ReplicationRouter;
 use super::throttle::Meters;
 use crate::actor::replication::Fetchers;
 use crate::config::NodeConfig;
+use crate::disk_space::DiskSpace;
 use crate::storage::{FoundLog, LogManager};
 use crate::trace::Recorder;
 
@@ -43,13 +44,14 @@ impl ShardBuilder {
         router: Arc<ReplicationRouter>,
     ) -> ShardBuilder {
         let cleaners = Arc::new(Semaphore::new(config.cleaner.threads.min(Semaphore::MAX_PERMITS)));
+        let space = DiskSpace::new(disks.paths(), config.min_free_bytes);
         ShardBuilder {
             config,
             outside,
             disks,
             router,
             registration: Arc::new(AtomicI64::new(BrokerEpoch::NONE.0)),
-            metrics: Arc::default(),
+            metrics: Arc::new(Metrics { space, ..Metrics::default() }),
             cleaners,
             meters: Arc::default(),
         }
@@ -71,6 +73,7 @@ impl ShardBuilder {
         );
         Shard {
             me: config.node_id,
+            is_first: index == 0,
             config: Arc::clone(config),
             live: LiveSettings::of(&Image::default(), config),
             outside: self.outside.clone(),
@@ -83,6 +86,8 @@ impl ShardBuilder {
             slots: HashMap::new(),
             recorder,
             found,
+            deleted: Default::default(),
+            backlog: Default::default(),
             produces: Default::default(),
             held: Default::default(),
             sessions: Default::default(),
@@ -98,6 +103,7 @@ impl ShardBuilder {
             watermarks_moved: Default::default(),
             tails: Default::default(),
             watermarks_at: None,
+            space_at: now,
             silence_at: now,
             silence_reported: HashMap::new(),
             now,

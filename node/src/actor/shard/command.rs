@@ -1,11 +1,12 @@
 //! The commands of a shard.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use kraft_model::metadata::{IsrProposal, Response};
 use kraft_model::replica::{Acks, FetchOutcome, FetchPosition, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::consume::FetchPart;
@@ -80,6 +81,11 @@ pub(crate) enum Command {
     WatchLeaderships(LeadershipWatcher),
     /// The metadata is complete: handle logs without a partition.
     LookAtStrays,
+    /// Users have deleted these topics. `is_skipped`: the next image is a snapshot from after that.
+    TopicsDeleted {
+        topics: Arc<[TopicId]>,
+        is_skipped: bool,
+    },
     /// Flush, write checkpoints, stop.
     Shutdown(oneshot::Sender<Durability>),
 }

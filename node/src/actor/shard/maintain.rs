@@ -1,5 +1,6 @@
 //! Maintenance: checkpoints, retention, deletion of files, the orderly stop.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kraft_model::TopicPartition;
@@ -11,7 +12,7 @@ use super::dependencies::DiskFailure;
 use super::durability::Durability;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
-use crate::storage::{Mark, PartitionLog, StorageError};
+use crate::storage::{Mark, PartitionLog, SEGMENTS_AT_ONCE, StorageError};
 
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,9 @@ mod tests;
 /// full, and not zero because the clock may be wrong after a boot.
 const FIRST_RETENTION: Duration = Duration::from_secs(30);
 
+/// The longest time between two rounds of retention while a disk is full.
+const URGENT_RETENTION: Duration = Duration::from_secs(2);
+
 pub(super) struct Maintenance {
     checkpoint_at: Instant,
     checkpoint_interval: Duration,
@@ -27,6 +31,11 @@ pub(super) struct Maintenance {
     retention_interval: Duration,
     /// The partitions that the present round of retention has not reached yet.
     unchecked: Vec<TopicPartition>,
+    /// When the next round may begin if a disk is full.
+    urgent_at: Option<Instant>,
+    /// Logs whose start has passed more segments than one step deletes, and when to continue with them.
+    hidden: BTreeSet<TopicPartition>,
+    hidden_at: Instant,
 }
 
 impl Maintenance {
@@ -39,12 +48,23 @@ impl Maintenance {
             retention_at: now + FIRST_RETENTION.min(retention_interval),
             retention_interval,
             unchecked: Vec::new(),
+            urgent_at: None,
+            hidden: BTreeSet::new(),
+            hidden_at: now,
         }
     }
 
     pub fn next_due(&self, is_moving: bool) -> Option<Instant> {
         let checkpoint = is_moving.then_some(self.checkpoint_at);
-        checkpoint.into_iter().chain([self.retention_at]).min()
+        let hidden = (!self.hidden.is_empty()).then_some(self.hidden_at);
+        checkpoint.into_iter().chain(hidden).chain([self.retention_at]).min()
+    }
+
+    /// A disk is full, so a lower retention must not wait for `log.retention.check.interval.ms`.
+    pub fn hasten_retention(&mut self) {
+        if let Some(at) = self.urgent_at.take() {
+            self.retention_at = self.retention_at.min(at);
+        }
     }
 }
 
@@ -57,6 +77,9 @@ impl Shard {
         if self.now >= self.maintenance.retention_at {
             self.apply_retention();
         }
+        if !self.maintenance.hidden.is_empty() && self.now >= self.maintenance.hidden_at {
+            self.drop_hidden();
+        }
     }
 
     /// Writes the checkpoints of changed partitions, and starts background work for their files.
@@ -68,6 +91,7 @@ impl Shard {
             let slot = self.slots.get_mut(&id).filter(|slot| !slot.is_offline);
             let Some(slot) = slot else { continue };
             marks.push(slot.mark(id));
+            self.maintenance.hidden.extend(slot.log.has_hidden_segments().then_some(id));
             // Full segments are flushed in the background, so that only one of them must be read
             // after a crash.
             self.flushes.want_full_segments(id, &slot.log);
@@ -84,19 +108,55 @@ impl Shard {
     /// Begins or continues a round over all partitions. After each time slice it pauses for as long.
     fn apply_retention(&mut self) {
         let (mut slice, mut unchecked) =
-            (self.time_slice(), std::mem::take(&mut self.maintenance.unchecked));
+            (self.short_slice(), std::mem::take(&mut self.maintenance.unchecked));
         if unchecked.is_empty() {
             unchecked.extend(self.slots.keys());
         }
         while let Some(id) = unchecked.pop_if(|_| slice.allows_more()) {
-            self.delete_expired(id);
+            if self.expire_some(id) {
+                unchecked.push(id);
+            }
+        }
+        self.maintenance.urgent_at = unchecked.is_empty().then(|| self.now + URGENT_RETENTION);
+        if unchecked.is_empty() && self.is_first {
+            self.count_strays();
         }
         self.maintenance.retention_at = match unchecked.is_empty() {
             true => self.now + self.maintenance.retention_interval,
-            false => Instant::now() + self.config.time_slice,
+            false => Instant::now() + self.config.short_slice(),
         };
         self.maintenance.unchecked = unchecked;
         self.disks.delete_doomed();
+    }
+
+    /// One step of retention. Returns whether more segments of the log may have expired.
+    fn expire_some(&mut self, id: TopicPartition) -> bool {
+        let Some(slot) = self.slots.get(&id) else { return false };
+        let (segments, producers) = (slot.log.segment_count(), slot.replica.producers().len());
+        self.delete_expired(id);
+        let Some(slot) = self.slots.get_mut(&id) else { return false };
+        if slot.replica.producers().len() < producers {
+            slot.log.producers_expired(slot.replica.producers());
+        }
+        slot.log.segment_count() + SEGMENTS_AT_ONCE <= segments
+    }
+
+    /// Deletes segments that DeleteRecords or a leader's start has hidden, in slices as retention does.
+    fn drop_hidden(&mut self) {
+        let mut slice = self.short_slice();
+        while let Some(&id) = self.maintenance.hidden.first().filter(|_| slice.allows_more()) {
+            let slot = self.slots.get_mut(&id).filter(|slot| !slot.is_offline);
+            let Some(slot) = slot.filter(|slot| slot.log.has_hidden_segments()) else {
+                self.maintenance.hidden.remove(&id);
+                continue;
+            };
+            slot.log.drop_hidden();
+            self.watermarks_moved.insert(id);
+            if let Some(failure) = slot.log.failure().map(DiskFailure::from) {
+                self.fail(id, &failure);
+            }
+        }
+        self.maintenance.hidden_at = Instant::now() + self.config.short_slice();
     }
 
     /// Forgets old producers, and deletes committed records by age and size, in whole segments.

@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
+use crate::disk_space::DiskSpace;
+
 /// Written by the shards and read by the metrics endpoint. Two values may be from different
 /// moments.
 #[derive(Debug, Default)]
@@ -32,6 +34,7 @@ pub struct Metrics {
     pub peer_messages: AtomicU64,
     /// Turns of the shards. An idle broker has few.
     pub turns: AtomicU64,
+    pub(crate) space: DiskSpace,
 }
 
 pub(super) fn add(counter: &AtomicU64, count: usize) {

@@ -15,6 +15,7 @@
 
 mod actor;
 mod alter;
+mod backlog;
 mod builder;
 mod clean;
 mod command;
@@ -38,6 +39,7 @@ mod query;
 mod replicate;
 mod requests;
 mod router;
+mod space;
 mod step;
 mod strays;
 #[cfg(test)]
@@ -58,7 +60,7 @@ use std::time::Instant;
 use actix::SpawnHandle;
 use kraft_model::metadata::Image;
 use kraft_model::replica::Effects;
-use kraft_model::{NodeId, TopicPartition};
+use kraft_model::{NodeId, TopicId, TopicPartition};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::actor::replication::{Fetchers, Sessions};
@@ -66,6 +68,7 @@ use crate::config::NodeConfig;
 use crate::storage::{FoundLog, LogManager};
 use crate::trace::Recorder;
 use alter::Alterations;
+use backlog::Backlog;
 use clean::Cleaner;
 use consume::HeldFetches;
 use flush::Flushes;
@@ -92,6 +95,8 @@ pub use threads::ShardThreads;
 /// Many partitions on one thread.
 struct Shard {
     me: NodeId,
+    /// The first shard also does the work that concerns whole directories.
+    is_first: bool,
     config: Arc<NodeConfig>,
     live: LiveSettings,
     outside: Dependencies,
@@ -107,6 +112,9 @@ struct Shard {
     recorder: Recorder,
     /// Logs that were found at the start and that no metadata has mentioned yet.
     found: HashMap<TopicPartition, FoundLog>,
+    /// Topics whose deletion no image shows to this shard.
+    deleted: BTreeSet<TopicId>,
+    backlog: Backlog,
 
     produces: Produces,
     held: HeldFetches,
@@ -123,6 +131,8 @@ struct Shard {
     watermarks_moved: BTreeSet<TopicPartition>,
     tails: replicate::Tails,
     watermarks_at: Option<Instant>,
+    /// When to measure the free space.
+    space_at: Instant,
     silence_at: Instant,
     silence_reported: HashMap<NodeId, Instant>,
 

@@ -84,14 +84,13 @@ impl Partitions {
         let disks = Arc::new(LogManager::new(directories, config.open_files, background)?);
         let opening = Arc::clone(&disks);
         let settings = Settings::of("", &Image::default(), &config);
-        let open = move || opening.open_all(settings.log, count);
-        let opened =
+        let open = move || {
+            let mut opened = opening.open_all(settings.log, count)?;
+            let found = by_shard_of(std::mem::take(&mut opened.logs), count);
+            Ok::<_, OpenError>((opened, found))
+        };
+        let (opened, found) =
             kraft_platform::spawn_blocking(open).await.map_err(|_| StartError::Interrupted)??;
-        let mut found: Vec<HashMap<TopicPartition, FoundLog>> =
-            (0..count).map(|_| HashMap::new()).collect();
-        for (id, log) in opened.logs {
-            found[shard_of(id, count)].insert(id, log);
-        }
         let common = ShardBuilder::new(config, outside, Arc::clone(&disks), Arc::clone(&router));
         for (index, (found, (thread, queue))) in found.into_iter().zip(threads).enumerate() {
             start_shard(&common, index, found, shards[index].clone(), queue, &thread)?;
@@ -100,7 +99,7 @@ impl Partitions {
         Ok(Partitions(Arc::new(Inner {
             shards,
             router,
-            publisher: Mutex::new(Publisher::new(me, common.config)),
+            publisher: Mutex::new(Publisher::new(me)),
             registration: common.registration,
             next_fetch: AtomicU64::new(0),
             searches: Arc::new(Semaphore::new(SEARCHES)),
@@ -293,6 +292,18 @@ impl Partitions {
     pub fn shard_of(&self, id: TopicPartition) -> usize {
         shard_of(id, self.0.shards.len())
     }
+}
+
+/// The logs of each of `count` shards. For 100,000 this takes too long for the main thread.
+fn by_shard_of(
+    logs: Vec<(TopicPartition, FoundLog)>,
+    count: usize,
+) -> Vec<HashMap<TopicPartition, FoundLog>> {
+    let mut found: Vec<_> = (0..count).map(|_| HashMap::new()).collect();
+    for (id, log) in logs {
+        found[shard_of(id, count)].insert(id, log);
+    }
+    found
 }
 
 fn start_shard(

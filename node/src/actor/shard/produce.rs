@@ -205,6 +205,7 @@ impl Shard {
         if header.size > slot.settings.max_message_bytes {
             return Err(ErrorCode::MessageTooLarge);
         }
+        self.admit(slot, origin, header.size)?;
         let (base, end, last_epoch) = (header.base, header.end(), header.leader_epoch.0);
         let mut batch = Records { bytes, base, end, last_epoch };
         if slot.settings.log_append_time {

@@ -1,24 +1,22 @@
-//! Splits a new image into the changes for each shard.
+//! Splits a new image into the changes for each shard, and applies that of one partition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_model::metadata::{Changes, Image};
 use kraft_model::replica::{Event, Replica, Start, View};
-use kraft_model::{ErrorCode, NodeId, Shipped, TopicId, TopicPartition};
+use kraft_model::{ErrorCode, NodeId, Shipped, TopicPartition};
 
 use super::Shard;
 use super::dependencies::DiskFailure;
 use super::hosted::{HostedReplica, Settings};
-use super::live::LiveSettings;
 use super::metrics::shift;
-use crate::config::{FlushPolicy, NodeConfig};
 use crate::storage::{FoundLog, OpenError, Stray};
 
 /// The changes of a new image for one shard.
 pub(crate) struct ShardDelta {
     pub image: Arc<Image>,
-    pub present: Vec<ChangedPartition>,
+    pub present: Vec<TopicPartition>,
     /// Partitions of which this broker no longer has a replica.
     pub gone: Vec<TopicPartition>,
     /// Images were skipped before this one, so a missing partition may not have been deleted by a
@@ -37,13 +35,12 @@ pub(crate) struct ChangedPartition {
 /// Compares each image with the previous one.
 pub(super) struct Publisher {
     me: NodeId,
-    config: Arc<NodeConfig>,
     last: Arc<Image>,
 }
 
 impl Publisher {
-    pub fn new(me: NodeId, config: Arc<NodeConfig>) -> Publisher {
-        Publisher { me, config, last: Arc::default() }
+    pub fn new(me: NodeId) -> Publisher {
+        Publisher { me, last: Arc::default() }
     }
 
     /// The changes for each of `shards` shards. Shards without changes are omitted.
@@ -69,52 +66,16 @@ impl Publisher {
         for id in gone {
             parts.entry(shard_of(id)).or_insert_with(new_part).gone.push(id);
         }
-        // The partitions of a topic are consecutive.
-        let mut settings: Option<(TopicId, Arc<Settings>)> = None;
         for id in present {
-            let found = image.topic(id.topic).zip(self.view(&image, id));
-            let Some((topic, view)) = found else { continue };
-            let settings = match &settings {
-                Some((of, settings)) if *of == id.topic => Arc::clone(settings),
-                _ => {
-                    let new = Arc::new(Settings::of(&topic.name, &image, &self.config));
-                    settings = Some((id.topic, Arc::clone(&new)));
-                    new
-                }
-            };
-            let present = ChangedPartition { id, topic: Arc::clone(&topic.name), settings, view };
-            parts.entry(shard_of(id)).or_insert_with(new_part).present.push(present);
+            parts.entry(shard_of(id)).or_insert_with(new_part).present.push(id);
         }
         parts.into_iter().collect()
-    }
-
-    fn view(&self, image: &Image, id: TopicPartition) -> Option<Box<View>> {
-        let min_isr = self.config.topic_defaults.get("min.insync.replicas");
-        let min_isr = min_isr.and_then(|value| value.trim().parse().ok()).unwrap_or(1);
-        let flush_before_ack = self.config.flush == FlushPolicy::BeforeAck;
-        image.replica_view(id, min_isr, flush_before_ack).map(Box::new)
     }
 }
 
 impl Shard {
-    pub(super) fn apply(&mut self, publication: ShardDelta) {
-        self.image = publication.image;
-        self.live = LiveSettings::of(&self.image, &self.config);
-        let gone = publication.gone.into_iter().filter_map(|id| self.remove(id));
-        let gone: Vec<Stray> = gone.collect();
-        if publication.has_skipped {
-            self.keep(gone);
-        } else {
-            gone.into_iter().for_each(|gone| self.disks.delete(gone.log, &gone.topic, gone.id));
-        }
-        for present in publication.present {
-            self.apply_partition(present);
-        }
-        self.ensure_links();
-    }
-
     /// Steps a replica with its new view. Creates the replica if it does not exist yet.
-    fn apply_partition(&mut self, present: ChangedPartition) {
+    pub(super) fn apply_partition(&mut self, present: ChangedPartition) {
         let ChangedPartition { id, topic, settings, view } = present;
         if !self.slots.contains_key(&id)
             && let Err(error) = self.create(id, topic, &settings)
@@ -190,7 +151,7 @@ impl Shard {
 
     /// Removes a partition of which this broker no longer has a replica. Returns its log, if there
     /// is one.
-    fn remove(&mut self, id: TopicPartition) -> Option<Stray> {
+    pub(super) fn remove(&mut self, id: TopicPartition) -> Option<Stray> {
         if let Some(found) = self.found.remove(&id) {
             return Some(Stray { id, topic: found.topic, log: found.log });
         }

@@ -169,6 +169,7 @@ impl Shard {
                 FetchOutcome::Refused(error)
             }
         };
+        let outcome = self.without_excess(id, outcome);
         self.step(id, Event::Fetched { leader, answer: Fetched { position, outcome } });
     }
 

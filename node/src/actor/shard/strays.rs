@@ -1,62 +1,99 @@
 //! Logs on this broker's disks without a partition in its metadata.
 //!
-//! A log is deleted only if the metadata log contains the reason: the deletion of the topic, or a
-//! reassignment that this process has replayed. Without a reason the metadata may be wrong. For
-//! example, it may be restored from a backup that is older than the topic. Such logs are renamed
-//! and kept.
+//! A log is deleted only if the metadata shows the reason: the deletion of the topic, or a
+//! reassignment. Without a reason the metadata may be wrong. For example, it may be restored from a
+//! backup that is older than the topic. Such logs are renamed and kept.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_model::log::Log;
 use kraft_model::metadata::Record;
-use kraft_model::{Offset, TopicId};
+use kraft_model::{LeaderEpoch, Offset, TopicId};
 
 use super::Shard;
+use super::command::Command;
+use super::router::ReplicationRouter;
 use crate::peer::record;
-use crate::storage::{LogManager, METADATA_LOG, MetadataView, Stray};
+use crate::storage::{METADATA_LOG, MetadataView, Stray};
+
+impl ReplicationRouter {
+    /// Users have deleted these topics. `is_skipped`: the next image is a snapshot from after that.
+    pub fn topics_deleted(&self, topics: &[TopicId], is_skipped: bool) {
+        let topics: Arc<[TopicId]> = topics.into();
+        for shard in &self.shards {
+            shard.deliver(Command::TopicsDeleted { topics: Arc::clone(&topics), is_skipped });
+        }
+    }
+}
 
 impl Shard {
+    pub(super) fn note_deleted(&mut self, topics: &[TopicId], is_skipped: bool) {
+        if is_skipped || !self.found.is_empty() {
+            self.deleted.extend(topics);
+        }
+    }
+
     /// The metadata is complete. Logs that were found at the start and that it does not mention no
     /// longer belong to this broker.
     pub(super) fn look_at_strays(&mut self) {
-        let found = std::mem::take(&mut self.found);
-        if found.is_empty() {
+        if self.backlog.at.is_some() {
+            self.backlog.wants_strays = true;
             return;
+        }
+        let found = std::mem::take(&mut self.found);
+        if found.is_empty() && self.is_first {
+            self.count_strays();
         }
         let strays = found.into_iter().map(|(id, found)| {
             let (topic, log) = (found.topic, found.log);
             Stray { id, topic, log }
         });
-        let strays: Vec<Stray> = strays.collect();
-        let (disks, end) = (Arc::clone(&self.disks), self.image.end);
-        let metadata = self.config.metadata_log_dir.join(METADATA_LOG);
-        drop(kraft_platform::spawn_blocking(move || sort_out(&disks, strays, &metadata, end)));
+        let why = "the metadata neither assign it to this broker nor record its deletion";
+        self.sort_out(strays.collect(), why);
     }
 
-    /// Renames the logs of partitions whose removal this broker has not replayed.
-    pub(super) fn keep(&self, strays: Vec<Stray>) {
+    /// The logs of partitions whose removal this broker has not replayed.
+    pub(super) fn sort_out_skipped(&self, strays: Vec<Stray>) {
+        self.sort_out(strays, "this broker has fetched a snapshot of the metadata without it");
+    }
+
+    /// Deletes the logs that a user has ordered away, and renames the others.
+    fn sort_out(&self, strays: Vec<Stray>, why: &'static str) {
         if strays.is_empty() {
             return;
         }
-        let disks = Arc::clone(&self.disks);
+        let is_ordered =
+            |stray: &Stray| self.deleted.contains(&stray.id.topic) || self.is_reassigned(stray);
+        let (mut ordered, mut strays): (Vec<_>, Vec<_>) = strays.into_iter().partition(is_ordered);
+        let (disks, metrics) = (Arc::clone(&self.disks), Arc::clone(&self.metrics));
+        let (metadata, end) = (self.config.metadata_log_dir.join(METADATA_LOG), self.image.end);
         drop(kraft_platform::spawn_blocking(move || {
-            disks
-                .set_aside(strays, "this broker has fetched a snapshot of the metadata without it");
+            if !strays.is_empty() {
+                let deleted = deleted_topics(&metadata, end);
+                ordered.extend(strays.extract_if(.., |stray| deleted.contains(&stray.id.topic)));
+            }
+            for Stray { id, topic, log } in ordered {
+                tracing::info!(%topic, partition = id.partition, "deleting a log that was deleted or reassigned while this broker was away");
+                disks.delete(log, &topic, id);
+            }
+            if !strays.is_empty() {
+                disks.set_aside(strays, why);
+            }
+            metrics.space.count_strays();
         }));
     }
-}
 
-fn sort_out(disks: &LogManager, strays: Vec<Stray>, metadata: &Path, end: Offset) {
-    let deleted = deleted_topics(metadata, end);
-    let (ordered, strays): (Vec<_>, Vec<_>) =
-        strays.into_iter().partition(|stray| deleted.contains(&stray.id.topic));
-    for Stray { id, topic, log } in ordered {
-        tracing::info!(%topic, partition = id.partition, "deleting a log whose topic was deleted while this broker was stopped");
-        disks.delete(log, &topic, id);
+    /// Whether other brokers have taken the partition over after the log's last record. Removing a replica raises the
+    /// leader epoch. Without a leader this log may be the only one that is left.
+    fn is_reassigned(&self, stray: &Stray) -> bool {
+        self.image.partition(stray.id).is_some_and(|partition| {
+            !partition.replicas.contains(&self.me)
+                && partition.leader.is_some()
+                && partition.has_gone_on_from(LeaderEpoch(stray.log.last_epoch()))
+        })
     }
-    disks
-        .set_aside(strays, "the metadata neither assign it to this broker nor record its deletion");
 }
 
 /// The topics that were deleted below `end` according to the metadata log in `dir`. All records

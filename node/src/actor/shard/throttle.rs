@@ -150,6 +150,12 @@ impl Shard {
         }
     }
 
+    /// Repeats a follower's fetch after at most `wait`.
+    pub(super) fn fetch_later(&mut self, id: TopicPartition, wait: Duration) {
+        self.resume_after(wait);
+        self.waiting.followed.insert(id);
+    }
+
     fn resume_after(&mut self, wait: Duration) -> bool {
         if !wait.is_zero() {
             self.waiting.at.get_or_insert(self.now + wait.min(LONGEST));
