@@ -21,6 +21,7 @@ use super::scrub::Scrub;
 use super::throttle::Meters;
 use crate::actor::replication::Fetchers;
 use crate::config::NodeConfig;
+use crate::disk_space::DiskSpace;
 use crate::storage::{FoundLog, LogManager};
 use crate::trace::Recorder;
 
@@ -44,13 +45,14 @@ impl ShardBuilder {
         router: Arc<ReplicationRouter>,
     ) -> ShardBuilder {
         let cleaners = Arc::new(Semaphore::new(config.cleaner.threads.min(Semaphore::MAX_PERMITS)));
+        let space = DiskSpace::new(disks.paths(), config.min_free_bytes);
         ShardBuilder {
             config,
             outside,
             disks,
             router,
             registration: Arc::new(AtomicI64::new(BrokerEpoch::NONE.0)),
-            metrics: Arc::default(),
+            metrics: Arc::new(Metrics { space, ..Metrics::default() }),
             cleaners,
             meters: Arc::default(),
         }
@@ -72,6 +74,7 @@ impl ShardBuilder {
         );
         Shard {
             me: config.node_id,
+            is_first: index == 0,
             config: Arc::clone(config),
             live: LiveSettings::of(&Image::default(), config),
             outside: self.outside.clone(),
@@ -84,6 +87,8 @@ impl ShardBuilder {
             slots: HashMap::new(),
             recorder,
             found,
+            deleted: Default::default(),
+            backlog: Default::default(),
             produces: Default::default(),
             held: Default::default(),
             sessions: Default::default(),
@@ -103,6 +108,7 @@ impl ShardBuilder {
             watermarks_moved: Default::default(),
             tails: Default::default(),
             watermarks_at: None,
+            space_at: now,
             silence_at: now,
             silence_reported: HashMap::new(),
             now,

@@ -57,7 +57,8 @@ impl SegmentedLog {
     ) -> Option<CleanJob> {
         let inputs: std::collections::VecDeque<_> = self.cleanable(last_stable).collect();
         let end = inputs.back().map(|last| last.end)?;
-        if self.cleaning.is_some() || self.has_holes() || self.failure().is_some() {
+        let is_busy = self.cleaning.is_some() || self.has_hidden_segments();
+        if is_busy || self.has_holes() || self.failure().is_some() {
             return None;
         }
         let lease = Lease::default();
@@ -107,6 +108,7 @@ impl SegmentedLog {
             }
             Cleaned::All(lease) if is_current(&lease) => {
                 self.end_cleaning();
+                self.remove_inner_snapshots();
                 None
             }
             Cleaned::Group(..) | Cleaned::All(_) | Cleaned::Stopped => None,
