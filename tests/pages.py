@@ -38,9 +38,9 @@ NOT_RUN = {
     "docs/operating.md#logins-with-passwords": "tests/interop/secure.py does the same",
     "docs/operating.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",
     "docs/operating.md#growing-and-shrinking-the-quorum": "several machines; tests/tests/cluster/voters.rs does the same",
-    "docs/operating.md#replacing-a-dead-controllers-disk": "a dead disk; tests/tests/cluster/voters.rs does the same",
-    "docs/operating.md#backing-up-and-restoring-metadata": "dead disks; tests/tests/cluster/restore.rs does the same",
-    "docs/operating.md#when-the-last-epoch-is-reached": "a rare state; tests/tests/cluster/quorum.rs does the same",
+    "docs/recovery.md#a-controllers-disk-is-dead": "a dead disk; tests/tests/cluster/voters.rs does the same",
+    "docs/recovery.md#most-controllers-are-lost-restoring-metadata-from-a-backup": "dead disks; tests/tests/cluster/restore.rs does the same",
+    "docs/recovery.md#the-last-epoch-is-reached": "a rare state; tests/tests/cluster/quorum.rs does the same",
 }
 
 # These run until somebody stops them. Here that is after three seconds.
@@ -49,6 +49,7 @@ ENDLESS = ["kraft node *", "kraft check * --explore *"]
 # The setup that a page assumes.
 BEFORE = {
     "docs/upgrading.md": "kraft up --detach --port 0",
+    "docs/recovery.md": "kraft up --detach --port 0 --topic orders:3",
     "docs/operating.md": f"""
         kraft up --detach --port 0 --topic orders:3
         sed s,/var/lib/kraft/1,data, {ROOT}/dist/deb/1.properties > node.properties""",

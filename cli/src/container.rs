@@ -47,7 +47,7 @@ fn format_for(config: &NodeConfig, cluster: &str) -> Result<(), Failure> {
             {
                 notice(
                     "if this controller has voted before, its votes and records are lost: stop it, and see \
-                     \"Replacing a dead controller's disk\" in docs/operating.md",
+                     \"A controller's disk is dead\" in docs/recovery.md",
                 );
             }
             let (cluster_id, node_id) = (cluster.to_string(), config.node_id.0);

@@ -47,7 +47,7 @@ enum StorageCommand {
     /// Lower the epoch of the quorum, before it reaches its maximum
     ///
     /// Only while every node of the cluster is down, and with the same epoch on each of them.
-    /// docs/operating.md, "When the last epoch is reached", has the steps.
+    /// docs/recovery.md, "The last epoch is reached", has the steps.
     SetEpoch {
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,

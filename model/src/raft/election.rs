@@ -55,7 +55,7 @@ impl<R: Rules> Quorum<R> {
         let Some(epoch) = self.epoch.next() else {
             return io.push(Effect::Violation(
                 "the last epoch that there is has been reached, and no leader can be elected any more: see \
-                 'When the last epoch is reached' in docs/operating.md",
+                 'The last epoch is reached' in docs/recovery.md",
             ));
         };
         self.transition(io, epoch, Some(self.me), Role::Candidate { tally });

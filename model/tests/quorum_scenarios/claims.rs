@@ -150,7 +150,7 @@ fn at_the_last_epoch_a_node_stops_with_an_explanation() {
     cluster.deliver();
     let effects = cluster.node(1).effects.last();
     assert!(
-        matches!(effects, Some(Effect::Violation(why)) if why.contains("operating.md")),
+        matches!(effects, Some(Effect::Violation(why)) if why.contains("recovery.md")),
         "{effects:?}"
     );
     assert_eq!(cluster.node(1).stored.epoch, Epoch(i32::MAX));

@@ -263,8 +263,8 @@ fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), 
         error!(
             %end,
             "the metadata log is damaged: this node fetches it again from another controller before it \
-             votes. If there is no other one, restore the metadata from a copy ('Backing up and restoring \
-             metadata' in docs/operating.md)"
+             votes. If there is no other one, restore the metadata from a copy ('Most controllers are \
+             lost' in docs/recovery.md)"
         );
     }
     let stored = read_quorum_state(&dir).map_err(fault)?;

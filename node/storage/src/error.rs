@@ -128,7 +128,7 @@ pub fn explain(error: &(dyn Error + 'static)) -> String {
     let text = causes(error).fold(error.to_string(), |text, cause| format!("{text}: {cause}"));
     let advice = advice(error).unwrap_or(
         "look for errors of this disk in the kernel's log; if it is broken, replace it as described in \
-         docs/operating.md",
+         docs/recovery.md",
     );
     format!("{text}; {advice}")
 }

@@ -1,5 +1,5 @@
 //! The disks of all controllers are lost, and the metadata is restored with the commands in
-//! docs/operating.md.
+//! docs/recovery.md.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -13,7 +13,7 @@ const METADATA: &str = "__cluster_metadata-0";
 
 /// The commands in a section of the page, in order.
 fn commands(section: &str) -> Vec<Vec<String>> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/operating.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/recovery.md");
     let page = fs::read_to_string(page).expect("the page");
     let text = page.split("\n## ").find(|text| text.starts_with(section)).expect("the section");
     let commands = text.lines().filter_map(|line| line.trim_start().strip_prefix("kraft "));
@@ -94,7 +94,7 @@ fn restore(with_broker: bool) -> (Cluster, Vec<SocketAddr>) {
     for id in &controllers {
         fs::remove_dir_all(cluster.node(*id).data_dir()).expect("a disk");
     }
-    let commands = commands("Backing up and restoring metadata");
+    let commands = commands("Most controllers are lost");
     let (first, others) = commands.split_at(2);
     for (id, commands) in controllers.iter().zip([first, others, others]) {
         commands.iter().for_each(|command| run(&mut cluster, *id, command, &copies));

@@ -146,7 +146,7 @@ impl Controllers {
         let simple = |action, broker| Cause { action, broker, target: None };
         match event {
             Event::Request { request, .. } => match request {
-                Request::RegisterBroker(request) => {
+                Request::RegisterBroker(request) | Request::RegisterWithLogs(request, _) => {
                     self.on_registration(request);
                     simple("Register", Some(request.broker))
                 }

@@ -353,9 +353,16 @@ impl History {
             Event::Timeout(Timer::FetchRetry) => vec![("event", Value::Text("FetchRetry"))],
             Event::FetchFailed { .. } => vec![("event", Value::Text("FetchFailed"))],
             Event::Flushed(_) => vec![("event", Value::Text("Flushed"))],
-            // Neither changes anything that the specification has.
-            Event::ProducersChecked { .. } | Event::Announced { .. } => {
-                vec![("event", Value::Text("ProducersChecked"))]
+            // None changes anything that the specification has.
+            Event::ProducersChecked { .. }
+            | Event::Announced { .. }
+            | Event::MayReport
+            | Event::Timeout(Timer::Report) => vec![("event", Value::Text("ProducersChecked"))],
+            Event::Damaged(_)
+            | Event::Repaired
+            | Event::Objection { .. }
+            | Event::Overruled { .. } => {
+                return Err("a log is damaged, which ReplicaTrace.tla does not support".into());
             }
             Event::StartMoved(_) => {
                 return Err(

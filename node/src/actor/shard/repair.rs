@@ -233,6 +233,10 @@ impl Shard {
         match result.map(|repaired| slot.log.repaired(repaired)) {
             Ok(true) if slot.log.holes() != before => {
                 add(&self.metrics.bytes_repaired, bytes);
+                if bytes == 0 {
+                    let closed = offsets_in(&before).saturating_sub(offsets_in(&slot.log.holes()));
+                    add(&self.metrics.records_given_up, closed);
+                }
                 // The segment may have more holes than one job could fill.
                 wanted.from = wanted.from.min(offset);
             }
@@ -283,4 +287,8 @@ impl Shard {
         let is_urgent = holes.iter().any(|hole| hole.to > slot.replica.high_watermark());
         self.step(id, Event::Damaged(is_urgent));
     }
+}
+
+fn offsets_in(holes: &[Hole]) -> usize {
+    holes.iter().map(|hole| hole.to.since(hole.from) as usize).sum()
 }

@@ -109,6 +109,7 @@ fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_
         cluster.kraft(&allow).arg(cluster.bootstrap()).output().expect("it runs").status.success()
     );
     eventually("consumers get past it", || (fetch(0) == (0, vec![0, 2, 3])).then_some(()));
+    assert_eq!(metric(&cluster, 1, "kraft_log_records_given_up_total"), Some(1));
 }
 
 #[test]
