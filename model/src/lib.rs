@@ -34,6 +34,7 @@ pub mod rules;
 pub mod secret;
 pub mod shared_map;
 pub mod shell;
+pub mod time;
 pub mod trace;
 pub mod transaction;
 

@@ -328,6 +328,8 @@ bugs! {
     LateRepair = "late-repair",
     /// T34: only a commit of transaction version 2 shows the outcome of all records of an epoch.
     GuessLostCommit = "guess-lost-commit",
+    /// W1, W2: a node uses the cluster's time, and believes no stored time in the future.
+    OwnClock = "own-clock",
     /// I1: a refused batch does not change the producer state.
     StateBeforeAppend = "state-before-append",
     /// K7: the controller writes no record that the cluster's format level or one of its nodes lacks.

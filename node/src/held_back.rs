@@ -21,7 +21,6 @@ use kraft_model::transaction::{Phase, TRANSACTIONS_TOPIC, TransactionState};
 use tokio::sync::watch;
 
 use crate::actor::shard::{Partitions, Unstable};
-use crate::clock::now_ms;
 use crate::coordinator::TransactionCoordinators;
 use crate::limits::METRICS_TRANSACTIONS;
 use crate::samples::{escaped, header};
@@ -86,7 +85,7 @@ impl HeldBack {
             let unstable = self.partitions.unstable().await;
             let unmoved = self.seen().unmoved(&unstable);
             self.transactions.repeat_lost_commits(&unmoved).await;
-            let now = now_ms();
+            let now = self.partitions.clock().now().ms;
             // While a coordinator loads, its transactions are missing until the next look.
             let known = self.transactions.committed().await.unwrap_or_default();
             let open = known.iter().flat_map(|state| long_open(state, now)).collect();

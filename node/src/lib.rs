@@ -9,6 +9,7 @@
 
 pub mod actor;
 pub mod audit;
+pub mod cluster_clock;
 pub mod config;
 pub mod coordinator;
 pub mod date;

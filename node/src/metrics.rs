@@ -43,6 +43,9 @@ pub struct Metrics {
     pub active_controller: Gauge,
     pub metadata_offset: Gauge,
     pub format_level: Gauge,
+    pub clock_offset_seconds: Gauge,
+    pub clock_confirmed: Gauge,
+    pub metadata_damage: Counter,
     pub brokers_registered: Gauge,
     pub brokers_active: Gauge,
     pub topics: Gauge,
@@ -166,6 +169,12 @@ impl Metrics {
         for (name, help, gauge) in gauges {
             registry.register(name, help, gauge.clone());
         }
+        let help = "How far this host's clock is ahead of the cluster's time";
+        registry.register("clock_offset_seconds", help, self.clock_offset_seconds.clone());
+        let help = "1 if a majority has agreed on the time, so that things expire";
+        registry.register("clock_confirmed", help, self.clock_confirmed.clone());
+        let help = "Damaged files that this process has found in its copy of the metadata";
+        registry.register("metadata_damage", help, self.metadata_damage.clone());
         let counters: [(&str, &str, &Counter); 2] = [
             ("elections", "Elections of a quorum leader that this node has seen", &self.elections),
             ("peers_gone", "Peers whose process was found dead", &self.peers_gone),

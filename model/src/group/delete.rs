@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::time::is_future;
 use crate::{ErrorCode, Rules, TopicId};
 
 use super::active::Active;
+use super::consumer::{AssignmentEpoch, ConsumerRecord};
 use super::event::TimerKey;
 use super::readers::Readers;
-use super::record::Record;
+use super::record::{GroupMetadata, Record, StoredOffset};
 use super::service::{GroupService, Step};
 use super::state::GroupState;
 
@@ -94,7 +96,9 @@ impl GroupService {
     pub fn expire<R: Rules>(&self, active: &Active, step: &mut Step<'_, R>) {
         let state = step.latest();
         let mut records = Vec::new();
-        for (group, metadata) in state.groups() {
+        for (group, metadata) in state.groups().filter(|_| self.is_confirmed) {
+            // These come first, so that they do not restore what expires.
+            self.correct_times(state, group, step.rules(), &mut records);
             let readers = Readers::of(active, state, group);
             let is_left = self.expire_offsets(state, readers, group, &mut records);
             let has_record = metadata.is_some() || state.consumer_group(group).is_some();
@@ -104,6 +108,39 @@ impl GroupService {
         }
         step.append(records);
         step.set_timer(TimerKey::Expiry.after(self.config.retention_check_interval));
+    }
+
+    /// W2: replaces the group's times that lie in the future.
+    fn correct_times(
+        &self,
+        state: &GroupState,
+        group: &str,
+        rules: impl Rules,
+        records: &mut Vec<Record>,
+    ) {
+        let (is_future, name) = (|at| is_future(rules, at, self.now), || group.to_owned());
+        let empty = state.group(group).filter(|it| it.members.is_empty());
+        if let Some(metadata) = empty.filter(|it| it.since.is_some_and(is_future)) {
+            let metadata = Some(GroupMetadata { since: Some(self.now), ..metadata.clone() });
+            records.push(Record::Group { group: name(), metadata });
+        }
+        let empty = state.consumer_group(group).filter(|it| !it.has_members());
+        if let Some(consumers) = empty.filter(|it| it.emptied().is_some_and(is_future)) {
+            let (epoch, emptied) = (consumers.assignment_epoch(), Some(self.now));
+            let record = ConsumerRecord::AssignmentEpoch(Some(AssignmentEpoch { epoch, emptied }));
+            records.push(Record::Consumer { group: name(), record });
+        }
+        for (topic, partitions) in state.offsets(group).into_iter().flatten() {
+            for (&partition, stored) in partitions.iter().filter(|(_, it)| is_future(it.at)) {
+                // A later record would count instead of the offset in an open transaction.
+                if !state.transactions().contains(group, topic, partition) {
+                    let expires = stored.expires.map(|at| at.saturating_sub(stored.at - self.now));
+                    let stored = Some(StoredOffset { at: self.now, expires, ..stored.clone() });
+                    let topic = topic.to_owned();
+                    records.push(Record::Offset { group: name(), topic, partition, stored });
+                }
+            }
+        }
     }
 
     /// O9: the age of an offset begins with its last commit. Offsets of a topic that the group

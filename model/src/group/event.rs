@@ -29,6 +29,8 @@ pub enum Notice {
     TopicsDeleted(BTreeMap<String, TopicId>),
     /// These topics are new, or have more partitions than before (N6).
     TopicsChanged(Vec<KnownTopic>),
+    /// Comes instead of [`Notice::Clock`] while no majority has agreed on the time. Nothing expires then (W1).
+    UnconfirmedClock(i64),
 }
 
 /// A timer with its length. A new timer replaces the one with the same key. To cancel a timer, only

@@ -149,7 +149,8 @@ impl Service for GroupService {
 
     fn note(&mut self, notice: &Notice) {
         match notice {
-            Notice::Clock(now) => self.now = *now,
+            Notice::Clock(now) => (self.now, self.is_confirmed) = (*now, true),
+            Notice::UnconfirmedClock(now) => (self.now, self.is_confirmed) = (*now, false),
             Notice::TopicsChanged(topics) => {
                 topics.iter().for_each(|topic| self.topics.add(topic.clone()));
             }
@@ -162,7 +163,7 @@ impl Service for GroupService {
 
     fn notice<R: Rules>(&self, active: &mut Active, notice: Notice, step: &mut Step<'_, R>) {
         match notice {
-            Notice::Clock(_) => {}
+            Notice::Clock(_) | Notice::UnconfirmedClock(_) => {}
             Notice::Disconnected { group, connection } => {
                 self.disconnected(active, &group, connection, step);
             }

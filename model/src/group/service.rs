@@ -18,6 +18,8 @@ pub struct GroupService {
     pub(super) config: GroupConfig,
     /// The last known time, in milliseconds since 1970.
     pub(super) now: i64,
+    /// Whether offsets may expire by it (W1).
+    pub(super) is_confirmed: bool,
     /// The topics of the cluster, as far as the shell has said.
     pub(super) topics: Topics,
 }
@@ -25,7 +27,7 @@ pub struct GroupService {
 impl GroupService {
     /// `now` is the time in milliseconds since 1970.
     pub fn new(config: GroupConfig, now: i64) -> GroupService {
-        GroupService { config, now, topics: Topics::default() }
+        GroupService { config, now, is_confirmed: true, topics: Topics::default() }
     }
 }
 

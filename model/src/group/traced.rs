@@ -18,13 +18,14 @@ pub struct Start {
     pub config: GroupConfig,
     pub now: i64,
     pub topics: Topics,
+    pub is_confirmed: bool,
 }
 
 impl GroupService {
     /// The arguments for creating a coordinator with this service.
     pub fn start(&self, partition: i32) -> Start {
         let (config, topics) = (self.config.clone(), self.topics.clone());
-        Start { partition, config, now: self.now, topics }
+        Start { partition, config, now: self.now, topics, is_confirmed: self.is_confirmed }
     }
 }
 
@@ -37,6 +38,7 @@ impl<R: Rules> Replayable<R> for GroupCoordinator<R> {
 
     fn begin(rules: R, start: Start, _: &mut ExtentLog) -> GroupCoordinator<R> {
         let service = GroupService::new(start.config, start.now);
-        Coordinator::of(GroupService { topics: start.topics, ..service }, rules)
+        let (topics, is_confirmed) = (start.topics, start.is_confirmed);
+        Coordinator::of(GroupService { topics, is_confirmed, ..service }, rules)
     }
 }

@@ -199,7 +199,8 @@ impl Producers {
     /// transaction. They are then unknown producers.
     pub fn expire(&mut self, now: i64, expiration: i64) {
         self.by_id.retain(|_, entry| {
-            let since = *entry.idle_since.get_or_insert(now);
+            // W2: the clocks may have been set back.
+            let since = *entry.idle_since.insert(entry.idle_since.map_or(now, |at| at.min(now)));
             entry.transaction.is_some() || now.saturating_sub(since) < expiration
         });
     }

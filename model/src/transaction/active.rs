@@ -20,6 +20,9 @@ pub struct Active {
     pub ending: BTreeMap<String, Ending>,
     /// When transactions time out, and unused ids expire (T12, T13).
     pub deadlines: BTreeSet<(i64, String)>,
+    /// The ids with open transactions. While the time is unconfirmed, each has the monotonic time since which this
+    /// coordinator has seen it open (W1).
+    pub open: BTreeMap<String, Option<i64>>,
     /// The requests that wait for the end of a transaction.
     pub parked: usize,
 }
@@ -46,7 +49,8 @@ struct Parked {
 
 impl Active {
     pub fn new(epoch: Epoch) -> Active {
-        Active { epoch, ending: BTreeMap::new(), deadlines: BTreeSet::new(), parked: 0 }
+        let (ending, open) = (BTreeMap::new(), BTreeMap::new());
+        Active { epoch, ending, deadlines: BTreeSet::new(), open, parked: 0 }
     }
 
     /// A transaction begins to end.

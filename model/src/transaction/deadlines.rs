@@ -1,6 +1,7 @@
 //! Writes the state of transactional ids, and watches over their timeouts.
 
 use crate::limits::{MAX_RECORDS_PER_BATCH, PARKED_MILLISECONDS};
+use crate::time::is_future;
 use crate::{Bug, Epoch, Rules};
 
 use super::active::Active;
@@ -16,6 +17,9 @@ impl TransactionService {
         for (id, transaction) in step.latest().iter() {
             if let Phase::Prepare(_) = transaction.phase {
                 decided.push((id.to_owned(), transaction.clone()));
+            }
+            if transaction.phase == Phase::Ongoing {
+                active.open.insert(id.to_owned(), None);
             }
             active.deadlines.extend(self.deadline(transaction).map(|at| (at, id.to_owned())));
         }
@@ -41,6 +45,11 @@ impl TransactionService {
         if let Some(at) = next.as_ref().and_then(|next| self.deadline(next)) {
             active.deadlines.insert((at, id.to_owned()));
         }
+        if next.as_ref().is_some_and(|next| next.phase == Phase::Ongoing) {
+            active.open.entry(id.to_owned()).or_default();
+        } else {
+            active.open.remove(id);
+        }
         step.append(vec![Record { id: id.to_owned(), transaction: next.clone() }]);
         if let Some(next) = next.filter(|next| matches!(next.phase, Phase::Prepare(_))) {
             self.begin_end(active, id, &next, step);
@@ -64,6 +73,7 @@ impl TransactionService {
     /// T12, T13: aborts transactions that last too long, because consumers cannot read past them, and
     /// deletes ids that nobody uses.
     pub fn watch<R: Rules>(&self, active: &mut Active, step: &mut Step<'_, R>) {
+        self.correct_times(active, step);
         for _ in 0..MAX_RECORDS_PER_BATCH {
             let due = active.deadlines.first().filter(|(at, _)| *at <= self.now);
             let Some((_, id)) = due.cloned() else { break };
@@ -74,5 +84,45 @@ impl TransactionService {
             }
         }
         active.expire_parked(self.now.saturating_sub(PARKED_MILLISECONDS), step);
+    }
+
+    /// W1: stored times say nothing now. But a transaction that this coordinator has seen open for its whole timeout is
+    /// at least so old.
+    pub fn watch_unconfirmed<R: Rules>(
+        &self,
+        active: &mut Active,
+        steady: i64,
+        step: &mut Step<'_, R>,
+    ) {
+        let mut due = Vec::new();
+        for (id, seen) in &mut active.open {
+            let age = steady.saturating_sub(*seen.get_or_insert(steady));
+            if step.latest().get(id).is_some_and(|open| age >= open.timeout.into()) {
+                due.push(id.clone());
+            }
+        }
+        due.iter().take(MAX_RECORDS_PER_BATCH).for_each(|id| self.fence(active, id, true, step));
+        active.expire_parked(self.now.saturating_sub(PARKED_MILLISECONDS), step);
+    }
+
+    /// W2: replaces times in the future, also in the log, so that the next coordinator does not begin to count again.
+    fn correct_times<R: Rules>(&self, active: &mut Active, step: &mut Step<'_, R>) {
+        let rules = step.rules();
+        let is_future = |at| is_future(rules, at, self.now);
+        // The ids that were used last expire last.
+        let last = active.deadlines.iter().rev();
+        let last =
+            last.take_while(|(at, _)| is_future(at.saturating_sub(self.config.id_expiration)));
+        let unused = last.map(|(_, id)| id).filter(|id| !active.open.contains_key(*id));
+        let corrected = active.open.keys().chain(unused).filter_map(|id| {
+            let stored = step.latest().get(id)?;
+            let started = stored.started.map(|at| at.min(self.now));
+            let is_wrong = is_future(stored.updated) || stored.started.is_some_and(is_future);
+            let corrected = || Transaction { started, updated: self.now, ..stored.clone() };
+            is_wrong.then(|| (id.clone(), corrected()))
+        });
+        for (id, next) in corrected.take(MAX_RECORDS_PER_BATCH).collect::<Vec<_>>() {
+            self.write(active, &id, Some(next), step);
+        }
     }
 }

@@ -32,6 +32,9 @@ pub enum Notice {
     /// The time of the next request, so that a transaction's timeout does not begin at the last [`Notice::Clock`].
     /// No deadline is checked.
     Now(i64),
+    /// Comes instead of [`Notice::Clock`] while no majority has agreed on the time (W1). No id expires then, and timeouts
+    /// are measured by the monotonic clock, `steady`.
+    UnconfirmedClock { now: i64, steady: i64 },
 }
 
 /// Refused markers of this transactional id are sent again (T18). A new timer replaces the one with the

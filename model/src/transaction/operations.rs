@@ -68,7 +68,8 @@ impl Service for TransactionService {
     }
 
     fn note(&mut self, notice: &Notice) {
-        if let Notice::Clock(now) | Notice::Now(now) = notice {
+        if let Notice::Clock(now) | Notice::Now(now) | Notice::UnconfirmedClock { now, .. } = notice
+        {
             self.now = *now;
         }
     }
@@ -76,6 +77,7 @@ impl Service for TransactionService {
     fn notice<R: Rules>(&self, active: &mut Active, notice: Notice, step: &mut Step<'_, R>) {
         match notice {
             Notice::Clock(_) => self.watch(active, step),
+            Notice::UnconfirmedClock { steady, .. } => self.watch_unconfirmed(active, steady, step),
             Notice::Now(_) => {}
             // T17: this broker has been the coordinator before, and has sent the marker then. That of the
             // present one may still arrive, and must not meet the next transaction.

@@ -5,11 +5,13 @@
 
 #![allow(unsafe_code)]
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// Nanoseconds since the Unix epoch. 0: the time of the computer.
 static NOW: AtomicU64 = AtomicU64::new(0);
+/// By how many nanoseconds the wall clock of the computer that runs now is ahead.
+static ERROR: AtomicI64 = AtomicI64::new(0);
 static RANDOM: AtomicU64 = AtomicU64::new(0);
 
 /// A Tuesday in November 2023.
@@ -23,6 +25,14 @@ pub fn start(seed: u64) {
 
 pub fn advance(time: Duration) {
     NOW.fetch_add(time.as_nanos() as u64, Relaxed);
+}
+
+/// Runs `work` on a computer whose wall clock is ahead by `error_ms`. Monotonic clocks are always right.
+pub fn with_error<T>(error_ms: i64, work: impl FnOnce() -> T) -> T {
+    ERROR.store(error_ms * 1_000_000, Relaxed);
+    let result = work();
+    ERROR.store(0, Relaxed);
+    result
 }
 
 /// The time since [`start`].
@@ -42,6 +52,8 @@ pub unsafe extern "C" fn clock_gettime(
         // SAFETY: the arguments are the caller's.
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as libc::c_int;
     }
+    let error = if clock == libc::CLOCK_REALTIME { ERROR.load(Relaxed) } else { 0 };
+    let now = now.saturating_add_signed(error);
     let now = libc::timespec {
         tv_sec: (now / 1_000_000_000) as libc::time_t,
         tv_nsec: (now % 1_000_000_000) as libc::c_long,

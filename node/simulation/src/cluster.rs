@@ -1,5 +1,6 @@
 //! A cluster, the time of its faults, and its end.
 
+mod clocks;
 mod damage;
 mod injection;
 mod messages;

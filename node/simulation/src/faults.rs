@@ -36,6 +36,8 @@ faults! {
     JoinFails = "failures of joining followers",
     Stop = "orderly stops",
     Pause = "pauses",
+    /// The wall clock of one node jumps by days, forwards or backwards.
+    ClockJump = "clock jumps",
     PowerLoss = "power failures",
     /// A broker loses its power soon after it has truncated a log, which the failure may undo.
     PowerLossAfterTruncation = "power failures after truncations",

@@ -33,6 +33,8 @@ type Ended = Rc<RefCell<Option<Result<(), NodeError>>>>;
 pub struct Node {
     pub id: u8,
     pub address: IpAddr,
+    /// By how much its wall clock is ahead.
+    pub clock_error_ms: i64,
     /// Names the node in the log.
     span: tracing::Span,
     config: NodeConfig,
@@ -83,6 +85,7 @@ impl Node {
         Node {
             id,
             address,
+            clock_error_ms: 0,
             span,
             config,
             judge,
@@ -102,13 +105,13 @@ impl Node {
     pub fn run(&mut self, network: &Network) -> Result<(), NodeError> {
         let now = clock::elapsed();
         if self.running.is_none() && self.starts_at <= now {
-            self.start(network);
+            clock::with_error(self.clock_error_ms, || self.start(network));
         }
         let Some(running) = self.running.as_mut().filter(|running| running.resumes_at <= now)
         else {
             return Ok(());
         };
-        self.span.in_scope(|| running.process.run());
+        self.span.in_scope(|| clock::with_error(self.clock_error_ms, || running.process.run()));
         let ended = running.ended.borrow_mut().take();
         let is_excused = running.process.device().has_failed();
         self.had_faulty_disk |= is_excused;

@@ -224,6 +224,8 @@ fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
     set("offsets.topic.num.partitions", random.u64(1..=4));
     set("transaction.state.log.num.partitions", random.u64(1..=2));
     set("default.replication.factor", 3);
+    set("metadata.log.check.interval.ms", 700);
+    set("offsets.retention.check.interval.ms", 1_000);
     if random.u8(..4) == 0 || is_crowded {
         set("open.files", random.u64(16..24));
     }

@@ -124,6 +124,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
             reader.number("leader.imbalance.check.interval.seconds").unsigned_abs(),
         ),
         unclean_leader_election_interval: reader.millis("unclean.leader.election.interval.ms"),
+        metadata_check_interval: reader.millis("metadata.log.check.interval.ms"),
         num_partitions: reader.number("num.partitions") as i32,
         default_replication_factor: reader.number("default.replication.factor") as i16,
         metadata_snapshot_bytes: reader

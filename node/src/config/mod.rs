@@ -99,6 +99,7 @@ pub struct NodeConfig {
     pub(crate) quorum_election_timeout: Duration,
     pub(crate) quorum_fetch_timeout: Duration,
     pub(crate) quorum_fetch_max_wait: Duration,
+    pub(crate) metadata_check_interval: Duration,
     pub(crate) quorum_fetch_max_bytes: usize,
     pub(crate) metadata_snapshot_bytes: u64,
     pub(crate) auto_leader_rebalance: bool,

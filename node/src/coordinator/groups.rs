@@ -90,6 +90,10 @@ impl Kind for Groups {
         Notice::Clock(now_ms)
     }
 
+    fn unconfirmed_time(now_ms: i64, _: i64) -> Notice {
+        Notice::UnconfirmedClock(now_ms)
+    }
+
     fn compare(before: &Image, after: &Image) -> Vec<Notice> {
         topic_notices(before, after)
     }
@@ -125,7 +129,7 @@ impl GroupCoordinators {
         surroundings: &Surroundings,
         threads: &[ArbiterHandle],
     ) -> Result<GroupCoordinators, TraceError> {
-        let service = GroupService::new(config, crate::clock::now_ms());
+        let service = GroupService::new(config, surroundings.partitions.clock().now().ms);
         let all = Coordinators::start(&service, |_| (), surroundings, threads)?;
         let commit_timeout = surroundings.config.offsets_commit_timeout;
         Ok(GroupCoordinators { all, last: Arc::default(), commit_timeout })

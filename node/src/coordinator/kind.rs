@@ -91,10 +91,20 @@ pub trait Kind: 'static {
     /// The event that passes the time to the machine, once a second: machines have no clock.
     fn time(now_ms: i64) -> <Self::Service as Service>::Notice;
 
+    /// The event instead of [`Kind::time`] while no majority has agreed on the time (W1). The second time is monotonic.
+    fn unconfirmed_time(now_ms: i64, _steady_ms: i64) -> <Self::Service as Service>::Notice {
+        Self::time(now_ms)
+    }
+
     /// The event that passes the time before a request, if deadlines can be so short that they must not begin at the
     /// last tick.
-    fn exact_time() -> Option<<Self::Service as Service>::Notice> {
+    fn time_of_request(_now_ms: i64) -> Option<<Self::Service as Service>::Notice> {
         None
+    }
+
+    /// [`Kind::time_of_request`] by this host's clock.
+    fn exact_time() -> Option<<Self::Service as Service>::Notice> {
+        Self::time_of_request(crate::clock::now_ms())
     }
 
     /// The event for a change of the cluster's metadata.

@@ -172,7 +172,7 @@ pub(super) async fn append<K: Kind>(
     epoch: LeaderEpoch,
     records: Vec<RecordOf<K::Service>>,
 ) -> Result<Offset, ErrorCode> {
-    let now = crate::clock::now_ms();
+    let now = partitions.clock().now().ms;
     let transaction = records.first().and_then(K::in_transaction);
     if let Some(InTransaction::Marker(producer, marker)) = transaction {
         let batch = marker_batch(producer.id, producer.epoch, marker, now);

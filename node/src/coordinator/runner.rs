@@ -4,8 +4,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
+use kraft_model::coordinator::Service;
 use kraft_model::metadata::Image;
 use kraft_model::shell::coordinator::Coordinators;
+use kraft_model::time::Time;
 use kraft_model::{Shipped, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::task::yield_now;
@@ -59,6 +61,7 @@ impl<K: Kind> Runner<K> {
         images.mark_changed();
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        self.pass_time();
         loop {
             tokio::select! {
                 Some(change) = leaderships.next() => self.leadership_changed(change).await,
@@ -69,7 +72,7 @@ impl<K: Kind> Runner<K> {
                     queue.charge(began.elapsed());
                 }
                 _ = ticks.tick() => {
-                    self.shell.notice(&K::time(crate::clock::now_ms()), &mut self.platform);
+                    self.pass_time();
                     self.shell.tick(&mut self.platform);
                 }
                 Ok(()) = images.changed() => self.update_metadata().await,
@@ -83,9 +86,22 @@ impl<K: Kind> Runner<K> {
         }
     }
 
+    fn pass_time(&mut self) {
+        let clock = self.surroundings.partitions.clock();
+        let notice = match clock.now() {
+            Time { ms, is_confirmed: true } => K::time(ms),
+            Time { ms, is_confirmed: false } => K::unconfirmed_time(ms, clock.read().steady_ms),
+        };
+        self.shell.notice(&notice, &mut self.platform);
+    }
+
+    fn time_of_request(&self) -> Option<<K::Service as Service>::Notice> {
+        K::time_of_request(self.surroundings.partitions.clock().now().ms)
+    }
+
     /// Comes before each event that can let a coordinator decide on a request, which may have waited.
     fn set_time(&mut self, partition: TopicPartition) {
-        if let Some(now) = K::exact_time() {
+        if let Some(now) = self.time_of_request() {
             self.shell.notice_to(partition, now, &mut self.platform);
         }
     }
@@ -110,9 +126,11 @@ impl<K: Kind> Runner<K> {
         self.update_metadata().await;
         match change {
             Leadership::Led { partition, epoch, end } => {
-                if let Some(now) = K::exact_time() {
-                    // The new coordinator does not exist yet, and may become active at once.
-                    self.shell.notice(&now, &mut self.platform);
+                // The new coordinator does not exist yet, and may become active at once. Since the last tick, the node may
+                // have learned that its own clock is wrong.
+                match self.time_of_request() {
+                    Some(now) => self.shell.notice(&now, &mut self.platform),
+                    None => self.pass_time(),
                 }
                 self.shell.led(partition, epoch, end, &mut self.platform);
             }

@@ -65,9 +65,13 @@ impl Kind for Transactions {
         Notice::Clock(now_ms)
     }
 
+    fn unconfirmed_time(now: i64, steady: i64) -> Notice {
+        Notice::UnconfirmedClock { now, steady }
+    }
+
     /// T12: clients choose the timeouts of their transactions.
-    fn exact_time() -> Option<Notice> {
-        Some(Notice::Now(crate::clock::now_ms()))
+    fn time_of_request(now_ms: i64) -> Option<Notice> {
+        Some(Notice::Now(now_ms))
     }
 
     fn compare(_: &Image, _: &Image) -> Vec<Notice> {

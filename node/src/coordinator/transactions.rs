@@ -33,7 +33,7 @@ impl TransactionCoordinators {
         surroundings: &Surroundings,
         threads: &[actix::ArbiterHandle],
     ) -> Result<TransactionCoordinators, TraceError> {
-        let service = TransactionService::new(config, crate::clock::now_ms());
+        let service = TransactionService::new(config, surroundings.partitions.clock().now().ms);
         let channels = threads.iter().map(|_| mpsc::unbounded_channel());
         let (queues, ordered): (Vec<_>, Vec<_>) = channels.unzip();
         let queue = |shard: usize| queues[shard].clone();

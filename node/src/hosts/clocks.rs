@@ -1,5 +1,5 @@
-//! Compares this host's wall clock with that of the active controller. Timestamps, retention and
-//! certificates depend on it; elections and replication do not.
+//! Compares this host's wall clock with that of the active controller, for programs that use this crate. A node itself
+//! compares the clocks of all nodes: see [`crate::cluster_clock`].
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const INTERVAL: Duration = Duration::from_secs(30);
 /// Synchronized clocks differ by milliseconds.
 const TOLERANCE_MS: u64 = 5_000;
 
-/// Runs as long as the node. Logs when the clocks begin to differ, and when they agree again.
+/// Runs for ever. Logs when the clocks begin to differ, and when they agree again.
 pub async fn compare(controller: ControllerClient) {
     let mut differed = false;
     loop {

@@ -62,6 +62,11 @@ pub trait Backend: Authorizer {
 
     fn audit(&self) -> &Audit;
 
+    /// The time of the cluster, in milliseconds since 1970.
+    fn now_ms(&self) -> i64 {
+        crate::clock::now_ms()
+    }
+
     fn cluster_id(&self) -> ClusterId;
 
     /// Sends a request to the active controller, and waits for a new one if there is none.

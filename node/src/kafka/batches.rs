@@ -122,11 +122,14 @@ impl TopicRules {
         }
     }
 
-    fn at(&self, now_ms: i64) -> RecordRules {
+    /// A timestamp is valid by the cluster's time or by this host's: when all clocks jump, the cluster follows a moment later.
+    fn at(&self, cluster_ms: i64) -> RecordRules {
         let times = if self.has_append_time {
             (i64::MIN, i64::MAX)
         } else {
-            (now_ms.saturating_sub(self.before_max_ms), now_ms.saturating_add(self.after_max_ms))
+            let own_ms = now_ms();
+            let (early, late) = (cluster_ms.min(own_ms), cluster_ms.max(own_ms));
+            (early.saturating_sub(self.before_max_ms), late.saturating_add(self.after_max_ms))
         };
         let max_bytes = usize::try_from(self.max_bytes).unwrap_or(0);
         RecordRules { needs_keys: self.is_compacted, times, max_bytes }
@@ -141,12 +144,13 @@ impl TopicRules {
 pub async fn admit(
     bytes: Bytes,
     rules: &TopicRules,
+    cluster_ms: i64,
     version: i16,
     room: usize,
     turns: &Turns,
 ) -> Result<Bytes, Rejected> {
     let batch = check_header(&bytes, rules.max_bytes, version)?;
-    let inspected = inspect(batch, &bytes, rules.at(now_ms()), room, turns).await;
+    let inspected = inspect(batch, &bytes, rules.at(cluster_ms), room, turns).await;
     let Inspected { largest, record_bytes } = inspected.map_err(rejected)?;
     let other = rules.compression.filter(|other| other.codec.id() != batch.compression());
     if let Some(other) = other {

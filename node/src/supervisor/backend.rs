@@ -98,6 +98,10 @@ impl Backend for BrokerBackend {
         self.recently_fenced.lists(broker, Instant::now())
     }
 
+    fn now_ms(&self) -> i64 {
+        self.partitions.clock().now().ms
+    }
+
     fn usage(&self) -> &Arc<Usage> {
         &self.usage
     }

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 use crate::actor::controller_client::{Answer, Answered, ControllerEvent, ControllerRequests};
-use crate::actor::quorum::{DISCOVERY_ID, Input, Requester};
+use crate::actor::quorum::{DISCOVERY_ID, Input, Requester, asks_for_time};
 use crate::actor::shard::ReplicationRouter;
 use crate::actor::{post, post_or_drop, post_to};
 use crate::metrics::Metrics;
@@ -223,6 +223,9 @@ impl ControlEvents {
             Message::VotersChanged { id, result } => self.answer(id, Answer::VotersChanged(result)),
             Message::QuorumDescribed { id: DISCOVERY_ID, view } => {
                 post_to(&self.quorum, Input::Voters { by: peer, view });
+            }
+            Message::QuorumDescribed { id, view } if asks_for_time(id) => {
+                post_or_drop(&self.quorum, Input::Time { by: peer, id, view });
             }
             Message::QuorumDescribed { id, view } => self.answer(id, Answer::Quorum(view)),
             // A controller has no partitions to fetch.

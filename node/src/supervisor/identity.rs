@@ -1,13 +1,13 @@
 //! The identity of this node, from its log directories, which stay locked.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
 
 use crate::config::NodeConfig;
 use crate::storage::fs::claims;
-use crate::storage::{LogDirectory, StorageError, read_level};
+use crate::storage::{LogDirectory, METADATA_LOG, MetadataLog, StorageError, read_level};
 use crate::trace::Origin;
 
 /// A node's directories, which are locked, and their metadata.
@@ -38,6 +38,22 @@ pub enum IdentityError {
     NodeId { path: PathBuf, found: i32, configured: i32 },
     #[error("{path} belongs to cluster {found}, but {first} to cluster {expected}")]
     Cluster { path: PathBuf, found: ClusterId, first: PathBuf, expected: ClusterId },
+    #[error(
+        "kraft has used {dir}, but its meta.properties is missing or damaged. Restore that file from a copy of this \
+         directory, or treat the disk as dead ('A controller's disk is dead' in docs/recovery.md, also for brokers)"
+    )]
+    Lost { dir: PathBuf },
+}
+
+/// A directory that a node has run on is not new, and not Apache Kafka's.
+fn explain_loss(dir: &Path, error: StorageError) -> IdentityError {
+    use StorageError::{ForeignKafka, MetaProperties, NotFormatted};
+    let is_unknown =
+        matches!(error, NotFormatted { .. } | ForeignKafka { .. } | MetaProperties { .. });
+    match is_unknown && MetadataLog::was_opened(&dir.join(METADATA_LOG)) {
+        true => IdentityError::Lost { dir: dir.to_owned() },
+        false => error.into(),
+    }
 }
 
 impl Identity {
@@ -47,11 +63,13 @@ impl Identity {
         // K8: all are read before one is locked, so that a release that is too old changes nothing.
         let mut level = FormatLevel::TOPICS;
         for path in config.directories() {
-            level = level.max(read_level(&path, config.newest_level)?);
+            let found = read_level(&path, config.newest_level);
+            level = level.max(found.map_err(|error| explain_loss(&path, error))?);
         }
         let mut directories: Vec<LogDirectory> = Vec::new();
         for path in config.directories() {
-            let directory = LogDirectory::open(&path)?;
+            let directory =
+                LogDirectory::open(&path).map_err(|error| explain_loss(&path, error))?;
             let found = directory.properties.node;
             if found != config.node_id {
                 let (found, configured) = (found.0, config.node_id.0);

@@ -25,6 +25,7 @@ mod listeners;
 mod min_isr;
 mod node;
 mod others;
+mod own_files;
 mod panics;
 mod quorum_events;
 mod run;

@@ -30,16 +30,16 @@ use crate::actor::post;
 use crate::actor::quorum::{self, QuorumActor};
 use crate::actor::shard::ShardThreads;
 use crate::actor::witness;
+use crate::cluster_clock::ClusterClock;
 use crate::config::NodeConfig;
 use crate::descriptors::Descriptors;
 use crate::faults::Faults;
-use crate::hosts::clocks;
 use crate::hosts::settled::Settled;
 use crate::kafka::Connections;
 use crate::limits::LINK_EVENTS;
 use crate::metrics::{self, Metrics, OnReady};
 use crate::peer::Credentials;
-use crate::storage::{LogConfig, METADATA_LOG, MetadataLog, read_quorum_state};
+use crate::storage::{LogConfig, METADATA_LOG, MetadataLog};
 use crate::trace::Recorder;
 
 /// The time for a stopping node to send its last messages.
@@ -102,7 +102,7 @@ impl NodeSupervisor {
         let for_peers = bind_all(listeners::of_controller(&config), config.roles.controller)?;
         let for_clients = bind_all(listeners::of_broker(&config), config.roles.broker)?;
 
-        let (log, stored) = open_metadata_log(&config)?;
+        let (log, stored) = open_metadata_log(&config, &metrics)?;
         let metadata_end = kraft_model::log::Log::end(&log);
         let workers = start_workers(&config)?;
         let own_endpoints = controller_endpoints(&config, &for_peers);
@@ -126,6 +126,7 @@ impl NodeSupervisor {
         let (images, image_seen) = watch::channel(Arc::default());
         let client = ControllerClient::new(requests.clone());
         start_checks(&config, &client, &image_seen, &metrics, &children);
+        let clock = ClusterClock::unconfirmed();
 
         let broker_address = BrokerAddress::default();
         let listener = QuorumListener {
@@ -149,6 +150,7 @@ impl NodeSupervisor {
             links: links.clone(),
             listener: Box::new(listener),
             recorder: Recorder::open(config.trace.as_ref(), identity.origin(), "quorum")?,
+            clock: clock.clone(),
         });
         let of_controller = config.roles.controller.then(|| Children::of("controller", &stop));
         let quorum = of_controller.as_ref().unwrap_or(&children).start("the quorum", quorum);
@@ -182,6 +184,7 @@ impl NodeSupervisor {
                     bound: for_clients,
                     links,
                     controller: client,
+                    clock,
                     metrics,
                     stop: stop.clone(),
                 };
@@ -213,7 +216,6 @@ fn start_checks(
     let settled = Settled::start(config.clone(), controller.clone(), images.clone());
     children.adopt("the probe /settled", settled.ended());
     metrics.of_cluster(settled);
-    children.spawn("the comparison of clocks", clocks::compare(controller.clone()));
     let follows = min_isr::follow(config.clone(), controller.clone(), images.clone());
     children.spawn("the comparison of min.insync.replicas", follows);
 }
@@ -246,12 +248,16 @@ fn bind_all<'a>(
     endpoints.filter(|_| wanted).map(listeners::bind).collect()
 }
 
-fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), NodeError> {
+fn open_metadata_log(
+    config: &NodeConfig,
+    metrics: &Metrics,
+) -> Result<(MetadataLog, StoredState), NodeError> {
     let dir = config.metadata_log_dir.join(METADATA_LOG);
     let fault = |source| NodeError::MetadataLog { path: dir.display().to_string(), source };
     let segments =
         LogConfig { segment_bytes: config.metadata_segment_bytes(), ..LogConfig::default() };
-    let (mut log, recovery) = MetadataLog::open(&dir, segments).map_err(fault)?;
+    let opened = super::own_files::open(&dir, segments, config, metrics);
+    let (mut log, recovery, stored) = opened.map_err(fault)?;
     log.limit_reads(config.quorum_fetch_max_bytes);
     if recovery.log.truncated_bytes > 0 {
         warn!(
@@ -267,7 +273,6 @@ fn open_metadata_log(config: &NodeConfig) -> Result<(MetadataLog, StoredState), 
              lost' in docs/recovery.md)"
         );
     }
-    let stored = read_quorum_state(&dir).map_err(fault)?;
     Ok((log, stored))
 }
 

@@ -81,6 +81,15 @@ impl quorum::Listener for QuorumListener {
         Ok(())
     }
 
+    fn clock(&mut self, ahead_ms: i64, is_confirmed: bool) {
+        self.metrics.clock_offset_seconds.set(ahead_ms / 1_000);
+        self.metrics.clock_confirmed.set(is_confirmed.into());
+    }
+
+    fn damaged(&mut self) {
+        self.metrics.metadata_damage.inc();
+    }
+
     fn fatal(&mut self, reason: String) {
         error!("the node stops: {reason}");
         // The receiver is the loop that ends the process.

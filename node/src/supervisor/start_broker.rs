@@ -24,6 +24,7 @@ use crate::actor::lifecycle::Lifecycle;
 use crate::actor::shard::{Dependencies, Partitions, ShardThreads};
 use crate::actor::witness;
 use crate::audit::Audit;
+use crate::cluster_clock::ClusterClock;
 use crate::config::NodeConfig;
 use crate::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
 use crate::held_back::HeldBack;
@@ -49,6 +50,7 @@ pub struct Parts {
     pub connections: Connections,
     pub links: Links,
     pub controller: ControllerClient,
+    pub clock: ClusterClock,
     pub metrics: Arc<Metrics>,
     pub stop: mpsc::UnboundedSender<Stop>,
 }
@@ -71,6 +73,7 @@ pub async fn start_broker(
         controller: Arc::new(ShardController(controller.clone())),
         broker: Arc::new(ShardEvents { broker: context.address().recipient(), stop: stop.clone() }),
         origin: identity.origin(),
+        clock: parts.clock,
     };
     let directories = identity.data().iter().map(DirectoryState::from).collect();
     let partitions =

@@ -85,7 +85,6 @@ pub fn format_with(
     properties: MetaProperties,
     begin: impl FnOnce(&Path) -> Result<(), StorageError>,
 ) -> Result<MetaProperties, StorageError> {
-    let MetaProperties { cluster, node, .. } = properties;
     durable::create_dir_all(dir).context("create", dir)?;
     match read_meta(dir) {
         Ok(found) => {
@@ -103,11 +102,7 @@ pub fn format_with(
         let deleted = if is_dir { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         deleted.context("delete", &path)?;
     }
-    let text = format!(
-        "version=1\ncluster.id={cluster}\nnode.id={node}\ndirectory.id={}\n{FORMAT_KEY}={}\n",
-        properties.directory,
-        level::NEW_DIRECTORY
-    );
+    let text = meta_text(properties);
     let (unfinished, path) = (dir.join(UNFINISHED), dir.join(META_PROPERTIES));
     durable::write(&unfinished, text.as_bytes()).context("write", &unfinished)?;
     begin(&log)?;
@@ -115,6 +110,28 @@ pub fn format_with(
     fs::rename(&unfinished, &path).context("write", &path)?;
     durable::sync_dir(dir).context("sync", dir)?;
     Ok(properties)
+}
+
+fn meta_text(MetaProperties { cluster, node, directory }: MetaProperties) -> String {
+    format!(
+        "version=1\ncluster.id={cluster}\nnode.id={node}\ndirectory.id={directory}\n{FORMAT_KEY}={}\n",
+        level::NEW_DIRECTORY
+    )
+}
+
+/// Writes a damaged `meta.properties` again. The caller has read it before, and has held the directory's lock since.
+///
+/// # Errors
+///
+/// I/O errors.
+pub fn restore_meta(
+    dir: &Path,
+    properties: MetaProperties,
+    level: Option<FormatLevel>,
+) -> Result<(), StorageError> {
+    let path = dir.join(META_PROPERTIES);
+    durable::replace_file(&path, meta_text(properties).as_bytes()).context("write", &path)?;
+    level.map_or(Ok(()), |level| level::raise_level(dir, level))
 }
 
 /// The files that an interrupted call of [`format_with`] has left. A directory with other files is refused.

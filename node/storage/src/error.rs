@@ -28,7 +28,8 @@ pub enum StorageError {
 
     #[error(
         "{} is damaged: {reason}. This node's vote is lost, so it must not vote again under \
-         this directory id: format the directory again and add the node as a new voter",
+         this directory id: empty the directory, format it again and add the node as a new voter \
+         ('A controller's disk is dead' in docs/recovery.md)",
         path.display()
     )]
     QuorumState { path: PathBuf, reason: String },
@@ -49,6 +50,13 @@ pub enum StorageError {
         dir.display()
     )]
     NoSnapshot { dir: PathBuf, start: Offset },
+
+    #[error(
+        "{} has lost the metadata log and this node's vote. If other controllers have the metadata, see \
+         'A controller's disk is dead' in docs/recovery.md, otherwise 'Most controllers are lost'",
+        dir.display()
+    )]
+    MetadataLost { dir: PathBuf },
 
     #[error("{} belongs to topic {}, not to {expected}", dir.display(), found.map_or_else(|| "an unknown topic (partition.metadata is missing or incomplete)".to_owned(), |id| id.to_string()))]
     TopicId { dir: PathBuf, expected: TopicId, found: Option<TopicId> },

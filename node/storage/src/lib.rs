@@ -64,7 +64,7 @@ pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use dir_suffix::{DirSuffix, count_strays, was_partition};
 pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
-    read_meta, write_empty_checkpoints,
+    read_meta, restore_meta, write_empty_checkpoints,
 };
 pub use durable::{read_if_there, replace_file, sync_parent};
 pub use error::{StorageError, advice, causes, explain, is_disk_full};
@@ -79,7 +79,9 @@ pub use log_path::LogPath;
 pub use manager::{
     Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray, sync_names,
 };
-pub use metadata_log::{ForgetDamage, METADATA_LOG, MetadataLog, MetadataRecovery};
+pub use metadata_log::{
+    ForgetDamage, LogVersion, METADATA_LOG, MetadataCheck, MetadataLog, MetadataRecovery,
+};
 pub use partition::PartitionLog;
 pub use quorum_state::{read_quorum_state, set_quorum_epoch, write_quorum_state};
 pub use read::ReadPlan;

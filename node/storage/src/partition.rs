@@ -253,6 +253,13 @@ impl PartitionLog {
         self.expired = Some(Expired::all_but(known, self.log.end()));
     }
 
+    /// Corrects the modification time of the last records' segment, which the operating system has taken from a wrong clock.
+    pub fn set_written_ms(&self, now_ms: i64) {
+        let base = self.log.segment_base(self.log.end().plus(-1));
+        // An empty log may have no file, and the next write reports a broken one.
+        let _ = self.log.home.set_modified_ms(base, now_ms);
+    }
+
     /// C1: the parts that a cleaning would read, with the records that are decided and on disk.
     pub fn dirt(&self, last_stable: Offset) -> Dirt {
         self.log.dirt(last_stable)

@@ -70,6 +70,11 @@ impl LogFiles {
     pub fn modified_ms(&self, base: Offset) -> io::Result<i64> {
         Ok(unix_ms(self.open(FileKind::Log, base)?.status()?.modified))
     }
+
+    pub fn set_modified_ms(&self, base: Offset, time_ms: i64) -> io::Result<()> {
+        let since = std::time::Duration::from_millis(time_ms.unsigned_abs());
+        self.open(FileKind::Log, base)?.set_modified(std::time::UNIX_EPOCH + since)
+    }
 }
 
 /// The time that counts for `segment.ms`: the batch's largest timestamp, or the present time if its

@@ -212,6 +212,11 @@ impl Snapshots {
         }
     }
 
+    /// Reads the whole snapshot, and describes why that fails.
+    pub fn damage(&self, id: SnapshotId) -> Option<String> {
+        self.open(id).and_then(SnapshotReader::check).err().map(|error| crate::explain(&error))
+    }
+
     /// Deletes the snapshots before `id`, complete or not.
     ///
     /// # Errors

@@ -113,6 +113,7 @@ impl Cluster {
             peers: Arc::new(Wire { from: broker, shared: Arc::downgrade(&self.shared) }),
             controller: Arc::new(Granting(Arc::downgrade(&self.shared))),
             broker: Arc::new(Watch(Arc::downgrade(&self.shared))),
+            clock: kraft_node::cluster_clock::ClusterClock::of_this_host(),
             origin: Origin {
                 node: broker,
                 incarnation: Incarnation::ZERO,

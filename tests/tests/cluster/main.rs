@@ -16,6 +16,7 @@ mod kit;
 mod local_cluster;
 mod logins;
 mod lost_logs;
+mod metadata_damage;
 mod ordered_faults;
 mod panics;
 mod permissions;

@@ -47,7 +47,7 @@ const KINDS: [(&str, &[&str]); 31] = [
     ("rotten-metadata", &[]),
     ("wipe", &["replaced disks"]),
     ("slow-disk", &["slow disks", "stalled disks"]),
-    ("drift", &[]),
+    ("drift", &["clock jumps"]),
     ("metadata-lag", &[]),
     ("unregistered", &["unregistered brokers"]),
     ("voter-added", VOTERS),

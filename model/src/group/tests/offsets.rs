@@ -167,3 +167,28 @@ fn an_offset_with_a_retention_time_is_the_same_in_memory_and_in_the_log() {
     let encoded = encode(&broker.log[0]).expect("a record of a group");
     assert_eq!(decode(&encoded.key, encoded.value.as_deref()).as_ref(), Ok(&broker.log[0]));
 }
+
+#[test]
+fn no_offset_expires_by_an_unconfirmed_clock() {
+    let mut broker = Broker::new();
+    ask(&mut broker, |_| {}).expect("administrators may commit");
+    broker.step(Event::Notice(Notice::UnconfirmedClock(BEGINNING + 30 * DAY)));
+    broker.time_out(TimerKey::Expiry);
+    assert_eq!(broker.fetch_offset(), Some(5));
+    broker.expire(BEGINNING + 30 * DAY);
+    assert_eq!(broker.fetch_offset(), None);
+}
+
+#[test]
+fn the_age_of_a_group_and_its_offsets_from_the_future_begins_now() {
+    let mut broker = Broker::new();
+    broker.step(Event::Notice(Notice::UnconfirmedClock(BEGINNING + 300 * DAY)));
+    let alice = broker.stable(&["alice"]).remove(0);
+    broker.commit_offset(&alice, 1).expect("a member commits");
+    broker.ask(leave(&alice));
+    broker.expire(BEGINNING);
+    broker.expire(BEGINNING + 7 * DAY - 1);
+    assert_eq!(broker.fetch_offset(), Some(1));
+    broker.expire(BEGINNING + 7 * DAY);
+    assert_eq!((broker.fetch_offset(), broker.phase()), (None, None));
+}

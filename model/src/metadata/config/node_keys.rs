@@ -100,6 +100,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     unset("controller.quorum.bootstrap.servers", Kind::List, "Some controllers, from which a node learns the others: host:port, comma-separated."),
     key("controller.quorum.election.timeout.ms", Kind::Int(1, INT), "1000", "The time after which an election without a result is repeated."),
     key("controller.quorum.fetch.timeout.ms", Kind::Int(1, INT), "2000", "The time without a fetch response after which a voter starts an election."),
+    key("metadata.log.check.interval.ms", Kind::Long(1, ANY), "300000", "The time between two checks of a node's metadata log, snapshot, vote and meta.properties for damage."),
     key("controller.quorum.fetch.max.bytes", Kind::Int(1, INT), "1048576", "The bytes of the metadata log that a node reads at once, for a follower or for replay; at most 1 MiB. Batches that were appended together stay together."),
     key("metadata.log.max.record.bytes.between.snapshots", Kind::Long(1, ANY), "20971520", "The size of new metadata records, in bytes, after which a node writes a snapshot."),
 

@@ -54,6 +54,11 @@ impl<R: Rules, B> Writes<R, B> {
         self.unstored = Some(state);
     }
 
+    /// The number of stores, if all are on disk.
+    pub fn complete_stores(&self) -> Option<u64> {
+        (self.stored == self.requested).then_some(self.stored)
+    }
+
     pub fn request_flush(&mut self) {
         self.is_flush_requested = true;
     }

@@ -58,3 +58,43 @@ fn a_transaction_is_committed_although_the_clock_goes_back() {
     broker.transact(owner, Outcome::Commit);
     assert_eq!(broker.state().phase, Phase::Complete(Outcome::Commit));
 }
+
+const YEAR: i64 = 365 * 24 * 3_600_000;
+
+#[test]
+fn a_transaction_from_the_future_times_out_from_now_on_under_any_coordinator() {
+    let mut broker = Broker::new();
+    broker.set_clock(YEAR);
+    let first = broker.init(None).expect("a producer");
+    broker.add(first, 0).expect("a partition joins");
+    broker.set_clock(0);
+    broker.fail_over();
+    broker.set_clock(i64::from(TIMEOUT) - 1);
+    assert_eq!(broker.state().phase, Phase::Ongoing);
+    broker.set_clock(TIMEOUT.into());
+    assert_eq!(broker.state().phase, Phase::Prepare(Outcome::Abort));
+}
+
+#[test]
+fn a_transactional_id_from_the_future_expires_from_now_on() {
+    let mut broker = Broker::new();
+    broker.set_clock(2 * YEAR);
+    broker.init(None).expect("a producer");
+    broker.set_clock(0);
+    broker.set_clock(YEAR);
+    assert_eq!(broker.coordinator.latest().get(ID), None);
+}
+
+#[test]
+fn by_an_unconfirmed_clock_a_transaction_times_out_neither_early_nor_never() {
+    let mut broker = Broker::new();
+    let first = broker.init(None).expect("a producer");
+    broker.add(first, 0).expect("a partition joins");
+    let mut phase_at = |steady| {
+        broker.step(Event::Notice(Notice::UnconfirmedClock { now: BEGINNING + YEAR, steady }));
+        broker.state().phase
+    };
+    assert_eq!(phase_at(100), Phase::Ongoing);
+    assert_eq!(phase_at(99 + i64::from(TIMEOUT)), Phase::Ongoing);
+    assert_eq!(phase_at(100 + i64::from(TIMEOUT)), Phase::Prepare(Outcome::Abort));
+}

@@ -49,6 +49,7 @@ impl Cluster {
                 || self.inject_disk_fault(fault, at)
                 || fault == Fault::DamagedFile && self.damage_file()
                 || fault == Fault::Rollback && self.roll_back()?
+                || self.inject_clock_fault(fault, at)
                 || self.inject_network_fault(fault, at, other)
                 || self.inject_message(fault, at, other));
         if has_happened {

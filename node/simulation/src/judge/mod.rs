@@ -6,6 +6,7 @@
 mod changes;
 mod data;
 mod durable;
+mod expiry;
 mod groups;
 mod layout;
 mod leadership;
@@ -73,6 +74,7 @@ struct State {
     durable: Durable,
     replicas: Replicas,
     groups: Groups,
+    expiry: expiry::Expiry,
     readers: Readers,
     turns: Turns,
     /// Returns the bytes that the clients of each broker have reserved.
@@ -384,6 +386,7 @@ impl Witness for Judge {
         log: &PartitionLog,
         event: &replica::Event<Records>,
     ) {
+        self.state.borrow_mut().expiry.before_step(replica, event);
         self.judge(|state| state.turns.before_step(place, log.end(), event));
         self.judge(|state| match state.replicas.handles(place, replica, log, event) {
             Some(accepted) => state.metadata.accepted(&accepted),
@@ -398,6 +401,7 @@ impl Witness for Judge {
         log: &PartitionLog,
     ) {
         self.judge_step(|state| {
+            state.expiry.after_step(&state.metadata.image, place, replica, log)?;
             state.replicas.judge(&state.metadata, place, replica, log)?;
             state.moments.extend(state.replicas.proposes(place, replica, log)?);
             if self.flushes {
@@ -409,6 +413,7 @@ impl Witness for Judge {
     }
 
     fn groups_event(&self, partition: TopicPartition, event: &group::Event) {
+        self.judge(|_| expiry::judge_offsets(event));
         self.judge(|state| state.groups.handles(partition, event));
     }
 

@@ -1,5 +1,6 @@
 //! Clients that write and read during the faults.
 
+mod abandoned;
 mod compacted_topic;
 mod consumer;
 mod crowded_topic;
@@ -40,7 +41,7 @@ pub const PARTITIONS: i32 = 3;
 pub const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub const CLIENTS: [&str; 12] = [
+pub const CLIENTS: [&str; 13] = [
     "recreated topic",
     "compacted topic",
     "shortened topic",
@@ -53,6 +54,7 @@ pub const CLIENTS: [&str; 12] = [
     "generated requests",
     "flood",
     "transactions",
+    "abandoned transactions",
 ];
 
 /// The state that the clients share with the judge.
@@ -210,6 +212,9 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     }
     if is_chosen("disconnects") {
         actix_rt::spawn(disconnects::run(brokers));
+    }
+    if is_chosen("abandoned transactions") {
+        start(&shared, abandoned::run(client("mortal"), Rc::clone(&shared)));
     }
     let has_transactions = is_chosen("transactions");
     if has_transactions {

@@ -75,6 +75,12 @@ pub enum Input {
         request: metadata::Request,
         answer: tokio::sync::oneshot::Sender<metadata::Response>,
     },
+    /// The response to a DescribeQuorum that [asks for the time](super::asks_for_time).
+    Time {
+        by: NodeId,
+        id: u64,
+        view: QuorumView,
+    },
 }
 
 impl Handler<Input> for QuorumActor {
@@ -111,6 +117,10 @@ impl Handler<Input> for QuorumActor {
                 // The receiver may have stopped waiting.
                 let _ = answer.send(self.describe());
             }
+            Input::DescribeRemote { link, id } if super::asks_for_time(id) => {
+                self.tell_time(link, id)
+            }
+            Input::Time { by, id, view } => self.on_time(by, id, &view),
             Input::DescribeRemote { link, id } => {
                 let view = self.describe();
                 replies::respond(

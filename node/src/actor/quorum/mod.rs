@@ -15,7 +15,9 @@
 //! and its loop, `platform.rs` the interface that the shell needs.
 
 mod answer_links;
+mod clocks;
 mod controller_effects;
+mod damage;
 mod describe;
 mod discovery;
 mod input;
@@ -45,10 +47,11 @@ use tracing::{error, info};
 use super::Timers;
 use super::invariants::{self, QuorumMark};
 use super::witness;
+use crate::cluster_clock::ClusterClock;
 use crate::config::NodeConfig;
 use crate::limits;
 use crate::peer::{LinkId, Links};
-use crate::storage::{MetadataLog, VoterEndpoint, explain};
+use crate::storage::{MetaProperties, MetadataLog, VoterEndpoint, explain};
 use crate::trace::Recorder;
 use answer_links::AnswerLinks;
 use discovery::VoterDiscovery;
@@ -57,6 +60,7 @@ use replies::Sender;
 use timers::TimerKey;
 use voters::Changes;
 
+pub use clocks::asks_for_time;
 pub use discovery::DISCOVERY_ID;
 pub use input::Input;
 pub use voters::Requester;
@@ -84,6 +88,12 @@ pub trait Listener: 'static {
         Ok(())
     }
 
+    /// By how much this host's clock is ahead of the cluster's time, and whether a majority has agreed on that.
+    fn clock(&mut self, _ahead_ms: i64, _is_confirmed: bool) {}
+
+    /// A damaged file was found, and is being written again.
+    fn damaged(&mut self) {}
+
     /// An invariant is violated or the disk has failed, so the process must stop.
     fn fatal(&mut self, reason: String);
 }
@@ -100,6 +110,7 @@ pub struct Parts {
     pub links: Links,
     pub listener: Box<dyn Listener>,
     pub recorder: Recorder,
+    pub clock: ClusterClock,
 }
 
 pub struct QuorumActor {
@@ -134,6 +145,8 @@ pub struct QuorumActor {
     received_on: Option<LinkId>,
     discovery: VoterDiscovery,
     changes: Changes,
+    clocks: clocks::Clocks,
+    files: damage::Files,
     /// The endpoints of this controller.
     endpoints: Vec<VoterEndpoint>,
     snapshot_in_progress: bool,
@@ -164,8 +177,8 @@ type Work = shell::quorum::Work<Records, LinkId>;
 
 impl QuorumActor {
     pub fn new(parts: Parts) -> QuorumActor {
-        let Parts { config, cluster, me, log, stored, endpoints, links, listener, mut recorder } =
-            parts;
+        let Parts { config, cluster, me, log, stored, endpoints, links, listener, .. } = parts;
+        let mut recorder = parts.recorder;
         let voters: Voters = config
             .voters
             .iter()
@@ -187,6 +200,7 @@ impl QuorumActor {
         // A large one takes long, and the watchdog does not watch this thread yet.
         let first_snapshot =
             log.snapshot().map(|id| Ok((id, replay::read_snapshot(&log.snapshots(), id)?)));
+        let properties = MetaProperties { cluster, node: me.id, directory: me.directory };
         QuorumActor {
             me,
             quorum,
@@ -211,6 +225,8 @@ impl QuorumActor {
             received_on: None,
             discovery: VoterDiscovery::default(),
             changes: Changes::default(),
+            clocks: clocks::Clocks::new(parts.clock),
+            files: damage::Files::new(properties, stored),
             endpoints,
             snapshot_in_progress: false,
             first_snapshot,
@@ -247,6 +263,9 @@ impl QuorumActor {
             }
         }
         self.start_writes(context);
+        if let Some(damage) = self.log.take_failed_read() {
+            self.found_damage(&damage, context);
+        }
     }
 
     fn step_quorum(&mut self, event: raft::Event<Records>, context: &mut Context<Self>) {
@@ -335,5 +354,7 @@ impl Actor for QuorumActor {
         self.connect_to_voters();
         self.run(Work::Quorum(raft::Event::Started, None), context);
         self.find_voters(context);
+        self.compare_clocks(context);
+        self.check_files_later(context);
     }
 }

@@ -163,7 +163,7 @@ impl QuorumActor {
 }
 
 /// The damaged log is complete again.
-fn forget_damage(repaired: ForgetDamage) {
+pub(super) fn forget_damage(repaired: ForgetDamage) {
     match repaired.run() {
         Ok(()) => tracing::info!("the damaged metadata log is complete again"),
         Err(error) => {

@@ -8,6 +8,7 @@ use kraft_model::shell::quorum::Timings;
 use kraft_model::{Incarnation, NodeId, metadata};
 use tracing::{debug, info, warn};
 
+use super::damage::has_failed_read;
 use super::timers::TimerKey;
 use super::{QuorumActor, Up, Work};
 use crate::actor::replication::verify;
@@ -21,7 +22,11 @@ impl QuorumActor {
         context: &mut Context<Self>,
     ) {
         match effect {
-            Effect::Store(state) => self.shell.writes.request_store(state),
+            Effect::Store(state) => {
+                self.files.stored = state;
+                self.shell.writes.request_store(state);
+            }
+            Effect::Send { message, .. } if has_failed_read(&message) => {}
             Effect::Send { to, message, gate } => {
                 let (shell, mut platform) = self.shell(context);
                 shell.writes.send(to, message, gate, &mut platform);
@@ -42,6 +47,7 @@ impl QuorumActor {
                 self.listener.controller(leader, epoch);
                 self.find_voters(context);
                 self.keep_endpoints_updated(context);
+                self.compare_clocks(context);
             }
             Effect::Lead { epoch, start } => self.lead(epoch, start),
             Effect::LostLeadership { epoch } => {
@@ -119,6 +125,7 @@ impl QuorumActor {
                     self.progress.fetched(fetch, kraft_model::log::Log::end(&self.log));
                 }
             }
+            Message::FetchResponse(response) => self.note_caught_up(peer, response),
             _ => {}
         }
         if let Message::FetchSnapshot(fetch) = &message
@@ -158,6 +165,7 @@ impl QuorumActor {
         incarnation: Incarnation,
         context: &mut Context<Self>,
     ) {
+        self.ask_for_time(peer);
         if self.is_controller(peer) {
             self.run(Work::Quorum(Event::Connected(peer), None), context);
         }

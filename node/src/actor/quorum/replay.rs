@@ -8,7 +8,7 @@ use kraft_model::log::Extent;
 use kraft_model::metadata::{Event, Image, Record};
 use kraft_model::raft::{self, RaftLog, SnapshotId};
 use kraft_model::{Epoch, Offset};
-use tracing::{debug, error, info, warn};
+use tracing::{debug, info, warn};
 
 use super::{QuorumActor, Work};
 use crate::limits::SLICE_PAUSE;
@@ -22,6 +22,12 @@ impl QuorumActor {
         let began = Instant::now();
         while self.replayed < end {
             let batches = self.log.read(self.replayed);
+            // The image lacks these records, so only the next start can repair the log.
+            if batches.is_empty()
+                && let Some(damage) = self.log.take_failed_read()
+            {
+                return self.fatal(format!("the metadata log is damaged: {damage}"));
+            }
             if batches.end() <= self.replayed {
                 return self.fatal(format!("the metadata log ends before offset {end}"));
             }
@@ -159,18 +165,13 @@ impl QuorumActor {
         }
         self.snapshot_in_progress = true;
         let snapshots = self.log.snapshots();
-        let path = snapshots.path(id);
-        let check = kraft_platform::spawn_blocking(move || snapshots.is_damaged(id));
+        let check = kraft_platform::spawn_blocking(move || snapshots.damage(id));
         context.spawn(actix::fut::wrap_future::<_, Self>(check).map(
             move |done, actor, context| {
                 actor.snapshot_in_progress = false;
                 match done {
-                    Ok(Ok(false)) => {}
-                    Ok(Ok(true)) => {
-                        error!(path = %path.display(), "a metadata snapshot is damaged: its disk may be failing");
-                        actor.unsnapshotted = u64::MAX;
-                    }
-                    Ok(Err(error)) => warn!(%error, "a metadata snapshot cannot be read"),
+                    Ok(None) => {}
+                    Ok(Some(damage)) => actor.found_damage(&damage, context),
                     Err(error) => warn!(%error, "the check of a metadata snapshot was interrupted"),
                 }
                 // One may have become due in the meantime.
@@ -180,8 +181,9 @@ impl QuorumActor {
     }
 
     /// Writes a snapshot on another thread if enough records were replayed since the last one.
-    fn snapshot_if_due(&mut self, context: &mut Context<Self>) {
-        if self.snapshot_in_progress || self.unsnapshotted < self.config.metadata_snapshot_bytes {
+    pub(super) fn snapshot_if_due(&mut self, context: &mut Context<Self>) {
+        let is_due = self.unsnapshotted >= self.config.metadata_snapshot_bytes;
+        if self.snapshot_in_progress || !(self.begin_repair() || is_due) {
             return;
         }
         self.snapshot_in_progress = true;
@@ -195,6 +197,7 @@ impl QuorumActor {
         context.spawn(actix::fut::wrap_future::<_, Self>(write).map(
             move |done, actor, context| {
                 actor.snapshot_in_progress = false;
+                let is_written = matches!(done, Ok(Ok(())));
                 match done {
                     Ok(Ok(())) => {
                         info!(end = %id.end, "metadata snapshot written");
@@ -206,6 +209,7 @@ impl QuorumActor {
                         warn!(%error, "the write of the metadata snapshot was interrupted")
                     }
                 }
+                actor.end_repair(is_written, context);
             },
         ));
     }

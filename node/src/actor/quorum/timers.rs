@@ -15,6 +15,8 @@ pub enum TimerKey {
     VoterChange,
     Find,
     Endpoints,
+    Clocks,
+    Check,
     /// The longest wait of this node's parked fetch.
     ParkedFetch(NodeId),
 }

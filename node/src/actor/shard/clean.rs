@@ -17,7 +17,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::Shard;
 use super::command::{CleanedLog, Command};
 use super::hosted::HostedReplica;
-use crate::clock::now_ms;
 use crate::limits::{CLEANER_REST, MESSAGE_PARTITIONS};
 use crate::peer::{CleanPoint, Message};
 use crate::storage::{CleanJob, Cleaned, CleaningOrder};
@@ -99,15 +98,17 @@ impl Shard {
 
     /// C1: the log with the largest dirty part of those that are due.
     fn dirtiest(&self) -> Option<TopicPartition> {
-        let now_ms = now_ms();
+        let now = self.outside.clock.now();
         let dirt = |slot: &HostedReplica| {
-            let policy = slot.settings.cleaning.filter(|_| !slot.log.has_holes())?;
+            let policy = slot.settings.cleaning.filter(|_| !slot.log.has_holes());
+            // W1: the age of records is unknown without a confirmed time.
+            let policy = policy.filter(|it| now.is_confirmed || it.min_lag_ms == 0)?;
             let last_stable = slot.replica.last_stable();
             let dirt = slot.log.dirt(last_stable);
             // Reading the time takes a moment, and few topics have this limit.
             let is_limited = dirt.dirty_bytes > 0 && policy.max_lag_ms < i64::MAX;
             let oldest = if is_limited { slot.log.oldest_dirty_ms(last_stable) } else { None };
-            policy.is_due(dirt, oldest, now_ms).then(|| dirt.ratio())
+            policy.is_due(dirt, oldest, now.ms).then(|| dirt.ratio())
         };
         let slots = self
             .slots
@@ -121,11 +122,13 @@ impl Shard {
     pub(super) fn clean_next(&mut self, turn: OwnedSemaphorePermit) {
         let Some(id) = self.dirtiest() else { return self.end_cleaning(None) };
         let config = self.live.cleaner;
-        let everywhere = self.clean_everywhere(id);
+        let now = self.outside.clock.now();
+        // W1: all tombstones stay until the time is confirmed.
+        let everywhere = if now.is_confirmed { self.clean_everywhere(id) } else { Offset::ZERO };
         let job = self.slots.get_mut(&id).and_then(|slot| {
             let order = CleaningOrder {
                 policy: slot.settings.cleaning?,
-                now_ms: now_ms(),
+                now_ms: now.ms,
                 everywhere,
                 producers: slot.replica.producers().entries().map(|producer| producer.id).collect(),
                 memory: config.memory,

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use kraft_model::NodeId;
 use kraft_model::metadata::{Endpoint, Request, Response};
 
+use crate::cluster_clock::ClusterClock;
 use crate::peer::Message;
 use crate::storage::{OpenError, StorageError, explain};
 use crate::trace::Origin;
@@ -78,4 +79,5 @@ pub struct Dependencies {
     pub broker: Arc<dyn BrokerEvents>,
     /// The process whose machines a trace records.
     pub origin: Origin,
+    pub clock: ClusterClock,
 }

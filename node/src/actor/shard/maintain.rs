@@ -10,7 +10,6 @@ use tokio::sync::oneshot;
 use super::Shard;
 use super::dependencies::DiskFailure;
 use super::durability::Durability;
-use crate::clock::now_ms;
 use crate::config::NodeConfig;
 use crate::storage::{Mark, PartitionLog, SEGMENTS_AT_ONCE, StorageError};
 
@@ -161,8 +160,12 @@ impl Shard {
 
     /// Forgets old producers, and deletes committed records by age and size, in whole segments.
     fn delete_expired(&mut self, id: TopicPartition) {
-        let (now, expiration) = (now_ms(), self.live.producer_id_expiration.as_millis() as i64);
-        self.step(id, Event::ProducersChecked { now, expiration });
+        // W1: without a confirmed time nothing is old, as in 1970.
+        let now = self.outside.clock.now().confirmed().unwrap_or(0);
+        if now > 0 {
+            let expiration = self.live.producer_id_expiration.as_millis() as i64;
+            self.step(id, Event::ProducersChecked { now, expiration });
+        }
         let Some(slot) = self.slots.get_mut(&id).filter(|slot| !slot.is_offline) else { return };
         if !slot.replica.decides_retention() {
             return;

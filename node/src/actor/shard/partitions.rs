@@ -28,6 +28,7 @@ use super::offline::Survivor;
 use super::publish::{Publisher, ShardDelta};
 use super::router::ReplicationRouter;
 use super::threads::ShardThreads;
+use crate::cluster_clock::ClusterClock;
 use crate::config::NodeConfig;
 use crate::kafka::{ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced};
 use crate::limits::{SEARCHES, UNPROVED_FRAME};
@@ -76,6 +77,10 @@ pub(super) fn background(work: Box<dyn FnOnce() + Send>) {
 }
 
 impl Partitions {
+    pub fn clock(&self) -> &ClusterClock {
+        &self.0.outside.clock
+    }
+
     /// Opens all logs in `directories`, which may take long after an unclean stop, and starts a
     /// shard on each of `threads`. The replicas have no role before the first metadata arrives.
     pub async fn start(

@@ -10,7 +10,6 @@ use tokio::sync::oneshot;
 use super::Shard;
 use super::command::AppendPart;
 use super::metrics::add;
-use crate::clock::now_ms;
 use crate::kafka::{ProduceItem, Produced};
 use kraft_records::{RecordBatch, Records};
 
@@ -209,7 +208,7 @@ impl Shard {
         let (base, end, last_epoch) = (header.base, header.end(), header.leader_epoch.0);
         let mut batch = Records { bytes, base, end, last_epoch };
         if slot.settings.log_append_time {
-            let now_ms = now_ms();
+            let now_ms = self.outside.clock.now().ms;
             self.produces.stamp(request, now_ms);
             batch = batch.with_append_time(now_ms);
         }

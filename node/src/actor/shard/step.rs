@@ -1,6 +1,7 @@
 //! Steps a replica's machine with one event, and runs the effects.
 
 use kraft_model::TopicPartition;
+use kraft_model::log::Log;
 use kraft_model::replica::{Effect, Event, Timer};
 
 use super::Shard;
@@ -29,7 +30,12 @@ impl Shard {
         let before = ReplicaMark::of(replica);
         let place = (self.config.node_id, id);
         witness::with(|witness| witness.replica_event(place, replica, log, &event));
+        let end = log.end();
         self.recorder.step(track, replica, log, event, &mut effects);
+        // W1: records without timestamps are as old as their file.
+        if log.end() != end && self.outside.clock.error_ms() != 0 {
+            log.set_written_ms(self.outside.clock.now().ms);
+        }
         // If the append has failed or an invariant is violated, no effect of the step may be
         // visible outside.
         if let Some(failure) = log.failure() {

@@ -95,6 +95,7 @@ fn outside() -> Dependencies {
         controller: Arc::new(NoDependencies),
         broker: Arc::new(NoDependencies),
         origin,
+        clock: crate::cluster_clock::ClusterClock::of_this_host(),
     }
 }
 

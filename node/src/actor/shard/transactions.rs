@@ -11,7 +11,6 @@ use super::command::{Command, Question, Unstable};
 use super::partitions::Partitions;
 use super::requests::Answering;
 use super::router::ReplicationRouter;
-use crate::clock::now_ms;
 use crate::peer::{Message, TransactionAnswer, TransactionQuestion};
 
 impl ReplicationRouter {
@@ -91,7 +90,8 @@ impl Partitions {
         marker: Marker,
         origin: Origin,
     ) -> Result<(), ErrorCode> {
-        let batch = kraft_records::marker_batch(producer.id, producer.epoch, marker, now_ms());
+        let now_ms = self.clock().now().ms;
+        let batch = kraft_records::marker_batch(producer.id, producer.epoch, marker, now_ms);
         self.append_from(id, origin, batch).await.map(drop)
     }
 }

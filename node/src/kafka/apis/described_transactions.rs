@@ -23,7 +23,6 @@ use proto_kafka::messages::{
 use super::repeats::{keep_first, keep_first_partitions};
 use super::wire::{UNKNOWN_GROUP_BYTES, string, topic_name};
 use super::{Api, Call, Granted, Operation, Resource, Versions};
-use crate::clock::now_ms;
 use crate::kafka::topic_pattern::matching;
 
 /// Kafka's names for the states.
@@ -70,7 +69,7 @@ impl Api for ListTransactionsRequest {
 }
 
 async fn list(call: &Call, request: &ListTransactionsRequest) -> Result<Vec<Listed>, ErrorCode> {
-    let (now, states) = (now_ms(), call.transactions().await?);
+    let (now, states) = (call.now_ms(), call.transactions().await?);
     let phases: HashSet<&str> = request.state_filters.iter().map(|state| state.as_str()).collect();
     let producers: HashSet<i64> = request.producer_id_filters.iter().map(|id| id.0).collect();
     let is_wanted = |&(id, it): &(&str, &Transaction)| {

@@ -189,7 +189,7 @@ async fn check(
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
     let (memory, size) = (&call.context.memory, batch.len());
-    let batch = admit(batch, &rules, call.version, room, &memory.turns).await?;
+    let batch = admit(batch, &rules, call.now_ms(), call.version, room, &memory.turns).await?;
     // The request's memory covers only the batch as it was sent.
     if batch.len() > size && !call.try_more_room(&memory.answers, batch.len() - size) {
         let message =

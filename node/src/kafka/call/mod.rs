@@ -194,6 +194,11 @@ impl Call {
         self.context.backend.config()
     }
 
+    /// The time of the cluster, in milliseconds since 1970.
+    pub fn now_ms(&self) -> i64 {
+        self.context.backend.now_ms()
+    }
+
     pub fn cluster_id(&self) -> ClusterId {
         self.context.backend.cluster_id()
     }

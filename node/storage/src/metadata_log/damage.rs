@@ -39,9 +39,15 @@ pub(super) fn remembered_damage(
         former = former.max(Some(end));
     }
     if let Some(end) = former {
-        durable::replace_file(&path, format!("{end}\n").as_bytes()).context("write", &path)?;
+        remember(dir, end)?;
     }
     Ok(former)
+}
+
+/// Records that the log is damaged, and has reached `end` before.
+pub(super) fn remember(dir: &Path, end: Offset) -> Result<(), StorageError> {
+    let path = damage_path(dir);
+    durable::replace_file(&path, format!("{end}\n").as_bytes()).context("write", &path)
 }
 
 fn set_aside(dir: &Path) -> Result<Vec<PathBuf>, StorageError> {

@@ -9,7 +9,6 @@ use kraft_model::{Epoch, EpochEnd, NodeId, Offset};
 use super::MetadataLog;
 use crate::clock::now_ms;
 use crate::control::leader_change;
-use crate::error::StorageError;
 use crate::voters::{VoterNode, VoterSet, voters_batch};
 use kraft_records::Records;
 
@@ -94,14 +93,15 @@ impl RecordedLog for MetadataLog {
 
 impl RaftLog for MetadataLog {
     /// Usually from memory. Older records are read from disk. If that fails, the
-    /// result is empty, and [`MetadataLog::failure`] returns the error.
+    /// result is empty, and [`MetadataLog::take_failed_read`] returns the error.
     fn read(&self, from: Offset) -> Records {
         if let Some(records) = self.read_tail(from) {
             return records;
         }
         self.read_disk(from).unwrap_or_else(|source| {
-            let path = self.log.dir();
-            self.log.fail(StorageError::Io { operation: "read the log in", path, source });
+            let dir = self.log.dir();
+            self.failed_read
+                .get_or_init(|| format!("{} at offset {from}: {source}", dir.display()));
             Records::empty(from, 0)
         })
     }

@@ -4,13 +4,16 @@
 //! records are synced before they count, and damage is remembered until it is repaired. The most
 //! recent records stay in memory, so that followers that keep up cause no reads.
 
+mod check;
 mod damage;
 mod machine;
 mod recovery_point;
+mod refetch;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use bytes::BytesMut;
 use kraft_model::raft::SnapshotId;
@@ -27,6 +30,7 @@ use crate::snapshot::Snapshots;
 use crate::voters::{VoterEndpoint, VoterHistory, VoterNode, VoterSet};
 use kraft_records::Records;
 
+pub use check::{LogVersion, MetadataCheck};
 pub use damage::ForgetDamage;
 pub(super) use damage::damage_path;
 use damage::remembered_damage;
@@ -68,6 +72,9 @@ pub struct MetadataLog {
     snapshots: Snapshots,
     latest: Option<SnapshotId>,
     damaged: Option<Offset>,
+    /// Why the first read has failed that was not reported yet.
+    failed_read: OnceLock<String>,
+    truncations: u64,
     voters: VoterHistory,
     /// Endpoints of voters that are not in the log yet, or have changed.
     noted: BTreeMap<ReplicaKey, Vec<VoterEndpoint>>,
@@ -108,6 +115,8 @@ impl MetadataLog {
             snapshots,
             latest,
             damaged,
+            failed_read: OnceLock::new(),
+            truncations: 0,
             voters: VoterHistory::default(),
             noted: BTreeMap::new(),
         };
@@ -293,6 +302,7 @@ impl MetadataLog {
 
     /// A truncation may end inside an append, so nothing is kept. Reads then use the disk.
     fn forget_tail(&mut self) {
+        self.truncations += 1;
         self.tail.clear();
         self.tail_bytes = 0;
     }
@@ -324,6 +334,8 @@ impl MetadataLog {
 
     fn read_disk(&self, from: Offset) -> std::io::Result<Records> {
         let bytes = self.log.read(from, self.read_bytes, self.log.end())?.run()?;
-        Records::parse(bytes).map_err(not_a_batch)
+        let records = Records::parse(bytes).map_err(not_a_batch)?;
+        self.check_read(from, &records).map_err(not_a_batch)?;
+        Ok(records)
     }
 }

@@ -12,7 +12,7 @@ use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::fs::{self, File, Mode};
 
-const NAME: &str = "recovery-point";
+pub(super) const NAME: &str = "recovery-point";
 
 #[derive(Debug)]
 pub(super) struct RecoveryPoint {
@@ -32,6 +32,18 @@ impl RecoveryPoint {
 
     pub fn offset(&self) -> Offset {
         self.stored
+    }
+
+    /// Writes the offset again if the file has another one, and returns whether it had.
+    pub fn mend(&mut self, dir: &Path) -> Result<bool, StorageError> {
+        let found = RecoveryPoint::open(dir)?;
+        let is_wrong = found.stored != self.stored;
+        self.file = found.file;
+        if is_wrong {
+            let written = self.file.set_len(0).and_then(|()| self.write(self.stored));
+            written.context("write", &dir.join(NAME))?;
+        }
+        Ok(is_wrong)
     }
 
     /// The log is flushed up to `flushed`. If this cannot be stored, less is known, which is safe.
