@@ -87,6 +87,7 @@ fn mark(log: &FoundLog, topic: u64, recovery_point: Offset) -> Mark {
         high_watermark: SIX,
         recovery_point,
         log_start: Offset(0),
+        epoch: -1,
         taken: next_number(),
         cuts: None,
         garbage: None,
