@@ -71,7 +71,7 @@ fn the_segments_before_a_snapshot_are_deleted() {
 
 #[test]
 fn a_topic_that_was_deleted_before_a_fetched_snapshot_leaves_no_log() {
-    let mut cluster = Cluster::start(&Layout::split(1, 2).set(SNAPSHOT_BYTES, "20000"));
+    let mut cluster = Cluster::start(&Layout::split(1, 2).set(SNAPSHOT_BYTES, "10000"));
     let (address, home) = (cluster.node(2).address(), cluster.node(3).data_dir());
     assert_eq!(wire::create_topic(address, "deleted", 1, 2, &[]).expect("an answer"), 0);
     eventually("the broker has the log", || home.join("deleted-0").exists().then_some(()));
