@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Instant;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
 
 use kraft_model::{TopicId, TopicPartition};
 
@@ -17,6 +18,14 @@ use super::publish::{ChangedPartition, ShardDelta};
 use crate::config::FlushPolicy;
 use crate::limits::SLICE_PAUSE;
 use crate::storage::Stray;
+
+/// While records arrive, creating and deleting logs takes a quarter of the time. The time of a slice includes what the
+/// thread has waited for a processor, so clients also get their share of a container's CPU limit.
+const PAUSE_PER_SLICE: u32 = 3;
+const LONGEST_PAUSE: Duration = Duration::from_millis(300);
+
+/// For so long after its last records a broker counts as busy.
+const BUSY: Duration = Duration::from_secs(2);
 
 /// The partitions that are behind the shard's image.
 #[derive(Default)]
@@ -30,6 +39,8 @@ pub(super) struct Backlog {
     skipped: Vec<Stray>,
     /// The search for strays waits until all partitions have taken their logs.
     pub wants_strays: bool,
+    /// The bytes that the broker has appended, and when that number was seen to grow.
+    appended: (u64, Option<Instant>),
     /// When to continue. `None` if nothing is left.
     pub at: Option<Instant>,
 }
@@ -70,12 +81,17 @@ impl Shard {
         if self.backlog.at.is_none_or(|at| self.now < at) {
             return;
         }
-        let mut slice = self.short_slice();
+        let (mut slice, began) = (self.short_slice(), Instant::now());
+        let logs = self.slots.len() + self.found.len();
         while let Some(id) = self.backlog.first().filter(|_| slice.allows_more()) {
             self.catch_up(id);
         }
         self.ensure_links();
-        self.backlog.at = self.backlog.first().map(|_| Instant::now() + SLICE_PAUSE);
+        // Changes of leaders do not give way.
+        let gives_way = self.is_busy() && logs != self.slots.len() + self.found.len();
+        let pause = if gives_way { began.elapsed() * PAUSE_PER_SLICE } else { Duration::ZERO };
+        let pause = pause.clamp(SLICE_PAUSE, LONGEST_PAUSE);
+        self.backlog.at = self.backlog.first().map(|_| Instant::now() + pause);
         if self.backlog.at.is_none() {
             let skipped = std::mem::take(&mut self.backlog.skipped);
             self.sort_out_skipped(skipped);
@@ -83,6 +99,16 @@ impl Shard {
                 self.look_at_strays();
             }
         }
+    }
+
+    /// Whether any shard has appended records lately.
+    fn is_busy(&mut self) -> bool {
+        let metrics = &self.metrics;
+        let bytes = metrics.bytes_in.load(Relaxed) + metrics.replication_bytes_in.load(Relaxed);
+        if bytes != self.backlog.appended.0 {
+            self.backlog.appended = (bytes, Some(self.now));
+        }
+        self.backlog.appended.1.is_some_and(|at| self.now < at + BUSY)
     }
 
     /// The partitions that a client asks for come first, so it can use a topic as soon as the broker lists it. If they
