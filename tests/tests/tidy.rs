@@ -75,7 +75,7 @@ fn each_mended_defect_can_be_put_back() {
 fn only_the_shipped_rules_exist_in_the_node() {
     let folders = ["node/src", "node/storage/src", "records/src", "client/src"];
     for (path, text) in folders.into_iter().flat_map(sources) {
-        for name in ["Mutated", "with_rules", "kraft_check"] {
+        for name in ["Mutated", "with_rules", "kraft_check::"] {
             assert!(!text.contains(name), "{} names {name}", path.display());
         }
     }

@@ -58,17 +58,15 @@ fn commands(page: &str) -> (Vec<String>, Vec<String>) {
 
 /// The words of a shell's command up to a comment, a pipe or another command.
 fn words(command: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let (mut words, mut word, mut quote) = (Vec::new(), None, None);
     for letter in command.chars().chain([' ']) {
         match letter {
-            _ if quote == Some(letter) => quote = None,
+            _ if quote == Some(letter) => (quote, word) = (None, word.or(Some(String::new()))),
             '\'' | '"' if quote.is_none() => quote = Some(letter),
-            ' ' if quote.is_none() => {
-                words.extend((!word.is_empty()).then(|| std::mem::take(&mut word)))
-            }
+            ' ' if quote.is_none() => words.extend(word.take()),
             // Square brackets are around options that may be missing.
             '[' | ']' if quote.is_none() => {}
-            _ => word.push(letter),
+            _ => word.get_or_insert_default().push(letter),
         }
     }
     let is_end = |word: &String| ["#", "|", "<", ">", "&&"].contains(&word.as_str());

@@ -10,8 +10,7 @@ use crate::{
     BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
 };
 
-use super::Objection;
-use super::message::{Fetch, FetchOutcome, FetchPosition, Fetched};
+use super::message::{Fetch, FetchOutcome, FetchPosition, Fetched, Objection};
 
 /// Identifies a produce request within one shard, so that its response finds the right connection.
 pub type RequestId = u64;

@@ -3,10 +3,11 @@
 use crate::inline::{InlineVec, Nodes};
 use crate::limits::MAX_REPLICAS;
 use crate::metadata::{Partition, effective_min_isr};
-use crate::{Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules, TopicPartition};
+use crate::{
+    BrokerEpoch, Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules, TopicPartition,
+};
 
 use super::progress::Progress;
-use super::recovery::Health;
 use super::role::{Follower, Leader, Role};
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer, View};
 
@@ -34,6 +35,21 @@ pub struct Replica<R> {
     /// On the leader: one for each other replica. Otherwise empty.
     pub(super) followers: InlineVec<Progress, MAX_REPLICAS>,
     pub(super) health: Health,
+}
+
+/// What a replica knows about its own log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Health {
+    /// The cluster's format level has reports and objections.
+    pub may_report: bool,
+    /// A leader's log has agreed with this one since the process began. Before, only the disk says that it is complete.
+    pub is_confirmed: bool,
+    /// Some records are damaged, and another replica may have them.
+    pub is_damaged: bool,
+    /// The leader epoch in which this replica has resigned, and the follower with more records.
+    pub resigned: Option<(LeaderEpoch, NodeId, BrokerEpoch)>,
+    /// Whether [`Timer::Report`] runs.
+    pub is_reporting: bool,
 }
 
 /// The high watermark after a start (L6). The checkpoint is only valid for the log that existed

@@ -64,3 +64,10 @@ impl<B> FetchOutcome<B> {
         }
     }
 }
+
+/// D3: a follower does not truncate its log to `at`, because committed records follow.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Objection {
+    pub leader_epoch: LeaderEpoch,
+    pub at: Offset,
+}

@@ -7,35 +7,11 @@
 //!  follower with a longer log ──────── Fetch ────┴▶ Report(Lacks)   ─▶ that follower leads
 //! ```
 
-use serde::{Deserialize, Serialize};
-
 use crate::metadata::{Finding, LogReport};
 use crate::{BrokerEpoch, Bug, EpochEnd, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::Role;
-use super::{DataLog, Effect, Effects, Fetch, Replica, Timer};
-
-/// D3: a follower does not truncate its log to `at`, because committed records follow.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Objection {
-    pub leader_epoch: LeaderEpoch,
-    pub at: Offset,
-}
-
-/// What a replica knows about its own log.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Health {
-    /// The cluster's format level has reports and objections.
-    pub may_report: bool,
-    /// A leader's log has agreed with this one since the process began. Before, only the disk says that it is complete.
-    pub is_confirmed: bool,
-    /// Some records are damaged, and another replica may have them.
-    pub is_damaged: bool,
-    /// The leader epoch in which this replica has resigned, and the follower with more records.
-    pub resigned: Option<(LeaderEpoch, NodeId, BrokerEpoch)>,
-    /// Whether [`Timer::Report`] runs.
-    pub is_reporting: bool,
-}
+use super::{DataLog, Effect, Effects, Fetch, Objection, Replica, Timer};
 
 impl<R: Rules> Replica<R> {
     pub(super) fn on_may_report<L: DataLog>(&mut self, log: &L, fx: &mut Effects) {

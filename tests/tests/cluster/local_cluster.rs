@@ -133,6 +133,8 @@ fn a_node_that_was_killed_without_restart_stays_down_until_it_is_started() {
     let back = wait_for(&local, 2, "running");
     assert_eq!(back["last_exit"]["signal"], 9);
     let before = back["pid"].clone();
+    // A process that has only just begun has no handler for signals yet.
+    local.run(&["wait"]);
     local.run(&["restart", "2"]);
     let again = wait_for(&local, 2, "running");
     assert_ne!(again["pid"], before);

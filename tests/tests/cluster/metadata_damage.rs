@@ -302,14 +302,13 @@ fn a_voter_without_its_vote_or_its_identity_does_not_start_and_says_what_to_do()
             inflict(damage, &path, &older);
         };
         // The changed bit is that of the node's id.
-        let advice =
-            if (file, damage) == (PROPERTIES, Bit) { "node.id" } else { "Replacing a dead" };
+        let advice = if (file, damage) == (PROPERTIES, Bit) { "node.id" } else { "disk is dead" };
         assert_refuses(&inflict, advice);
         let (path, bytes) = whole.get().expect("it was read");
         fs::write(path, bytes).expect("room");
     }
     let remove_log = |node: &Node| fs::remove_dir_all(node.data_dir().join(LOG)).expect("the log");
-    assert_refuses(&remove_log, "Replacing a dead");
+    assert_refuses(&remove_log, "disk is dead");
 }
 
 /// No other controller has the records, so a restart would lose them.

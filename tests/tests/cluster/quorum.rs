@@ -107,7 +107,7 @@ fn a_quorum_at_its_last_epoch_stops_with_the_reason_and_the_epoch_can_be_lowered
         (1..=3).find(|id| cluster.node_mut(*id).has_ended())
     });
     let log = cluster.node(ended).log();
-    assert!(log.contains("When the last epoch is reached"), "{log}");
+    assert!(log.contains("The last epoch is reached"), "{log}");
 
     all.iter().for_each(|id| cluster.node_mut(*id).kill());
     for id in all {

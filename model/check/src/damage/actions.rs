@@ -7,7 +7,7 @@ use kraft_model::metadata::partition::Restart;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog};
 use kraft_model::replica::{Acks, DataLog, Effect, Event, Fetch, Fetched, Origin, Timer};
 
-use super::config::DamageModel;
+use super::DamageModel;
 use super::controller::{BROKERS, node};
 use super::state::{Broker, State};
 use crate::observed::{alter_response, fetch_outcome};

@@ -2,26 +2,9 @@
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
+use super::DamageModel;
 use super::actions::{Action, Harm};
-use super::state::{Budget, State};
-
-pub type Condition = fn(&DamageModel, &State) -> bool;
-
-/// One configuration of the model.
-#[derive(Clone, Debug)]
-pub struct DamageModel {
-    pub name: &'static str,
-    pub rules: Mutated,
-    pub min_isr: i32,
-    pub leader_epochs: i32,
-    pub left: Budget,
-    /// One of them can happen to one stopped broker.
-    pub harms: &'static [Harm],
-    /// These actions come before all others.
-    pub prelude: &'static [Action],
-    /// The conditions that some state must meet.
-    pub witnesses: &'static [(&'static str, Condition)],
-}
+use super::state::Budget;
 
 /// The controller learns of the loss when the broker registers. The last member of the ISR can be the one.
 pub(super) const LOSS: DamageModel = DamageModel {

@@ -6,8 +6,8 @@ use kraft_model::log::Log;
 
 use crate::Checked;
 
+use super::DamageModel;
 use super::actions::{Action, Harm};
-use super::config::DamageModel;
 use super::controller::BROKERS;
 use super::invariants::INVARIANTS;
 use super::state::{Broker, Budget, State};

@@ -4,7 +4,7 @@ use kraft_model::Offset;
 use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
 
-use super::config::Condition;
+use super::Condition;
 use super::state::{Broker, State};
 
 pub const KEPT: &str = "after a loss that shows, every electable replica has all committed records that any replica has";

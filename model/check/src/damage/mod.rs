@@ -15,10 +15,31 @@ mod negative_controls;
 mod state;
 
 pub use actions::{Action, Harm};
-pub use config::{DamageModel, configurations, mutations};
+pub use config::{configurations, mutations};
 pub use state::State;
 
 use stateright::{Model, Property};
+
+use crate::Mutated;
+use state::Budget;
+
+pub type Condition = fn(&DamageModel, &State) -> bool;
+
+/// One configuration of the model.
+#[derive(Clone, Debug)]
+pub struct DamageModel {
+    pub name: &'static str,
+    pub rules: Mutated,
+    pub min_isr: i32,
+    pub leader_epochs: i32,
+    pub left: Budget,
+    /// One of them can happen to one stopped broker.
+    pub harms: &'static [Harm],
+    /// These actions come before all others.
+    pub prelude: &'static [Action],
+    /// The conditions that some state must meet.
+    pub witnesses: &'static [(&'static str, Condition)],
+}
 
 impl Model for DamageModel {
     type State = State;

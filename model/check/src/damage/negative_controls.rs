@@ -2,7 +2,8 @@
 
 use kraft_model::Bug;
 
-use super::config::{DamageModel, LOSS, ROLLBACK, STARTS};
+use super::DamageModel;
+use super::config::{LOSS, ROLLBACK, STARTS};
 use super::invariants::{CHOSEN, CONFIRMED, KEPT, OTHER, TRUNCATED};
 use crate::Mutated;
 use crate::negative_control::{assert_detects, invariants_of, untested};

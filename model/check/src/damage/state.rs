@@ -9,7 +9,7 @@ use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
 use kraft_model::replica::{Effects, Event, Producers, Replica};
 use kraft_model::{Offset, TopicPartition};
 
-use super::config::DamageModel;
+use super::DamageModel;
 use super::controller::{BROKERS, Controller, node};
 use crate::Mutated;
 

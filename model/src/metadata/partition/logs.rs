@@ -1,21 +1,9 @@
 //! How the state of a replica's log changes its partition (D1 to D4).
 
 use crate::metadata::{Finding, Partition};
-use crate::{Bug, EpochEnd, NodeId, Rules};
+use crate::{Bug, NodeId, Rules};
 
 use super::{Brokers, Cause, Election};
-
-/// What the controller knows about a log of a partition without a leader.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum LogEnd {
-    /// The cluster's format level has no reports.
-    Unreported,
-    /// The replica will report it.
-    Awaited,
-    Known(EpochEnd),
-    /// The replica cannot use its log.
-    Offline,
-}
 
 /// The state of one log when its broker registers again.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -22,11 +22,11 @@ mod tests;
 
 pub use alter::{alter, refusal};
 pub use change::{Cause, Election, change};
-pub use logs::{LogEnd, Restart, reported};
+pub use logs::{Restart, reported};
 pub use reassign::{Refused, reassign};
 pub use state::{Partition, effective_min_isr};
 
-use crate::{BrokerEpoch, NodeId, TopicPartition};
+use crate::{BrokerEpoch, EpochEnd, NodeId, TopicPartition};
 
 /// The state of brokers that decisions about partitions need.
 pub trait Brokers {
@@ -40,6 +40,18 @@ pub trait Brokers {
     fn log_end(&self, _id: TopicPartition, _broker: NodeId) -> LogEnd {
         LogEnd::Unreported
     }
+}
+
+/// What the controller knows about a log of a partition without a leader.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum LogEnd {
+    /// The cluster's format level has no reports.
+    Unreported,
+    /// The replica will report it.
+    Awaited,
+    Known(EpochEnd),
+    /// The replica cannot use its log.
+    Offline,
 }
 
 /// The part of a topic's configuration that concerns leaders and ISRs.

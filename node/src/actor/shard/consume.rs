@@ -9,8 +9,6 @@ use kraft_model::{ErrorCode, Offset, TopicPartition};
 use tokio::sync::{Notify, oneshot};
 
 use super::Shard;
-use super::command::Command;
-use super::handle::ShardHandle;
 use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
 use crate::kafka::{Budget, FetchItem, FetchRead, FetchedItem, Taken};
@@ -193,7 +191,13 @@ impl Shard {
         let read: usize = reads.iter().map(Planned::size).sum();
         let is_over = is_over || read > 0 && self.held.discarded >= DISCARDED_READS_PER_TURN;
         if is_over || must_answer || is_full || is_enough || (room.is_short && readable > 0) {
-            return answer(held.part, reads, room, Arc::clone(&self.metrics), self.handle.clone());
+            return answer(
+                held.part,
+                reads,
+                room,
+                Arc::clone(&self.metrics),
+                self.on_failed_read(),
+            );
         }
         self.held.discarded += read;
         if room.is_short {
@@ -353,7 +357,7 @@ fn answer(
     planned: Vec<Planned>,
     mut room: Room,
     metrics: Arc<Metrics>,
-    shard: ShardHandle,
+    on_failed_read: impl Fn(TopicPartition, Offset) + Send + 'static,
 ) {
     let FetchPart { items, gathered, answer, .. } = part;
     let waits_for_device = planned.iter().any(|plan| matches!(plan, Planned::Later(_)));
@@ -375,7 +379,7 @@ fn answer(
                 Planned::Later(_) => Err(ErrorCode::UnknownServerError),
             };
             if matches!(result, Err(ErrorCode::KafkaStorageError)) {
-                shard.deliver(Command::ReadFailed(item.partition, item.offset));
+                on_failed_read(item.partition, item.offset);
             }
             fetched.push((place, FetchedItem { partition: item.partition, result }));
         }

@@ -62,6 +62,12 @@ impl Shard {
         }
     }
 
+    /// For reads that end on another thread.
+    pub(super) fn on_failed_read(&self) -> impl Fn(TopicPartition, Offset) + Send + use<> {
+        let shard = self.handle.clone();
+        move |id, offset| shard.deliver(Command::ReadFailed(id, offset))
+    }
+
     pub(super) fn scrub(&mut self) {
         if self.scrub.urgent_at.is_some_and(|at| at <= self.now) {
             self.check_suspect();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{Offset, TopicId};
 
-use super::holes::Hole;
+use super::Hole;
 use super::survey::{Survey, between};
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;

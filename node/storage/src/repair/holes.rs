@@ -1,42 +1,10 @@
-//! The offsets of a log whose records are damaged or missing.
-//!
-//! Where a gap batch stands in for them, the file `<from>-<to>.hole` distinguishes it from the gaps of compaction. It
-//! contains the damaged bytes, and is deleted when the hole is filled.
+//! The holes of a log.
 
 use std::io;
 
-use kraft_model::Offset;
-
+use super::Hole;
 use crate::fs;
 use crate::log::SegmentedLog;
-
-const SUFFIX: &str = ".hole";
-
-/// Lies within one segment.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Hole {
-    pub from: Offset,
-    /// Exclusive.
-    pub to: Offset,
-}
-
-impl Hole {
-    pub(crate) fn name(self) -> String {
-        format!("{:020}-{:020}{SUFFIX}", self.from.0, self.to.0)
-    }
-
-    pub(crate) fn parse(name: &str) -> Option<Hole> {
-        let (from, to) = name.strip_suffix(SUFFIX)?.split_once('-')?;
-        let hole = Hole { from: Offset(from.parse().ok()?), to: Offset(to.parse().ok()?) };
-        (hole.name() == name).then_some(hole)
-    }
-
-    /// The part between two offsets.
-    pub fn within(self, from: Offset, to: Offset) -> Option<Hole> {
-        let part = Hole { from: self.from.max(from), to: self.to.min(to) };
-        (part.from < part.to).then_some(part)
-    }
-}
 
 impl SegmentedLog {
     /// The holes between the log's start and its end, in order.

@@ -10,13 +10,14 @@
 //! ```
 //!
 //! The records behind a hole stay, because no other replica may have them. A start that finds damage runs the second
-//! job without any records: the segment gets a gap batch, and a file notes that the gap is a [hole](holes).
+//! job without any records: the segment gets a gap batch, and a file notes that the gap is a [`Hole`].
 
 mod check;
+mod hole;
 mod holes;
 mod rewrite;
 mod survey;
 
 pub use check::{CheckJob, Checked, Findings};
-pub use holes::Hole;
+pub use hole::Hole;
 pub use rewrite::{RepairJob, Repaired};

@@ -8,7 +8,7 @@ use kraft_model::epochs::EpochCache;
 use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{RecordBatch, Records};
 
-use super::holes::Hole;
+use super::Hole;
 use super::survey::{Run, Survey, between};
 use crate::cleaner::{Group, Lease, Output, Staging};
 use crate::error::{Context, StorageError};

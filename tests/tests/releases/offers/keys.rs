@@ -38,11 +38,12 @@ fn accepted(keys: BTreeSet<&str>) -> Items {
     let dots = |key: &str| key.matches('.').count();
     let counts: BTreeSet<usize> = keys.iter().map(|key| dots(key)).collect();
     let with = |count| keys.iter().copied().filter(|key| dots(key) == count).collect();
-    counts.into_iter().map(with).flat_map(accepted_together).collect()
+    let alike: Vec<Vec<&str>> = counts.into_iter().map(with).collect();
+    alike.iter().flat_map(|keys| keys.chunks(15)).flat_map(accepted_together).collect()
 }
 
-/// A node reports all errors of its file at once. With an invalid value for each key, it names the valid ones.
-fn accepted_together(keys: Vec<&str>) -> Items {
+/// A node reports up to 20 errors of its file at once. With an invalid value for each key, it names the valid ones.
+fn accepted_together(keys: &[&str]) -> Items {
     let local = Local::empty();
     let lines: String = keys.iter().chain(&[UNKNOWN]).map(|key| format!("{key}=?\n")).collect();
     write(&local.dir.path().join("node.properties"), lines);
@@ -50,7 +51,7 @@ fn accepted_together(keys: Vec<&str>) -> Items {
     let is_refused = |key: &str| errors.contains(&format!(" a key '{key}'"));
     assert!(is_refused(UNKNOWN), "the error for an unknown key has changed: {errors}");
     let mut items = Items::new();
-    for key in keys.into_iter().filter(|key| !is_refused(key)) {
+    for key in keys.iter().filter(|key| !is_refused(key)) {
         items.insert(format!("key {key}"));
         let error = errors.lines().find_map(|line| line.split_once(&format!(" {key}=?: ")));
         let values = error.and_then(|(_, expected)| {

@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use kraft_model::log::Log;
-use kraft_model::{NodeId, Offset};
+use kraft_model::metadata::Partition;
+use kraft_model::replica::View;
+use kraft_model::{BrokerEpoch, NodeId, Offset};
 
 use super::super::command::Command;
 use super::super::testing::{ID, batch, create, shard, shard_with_short_slices};
@@ -143,6 +145,15 @@ async fn a_round_of_retention_continues_where_its_time_slice_has_ended() {
     for slot in shard.slots.values_mut() {
         // Its timestamp is of 1970, so retention ends its segment.
         slot.log.append(batch(0, 1, &[b"a"]));
+    }
+    for id in [ID, other] {
+        let (me, replicas) = (NodeId(1), [NodeId(1)].into_iter().collect());
+        let partition =
+            Partition { replicas, isr: replicas, leader: Some(me), ..Default::default() };
+        let brokers = [(me, BrokerEpoch(1), true)].into_iter().collect();
+        // Nothing is flushed and committed, so no segment is deleted.
+        let view = View { partition, min_isr: 1, brokers, flush_before_ack: true };
+        shard.step(id, Event::View(Box::new(view)));
     }
     for checked in 1..=2 {
         shard.now = shard.maintenance.retention_at;
