@@ -220,7 +220,7 @@ impl Cluster {
     }
 
     /// Everything is judged, within a minute.
-    fn finish(&mut self) -> Result<(), Failure> {
+    fn finish(&mut self, setup: &Setup) -> Result<(), Failure> {
         tracing::info!("the faults are over");
         self.faults.end();
         self.plans.clear();
@@ -231,6 +231,7 @@ impl Cluster {
         self.finish_upgrade()?;
         if self.steps.is_none() {
             self.try_progress()?;
+            self.try_damage(setup)?;
         }
         self.complete_steps(self.steps.unwrap_or(0))?;
         self.workload.borrow_mut().is_over = true;
@@ -313,6 +314,6 @@ pub fn run_and_count(setup: Setup) -> (Counts, Result<(), Failure>) {
 fn run_here(setup: &Setup) -> (Counts, Result<(), Failure>) {
     let mut cluster = Cluster::new(setup);
     let result = cluster.run_for(Duration::from_secs(1));
-    let result = result.and_then(|()| cluster.suffer(setup)).and_then(|()| cluster.finish());
+    let result = result.and_then(|()| cluster.suffer(setup)).and_then(|()| cluster.finish(setup));
     (cluster.count(), result)
 }

@@ -8,12 +8,16 @@ use kraft_model::NodeId;
 
 use super::{CLIENTS, Cluster, Failure};
 use crate::disk::{Harm, State};
+use crate::faults::Fault;
+use crate::setup::Setup;
 use crate::shape::{HOME, address};
 use crate::workload::TOPIC;
 use crate::{clock, replicas};
 
 /// The topics that have three replicas all the time.
 const TOPICS: [&str; 4] = [TOPIC, "diary", "__consumer_offsets", "__transaction_state"];
+
+const DAMAGE_ROUNDS: usize = 6;
 
 /// The files whose damage a partition must survive. Those of a deleted log or of an operation in progress are not.
 fn is_target(path: &Path) -> bool {
@@ -45,6 +49,24 @@ impl Cluster {
         usize::from(*self.shape.brokers.end() - 1)
     }
 
+    /// Damage needs replicas that are all in sync, which is rare among other faults. So it also gets a time of its own.
+    pub(super) fn try_damage(&mut self, setup: &Setup) -> Result<(), Failure> {
+        if !self.shape.has_bad_disk {
+            return Ok(());
+        }
+        let rolls_back = setup.has(Fault::Rollback.name()) && self.random.bool();
+        for round in 0..DAMAGE_ROUNDS {
+            self.wait_for_replicas(Duration::from_secs(60))?;
+            if round == 0 && rolls_back && self.roll_back()? {
+                self.count_if(true, Fault::Rollback);
+            } else if setup.has(Fault::DamagedFile.name()) && self.damage_file() {
+                self.count_if(true, Fault::DamagedFile);
+            }
+            self.run_for(Duration::from_millis(200))?;
+        }
+        Ok(())
+    }
+
     /// Returns false if that is impossible now.
     pub(super) fn damage_file(&mut self) -> bool {
         let (at, back) = (self.bad_broker(), self.later());
@@ -60,8 +82,10 @@ impl Cluster {
                 && !self.bad_disk.damaged.iter().any(|dir| path.parent() == Some(dir))
         });
         // There are many segments, and few files of the other kinds.
-        let kind = self.random.choice(&paths).map(|_| self.random.choice(KINDS).unwrap_or(".log"));
-        paths.retain(|path| kind.is_some_and(|kind| path.to_string_lossy().ends_with(kind)));
+        let is_of = |path: &PathBuf, kind: &str| path.to_string_lossy().ends_with(kind);
+        let kinds = KINDS.into_iter().filter(|kind| paths.iter().any(|path| is_of(path, kind)));
+        let Some(kind) = self.random.choice(kinds.collect::<Vec<_>>()) else { return false };
+        paths.retain(|path| is_of(path, kind));
         let Some(path) = self.random.choice(paths) else { return false };
         let harm = match (self.random.u8(..6), older) {
             (0, _) => Harm::Zeroed,

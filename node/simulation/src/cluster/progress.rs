@@ -127,7 +127,7 @@ impl Cluster {
     }
 
     /// Returns whether all replicas are in sync before the time is over.
-    fn wait_for_replicas(&mut self, patience: Duration) -> Result<bool, Failure> {
+    pub(super) fn wait_for_replicas(&mut self, patience: Duration) -> Result<bool, Failure> {
         let end = clock::elapsed() + patience;
         while !self.judge.is_whole() && clock::elapsed() < end {
             self.run_for(Duration::from_millis(100))?;

@@ -56,7 +56,11 @@ impl Data {
         let mark = (offsets, log.last_epoch(), epochs.0, epochs.1, replica.leader());
         let is_same = self.logs.get(&(node, id)).is_some_and(|(seen, _)| *seen == mark);
         // The epochs of records that wait for their repair are a guess.
-        if is_same || log.has_holes() || metadata.unclean.contains(&id) {
+        if log.has_holes() {
+            self.logs.remove(&(node, id));
+            return Ok(());
+        }
+        if is_same || metadata.unclean.contains(&id) {
             return Ok(());
         }
         let layout = Layout::of(log);
