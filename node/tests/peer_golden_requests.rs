@@ -153,6 +153,7 @@ fn reports() -> Vec<LogReport> {
         Finding::Lacks { holder: BROKER, epoch: EPOCH },
         Finding::Damaged,
         Finding::Offline,
+        Finding::Full,
     ];
     findings.map(|finding| LogReport { id: ID, leader_epoch: LeaderEpoch(4), finding }).into()
 }

@@ -55,4 +55,6 @@ pub enum Finding {
     Damaged,
     /// D4: the log's directory has failed.
     Offline,
+    /// D4: the log's disk has no room for more records.
+    Full,
 }

@@ -118,6 +118,28 @@ fn a_broker_below_its_minimum_refuses_producers_and_deletes_topics() {
 }
 
 #[test]
+fn one_full_disk_does_not_stop_producers() {
+    let layout = Layout::split(1, 3).set("replica.lag.time.max.ms", "3600000");
+    let mut cluster = Cluster::format(&layout);
+    let (config, other) = (cluster.node(2).config_path(), cluster.node(3).address());
+    let text = fs::read_to_string(&config).expect("its configuration");
+    fs::write(config, text + "log.min.free.bytes=9000000000000000000\n").expect("it is writable");
+    (1..=4).for_each(|id| cluster.node_mut(id).start());
+    cluster.wait_until_ready();
+    // Broker 2 leads one partition, and follows in the others.
+    assert_eq!(wire::create_topic(other, "t", 3, 3, &[]).expect("an answer"), 0);
+    for partition in 0..3 {
+        eventually("a record is acknowledged", || {
+            let leader = wire::describe(other, "t").ok()?.get(partition as usize)?.leader;
+            let mut connection = Connection::open(cluster.node(leader).address()).ok()?;
+            let record = batch(&[b"a"], Producer::NONE);
+            let (error, _) = wire::produce(&mut connection, "t", partition, -1, record).ok()?;
+            (error == 0).then_some(())
+        });
+    }
+}
+
+#[test]
 fn a_node_starts_in_the_space_of_its_ballast() {
     let mut cluster = Cluster::start(&Layout::combined(1));
     let ballast = cluster.node(1).data_dir().join(".kraft_ballast");

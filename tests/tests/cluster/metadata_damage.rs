@@ -260,6 +260,10 @@ fn a_node_that_starts_with_damage_fetches_the_metadata_again() {
         story.start(id);
         let found = metric(story.node(id), "kraft_metadata_damage_total");
         assert!(found > Some(0) || file == RECOVERY_POINT, "{found:?}");
+        eventually("the damaged files are deleted", || {
+            let is_gone = |ending| find(story.node(id), ending).is_none();
+            [".mended", ".damaged-snapshot"].into_iter().all(is_gone).then_some(())
+        });
     }
     story.assert_whole();
 }

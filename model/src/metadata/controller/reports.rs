@@ -65,7 +65,7 @@ impl<R: Rules> DecisionContext<R> {
             let end = match finding {
                 Finding::Ends(end) => Some(LogEnd::Known(end)),
                 Finding::Offline => Some(LogEnd::Offline),
-                Finding::Lacks { .. } | Finding::Damaged => None,
+                Finding::Lacks { .. } | Finding::Damaged | Finding::Full => None,
             };
             if let Some(end) = end.filter(|_| partition.leader.is_none()) {
                 ends.0.insert((id, broker), (leader_epoch, epoch, end));

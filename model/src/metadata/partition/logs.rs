@@ -42,6 +42,10 @@ pub fn reported(
     brokers: &impl Brokers,
 ) -> Option<Cause> {
     let leads = partition.leader == Some(sender);
+    let give_way = || {
+        let successor = partition.successor(sender, |node| brokers.is_active(node));
+        successor.map(|_| Cause::Left(sender))
+    };
     match finding {
         Finding::Lacks { holder, epoch } if leads => {
             let is_there = partition.replicas.contains(&holder)
@@ -49,10 +53,8 @@ pub fn reported(
                 && brokers.epoch(holder) == Some(epoch);
             Some(Cause::Resigned { successor: if is_there { holder } else { sender } })
         }
-        Finding::Damaged if leads => {
-            let successor = partition.successor(sender, |node| brokers.is_active(node));
-            successor.map(|_| Cause::Left(sender))
-        }
+        Finding::Damaged if leads => give_way(),
+        Finding::Full if partition.isr.contains(&sender) => give_way(),
         Finding::Offline if partition.depends_on(sender) => Some(Cause::LostLog(sender)),
         Finding::Ends(_) | Finding::Offline if partition.leader.is_none() => {
             Some(Cause::Elect(Election::Online))

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Instant;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
@@ -9,7 +10,7 @@ use kraft_model::metadata::config::UNCLEAN_LEADER_ELECTION;
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::replica::{Readable, Replica};
 use kraft_model::trace::Track;
-use kraft_model::{EpochEnd, ErrorCode, NodeId, Offset, Shipped, TopicPartition};
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Shipped, TopicPartition};
 
 use super::throttle::Throttled;
 use crate::config::{FlushPolicy, NodeConfig};
@@ -33,6 +34,8 @@ pub(super) struct HostedReplica {
     pub is_offline: bool,
     /// The offset from which a follower has last got records, and how often that has happened.
     pub last_sent: (Offset, u8),
+    /// When this replica last gave up its leadership because of a full disk.
+    pub gave_way: Option<(LeaderEpoch, Instant)>,
 }
 
 /// The part of a topic's configuration that a replica's shell needs. Shared by the topic's

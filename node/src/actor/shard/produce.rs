@@ -204,7 +204,10 @@ impl Shard {
         if header.size > slot.settings.max_message_bytes {
             return Err(ErrorCode::MessageTooLarge);
         }
-        self.admit(slot, origin, header.size)?;
+        if !self.admits(slot, origin, header.size) {
+            self.give_way(id);
+            return Err(ErrorCode::KafkaStorageError);
+        }
         let (base, end, last_epoch) = (header.base, header.end(), header.leader_epoch.0);
         let mut batch = Records { bytes, base, end, last_epoch };
         if slot.settings.log_append_time {

@@ -169,6 +169,7 @@ impl Shard {
             partition: Default::default(),
             is_offline: false,
             last_sent: (Offset::ZERO, 0),
+            gave_way: None,
         };
         self.slots.insert(id, slot);
         shift(&self.metrics.replicas, false, true);

@@ -38,6 +38,8 @@ pub struct MetadataCheck {
     start: Offset,
     epochs: EpochCache,
     snapshot: Option<SnapshotId>,
+    /// The log lacks no records because of earlier damage.
+    is_whole: bool,
 }
 
 impl MetadataCheck {
@@ -49,7 +51,20 @@ impl MetadataCheck {
             let found = self.check_segment(&path, pair[0], pair[1]).err()?;
             Some(format!("{}: {found}", path.display()))
         });
-        in_segments.or_else(|| Snapshots::new(&self.dir).damage(self.snapshot?))
+        let damage = in_segments.or_else(|| Snapshots::new(&self.dir).damage(self.snapshot?));
+        if damage.is_none() && self.is_whole {
+            self.delete_remains();
+        }
+        damage
+    }
+
+    /// The damaged files that repairs have set aside. The next check deletes those that stay.
+    fn delete_remains(&self) {
+        for path in fs::list(&self.dir).unwrap_or_default() {
+            if path.extension().is_some_and(|it| it == "mended" || it == "damaged-snapshot") {
+                let _ = fs::remove_file(path);
+            }
+        }
     }
 
     fn check_segment(&self, path: &Path, base: Offset, end: Offset) -> io::Result<()> {
@@ -91,6 +106,7 @@ impl MetadataLog {
             start: self.log.start(),
             epochs: self.log.epochs().clone(),
             snapshot: self.latest,
+            is_whole: self.damaged.is_none(),
         }
     }
 
