@@ -30,6 +30,9 @@ struct Collected {
     newest: i64,
 }
 
+/// The sequence number of a gap that is a hole.
+const HOLE: i32 = -2;
+
 impl RecordBatch {
     /// A batch without records, which takes the place of removed batches: the offsets of a log have
     /// no holes between batches.
@@ -49,6 +52,15 @@ impl RecordBatch {
             record_count: 0,
             marker: None,
         }
+    }
+
+    /// A gap in the place of damaged records, until another replica supplies them. No reader may get past it.
+    pub fn hole(base: Offset, end: Offset, leader_epoch: LeaderEpoch) -> RecordBatch {
+        RecordBatch { base_sequence: HOLE, ..RecordBatch::gap(base, end, leader_epoch) }
+    }
+
+    pub fn is_hole(&self) -> bool {
+        self.is_gap() && self.base_sequence == HOLE
     }
 
     /// Whether the batch only takes the place of removed ones.

@@ -123,8 +123,11 @@ impl Identity {
     /// (L6). Otherwise [`BrokerEpoch::NONE`].
     pub fn previous_epoch(&self) -> BrokerEpoch {
         let mut epochs = self.data().iter().map(|directory| directory.intact);
+        // A stop is clean in all directories or in none. Otherwise one of them may be an older copy.
+        let is_clean = |directory: &LogDirectory| directory.clean_stop.is_some();
+        let is_mixed = self.data().iter().any(is_clean) && !self.data().iter().all(is_clean);
         match epochs.next().flatten() {
-            _ if claims::are_void() => BrokerEpoch::NONE,
+            _ if is_mixed || claims::are_void() => BrokerEpoch::NONE,
             Some(first) if epochs.all(|other| other == Some(first)) => first,
             _ => BrokerEpoch::NONE,
         }
@@ -182,6 +185,23 @@ mod tests {
     fn node(home: &std::path::Path) -> Identity {
         let config = NodeConfig::on_loopback(NodeId(1), home, &[]).expect("it is right");
         Identity::open(&config).expect("the directory is usable")
+    }
+
+    #[test]
+    fn a_directory_that_has_missed_the_clean_stop_of_another_is_not_intact() {
+        let homes = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
+        let [one, older] = [homes[0].path(), homes[1].path()];
+        let dirs = format!("{},{}", one.display(), older.display());
+        let config =
+            NodeConfig::on_loopback(NodeId(1), one, &[("log.dirs", &dirs)]).expect("it is right");
+        for home in [one, older] {
+            format(home, ClusterId(1), NodeId(1)).expect("it is empty");
+        }
+        let open = || Identity::open(&config).expect("the directories are usable");
+        open().registered(BrokerEpoch(3)).expect("it is noted");
+        assert_eq!(open().previous_epoch(), BrokerEpoch(3));
+        LogDirectory::open(one).and_then(|it| it.close(BrokerEpoch(3))).expect("it is noted");
+        assert_eq!(open().previous_epoch(), BrokerEpoch::NONE);
     }
 
     #[test]

@@ -5,11 +5,13 @@ use std::ops::Range;
 
 use kraft_model::Offset;
 
+use crate::aborted::Aborted;
 use crate::aborted_checksums::{self, Checksum};
 use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
 use crate::fs;
+use crate::index::Entry;
 use crate::log::SegmentedLog;
 use crate::producers::{SnapshotSource, has_snapshot};
 
@@ -32,7 +34,11 @@ impl SegmentedLog {
         let path = dir.join(aborted_checksums::NAME);
         let content = durable::read_if_there(&path).context("read", &path)?;
         self.has_aborted_checksums = content.is_some();
-        let (end, known) = content.and_then(|it| aborted_checksums::parse(&it)).unwrap_or_default();
+        let parsed = content.as_ref().and_then(|it| aborted_checksums::parse(it));
+        // If the checksums are damaged, any index may be.
+        let is_damaged = content.is_some() && parsed.is_none();
+        let scanned = if is_damaged { Some(self.first_base()) } else { scanned };
+        let (end, known) = parsed.unwrap_or_default();
         let mut bases: Vec<_> = known.keys().chain(self.with_aborted.keys()).copied().collect();
         bases.sort_unstable();
         bases.dedup();
@@ -46,15 +52,17 @@ impl SegmentedLog {
         for offsets in wrong.chain(scanned.map(|from| from..self.end())).collect::<Vec<_>>() {
             self.rebuild_aborted(offsets).context("read the batches in", &dir)?;
         }
-        Ok(bases.len() as u32)
+        Ok(bases.len() as u32 + u32::from(is_damaged))
     }
 
-    /// Rebuilds the index of this segment if its file is wrong. Returns whether it has done so.
-    pub(super) fn restore_aborted(&mut self, base: Offset) -> bool {
-        let Some(index) = self.with_aborted.get(&base) else { return false };
+    /// Rebuilds the index of this segment if its file is wrong, or has fewer than `entries`. That happens if it was lost
+    /// together with its checksum. Returns whether it has done so.
+    pub(super) fn restore_aborted(&mut self, base: Offset, entries: usize) -> bool {
+        let known = self.with_aborted.get(&base).map(|index| index.checksum);
         let read = |dir: &std::path::Path| fs::read(FileKind::Aborted.path(dir, base.0));
-        let found = self.home.place.within(read).map(|bytes| Checksum::of(&bytes));
-        found.ok() != Some(index.checksum)
+        let found = || self.home.place.within(read).map(|bytes| Checksum::of(&bytes)).ok();
+        let is_short = known.unwrap_or_default().size < (entries * Aborted::SIZE) as u64;
+        (is_short || known.is_some() && found() != known)
             && self.rebuild_aborted(base..self.segment_at(base).1).is_ok()
     }
 

@@ -61,7 +61,7 @@ pub enum StorageError {
     #[error("{} belongs to topic {}, not to {expected}", dir.display(), found.map_or_else(|| "an unknown topic (partition.metadata is missing or incomplete)".to_owned(), |id| id.to_string()))]
     TopicId { dir: PathBuf, expected: TopicId, found: Option<TopicId> },
 
-    #[error("{} is not formatted; run `kraft storage format`", dir.display())]
+    #[error("{} is not formatted; run `kraft storage format` (with --ignore-formatted beside formatted directories), unless its disk is only not mounted", dir.display())]
     NotFormatted { dir: PathBuf },
 
     #[error("{} was formatted by Apache Kafka; kraft does not change it. Choose another directory", dir.display())]

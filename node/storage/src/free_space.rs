@@ -7,7 +7,7 @@ use super::dir_suffix::DirSuffix;
 use super::error::{Context, StorageError};
 use crate::fs::{self, Mode};
 
-/// A file without content. It occupies space until a node needs that to start.
+/// A file without content. It occupies space until a node needs that to start, or for its checkpoints.
 pub(super) const BALLAST: &str = ".kraft_ballast";
 
 /// Enough to start, to fetch the order to delete a topic, and to write the checkpoints without it.
@@ -36,7 +36,7 @@ pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
         }
         if is_full(&found) {
             // If this fails, the next reservation has the error.
-            let _ = fs::remove_file(dir.join(BALLAST));
+            drop_ballast(dir);
             found = reserve(dir).inspect(|()| {
                 tracing::warn!(dir = %dir.display(), "the disk is full: this node starts in the space of its ballast file");
             });
@@ -44,6 +44,11 @@ pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
         found?;
     }
     Ok(())
+}
+
+/// Returns whether there was one.
+pub(super) fn drop_ballast(dir: &Path) -> bool {
+    fs::remove_file(dir.join(BALLAST)).is_ok()
 }
 
 /// Creates the ballast file of `dir`, unless it is complete.

@@ -101,6 +101,9 @@ impl Expected {
         if epoch.is_some_and(|(epoch, _)| *epoch != batch.leader_epoch.0) {
             return Err(WRONG_EPOCH);
         }
+        if batch.is_hole() {
+            return Err(HOLE);
+        }
         if self.refuses_transactions && batch.is_transactional() {
             return Err(BatchError::Malformed(
                 "a transaction's marker may be among damaged records",
@@ -115,6 +118,7 @@ impl Expected {
 
 pub(super) const OUT_OF_ORDER: BatchError =
     BatchError::Malformed("the batch does not follow the one before it");
+pub(super) const HOLE: BatchError = BatchError::Malformed("these records wait for their repair");
 pub(super) const WRONG_EPOCH: BatchError =
     BatchError::Malformed("the batch has another leader epoch than the log at its offset");
 

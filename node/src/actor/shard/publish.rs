@@ -10,7 +10,7 @@ use kraft_model::{ErrorCode, NodeId, Offset, Shipped, TopicPartition};
 use super::Shard;
 use super::dependencies::DiskFailure;
 use super::hosted::{HostedReplica, Settings};
-use super::metrics::shift;
+use super::metrics::{add, shift};
 use crate::storage::{FoundLog, OpenError, Stray};
 
 /// The changes of a new image for one shard.
@@ -102,6 +102,7 @@ impl Shard {
         if self.image.format_level() >= FormatLevel::REPAIRS && !slot.replica.may_report() {
             slot.log.allow_repairs();
             let has_holes = slot.log.has_holes();
+            add(&self.metrics.damage_found, slot.log.holes().len());
             self.step(id, Event::MayReport);
             if has_holes {
                 self.want_repair(id, None);
@@ -137,7 +138,9 @@ impl Shard {
             }
             None => {
                 let metadata = self.image.end;
-                let created = self.disks.create(&topic, id, metadata, settings.log)?;
+                let is_full = |dir: &std::path::Path| !self.metrics.space.admits_producer(dir, 0);
+                let created =
+                    self.disks.create_avoiding(&topic, id, metadata, settings.log, is_full)?;
                 // Otherwise the next metadata for this shard no longer contains the partition.
                 let Some(found) = created else { return Ok(()) };
                 self.flushes.created(&found.log.dir());

@@ -188,7 +188,7 @@ impl Shard {
         }
         for hole in &holes {
             let next = match slot.replica.may_report() {
-                true => "they are fetched again from another replica",
+                true => "they are fetched again if another replica has them",
                 false => {
                     "raise the format level with 'kraft features upgrade', so that they are repaired"
                 }

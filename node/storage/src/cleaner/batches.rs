@@ -13,7 +13,7 @@ use crate::limits::CLEANER_READ;
 use crate::log_path::LogPath;
 use crate::read::not_a_batch;
 use crate::segment::Segment;
-use crate::verify::OUT_OF_ORDER;
+use crate::verify::{HOLE, OUT_OF_ORDER};
 use kraft_model::Offset;
 use kraft_records::RecordBatch;
 
@@ -77,6 +77,9 @@ pub(super) fn visit(
         let mut at = 0;
         // An incomplete batch at the end is read again as the first of the next part.
         while let Ok(batch) = RecordBatch::read(&bytes[at..]) {
+            if batch.is_hole() {
+                return Err(not_a_batch(HOLE));
+            }
             if next.replace(batch.end()).is_some_and(|next| next != batch.base) {
                 return Err(not_a_batch(OUT_OF_ORDER));
             }

@@ -14,6 +14,7 @@ use super::Background;
 use super::found::{DirectoryState, OpenError, io_error};
 use super::homes::{Home, Listing, has_records, list};
 use super::offsets::{Key, Offsets};
+use crate::free_space::drop_ballast;
 use crate::truncation_notes::has_truncation_notes;
 use crate::{Checkpoint, DeleteJob, DirSuffix, LogPath, OpenState, PartitionOffsets, StorageError};
 use crate::{durable, fs, read_topic, topic_file};
@@ -130,9 +131,13 @@ impl Directory {
     pub fn write(&self) -> Result<(), OpenError> {
         let _alone = lock(&self.writing);
         let marks = self.offsets().begin_write();
-        marks
-            .write(&self.path, self.may_repair.load(Ordering::Acquire))
-            .map_err(|source| self.failed(source))?;
+        let write = || marks.write(&self.path, self.may_repair.load(Ordering::Acquire));
+        // Deleted logs and segments free their space only after this.
+        let written = match write() {
+            Err(error) if error.is_full() && drop_ballast(&self.path) => write(),
+            written => written,
+        };
+        written.map_err(|source| self.failed(source))?;
         self.offsets().written();
         Ok(())
     }
@@ -211,7 +216,8 @@ impl Directory {
             return;
         }
         if let Err(error) = self.write() {
-            tracing::warn!(%error, "the files of deleted partitions remain until the next attempt");
+            let error = crate::explain(&error);
+            tracing::warn!(error, "the files of deleted partitions remain until the next attempt");
             lock(&self.doomed).extend(doomed);
             return;
         }

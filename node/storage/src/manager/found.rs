@@ -36,7 +36,7 @@ pub enum OpenError {
     Io { operation: &'static str, directory: PathBuf, path: PathBuf, source: io::Error },
     #[error("cannot open the log {}", path.display())]
     Log { directory: PathBuf, path: PathBuf, source: Box<StorageError> },
-    #[error("{} and {} are the same partition: remove one of them", first.display(), second.display())]
+    #[error("{} and {} are the same partition: move the one with fewer records out of the log directories, or both if other replicas have the records", first.display(), second.display())]
     Twice { directory: PathBuf, first: PathBuf, second: PathBuf },
 }
 

@@ -161,7 +161,20 @@ impl LogManager {
         metadata: Offset,
         config: LogConfig,
     ) -> Result<Option<FoundLog>, OpenError> {
-        let directory = self.online().min_by_key(|one| one.count.load(Ordering::Relaxed));
+        self.create_avoiding(topic, id, metadata, config, |_| false)
+    }
+
+    /// As [`LogManager::create`], but in a full directory only if all are.
+    pub fn create_avoiding(
+        &self,
+        topic: &Arc<str>,
+        id: TopicPartition,
+        metadata: Offset,
+        config: LogConfig,
+        is_full: impl Fn(&Path) -> bool,
+    ) -> Result<Option<FoundLog>, OpenError> {
+        let directory =
+            self.online().min_by_key(|one| (is_full(&one.path), one.count.load(Ordering::Relaxed)));
         let directory = directory.ok_or_else(|| {
             let none = io::Error::new(io::ErrorKind::NotFound, "there is no log directory");
             io_error("create a log in", Path::new(""), Path::new(""), none)

@@ -282,10 +282,14 @@ fn state_of(directory: &Directory, home: &Home, gone: &[Gone]) -> OpenState {
 fn report(path: &Path, recovery: &Recovery, holes: Vec<Hole>) {
     let log = path.display();
     if let Some(damage) = &recovery.damage {
-        tracing::error!(?damage, "a log is damaged; the missing records will be fetched again");
+        let Damage { file, at, reason, former_end, .. } = damage;
+        tracing::error!(
+            file = %file.display(), from = %at, to = %former_end, reason,
+            "a log is damaged; the missing records will be fetched again"
+        );
     }
     for Hole { from, to } in holes {
-        tracing::error!(%log, %from, %to, "records are damaged; they are fetched again from another replica");
+        tracing::error!(%log, %from, %to, "records are damaged; they are fetched again if another replica has them");
     }
     if recovery.truncated_bytes > 0 {
         let bytes = recovery.truncated_bytes;

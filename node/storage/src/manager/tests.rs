@@ -236,3 +236,30 @@ fn a_partition_in_two_directories_is_refused_and_both_are_named() {
         assert!(error.to_string().contains(&path), "{error}");
     }
 }
+
+#[test]
+fn a_new_log_avoids_a_full_directory() {
+    let homes = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
+    let states = homes.iter().map(|home| {
+        write_empty_checkpoints(home.path()).expect("the directory is formatted");
+        DirectoryState { path: home.path().to_owned(), was_clean: true, is_intact: true }
+    });
+    let disks = LogManager::new(states.collect(), 64, background).expect("they are usable");
+    for topic in 1..=3 {
+        let (name, is_full) = (format!("t{topic}").into(), |dir: &Path| dir == homes[0].path());
+        let made = disks.create_avoiding(&name, id(topic), SIX, LogConfig::default(), is_full);
+        assert_eq!(&*made.expect("it is created").expect("a log").directory, homes[1].path());
+    }
+}
+
+#[test]
+fn a_checkpoint_without_space_gets_that_of_the_ballast() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let (disks, ballast) = (running(home.path()), home.path().join(crate::free_space::BALLAST));
+    let log = create(&disks, 1);
+    crate::keep_ballast(home.path()).expect("there is space");
+    let target = home.path().join(format!("{}.tmp", Checkpoint::LogStart.file_name()));
+    std::os::unix::fs::symlink("/dev/full", target).expect("a link is made");
+    let _ = disks.checkpoint(vec![mark(&log, 1, Offset::ZERO)]);
+    assert!(!ballast.exists());
+}

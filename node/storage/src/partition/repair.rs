@@ -41,7 +41,7 @@ impl PartitionLog {
     pub fn restore_aborted(&mut self, offset: Offset) -> bool {
         let first = self.log.segment_base(offset);
         let bases: Vec<_> = self.log.with_aborted.range(first..).map(|(base, _)| *base).collect();
-        bases.into_iter().filter(|base| self.log.restore_aborted(*base)).count() > 0
+        bases.into_iter().filter(|base| self.log.restore_aborted(*base, 0)).count() > 0
     }
 
     /// The repair of the segment that contains `offset`. Report its result to [`PartitionLog::repaired`], or its

@@ -1,5 +1,6 @@
 //! Checks one segment: its batches, its indexes, and that its file is still in the log's directory.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -42,6 +43,8 @@ pub struct Checked {
     version: u64,
     holes: Vec<Hole>,
     is_detached: bool,
+    /// The aborted transactions with both a record and their marker in the segment.
+    aborted: usize,
     /// The contents of both indexes, if their files have others.
     indexes: Option<([Vec<u8>; 2], Option<MaxTimestamp>)>,
 }
@@ -91,6 +94,7 @@ impl CheckJob {
             version: self.version,
             holes: vec![],
             is_detached: false,
+            aborted: 0,
             indexes: None,
         };
         if base == self.end {
@@ -105,13 +109,21 @@ impl CheckJob {
         let (mut indexed, mut unpaid) = (ActiveSegment::new(base), 0);
         let survey =
             Survey { file: &file, size, offsets: base..self.end, epochs: Some(&self.epochs) };
+        let mut open = BTreeSet::new();
         let runs = survey.runs(&mut |position, batch| {
+            if batch.is_hole() {
+                checked.holes.push(Hole { from: batch.base, to: batch.end() });
+            } else if let Some(marker) = batch.marker {
+                checked.aborted += usize::from(open.remove(&batch.producer_id) && !marker.commits);
+            } else if batch.is_transactional() && !batch.is_control() && batch.record_count > 0 {
+                open.insert(batch.producer_id);
+            }
             indexed.note(position, batch, self.interval_bytes);
             unpaid += batch.size;
             if unpaid >= PORTION { self.pause(std::mem::take(&mut unpaid)) } else { Ok(()) }
         })?;
         let missing = between(&runs, base..self.end).into_iter();
-        checked.holes = missing.map(|it| Hole { from: it.start, to: it.end }).collect();
+        checked.holes.extend(missing.map(|it| Hole { from: it.start, to: it.end }));
         checked.is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
         if self.is_sealed && checked.holes.is_empty() {
             let (largest, indexes) = (indexed.largest, indexed.into_indexes());
@@ -164,12 +176,15 @@ impl SegmentedLog {
 
     /// `None` if the log has removed or replaced segments since the check began, which may look like damage.
     pub(crate) fn checked(&mut self, checked: Checked) -> Option<Findings> {
-        let Checked { offsets: Hole { from: base, to: end }, version, holes, is_detached, indexes } =
-            checked;
+        let Checked { offsets, version, mut holes, is_detached, aborted, indexes } = checked;
+        let Hole { from: base, to: end } = offsets;
         if version != self.version || self.failure().is_some() {
             return None;
         }
-        let holes: Vec<_> = holes.iter().filter_map(|it| it.within(self.start, end)).collect();
+        holes = holes.iter().filter_map(|it| it.within(self.start, end)).collect();
+        holes.retain(|hole| {
+            !self.bridged.iter().any(|it| it.within(hole.from, hole.to) == Some(*hole))
+        });
         let new: Vec<_> = holes.iter().copied().filter(|it| !self.holes.contains(it)).collect();
         self.holes.retain(|hole| hole.within(base, end).is_none());
         self.holes.extend(holes);
@@ -185,7 +200,7 @@ impl SegmentedLog {
             // Indexes only save time, and a read checks each entry that it uses.
             let _ = self.replace_indexes(base, &indexes);
         }
-        let has_rebuilt_aborted = is_whole && self.restore_aborted(base);
+        let has_rebuilt_aborted = is_whole && self.restore_aborted(base, aborted);
         let detached = (is_detached && is_whole).then_some(base);
         Some(Findings { holes: new, detached, has_rebuilt_aborted })
     }

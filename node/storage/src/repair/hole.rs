@@ -1,7 +1,7 @@
 //! A range of offsets whose records are damaged or missing.
 //!
-//! Where a gap batch stands in for them, the file `<from>-<to>.hole` distinguishes it from the gaps of compaction. It
-//! contains the damaged bytes, and is deleted when the hole is filled.
+//! Where a batch without records stands in for them, the file `<from>-<to>.hole` shows that to the next start. It
+//! contains the damaged bytes, and is deleted when the hole is filled. Without it, a read or a check finds the batch.
 
 use kraft_model::Offset;
 

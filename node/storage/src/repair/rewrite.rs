@@ -31,7 +31,7 @@ pub struct RepairJob {
     end: Offset,
     /// Records below the log's start need no repair.
     start: Offset,
-    /// The holes for which the segment already has gaps.
+    /// The holes that already have their files.
     bridged: Vec<Hole>,
     epochs: EpochCache,
     interval_bytes: u32,
@@ -79,12 +79,11 @@ impl RepairJob {
             }
             file => file?,
         };
-        let first_hole = self.bridged.iter().map(|hole| hole.from).min().unwrap_or(self.end);
         let mut front = Run { bytes: 0..0, offsets: base..base };
         let survey =
             Survey { file: &file, size, offsets: base..self.end, epochs: Some(&self.epochs) };
         let mut runs = survey.runs(&mut |position, batch| {
-            if position == front.bytes.end && batch.end() <= first_hole {
+            if position == front.bytes.end && !batch.is_hole() {
                 (front.bytes.end, front.offsets.end) = (position + batch.size as u64, batch.end());
             }
             Ok(())
@@ -142,8 +141,7 @@ impl Writer<'_> {
         let (mut position, mut base) = (run.bytes.start, run.offsets.start);
         while position < run.bytes.end {
             let batch = window.batch(position, base, i32::MIN)?.map_err(not_a_batch)?;
-            let is_in = |hole: &Hole| hole.within(batch.base, batch.end()).is_some();
-            if !(batch.is_gap() && self.job.bridged.iter().any(is_in)) {
+            if !batch.is_hole() {
                 self.fill(batch.base, batch.leader_epoch.0)?;
                 self.push(&batch, window.at(position, batch.size)?)?;
             }
@@ -174,7 +172,7 @@ impl Writer<'_> {
                 let (base, end) = (batch.base.max(self.end), batch.end().min(to));
                 if batch.is_gap() && base < end {
                     self.bridge(base, epoch.0)?;
-                    self.gap(end, epoch.0)?;
+                    self.push_empty(RecordBatch::gap(self.end, end, epoch))?;
                 } else if (base, end) == (batch.base, batch.end()) {
                     self.bridge(base, epoch.0)?;
                     self.push(&batch, &records.bytes[at..at + batch.size])?;
@@ -193,14 +191,16 @@ impl Writer<'_> {
             let change = known.entries().iter().map(|it| it.1).find(|start| *start > self.end);
             let epoch = known.epoch_at(self.end.max(self.job.start)).unwrap_or(0).min(next_epoch);
             let end = change.unwrap_or(to).min(to).min(self.end.plus(i32::MAX.into()));
-            self.gap(end, epoch.max(self.epochs.last().unwrap_or(0)))?;
+            let epoch = LeaderEpoch(epoch.max(self.epochs.last().unwrap_or(0)));
+            let is_given_up = self.job.accepts_loss || end <= self.job.start;
+            let empty = if is_given_up { RecordBatch::gap } else { RecordBatch::hole };
+            self.push_empty(empty(self.end, end, epoch))?;
         }
         Ok(())
     }
 
-    fn gap(&mut self, end: Offset, epoch: i32) -> io::Result<()> {
-        let gap = RecordBatch::gap(self.end, end, LeaderEpoch(epoch));
-        self.push(&gap, &gap.without_records())
+    fn push_empty(&mut self, batch: RecordBatch) -> io::Result<()> {
+        self.push(&batch, &batch.without_records())
     }
 }
 

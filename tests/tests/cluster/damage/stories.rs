@@ -61,6 +61,49 @@ fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() 
     }
 }
 
+#[test]
+fn a_hole_without_its_file_is_still_repaired() {
+    let mut scene = Scene::start(false);
+    (0..2).for_each(|round| scene.write_round(round));
+    scene.delete_first_records();
+    let (victim, log) = (scene.victim, scene.cluster.node(scene.victim).data_dir().join("t-0"));
+    scene.cluster.brokers().into_iter().for_each(|id| scene.cluster.node_mut(id).kill());
+    spoil(&log, "plain 5");
+    scene.cluster.node_mut(victim).start();
+    eventually("the hole is found", || {
+        scene.cluster.node(victim).log().contains("records are damaged").then_some(())
+    });
+    scene.cluster.node_mut(victim).kill();
+    of_log(&log, ".hole").iter().for_each(|file| fs::remove_file(file).expect("it is ours"));
+    scene.cluster.brokers().into_iter().for_each(|id| scene.start_if_stopped(id));
+    replicas::become_equal(&mut scene);
+    scene.make_leader(victim);
+    scene.assert_all_is_there(victim);
+}
+
+#[test]
+fn indexes_of_aborted_transactions_that_are_lost_with_their_checksums_are_rebuilt() {
+    for is_removed in [false, true] {
+        let mut scene = Scene::start(false);
+        (0..3).for_each(|round| scene.write_round(round));
+        scene.delete_first_records();
+        let (victim, log) = (scene.victim, scene.cluster.node(scene.victim).data_dir().join("t-0"));
+        scene.stop(victim);
+        let indexes = of_log(&log, ".txnindex");
+        for file in indexes.iter().chain([&log.join("txnindex-checksums")]) {
+            let lost = if is_removed { fs::remove_file(file) } else { fs::write(file, "") };
+            lost.expect("it is ours");
+        }
+        scene.start_if_stopped(victim);
+        eventually("the indexes are back", || {
+            let has_entries = |file| fs::metadata(file).is_ok_and(|it| it.len() > 0);
+            indexes.iter().all(has_entries).then_some(())
+        });
+        scene.make_leader(victim);
+        scene.assert_all_is_there(victim);
+    }
+}
+
 fn produce(cluster: &Cluster, topic: &str, partition: i32, value: &str) {
     eventually("a record is acknowledged", || {
         let mut any = Connection::open(cluster.node(cluster.brokers()[0]).address()).ok()?;
