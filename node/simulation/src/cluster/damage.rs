@@ -17,6 +17,15 @@ use crate::{clock, replicas};
 /// The topics that have three replicas all the time.
 const TOPICS: [&str; 4] = [TOPIC, "diary", "__consumer_offsets", "__transaction_state"];
 
+/// The faults that lose unflushed records.
+const LOSSY: [Fault; 5] = [
+    Fault::PowerLoss,
+    Fault::PowerLossAfterRegistration,
+    Fault::PowerLossAfterTruncation,
+    Fault::Blackout,
+    Fault::BadDisk,
+];
+
 const DAMAGE_ROUNDS: usize = 6;
 
 /// The files whose damage a partition must survive. Those of a deleted log or of an operation in progress are not.
@@ -105,7 +114,10 @@ impl Cluster {
     }
 
     fn may_damage(&self) -> bool {
+        // Otherwise the other replicas could lose their unflushed copies before the repair.
+        let keeps_copies = self.shape.flushes || !LOSSY.iter().any(|it| self.faults.has(*it));
         self.shape.has_bad_disk
+            && keeps_copies
             && self.judge.is_whole()
             && !self.expects_loss()
             && self.judge.format_level() >= kraft_model::metadata::FormatLevel::REPAIRS

@@ -36,6 +36,8 @@ pub struct Metadata {
     pub recovered: BTreeSet<TopicId>,
     /// Brokers that have had a reason to report a loss. The replicas of all others stay electable when they register.
     pub may_report_loss: BTreeSet<NodeId>,
+    /// The replicas whose brokers have created their logs. The others are not electable after a restart (D1).
+    pub created: BTreeSet<(NodeId, TopicPartition)>,
     /// Broker epochs that were fenced after they had been active.
     fenced: BTreeSet<(NodeId, BrokerEpoch)>,
     replayed: BTreeMap<NodeId, Offset>,
@@ -63,7 +65,7 @@ impl Metadata {
         let is_unregistered =
             records.iter().any(|it| matches!(it, Record::UnregisterBroker { .. }));
         let may_lose = |broker: &NodeId| is_unregistered || self.may_report_loss.contains(broker);
-        let lost: Vec<NodeId> = registered.iter().copied().filter(may_lose).collect();
+        let lossy: Vec<NodeId> = registered.iter().copied().filter(may_lose).collect();
         for (offset, record) in (base.0..).zip(records) {
             let before = changed(&self.image, record);
             let replayed = self.image.replay(Offset(offset), record);
@@ -71,7 +73,13 @@ impl Metadata {
             ensure(error.is_none(), SAME_IMAGE, || format!("{record:?} at {offset}: {error:?}"))?;
             self.note(record, before.map(|(_, before)| before));
             if let Some((id, before)) = before {
+                let mut lost = registered.clone();
+                lost.retain(|node| lossy.contains(node) || !self.created.contains(&(*node, id)));
                 self.judge_change(id, &before, &lost)?;
+                let replicas = self.image.partition(id).map(|it| it.replicas).unwrap_or_default();
+                for node in before.replicas.without(&replicas).iter() {
+                    self.created.remove(&(*node, id));
+                }
             }
         }
         self.images.insert(self.image.end(), self.image.clone());

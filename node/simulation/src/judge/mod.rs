@@ -387,6 +387,9 @@ impl Witness for Judge {
         event: &replica::Event<Records>,
     ) {
         self.state.borrow_mut().expiry.before_step(replica, event);
+        if matches!(event, replica::Event::View(_)) {
+            self.state.borrow_mut().metadata.created.insert(place);
+        }
         self.judge(|state| state.turns.before_step(place, log.end(), event));
         self.judge(|state| match state.replicas.handles(place, replica, log, event) {
             Some(accepted) => state.metadata.accepted(&accepted),
