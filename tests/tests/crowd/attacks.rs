@@ -53,7 +53,8 @@ pub fn pose_as_follower(broker: SocketAddr) {
         let request = FetchRequest::default()
             .with_replica_id(BrokerId(replica))
             .with_topics(vec![topic.clone()]);
-        let response = connect(broker).call(11, &request).expect("a response");
+        // The broker may close a connection of the attacker, who has too many.
+        let response = eventually("a response", || connect(broker).call(11, &request).ok());
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             assert!(partition.error_code != 0 && partition.records.unwrap_or_default().is_empty());
         }
