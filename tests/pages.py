@@ -49,6 +49,7 @@ ENDLESS = ["kraft node *", "kraft check * --explore *"]
 # The setup that a page assumes.
 BEFORE = {
     "docs/upgrading.md": "kraft up --detach --port 0",
+    "docs/configuration.md": "kraft up --detach --port 0",
     "docs/recovery.md": "kraft up --detach --port 0 --topic orders:3",
     "docs/operating.md": f"""
         kraft up --detach --port 0 --topic orders:3
