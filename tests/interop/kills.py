@@ -177,6 +177,12 @@ def main():
 
         while not all(group.has_read(dict.fromkeys(range(PARTITIONS), 0)) for group in groups):
             produce_and_read()
+        # librdkafka never reads a new partition if the coordinator dies while it asks for the committed offset.
+        while not command and not all(it.assignment() for group in groups for it in group.members.consumers):
+            produce_and_read()
+        later = {partition: offset + RECORDS_PER_ROUND for partition, offset in acknowledged.items()}
+        while not all(group.has_read(later) for group in groups):
+            produce_and_read()
         for group in groups:
             group.longest = 0
         for number in range(arguments.kills):

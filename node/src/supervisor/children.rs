@@ -1,8 +1,7 @@
 //! The actors and tasks of a supervisor that must live as long as its role.
 
-use std::cell::RefCell;
 use std::fmt::Display;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use actix::{Actor, Addr, ArbiterHandle, Context};
 use tokio::sync::{mpsc, oneshot};
@@ -17,12 +16,16 @@ pub struct Children {
     owner: &'static str,
     stop: mpsc::UnboundedSender<Stop>,
     /// A task for each child, which waits for its end.
-    watchers: Rc<RefCell<JoinSet<()>>>,
+    watchers: Arc<Mutex<JoinSet<()>>>,
 }
 
 impl Children {
     pub fn of(owner: &'static str, stop: &mpsc::UnboundedSender<Stop>) -> Children {
-        Children { owner, stop: stop.clone(), watchers: Rc::default() }
+        Children { owner, stop: stop.clone(), watchers: Arc::default() }
+    }
+
+    fn watchers(&self) -> MutexGuard<'_, JoinSet<()>> {
+        self.watchers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adopts a child that runs already. `ended` is ready when it has ended, in whichever way.
@@ -33,7 +36,7 @@ impl Children {
             self.owner
         );
         let stop = self.stop.clone();
-        self.watchers.borrow_mut().spawn_local(async move {
+        self.watchers().spawn_local(async move {
             ended.await;
             // The receiver is the loop that ends the process.
             let _ = stop.send(Stop::Fatal(reason));
@@ -88,6 +91,6 @@ impl Children {
 
     /// The role stops in order, so its children may end from now on.
     pub fn dismiss(&self) {
-        self.watchers.borrow_mut().abort_all();
+        self.watchers().abort_all();
     }
 }
