@@ -134,11 +134,14 @@ fn a_node_that_was_killed_without_restart_stays_down_until_it_is_started() {
     assert_eq!(back["last_exit"]["signal"], 9);
     let before = back["pid"].clone();
     // A process that has only just begun has no handler for signals yet.
-    local.run(&["wait"]);
+    eventually("node 2 has begun again", || {
+        let log = std::fs::read_to_string(local.cluster_dir().join("node-2/node.log")).ok()?;
+        (log.matches("kraft node starts").count() == 2).then_some(())
+    });
     local.run(&["restart", "2"]);
     let again = wait_for(&local, 2, "running");
     assert_ne!(again["pid"], before);
-    assert_eq!(again["last_exit"]["code"], 0, "a restart ends a node in order");
+    assert_eq!(again["last_exit"]["code"], 0, "a restart ends a node in order: {again}");
 }
 
 #[test]
