@@ -1,8 +1,7 @@
 //! Q14: each file of a node's metadata, with each kind of damage, while the node runs and while it does not.
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, TcpStream};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use kraft_tests::{Cluster, Layout, Node, eventually, wire};
@@ -68,14 +67,6 @@ fn inflict(damage: Damage, path: &Path, older: &[u8]) {
     file.write_all(&bytes).and_then(|()| file.set_len(bytes.len() as u64)).expect("room");
 }
 
-fn metric(node: &Node, name: &str) -> Option<i64> {
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, node.metrics_port)).ok()?;
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").ok()?;
-    let mut text = String::new();
-    stream.read_to_string(&mut text).ok()?;
-    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
-}
-
 /// A cluster whose last broker is never damaged, and the topics that it has created.
 struct Story {
     cluster: Cluster,
@@ -95,7 +86,7 @@ impl Story {
     }
 
     fn active(&self) -> i32 {
-        let is_active = |id: &i32| metric(self.node(*id), "kraft_controller_active") == Some(1);
+        let is_active = |id: &i32| self.node(*id).metric("kraft_controller_active") == Some(1);
         eventually("a controller is active", || {
             self.cluster.controllers().into_iter().find(is_active)
         })
@@ -116,7 +107,7 @@ impl Story {
         eventually("a topic is created", || {
             wire::create_topic(broker, &name, 1, 1, &[]).ok().filter(|code| [0, 36].contains(code))
         });
-        let end = eventually("the broker's offset", || metric(last, "kraft_metadata_offset"));
+        let end = eventually("the broker's offset", || last.metric("kraft_metadata_offset"));
         for node in self.cluster.nodes().filter(|node| node.is_running()) {
             eventually(&format!("node {} has flushed {name}", node.id), || {
                 let point = fs::read_to_string(find(node, RECOVERY_POINT)?).ok()?;
@@ -191,7 +182,7 @@ impl Story {
                 (partitions.len() == self.topics).then_some(())
             });
         }
-        let epoch = metric(self.node(self.active()), "kraft_quorum_epoch");
+        let epoch = self.node(self.active()).metric("kraft_quorum_epoch");
         assert!(epoch.is_some_and(|epoch| epoch < 1_000), "a wrong epoch has spread: {epoch:?}");
     }
 }
@@ -221,7 +212,7 @@ fn a_running_node_finds_damage_and_writes_the_file_again() {
         eprintln!("{file} of node {id}: {damage:?}");
         let older = story.age(id, file);
         let (node, was_active) = (story.node(id), story.active() == id);
-        let (before, count) = (node.log(), metric(node, "kraft_metadata_damage_total"));
+        let (before, count) = (node.log(), node.metric("kraft_metadata_damage_total"));
         let path = find(node, file).expect("the file");
         let whole = fs::read(&path).expect("the file");
         inflict(damage, &path, &older);
@@ -232,7 +223,7 @@ fn a_running_node_finds_damage_and_writes_the_file_again() {
         } else {
             eventually("the file is whole", || (fs::read(&path).ok()? == whole).then_some(()));
         }
-        assert!(metric(node, "kraft_metadata_damage_total") > count);
+        assert!(node.metric("kraft_metadata_damage_total") > count);
         let before = node.log();
         story.restart(id);
         assert!(
@@ -258,7 +249,7 @@ fn a_node_that_starts_with_damage_fetches_the_metadata_again() {
         story.stop(id, number % 2 == 0);
         inflict(damage, &find(story.node(id), file).expect("the file"), &older);
         story.start(id);
-        let found = metric(story.node(id), "kraft_metadata_damage_total");
+        let found = story.node(id).metric("kraft_metadata_damage_total");
         assert!(found > Some(0) || file == RECOVERY_POINT, "{found:?}");
         eventually("the damaged files are deleted", || {
             let is_gone = |ending| find(story.node(id), ending).is_none();

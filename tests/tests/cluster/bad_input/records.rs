@@ -134,7 +134,7 @@ fn a_flipped_byte_in_a_segment_is_detected_and_the_records_are_fetched_again() {
     let record = b"record 150";
     let at = segment.windows(record.len()).position(|window| window == record);
     flip(&scene.file("log"), at.expect("it was acknowledged"), 0x20);
-    scene.recover(&["ERROR", "damaged", "t-0", "fetched again"]);
+    scene.recover(&["ERROR", "records are damaged", "t-0", "fetched again"]);
 }
 
 #[test]

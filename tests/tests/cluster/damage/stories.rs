@@ -26,16 +26,6 @@ fn spoil(log: &Path, value: &str) {
     fs::write(segment, bytes).expect("the segment is ours");
 }
 
-fn metric(cluster: &Cluster, node: i32, name: &str) -> Option<u64> {
-    use std::io::{Read, Write};
-    let mut stream =
-        std::net::TcpStream::connect(("127.0.0.1", cluster.node(node).metrics_port)).ok()?;
-    stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
-    let mut text = String::new();
-    stream.read_to_string(&mut text).ok()?;
-    text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok())
-}
-
 #[test]
 fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() {
     let mut scene = Scene::start(false);
@@ -52,11 +42,14 @@ fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() 
         scene.assert_all_is_there(id);
     }
     replicas::become_equal(&mut scene);
-    let one_batch = batch(&[b"plain 4"], Producer::NONE).len() as u64;
+    let one_batch = batch(&[b"plain 4"], Producer::NONE).len() as i64;
     for id in brokers {
-        assert_eq!(metric(&scene.cluster, id, "kraft_log_bytes_repaired_total"), Some(one_batch));
+        assert_eq!(
+            scene.cluster.node(id).metric("kraft_log_bytes_repaired_total"),
+            Some(one_batch)
+        );
         eventually("none is damaged", || {
-            metric(&scene.cluster, id, "kraft_partitions_damaged").filter(|it| *it == 0)
+            scene.cluster.node(id).metric("kraft_partitions_damaged").filter(|it| *it == 0)
         });
     }
 }
@@ -152,7 +145,7 @@ fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_
         cluster.kraft(&allow).arg(cluster.bootstrap()).output().expect("it runs").status.success()
     );
     eventually("consumers get past it", || (fetch(0) == (0, vec![0, 2, 3])).then_some(()));
-    assert_eq!(metric(&cluster, 1, "kraft_log_records_given_up_total"), Some(1));
+    assert_eq!(cluster.node(1).metric("kraft_log_records_given_up_total"), Some(1));
 }
 
 #[test]
@@ -171,7 +164,7 @@ fn a_broker_goes_on_without_a_log_directory_that_has_failed() {
     assert_eq!(wire::create_topic(address, "t", 4, 2, &[]).expect("a response"), 0);
     (0..4).for_each(|partition| produce(&cluster, "t", partition, "before"));
     let is_lost = [0, 1, 2, 3].map(|partition| second.join(format!("t-{partition}")).exists());
-    let lost = is_lost.iter().filter(|it| **it).count() as u64;
+    let lost = is_lost.iter().filter(|it| **it).count() as i64;
     assert!((1..4).contains(&lost));
 
     fs::rename(&second, cluster.dir.path().join("unmounted")).expect("the directory is ours");
@@ -180,7 +173,7 @@ fn a_broker_goes_on_without_a_log_directory_that_has_failed() {
         let partitions = wire::describe(address, "t").ok()?;
         partitions.iter().map(|it| !it.isr.contains(&2)).eq(is_lost).then_some(())
     });
-    assert_eq!(metric(&cluster, 2, "kraft_partitions_offline"), Some(lost));
+    assert_eq!(cluster.node(2).metric("kraft_partitions_offline"), Some(lost));
     assert_eq!(wire::create_topic(address, "later", 2, 2, &[]).expect("a response"), 0);
     (0..2).for_each(|partition| produce(&cluster, "later", partition, "on the other disk"));
     assert!(
