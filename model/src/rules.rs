@@ -354,4 +354,8 @@ bugs! {
     ConfirmDeletionAtOnce = "confirm-deletion-at-once",
     /// D6: a follower joins the ISR only with the leader's start.
     JoinBelowStart = "join-below-start",
+    /// D3: a leader resigns for a longer log only if that continues its own.
+    DivergedLogLeads = "diverged-log-leads",
+    /// D3: a leader that has deleted records still resigns for a longer log, which takes its start.
+    DeletionHidesRollback = "deletion-hides-rollback",
 }

@@ -271,6 +271,9 @@ fn messages() -> Vec<(String, Message)> {
             answer(FetchOutcome::Refused(ErrorCode::NotLeaderOrFollower)),
         ],
     };
+    let last = EpochEnd { epoch: 1, end: Offset(4) };
+    let partitions = vec![answer(FetchOutcome::Shorter { log_start: Offset(2), last })];
+    let shorter = ReplicaFetched { partitions, ..fetched.clone() };
     let clean_point = CleanPoint { id: ID, partition_epoch: PartitionEpoch(9), end: Offset(70) };
     let heartbeat = Request::Heartbeat(BrokerHeartbeat {
         broker: NodeId(1001),
@@ -309,7 +312,8 @@ fn messages() -> Vec<(String, Message)> {
     let order = MarkerOrder { producer, marker, version, partition: ID };
     let question = TransactionQuestion::Write(vec![order]);
     let answer = TransactionAnswer::Written(vec![Ok(()), Err(ErrorCode::NotLeaderOrFollower)]);
-    let objection = Objection { leader_epoch: LeaderEpoch(4), at: Offset(10) };
+    let objection =
+        Objection { leader_epoch: LeaderEpoch(4), at: Offset(10), log_start: Some(Offset(2)) };
     let (from, repair) = (Offset(5), |repair| Message::Repair { id: ID, repair });
     let records = Records::build(from, 3, 1_000, false, [&b"whole"[..]].into_iter());
     let others = [
@@ -324,6 +328,7 @@ fn messages() -> Vec<(String, Message)> {
         ("controller-reply", Message::ControllerReply { id: 6, response }),
         ("replica-fetch", Message::ReplicaFetch(fetch)),
         ("replica-fetched", Message::ReplicaFetched(fetched)),
+        ("replica-fetched-shorter", Message::ReplicaFetched(shorter)),
         ("clean-points", Message::CleanPoints(vec![clean_point])),
         ("high-watermarks", Message::HighWatermarks { id: 9, partitions: vec![ID] }),
         (

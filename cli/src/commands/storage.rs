@@ -123,7 +123,14 @@ fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
     for dir in config.directories() {
         let is_checked = flags.ignore_formatted || flags.new_authority || token.is_some();
         match if is_checked { read(&dir)? } else { None } {
-            Some(found) if flags.ignore_formatted && is_own(&found) => {}
+            Some(found) if flags.ignore_formatted && is_own(&found) => {
+                if first.of(&dir).2.is_some() {
+                    let dir = dir.display();
+                    output::notice(&format!(
+                        "warning: nothing is restored, because '{dir}' is formatted already; --restore needs an empty directory"
+                    ));
+                }
+            }
             // Before the certificate of that node is replaced.
             Some(found) => return Err(already_formatted(&dir, &found)),
             None => dirs.push(dir),

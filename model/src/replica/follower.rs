@@ -63,6 +63,7 @@ impl<R: Rules> Replica<R> {
                 self.on_out_of_range(log, log_start, end, fx);
             }
             FetchOutcome::Refused(_) => self.pause(fx),
+            FetchOutcome::Shorter { log_start, last } => self.on_shorter(log, log_start, last, fx),
         }
     }
 
@@ -108,7 +109,12 @@ impl<R: Rules> Replica<R> {
     /// Truncates to the last offset at which the logs can agree. If this follower does not have the
     /// epoch that the leader names, the next fetch leads further back (KIP-279). Such a response
     /// contains no high watermark.
-    fn on_diverging<L: DataLog>(&mut self, log: &mut L, leader_end: EpochEnd, fx: &mut Effects) {
+    pub(super) fn on_diverging<L: DataLog>(
+        &mut self,
+        log: &mut L,
+        leader_end: EpochEnd,
+        fx: &mut Effects,
+    ) {
         let own_end = log.end_of_epoch(leader_end.epoch).end;
         let to = leader_end.end.min(own_end).max(log.start());
         if to >= log.end() {
@@ -184,7 +190,7 @@ impl<R: Rules> Replica<R> {
     fn reject(&mut self, at: Offset, fx: &mut Effects) {
         let leader = self.view.partition.leader;
         if let Some(leader) = leader.filter(|_| self.health.may_report) {
-            let objection = Objection { leader_epoch: self.leader_epoch(), at };
+            let objection = Objection { leader_epoch: self.leader_epoch(), at, log_start: None };
             fx.push(Effect::Object { leader, objection });
             return self.pause(fx);
         }
@@ -197,7 +203,7 @@ impl<R: Rules> Replica<R> {
 
     /// Waits before the next fetch. Either leader or follower has old metadata, which will be
     /// replaced soon.
-    fn pause(&mut self, fx: &mut Effects) {
+    pub(super) fn pause(&mut self, fx: &mut Effects) {
         let Role::Follower(follower) = &mut self.role else { return };
         follower.fetch_state = FetchState::Refused;
         fx.push(Effect::StopFetching);

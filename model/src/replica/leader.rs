@@ -141,11 +141,8 @@ impl<R: Rules> Replica<R> {
 
     pub(super) fn on_fetch<L: DataLog>(&mut self, log: &mut L, fetch: Fetch, fx: &mut Effects) {
         let outcome = match self.refuse_fetch(log, &fetch) {
-            Some(FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. })
-                if self.is_outdone_by(log, &fetch) =>
-            {
-                self.resign_for(log, fetch.follower, fetch.broker_epoch, fx);
-                FetchOutcome::Refused(ErrorCode::NotLeaderOrFollower)
+            Some(refusal @ (FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. })) => {
+                self.doubt(log, &fetch).unwrap_or(refusal)
             }
             Some(refusal) => refusal,
             None => {

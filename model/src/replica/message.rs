@@ -45,6 +45,9 @@ pub enum FetchOutcome<B> {
     OutOfRange { log_start: Offset, end: Offset },
     /// NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, ...
     Refused(ErrorCode),
+    /// D3: the leader's log may be an older copy, and the follower's is longer. This is its start, and its last epoch and
+    /// end when it was elected. The epoch is [`LeaderEpoch::UNKNOWN`] if it had no record.
+    Shorter { log_start: Offset, last: EpochEnd },
 }
 
 impl<B> FetchOutcome<B> {
@@ -61,13 +64,16 @@ impl<B> FetchOutcome<B> {
                 FetchOutcome::OutOfRange { log_start: *log_start, end: *end }
             }
             FetchOutcome::Refused(error) => FetchOutcome::Refused(*error),
+            &FetchOutcome::Shorter { log_start, last } => FetchOutcome::Shorter { log_start, last },
         }
     }
 }
 
-/// D3: a follower does not truncate its log to `at`, because committed records follow.
+/// D3: a follower does not truncate its log to `at`, because records follow that are or may be committed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Objection {
     pub leader_epoch: LeaderEpoch,
     pub at: Offset,
+    /// The follower's start, if it responds to [`FetchOutcome::Shorter`].
+    pub log_start: Option<Offset>,
 }

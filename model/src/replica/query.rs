@@ -36,9 +36,7 @@ impl<R: Rules> Replica<R> {
         } = self;
         (id, me, view, high_watermark, ending, followers, health).hash(hasher);
         match role {
-            Role::Leader(Leader { epoch_start, proposal, waiting: _, first_batches: _ })
-                if !thorough =>
-            {
+            Role::Leader(Leader { epoch_start, proposal, .. }) if !thorough => {
                 (epoch_start, proposal).hash(hasher);
             }
             role => role.hash(hasher),

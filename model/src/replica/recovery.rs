@@ -3,15 +3,15 @@
 //! ```text
 //!  no leader ─────────────────────────────────────▶ Report(Ends)    ─▶ the longest log is elected
 //!  leader with damaged records ───────────────────▶ Report(Damaged) ─▶ another member of the ISR leads
-//!  follower with committed records ── Objection ─┐
-//!  follower with a longer log ──────── Fetch ────┴▶ Report(Lacks)   ─▶ that follower leads
+//!  follower with committed records ──┬─ Objection ▶ Report(Lacks)   ─▶ that follower leads
+//!  Shorter ─▶ its log continues that ┘
 //! ```
 
 use crate::metadata::{Finding, LogReport};
 use crate::{BrokerEpoch, Bug, EpochEnd, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::Role;
-use super::{DataLog, Effect, Effects, Fetch, Objection, Replica, Timer};
+use super::{DataLog, Effect, Effects, Fetch, FetchOutcome, Objection, Replica, Timer};
 
 impl<R: Rules> Replica<R> {
     pub(super) fn on_may_report<L: DataLog>(&mut self, log: &L, fx: &mut Effects) {
@@ -32,7 +32,7 @@ impl<R: Rules> Replica<R> {
             Some((holder, epoch)) => Finding::Lacks { holder, epoch },
             // A member of the ELR is elected as soon as its broker is active.
             None if partition.leader.is_none() && !partition.elr.contains(&self.me) => {
-                Finding::Ends(log_end(log, log.end()))
+                Finding::Ends(log_end(log))
             }
             None if self.is_leader() && self.health.is_damaged => {
                 partition.successor(self.me, |node| self.is_active(node))?;
@@ -61,23 +61,59 @@ impl<R: Rules> Replica<R> {
         (epoch == self.leader_epoch()).then_some((holder, registration))
     }
 
-    /// D3: whether this follower's log is longer than the one with which this leader was elected after its restart.
-    /// Such a log has all committed records, as long as none of this epoch is committed. The leader's own may be an
-    /// older copy.
-    pub(super) fn is_outdone_by<L: DataLog>(&self, log: &L, fetch: &Fetch) -> bool {
-        let (Role::Leader(leader), position) = (&self.role, fetch.position) else { return false };
+    /// D3: the last epoch of a log that no other leader has confirmed since the process began.
+    pub(super) fn unconfirmed_epoch<L: DataLog>(&self, log: &L) -> Option<LeaderEpoch> {
         let has_only_its_disk = self.health.may_report && !self.health.is_confirmed;
-        if !has_only_its_disk || self.high_watermark > leader.epoch_start {
-            return false;
-        }
-        let own = log_end(log, leader.epoch_start);
-        position.last_epoch != LeaderEpoch::UNKNOWN
-            && position.last_epoch < self.leader_epoch()
-            && (position.last_epoch.0, position.offset) > (own.epoch, own.end)
-            // D6: otherwise deleted records would return.
-            && position.log_start >= log.start()
+        has_only_its_disk.then(|| LeaderEpoch(log_end(log).epoch))
+    }
+
+    /// D3: the response to a follower with a longer log, while this leader's own may be an older copy and it has
+    /// committed nothing in its epoch.
+    pub(super) fn doubt<L: DataLog>(&self, log: &L, fetch: &Fetch) -> Option<FetchOutcome<Offset>> {
+        let (Role::Leader(leader), position) = (&self.role, fetch.position) else { return None };
+        let (epoch, end) = (leader.unconfirmed_epoch?, leader.epoch_start);
+        let is_longer = position.offset > end.max(position.log_start)
+            && (epoch..self.leader_epoch()).contains(&position.last_epoch);
+        let hides =
+            self.rules.injects(Bug::DeletionHidesRollback) && position.log_start < log.start();
+        let doubts = is_longer
+            && self.high_watermark <= end
             && !self.committed_isr().contains(&fetch.follower)
-            && !self.rules.injects(Bug::ShorterLogLeads)
+            && !hides
+            && !self.rules.injects(Bug::ShorterLogLeads);
+        let last = EpochEnd { epoch: epoch.0, end };
+        doubts.then_some(FetchOutcome::Shorter { log_start: log.start(), last })
+    }
+
+    /// D3: this log leads if it continues the leader's, because nothing is lost then. One that has diverged may lack
+    /// committed records, whatever its epochs are: a leader also commits records of earlier epochs.
+    pub(super) fn on_shorter<L: DataLog>(
+        &mut self,
+        log: &mut L,
+        leader_start: Offset,
+        last: EpochEnd,
+        fx: &mut Effects,
+    ) {
+        let Some(leader) = self.leader() else { return };
+        let own = log.end_of_epoch(last.epoch);
+        let is_known = LeaderEpoch(last.epoch) != LeaderEpoch::UNKNOWN;
+        let continues = self.high_watermark >= last.end
+            || (own.epoch == last.epoch && own.end >= last.end)
+            || self.rules.injects(Bug::DivergedLogLeads);
+        if !continues {
+            let epoch = if is_known { last.epoch } else { log.last_epoch() };
+            return self.on_diverging(log, EpochEnd { epoch, ..last }, fx);
+        }
+        // D6: the records that the leader has deleted must not return.
+        if leader_start > log.start() && leader_start <= log.end() {
+            self.high_watermark = self.high_watermark.max(leader_start);
+            self.forget_committed_markers();
+            log.advance_start(leader_start);
+        }
+        let (leader_epoch, log_start) = (self.leader_epoch(), Some(log.start()));
+        let objection = Objection { leader_epoch, at: last.end, log_start };
+        fx.push(Effect::Object { leader, objection });
+        self.pause(fx);
     }
 
     /// D3: the leader resigns, unless it has committed other records at these offsets.
@@ -93,13 +129,14 @@ impl<R: Rules> Replica<R> {
         }
         if self.high_watermark > objection.at {
             fx.push(Effect::Overrule { follower, objection });
-        } else {
+        } else if objection.log_start.is_none_or(|start| start >= log.start()) {
+            // Otherwise the follower learns the new start with its next fetch.
             self.resign_for(log, follower, epoch, fx);
         }
     }
 
     /// Commits nothing more, and asks the controller to elect `holder`. One that cannot be elected yet asks again.
-    pub(super) fn resign_for<L: DataLog>(
+    fn resign_for<L: DataLog>(
         &mut self,
         log: &L,
         holder: NodeId,
@@ -135,11 +172,8 @@ impl<R: Rules> Replica<R> {
     }
 }
 
-/// The end of the part of `log` below `end`, with the epoch of its last record. An empty part has the epoch -1.
-fn log_end<L: DataLog>(log: &L, end: Offset) -> EpochEnd {
-    let mut last = EpochEnd { epoch: log.last_epoch(), end: log.end() };
-    while last.end > end.max(log.start()) {
-        last = log.end_of_epoch(last.epoch - 1);
-    }
-    if last.end > log.start() { last } else { EpochEnd { epoch: LeaderEpoch::UNKNOWN.0, end } }
+/// The end of `log`, with the epoch of its last record. An empty log has the epoch -1.
+fn log_end<L: DataLog>(log: &L) -> EpochEnd {
+    let epoch = if log.end() > log.start() { log.last_epoch() } else { LeaderEpoch::UNKNOWN.0 };
+    EpochEnd { epoch, end: log.end() }
 }

@@ -3,7 +3,7 @@
 use crate::inline::InlineVec;
 use crate::limits::MAX_REPLICAS;
 use crate::metadata::IsrProposal;
-use crate::{ErrorCode, NodeId, Offset};
+use crate::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
 use super::first_batches::FirstBatches;
 use super::progress::Progress;
@@ -21,6 +21,8 @@ pub(super) enum Role {
 pub(super) struct Leader {
     /// The log's end when the epoch began. All records below are from earlier epochs.
     pub epoch_start: Offset,
+    /// D3: the epoch of the last of them, if only the disk says that the log is complete. Retention may delete it.
+    pub unconfirmed_epoch: Option<LeaderEpoch>,
     pub proposal: Proposal,
     pub waiting: Acknowledgements,
     pub first_batches: FirstBatches,
@@ -46,6 +48,7 @@ impl Leader {
     pub fn new(epoch_start: Offset, waiting: Acknowledgements) -> Leader {
         Leader {
             epoch_start,
+            unconfirmed_epoch: None,
             proposal: Proposal::None,
             waiting,
             first_batches: FirstBatches::default(),

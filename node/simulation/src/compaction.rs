@@ -1,20 +1,19 @@
 //! Looks for records in a compacted log that later ones replace.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use bytes::Bytes;
 use kraft_records::BatchIter;
 use kraft_storage::fs;
 
 use crate::disk::{Disk, State};
-use crate::shape::HOME;
+use crate::shape::log_dir;
 use crate::workload::TABLE;
 
 /// Two records with the same key that are not in the last segment.
 pub fn find_uncompacted(disk: &State) -> Option<String> {
     Disk::insert(disk.clone());
-    let mut segments = fs::list(Path::new(HOME).join(format!("{TABLE}-0"))).unwrap_or_default();
+    let mut segments = fs::list(log_dir(&format!("{TABLE}-0"))).unwrap_or_default();
     segments.retain(|path| path.extension().is_some_and(|end| end == "log"));
     segments.sort();
     // New records go to the last one.

@@ -19,7 +19,7 @@ use crate::disk::{Disk, State};
 use crate::judge::Judge;
 use crate::network::Network;
 use crate::process::Process;
-use crate::shape::{HOME, Shape, address, format_new_disk};
+use crate::shape::{HOME, LOG_DIRS, Shape, address, format_new_disk};
 
 /// The time in which an operator repairs a disk.
 const DISK_REPLACED: Duration = Duration::from_millis(500);
@@ -61,6 +61,8 @@ struct Running {
     ended: Ended,
     /// It is paused until then.
     resumes_at: Duration,
+    /// D4: it may go on without a log directory that has failed, so an operator restarts it then.
+    restarts_at: Option<Duration>,
     /// The file of high watermarks that was last seen.
     checkpoint: Option<u64>,
 }
@@ -68,7 +70,8 @@ struct Running {
 /// L6: whether the next process on this disk may report that it has lost nothing.
 fn is_intact(disk: &State) -> bool {
     Disk::insert(disk.clone());
-    kraft_storage::is_intact(Path::new(HOME)).unwrap_or(false)
+    let mut dirs = LOG_DIRS.iter().map(Path::new).filter(|dir| fs::is_dir(dir));
+    dirs.all(|dir| kraft_storage::is_intact(dir).unwrap_or(false))
 }
 
 fn is_disk_error(error: &NodeError) -> bool {
@@ -115,7 +118,12 @@ impl Node {
         let ended = running.ended.borrow_mut().take();
         let is_excused = running.process.device().has_failed();
         self.had_faulty_disk |= is_excused;
-        if let Some(result) = ended {
+        if is_excused && self.config.directories().len() > 1 {
+            running.restarts_at.get_or_insert(now + DISK_REPLACED * 4);
+        }
+        if ended.is_none() && running.restarts_at.is_some_and(|at| at <= now) {
+            self.kill(network, now);
+        } else if let Some(result) = ended {
             let has_order = running.stop.is_none();
             self.end(network);
             match result {
@@ -147,8 +155,15 @@ impl Node {
         let process = Process::start(network, self.address, self.disk.clone(), workers, main);
         let process = process.expect("a runtime can be built");
         let (stop, resumes_at, release) = (Some(stop), Duration::ZERO, self.config.newest_level);
-        self.running =
-            Some(Running { process, release, stop, ended, resumes_at, checkpoint: None });
+        self.running = Some(Running {
+            process,
+            release,
+            stop,
+            ended,
+            resumes_at,
+            restarts_at: None,
+            checkpoint: None,
+        });
     }
 
     fn end(&mut self, network: &Network) {
@@ -218,7 +233,7 @@ impl Node {
     pub fn replace_disk(&mut self, network: &Network, starts_at: Duration) {
         self.kill(network, starts_at);
         let disk = Disk::insert(State::new());
-        format_new_disk(self.id).expect("the disk is empty");
+        format_new_disk(&self.config).expect("the disk is empty");
         (self.disk, self.has_new_disk) = (disk.state(), true);
         self.judge.lost_disk(NodeId(self.id.into()));
         self.lose_records();
@@ -277,8 +292,10 @@ impl Node {
     ) -> std::io::Result<bool> {
         self.kill(network, starts_at);
         let disk = Disk::insert(self.disk.clone());
-        let mut logs = fs::list(Path::new(HOME))?;
-        let known = Checkpoint::HighWatermark.read(Path::new(HOME)).unwrap_or_default();
+        let dirs = self.config.directories();
+        let dir = &dirs[pick(dirs.len())];
+        let mut logs = fs::list(dir)?;
+        let known = Checkpoint::HighWatermark.read(dir).unwrap_or_default();
         let is_known =
             |path: &Path| known.keys().any(|(topic, at)| path.ends_with(format!("{topic}-{at}")));
         logs.retain(|path| is_known(path));

@@ -2,19 +2,22 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fastrand::Rng;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{ClusterId, DirectoryId, NodeId, ReplicaKey};
 use kraft_node::config::{NodeConfig, Sources};
-use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter};
+use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter, fs};
 
 use crate::setup::Setup;
 
-/// The directory of a node's logs.
+/// The directory of a node's metadata and logs.
 pub const HOME: &str = "/data";
+
+/// All of `log.dirs`, if a cluster's brokers have two.
+pub const LOG_DIRS: [&str; 2] = [HOME, "/more"];
 
 /// Without them, a cluster has three nodes that are both controllers and brokers.
 pub const MORE_NODES: &str = "more nodes";
@@ -55,11 +58,15 @@ pub struct Shape {
     pub previous_level: FormatLevel,
     /// Files of one broker may be damaged, and all brokers look for that every few seconds.
     pub has_bad_disk: bool,
+    /// Each broker has two log directories.
+    pub has_two_dirs: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
     /// slices never end.
     has_short_slices: bool,
     /// More lines of the configuration.
     limits: Vec<String>,
+    /// Lines in the file of only the last broker.
+    own_limits: Vec<String>,
 }
 
 impl Shape {
@@ -77,8 +84,9 @@ impl Shape {
         let fetch_timeout = Duration::from_millis(random.u64(300..2_000));
         let longest_lag = Duration::from_millis(random.u64(500..3_000));
         let is_crowded = random.u8(..6) == 0 && setup.has("crowded topic");
-        let limits =
-            [times(random, fetch_timeout, longest_lag), limits(random, is_crowded)].concat();
+        let times = times(random, fetch_timeout, longest_lag);
+        let limits = [times, local_limits(random), limits(random, is_crowded)].concat();
+        let own_limits = if random.bool() { local_limits(random) } else { Vec::new() };
         // A quiet cluster would need a long time for its steps.
         let slowness = random.choice([1, 3, 10]).filter(|_| setup.steps.is_none()).unwrap_or(1);
         Shape {
@@ -94,8 +102,10 @@ impl Shape {
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
             previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - i16::from(setup.seed % 8 == 5)),
             has_bad_disk: setup.seed.is_multiple_of(2),
+            has_two_dirs: setup.seed.is_multiple_of(3),
             has_short_slices: setup.seed % 8 == 7,
             limits,
+            own_limits,
         }
     }
 
@@ -117,7 +127,7 @@ impl Shape {
         let mut set = vec![
             format!("process.roles={roles}"),
             format!("node.id={id}"),
-            format!("log.dirs={HOME}"),
+            format!("log.dirs={}", self.log_dirs(id).join(",")),
             format!("listeners={listeners}"),
             format!("controller.quorum.{}={}", quorum.0, quorum.1.join(",")),
             format!("log.flush={}", if self.flushes { "before-ack" } else { "page-cache" }),
@@ -127,6 +137,9 @@ impl Shape {
             "allow.plaintext=true".to_owned(),
         ];
         set.extend(self.limits.iter().cloned());
+        if id == *self.brokers.end() {
+            set.extend(self.own_limits.iter().cloned());
+        }
         if self.has_bad_disk {
             set.extend([
                 line("log.scrub.interval.ms", 8_000),
@@ -144,13 +157,15 @@ impl Shape {
         config
     }
 
-    /// Formats the directory of a new node.
+    fn log_dirs(&self, id: u8) -> &'static [&'static str] {
+        &LOG_DIRS[..1 + usize::from(self.has_two_dirs && self.brokers.contains(&id))]
+    }
+
+    /// Formats the directories of a new node.
     pub fn format(&self, id: u8) -> Result<(), StorageError> {
-        let ReplicaKey { id: node, directory } = key(id);
         let is_voter = self.is_dynamic && VOTERS.contains(&id);
         let voters: Vec<_> = VOTERS.filter(|_| is_voter).map(voter).collect();
-        let properties = MetaProperties { cluster: CLUSTER, node, directory };
-        format_voter(Path::new(HOME), properties, &voters).map(drop)
+        format_disk(self.log_dirs(id), key(id), &voters)
     }
 
     pub fn fetches_single_batches(&self) -> bool {
@@ -171,10 +186,25 @@ pub fn address_of(node: NodeId) -> IpAddr {
 }
 
 /// Formats the disk that replaces a node's first one.
-pub fn format_new_disk(id: u8) -> Result<(), StorageError> {
-    let (node, directory) = (NodeId(id.into()), DirectoryId(2_000 + u128::from(id)));
-    format_voter(Path::new(HOME), MetaProperties { cluster: CLUSTER, node, directory }, &[])
-        .map(drop)
+pub fn format_new_disk(config: &NodeConfig) -> Result<(), StorageError> {
+    let (id, dirs) = (config.node_id, &LOG_DIRS[..config.directories().len()]);
+    format_disk(dirs, ReplicaKey { id, directory: DirectoryId(2_000 + id.0 as u128) }, &[])
+}
+
+/// The first directory gets the id in `key`, and the voters.
+fn format_disk(dirs: &[&str], key: ReplicaKey, voters: &[VoterNode]) -> Result<(), StorageError> {
+    for (number, dir) in (0..).zip(dirs) {
+        let directory = DirectoryId(key.directory.0 + number * 100);
+        let properties = MetaProperties { cluster: CLUSTER, node: key.id, directory };
+        format_voter(Path::new(dir), properties, if number == 0 { voters } else { &[] })?;
+    }
+    Ok(())
+}
+
+/// The directory of a partition's log on the disk of this thread.
+pub fn log_dir(partition: &str) -> PathBuf {
+    let [first, second] = LOG_DIRS.map(|dir| Path::new(dir).join(partition));
+    if fs::is_dir(&second) { second } else { first }
 }
 
 /// The identity of a node with its first disk.
@@ -211,7 +241,7 @@ fn times(random: &mut Rng, fetch_timeout: Duration, longest_lag: Duration) -> Ve
 }
 
 /// Segments, snapshots, checkpoints and deletions that come every few hundred records.
-fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
+fn local_limits(random: &mut Rng) -> Vec<String> {
     let mut limits = Vec::new();
     let mut set = |key: &str, value: u64| limits.push(line(key, value));
     set("num.io.threads", random.u64(1..=3));
@@ -221,6 +251,13 @@ fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
     set("log.cleaner.backoff.ms", random.u64(50..1_000));
     set("replica.high.watermark.checkpoint.interval.ms", random.u64(50..100) << random.u8(..7));
     set("metadata.log.max.record.bytes.between.snapshots", random.u64(500..50_000));
+    limits
+}
+
+/// The keys that are equal on all nodes.
+fn limits(random: &mut Rng, is_crowded: bool) -> Vec<String> {
+    let mut limits = Vec::new();
+    let mut set = |key: &str, value: u64| limits.push(line(key, value));
     set("offsets.topic.num.partitions", random.u64(1..=4));
     set("transaction.state.log.num.partitions", random.u64(1..=2));
     set("default.replication.factor", 3);

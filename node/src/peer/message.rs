@@ -87,6 +87,7 @@ impl Message {
     /// The level that a node needs to read this message (K7).
     pub fn level(&self) -> FormatLevel {
         match self {
+            Message::ReplicaFetched(fetched) if fetched.has_doubt() => FormatLevel::REPAIRS,
             Message::Quorum(_)
             | Message::ReplicaFetch(_)
             | Message::ReplicaFetched(_)
@@ -140,6 +141,12 @@ pub struct ReplicaFetched {
     pub unknown_session: bool,
     /// Only partitions with records, a new high watermark, a divergence or an error.
     pub partitions: Vec<FetchedPartition>,
+}
+
+impl ReplicaFetched {
+    fn has_doubt(&self) -> bool {
+        self.partitions.iter().any(|it| matches!(it.outcome, FetchOutcome::Shorter { .. }))
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

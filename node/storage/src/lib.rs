@@ -86,7 +86,7 @@ pub use partition::PartitionLog;
 pub use quorum_state::{read_quorum_state, set_quorum_epoch, write_quorum_state};
 pub use read::ReadPlan;
 pub use recovery::{Damage, OpenState, Recovery, mark_as_reported};
-pub use repair::{CheckJob, Checked, Findings, Hole, RepairJob, Repaired};
+pub use repair::{CheckJob, Checked, Findings, Flaw, Hole, RepairJob, Repaired};
 pub use scan::{Scan, Verdict, former_end, scan_segment};
 pub use snapshot::{SNAPSHOT_CHUNK, SnapshotReader, SnapshotWriter, Snapshots};
 pub use timestamp::{TimestampHit, TimestampPlan};

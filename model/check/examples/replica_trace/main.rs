@@ -202,7 +202,9 @@ impl History {
                             self.add_offset(batch.end);
                         }
                     }
-                    FetchOutcome::Diverging(end) => self.add_offset(end.end),
+                    FetchOutcome::Diverging(last) | FetchOutcome::Shorter { last, .. } => {
+                        self.add_offset(last.end)
+                    }
                     FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 }
@@ -216,7 +218,9 @@ impl History {
                     FetchOutcome::Records { high_watermark, .. } => {
                         self.add_offset(*high_watermark)
                     }
-                    FetchOutcome::Diverging(end) => self.add_offset(end.end),
+                    FetchOutcome::Diverging(last) | FetchOutcome::Shorter { last, .. } => {
+                        self.add_offset(last.end)
+                    }
                     FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 },

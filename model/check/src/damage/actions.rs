@@ -39,6 +39,8 @@ pub enum Harm {
     Vanished,
     /// The whole disk is a copy from before the first record.
     RolledBack,
+    /// The copy has the first record.
+    OneRecordLeft,
 }
 
 const INTACT: Restart =
@@ -173,10 +175,15 @@ impl State {
         let restart = match harm {
             Harm::Lost => Restart { has_log: false, has_any_loss: true, ..INTACT },
             Harm::Vanished => Restart { has_log: false, ..INTACT },
-            Harm::RolledBack => INTACT,
+            Harm::RolledBack | Harm::OneRecordLeft => INTACT,
         };
-        self.history.rolled_back = (harm == Harm::RolledBack).then_some(index);
-        let broker = Broker::new(index, self.rules, SmallLog::default(), Offset::ZERO);
+        self.history.rolled_back = (restart == INTACT).then_some(index);
+        let mut log = SmallLog::default();
+        if harm == Harm::OneRecordLeft {
+            log = self.brokers[index].log;
+            log.truncate(Offset(1));
+        }
+        let broker = Broker::new(index, self.rules, log, log.end());
         self.brokers[index] = Broker { stopped: Some(restart), ..broker };
         let held = (0..BROKERS).map(|other| self.held(&self.brokers[other].log).len());
         let kept = held.max().unwrap_or(0);

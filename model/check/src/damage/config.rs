@@ -47,6 +47,47 @@ const FAILOVER: DamageModel = DamageModel {
     ..ROLLBACK
 };
 
+/// A leader on an older copy deletes all that it has. One follower does not know that its records are committed.
+const DELETION: DamageModel = DamageModel {
+    name: "damage-deletion",
+    leader_epochs: 5,
+    left: Budget { appends: 2, stops: 3, harms: 1, deletions: 1 },
+    prelude: &[
+        Action::Append(0),
+        Action::Append(0),
+        Action::Fetch(1),
+        Action::Fetch(2),
+        Action::Fetch(1),
+        Action::Fetch(2),
+        Action::Stop(1),
+        Action::Stop(2),
+        Action::Stop(0),
+        Action::Harm(0, Harm::OneRecordLeft),
+    ],
+    ..ROLLBACK
+};
+
+/// No disk is wrong. Two leaders in turn have appended records that nobody else has. The earlier and shorter log can still
+/// be committed.
+const TAILS: DamageModel = DamageModel {
+    name: "damage-tails",
+    leader_epochs: 8,
+    left: Budget { appends: 3, stops: 5, harms: 0, deletions: 0 },
+    prelude: &[
+        Action::Stop(2),
+        Action::Append(0),
+        Action::Stop(0),
+        Action::Replay(1),
+        Action::Append(1),
+        Action::Append(1),
+        Action::Stop(1),
+        Action::Start(0),
+        Action::Start(2),
+    ],
+    witnesses: &[("a record is committed", |_, it| !it.history.committed.is_empty())],
+    ..ROLLBACK
+};
+
 /// Retention on a replica whose clock is wrong, and DeleteRecords.
 pub(super) const STARTS: DamageModel = DamageModel {
     name: "damage-starts",
@@ -64,6 +105,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LOSS, Tier::Quick),
         configuration!(ROLLBACK, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
+        configuration!(DELETION, Tier::Quick),
+        configuration!(TAILS, Tier::Quick),
         configuration!(STARTS, Tier::Quick),
     ]
 }
@@ -76,6 +119,8 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ElectFirstLog, LOSS),
         mutation!(ShorterLogLeads, ROLLBACK),
         mutation!(TruncateCommitted, FAILOVER),
+        mutation!(DeletionHidesRollback, DELETION),
+        mutation!(DivergedLogLeads, TAILS),
         mutation!(FollowerDeletes, STARTS),
         mutation!(ConfirmDeletionAtOnce, STARTS),
         mutation!(JoinBelowStart, STARTS),

@@ -85,6 +85,9 @@ fn sentence(action: Action) -> String {
         Action::Harm(index, Harm::RolledBack) => {
             format!("the disk of broker {index} is rolled back")
         }
+        Action::Harm(index, Harm::OneRecordLeft) => {
+            format!("the disk of broker {index} is rolled back to its first record")
+        }
         Action::Start(index) => format!("broker {index} starts and registers"),
     }
 }

@@ -189,17 +189,8 @@ pub(super) fn catch_up(leader: &mut Bench, follower: &mut Bench, first: FetchPos
     for _ in 0..20 {
         let Some(asked) = position else { return };
         let fetch = Fetch { follower: me, broker_epoch: broker_epoch(me.0), position: asked };
-        let outcome = match outcome(&leader.step(Event::Fetch(fetch))) {
-            FetchOutcome::Records { records, high_watermark, log_start } => {
-                let records = leader.log.read(records);
-                FetchOutcome::Records { records, high_watermark, log_start }
-            }
-            FetchOutcome::Diverging(end) => FetchOutcome::Diverging(end),
-            FetchOutcome::OutOfRange { log_start, end } => {
-                FetchOutcome::OutOfRange { log_start, end }
-            }
-            FetchOutcome::Refused(error) => FetchOutcome::Refused(error),
-        };
+        let outcome = outcome(&leader.step(Event::Fetch(fetch)));
+        let outcome = outcome.map(&mut |from| leader.log.read(*from));
         let answer = Fetched { position: asked, outcome };
         position =
             fetch_position(&follower.step(Event::Fetched { leader: leader.replica.me, answer }));

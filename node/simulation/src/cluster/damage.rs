@@ -10,12 +10,15 @@ use super::{CLIENTS, Cluster, Failure};
 use crate::disk::{Harm, State};
 use crate::faults::Fault;
 use crate::setup::Setup;
-use crate::shape::{HOME, address};
-use crate::workload::TOPIC;
+use crate::shape::{HOME, LOG_DIRS, address};
+use crate::workload::{PARTITIONS, TOPIC};
 use crate::{clock, replicas};
 
 /// The topics that have three replicas all the time.
-const TOPICS: [&str; 4] = [TOPIC, "diary", "__consumer_offsets", "__transaction_state"];
+const TOPICS: [&str; 5] = [TOPIC, "diary", COPIES, "__consumer_offsets", "__transaction_state"];
+
+/// It has aborted transactions.
+const COPIES: &str = "copies";
 
 /// The faults that lose unflushed records.
 const LOSSY: [Fault; 5] = [
@@ -32,14 +35,19 @@ const DAMAGE_ROUNDS: usize = 6;
 fn is_target(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     match path.parent() {
-        Some(dir) if dir == Path::new(HOME) => name(path).ends_with("checkpoint"),
+        Some(dir) if is_log_dir(dir) => name(path).ends_with("checkpoint"),
         Some(dir) => is_log(dir) && !name(path).ends_with(".cut"),
         None => false,
     }
 }
 
+fn is_log_dir(dir: &Path) -> bool {
+    LOG_DIRS.iter().any(|it| dir == Path::new(it))
+}
+
 fn is_log(dir: &Path) -> bool {
-    let name = dir.strip_prefix(HOME).ok().and_then(Path::to_str).unwrap_or_default();
+    let name = dir.file_name().filter(|_| dir.parent().is_some_and(is_log_dir));
+    let name = name.and_then(|name| name.to_str()).unwrap_or_default();
     name.rsplit_once('-')
         .is_some_and(|(topic, at)| TOPICS.contains(&topic) && at.parse::<u8>().is_ok())
 }
@@ -63,11 +71,11 @@ impl Cluster {
         if !self.shape.has_bad_disk {
             return Ok(());
         }
-        let rolls_back = setup.has(Fault::Rollback.name()) && self.random.bool();
+        let first = if self.random.u8(..3) == 0 { Fault::LostLog } else { Fault::Rollback };
         for round in 0..DAMAGE_ROUNDS {
             self.wait_for_replicas(Duration::from_secs(60))?;
-            if round == 0 && rolls_back && self.roll_back()? {
-                self.count_if(true, Fault::Rollback);
+            if round == 0 && setup.has(first.name()) && self.harm_last_broker(first)? {
+                self.count_if(true, first);
             } else if setup.has(Fault::DamagedFile.name()) && self.damage_file() {
                 self.count_if(true, Fault::DamagedFile);
             }
@@ -123,9 +131,8 @@ impl Cluster {
             && self.judge.format_level() >= kraft_model::metadata::FormatLevel::REPAIRS
     }
 
-    /// All brokers stop, the bad one last. Its logs become an older copy, and it starts first. It is elected from the ELR,
-    /// and serves old records until the others return, so clients do not reach it meanwhile.
-    pub(super) fn roll_back(&mut self) -> Result<bool, Failure> {
+    /// All brokers stop, the bad one last. Its logs become an older copy, or one of them is lost, and it starts first.
+    pub(super) fn harm_last_broker(&mut self, fault: Fault) -> Result<bool, Failure> {
         let at = self.bad_broker();
         let older = self.nodes[at].disk();
         self.run_for(Duration::from_millis(self.faults.pause))?;
@@ -148,23 +155,17 @@ impl Cluster {
                     .then(|| format!("node {}", broker + 1))
             })?;
         }
-        tracing::info!(node = at + 1, "is rolled back");
-        self.nodes[at].damage(|disk| {
-            disk.roll_back(&older, |path| {
-                !path.starts_with(METADATA) && !path.ends_with(".kraft_session")
-            })
-        });
-        self.judge.rolled_back(NodeId(at as i32 + 1), true);
         (self.has_lost_log, self.bad_disk.damaged) = (true, vec![HOME.into()]);
-        self.network.cut(address(CLIENTS), self.nodes[at].address);
-        self.nodes[at].kill(&self.network, clock::elapsed());
-        self.run_for(Duration::from_secs(3))?;
+        match fault {
+            Fault::Rollback => self.start_rolled_back(at, &older)?,
+            _ => self.start_without_one_log(at)?,
+        }
         brokers
             .iter()
             .filter(|it| **it != at)
             .for_each(|it| self.nodes[*it].kill(&self.network, clock::elapsed()));
         self.wait_until(
-            "the replicas recover from a rolled back disk",
+            "the replicas recover from the disk of the last broker",
             Duration::from_secs(60),
             |cluster| (!cluster.judge.is_whole()).then(|| "some are not in sync".to_owned()),
         )?;
@@ -172,6 +173,39 @@ impl Cluster {
         self.network.heal();
         self.faults = faults;
         Ok(true)
+    }
+
+    /// It is elected from the ELR, and serves old records until the others return, so clients do not reach it meanwhile.
+    fn start_rolled_back(&mut self, at: usize, older: &State) -> Result<(), Failure> {
+        tracing::info!(node = at + 1, "is rolled back");
+        self.nodes[at].damage(|disk| {
+            disk.roll_back(older, |path| {
+                !path.starts_with(METADATA) && !path.ends_with(".kraft_session")
+            })
+        });
+        self.judge.rolled_back(NodeId(at as i32 + 1), true);
+        self.network.cut(address(CLIENTS), self.nodes[at].address);
+        self.nodes[at].kill(&self.network, clock::elapsed());
+        self.run_for(Duration::from_secs(3))
+    }
+
+    /// D1: it leads the other partitions.
+    fn start_without_one_log(&mut self, at: usize) -> Result<(), Failure> {
+        let (me, lost) = (NodeId(at as i32 + 1), self.random.i32(0..PARTITIONS));
+        tracing::info!(node = at + 1, partition = lost, "loses a log");
+        let partition = |cluster: &Cluster, index| cluster.judge.partition(TOPIC, index);
+        let may_lead = |index: &i32| partition(self, *index).is_some_and(|it| it.elr.contains(&me));
+        let others: Vec<_> = (0..PARTITIONS).filter(|it| *it != lost).filter(may_lead).collect();
+        self.nodes[at].damage(|disk| {
+            let logs = LOG_DIRS.map(|dir| Path::new(dir).join(format!("{TOPIC}-{lost}")));
+            logs.iter().for_each(|log| disk.remove_all(log));
+        });
+        self.judge.lost_records(me);
+        self.nodes[at].kill(&self.network, clock::elapsed());
+        self.wait_until("a loss counts only for its partition", Duration::from_secs(30), |it| {
+            let waits = |index: &&i32| partition(it, **index).is_some_and(|it| it.leader.is_none());
+            others.iter().find(waits).map(|index| format!("partition {index} has no leader"))
+        })
     }
 
     /// When the faults end, every replica becomes whole without a command.
@@ -190,6 +224,10 @@ impl Cluster {
                 let is_exact = name.starts_with(TOPIC);
                 hole.or_else(|| match is_exact {
                     true => replicas::compare(&cluster.broker_disks(), name).err(),
+                    false if name.starts_with(COPIES) => {
+                        let aborted = || replicas::compare_aborted(&cluster.broker_disks(), name);
+                        replicas::batches(&disk, name).and_then(|_| aborted()).err()
+                    }
                     false => replicas::batches(&disk, name).err(),
                 })
             })

@@ -48,7 +48,7 @@ impl Cluster {
             && (self.inject_process_fault(fault, at)
                 || self.inject_disk_fault(fault, at)
                 || fault == Fault::DamagedFile && self.damage_file()
-                || fault == Fault::Rollback && self.roll_back()?
+                || fault == Fault::Rollback && self.harm_last_broker(fault)?
                 || self.inject_clock_fault(fault, at)
                 || self.inject_network_fault(fault, at, other)
                 || self.inject_message(fault, at, other));

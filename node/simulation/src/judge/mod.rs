@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use kraft_model::group::{self, GroupCoordinator};
 use kraft_model::log::Log;
-use kraft_model::metadata::{Controller, FormatLevel, Image, Record};
+use kraft_model::metadata::{Controller, FormatLevel, Image, Partition, Record};
 use kraft_model::raft::{self, Message, Quorum, RaftLog};
 use kraft_model::replica::{self, Replica};
 use kraft_model::{BrokerEpoch, Epoch, NodeId, Offset, ReplicaKey, Shipped, TopicPartition};
@@ -155,6 +155,12 @@ impl Judge {
     pub fn has_recovered(&self, topic: &str) -> bool {
         let metadata = &self.state.borrow().metadata;
         metadata.image.topic_named(topic).is_some_and(|it| metadata.recovered.contains(&it.id))
+    }
+
+    /// The committed state of a partition.
+    pub fn partition(&self, topic: &str, partition: i32) -> Option<Partition> {
+        let image = &self.state.borrow().metadata.image;
+        image.topic_named(topic)?.partitions.get(&partition).copied()
     }
 
     /// The committed format level.

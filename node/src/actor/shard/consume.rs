@@ -239,7 +239,9 @@ impl Shard {
             let slot = self.slots.get(&item.partition);
             let read = slot.ok_or(ErrorCode::UnknownTopicOrPartition);
             let read = match read.and_then(|slot| room.read(slot, item, left)) {
-                Ok(read) if read.plan.is_tail() => Planned::run(read, &mut room, &self.metrics),
+                Ok(read) if read.plan.is_tail() => {
+                    Planned::run(item, read, &mut room, &self.metrics)
+                }
                 Ok(read) => Planned::Later(read),
                 Err(error) => Planned::Failed(error),
             };
@@ -302,7 +304,7 @@ enum Planned {
 }
 
 impl Planned {
-    fn run(read: ClientRead, room: &mut Room, metrics: &Metrics) -> Planned {
+    fn run(item: &FetchItem, read: ClientRead, room: &mut Room, metrics: &Metrics) -> Planned {
         let ClientRead { high_watermark, last_stable, below, log_start, diverging, .. } = read;
         let ClientRead { plan, aborted, bytes: paid, .. } = read;
         match plan.run_within(|size| room.try_grow(size.saturating_sub(paid))) {
@@ -321,7 +323,8 @@ impl Planned {
                 })
             }
             Err(error) => {
-                tracing::warn!(%error, "a read for a consumer failed");
+                let (id, offset) = (item.partition, item.offset);
+                tracing::warn!(?id, %offset, %error, "a read for a consumer failed");
                 Planned::Failed(ErrorCode::KafkaStorageError)
             }
         }
@@ -369,7 +372,7 @@ fn answer(
         let mut bytes = 0;
         for ((place, item), plan) in items.into_iter().zip(planned) {
             let result = match plan {
-                Planned::Later(read) => Planned::run(read, &mut room, &metrics),
+                Planned::Later(read) => Planned::run(&item, read, &mut room, &metrics),
                 known => known,
             };
             bytes += result.size();

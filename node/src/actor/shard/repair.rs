@@ -47,7 +47,7 @@ struct Wanted {
     /// In this pass a replica may have had the records, and has not sent them yet.
     has_hope: bool,
     /// A segment to write again although it has no hole.
-    detached: Option<Offset>,
+    flawed: Option<Offset>,
     /// The operator was told that no replica has some records.
     is_reported: bool,
 }
@@ -77,11 +77,11 @@ impl Repairs {
 }
 
 impl Shard {
-    /// The log has new holes, or a segment without a name.
-    pub(super) fn want_repair(&mut self, id: TopicPartition, detached: Option<Offset>) {
+    /// The log has new holes, or a flawed segment.
+    pub(super) fn want_repair(&mut self, id: TopicPartition, flawed: Option<Offset>) {
         let (at, pause, from) = (self.now, PAUSES.0, Offset::ZERO);
-        let detached = detached.or(self.repairs.logs.get(&id).and_then(|it| it.detached));
-        let wanted = Wanted { at, pause, from, has_hope: false, detached, is_reported: false };
+        let flawed = flawed.or(self.repairs.logs.get(&id).and_then(|it| it.flawed));
+        let wanted = Wanted { at, pause, from, has_hope: false, flawed, is_reported: false };
         self.repairs.logs.insert(id, wanted);
         if self.slots.get(&id).is_some_and(|slot| slot.log.has_holes()) {
             self.step(id, Event::Damaged(true));
@@ -116,7 +116,7 @@ impl Shard {
         let mut holes = slot.log.holes();
         holes.retain(|hole| hole.to > wanted.from && slot.replica.may_report());
         let first = holes.first().map(|hole| hole.from.max(wanted.from));
-        let Some(offset) = wanted.detached.take().or(first) else { return self.end_pass(id) };
+        let Some(offset) = wanted.flawed.take().or(first) else { return self.end_pass(id) };
         let end = slot.log.segment_end(offset);
         if first.is_some_and(|first| first == offset) {
             wanted.from = end;

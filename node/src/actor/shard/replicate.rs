@@ -56,15 +56,8 @@ impl Shard {
             FetchOutcome::Records { records, high_watermark, log_start } => {
                 (records, high_watermark, log_start)
             }
-            FetchOutcome::Diverging(end) => {
-                return self.sessions.respond(follower, id, position, FetchOutcome::Diverging(end));
-            }
-            FetchOutcome::OutOfRange { log_start, end } => {
-                let outcome = FetchOutcome::OutOfRange { log_start, end };
-                return self.sessions.respond(follower, id, position, outcome);
-            }
-            FetchOutcome::Refused(error) => {
-                return self.sessions.respond(follower, id, position, FetchOutcome::Refused(error));
+            other => {
+                return self.sessions.respond(follower, id, position, other.map(&mut |_| None));
             }
         };
         let Some(end) = self.slots.get(&id).map(HostedReplica::end) else { return };
@@ -161,17 +154,9 @@ impl Shard {
                 let records = Records::empty(at, -1);
                 FetchOutcome::Records { records, high_watermark, log_start }
             }
-            FetchOutcome::Diverging(end) => {
+            other => {
                 self.fetchers.answered(leader, id, position);
-                FetchOutcome::Diverging(end)
-            }
-            FetchOutcome::OutOfRange { log_start, end } => {
-                self.fetchers.answered(leader, id, position);
-                FetchOutcome::OutOfRange { log_start, end }
-            }
-            FetchOutcome::Refused(error) => {
-                self.fetchers.answered(leader, id, position);
-                FetchOutcome::Refused(error)
+                other.map(&mut |_| Records::empty(position.offset, -1))
             }
         };
         let outcome = self.without_excess(id, outcome);

@@ -11,7 +11,7 @@ use super::Shard;
 use super::command::{CheckedLog, Command};
 use super::metrics::add;
 use crate::config::NodeConfig;
-use crate::storage::{CheckJob, Findings, explain};
+use crate::storage::{CheckJob, Findings, Flaw, explain};
 
 /// For the rate limit, a segment counts as at least this large: its files must be opened too.
 const SMALLEST_SEGMENT: f64 = 128.0 * 1024.0;
@@ -174,7 +174,7 @@ impl Shard {
 
     fn note_findings(&mut self, id: TopicPartition, findings: Findings) {
         let Some(slot) = self.slots.get(&id) else { return };
-        let Findings { holes, detached, has_rebuilt_aborted } = findings;
+        let Findings { holes, flawed, has_rebuilt_aborted } = findings;
         let dir = slot.log.dir();
         let log = dir.display();
         if let Some(failure) = slot.log.failure() {
@@ -183,8 +183,12 @@ impl Shard {
         if has_rebuilt_aborted {
             warn!(%log, "an index of aborted transactions was damaged, and is rebuilt from the log");
         }
-        if let Some(base) = detached {
-            warn!(%log, %base, "the file of a segment was removed or replaced; it is written again");
+        if let Some((base, flaw)) = flawed {
+            let what = match flaw {
+                Flaw::Detached => "the file of a segment was removed or replaced",
+                Flaw::Junk => "a segment has invalid bytes beside its records",
+            };
+            warn!(%log, %base, "{what}; it is written again");
         }
         for hole in &holes {
             let next = match slot.replica.may_report() {
@@ -195,13 +199,12 @@ impl Shard {
             };
             error!(%log, from = %hole.from, to = %hole.to, "records are damaged; {next}");
         }
-        let found =
-            holes.len() + usize::from(has_rebuilt_aborted) + usize::from(detached.is_some());
+        let found = holes.len() + usize::from(has_rebuilt_aborted) + usize::from(flawed.is_some());
         add(&self.metrics.damage_found, found);
-        if !holes.is_empty() || detached.is_some() {
+        if !holes.is_empty() || flawed.is_some() {
             // The log may have a new segment, which wants a flush.
             self.watermarks_moved.insert(id);
-            self.want_repair(id, detached);
+            self.want_repair(id, flawed.map(|(base, _)| base));
         }
     }
 }

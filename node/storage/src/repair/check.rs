@@ -42,11 +42,20 @@ pub struct Checked {
     offsets: Hole,
     version: u64,
     holes: Vec<Hole>,
-    is_detached: bool,
+    flaw: Option<Flaw>,
     /// The aborted transactions with both a record and their marker in the segment.
     aborted: usize,
     /// The contents of both indexes, if their files have others.
     indexes: Option<([Vec<u8>; 2], Option<MaxTimestamp>)>,
+}
+
+/// What can be wrong with a segment that has all its records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Flaw {
+    /// It is only an open file: its name was removed or replaced.
+    Detached,
+    /// Some bytes are no valid batch: deleted records are damaged, or something follows the last batch.
+    Junk,
 }
 
 /// The consequences of a check.
@@ -54,9 +63,8 @@ pub struct Checked {
 pub struct Findings {
     /// The holes that were not known yet.
     pub holes: Vec<Hole>,
-    /// The segment with this base is whole, but only as an open file: its name was removed or replaced. A
-    /// [`RepairJob`](super::RepairJob) without records writes it again.
-    pub detached: Option<Offset>,
+    /// The segment with this base lacks no record. A [`RepairJob`](super::RepairJob) without records writes it again.
+    pub flawed: Option<(Offset, Flaw)>,
     /// An index of aborted transactions was wrong, and is right again.
     pub has_rebuilt_aborted: bool,
 }
@@ -93,7 +101,7 @@ impl CheckJob {
             offsets,
             version: self.version,
             holes: vec![],
-            is_detached: false,
+            flaw: None,
             aborted: 0,
             indexes: None,
         };
@@ -124,7 +132,10 @@ impl CheckJob {
         })?;
         let missing = between(&runs, base..self.end).into_iter();
         checked.holes.extend(missing.map(|it| Hole { from: it.start, to: it.end }));
-        checked.is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
+        let valid: u64 = runs.iter().map(|run| run.bytes.end - run.bytes.start).sum();
+        let is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
+        checked.flaw =
+            is_detached.then_some(Flaw::Detached).or((valid < size).then_some(Flaw::Junk));
         if self.is_sealed && checked.holes.is_empty() {
             let (largest, indexes) = (indexed.largest, indexed.into_indexes());
             let read = |kind: FileKind| {
@@ -176,7 +187,7 @@ impl SegmentedLog {
 
     /// `None` if the log has removed or replaced segments since the check began, which may look like damage.
     pub(crate) fn checked(&mut self, checked: Checked) -> Option<Findings> {
-        let Checked { offsets, version, mut holes, is_detached, aborted, indexes } = checked;
+        let Checked { offsets, version, mut holes, flaw, aborted, indexes } = checked;
         let Hole { from: base, to: end } = offsets;
         if version != self.version || self.failure().is_some() {
             return None;
@@ -189,7 +200,7 @@ impl SegmentedLog {
         self.holes.retain(|hole| hole.within(base, end).is_none());
         self.holes.extend(holes);
         let is_whole = self.holes().iter().all(|hole| hole.within(base, end).is_none());
-        if (is_detached || !is_whole) && base == self.active.base {
+        if (flaw.is_some() || !is_whole) && base == self.active.base {
             // Only sealed segments are replaced.
             self.roll();
         }
@@ -201,8 +212,8 @@ impl SegmentedLog {
             let _ = self.replace_indexes(base, &indexes);
         }
         let has_rebuilt_aborted = is_whole && self.restore_aborted(base, aborted);
-        let detached = (is_detached && is_whole).then_some(base);
-        Some(Findings { holes: new, detached, has_rebuilt_aborted })
+        let flawed = flaw.filter(|_| is_whole).map(|flaw| (base, flaw));
+        Some(Findings { holes: new, flawed, has_rebuilt_aborted })
     }
 
     fn replace_indexes(&self, base: Offset, contents: &[Vec<u8>; 2]) -> io::Result<()> {

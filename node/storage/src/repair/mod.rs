@@ -18,6 +18,6 @@ mod holes;
 mod rewrite;
 mod survey;
 
-pub use check::{CheckJob, Checked, Findings};
+pub use check::{CheckJob, Checked, Findings, Flaw};
 pub use hole::Hole;
 pub use rewrite::{RepairJob, Repaired};

@@ -100,8 +100,8 @@ impl File {
         }
     }
 
-    /// `older` is an earlier copy of the directory `data`.
-    pub fn damage(self, damage: Damage, data: &Path, older: &Path) {
+    /// `older` is an earlier copy of the directory `data`. `seed` chooses the bit.
+    pub fn damage(self, damage: Damage, data: &Path, older: &Path, seed: u64) {
         let path = self.path(data);
         let earlier = older.join(path.strip_prefix(data).expect("it is inside"));
         if path.is_dir() {
@@ -115,8 +115,9 @@ impl File {
         let length = bytes.len();
         match damage {
             Damage::Bit => {
-                let (at, bit) = (fastrand::usize(..length), fastrand::u8(..8));
-                eprintln!("{self:?}: bit {bit} of byte {at} of {length}");
+                let mut random = fastrand::Rng::with_seed(seed);
+                let (at, bit) = (random.usize(..length), random.u8(..8));
+                eprintln!("{self:?}: bit {bit} of byte {at} of {length} (KRAFT_TEST_SEED={seed})");
                 bytes[at] ^= 1 << bit;
             }
             Damage::Zeroed => bytes.fill(0),

@@ -2,7 +2,7 @@
 //! its broker runs, is stopped, or was killed. Then every replica leads once.
 //!
 //! `KRAFT_TEST_CELLS` selects: `all`, or words that a cell's name must contain, such as `TxnIndex Stopped`. Without it a
-//! sample runs in which every kind of file occurs.
+//! sample runs in which every kind of file occurs, each time with the same bits. `KRAFT_TEST_SEED` repeats the bit of a cell.
 
 mod files;
 mod replicas;
@@ -66,6 +66,12 @@ fn selected() -> Vec<Cell> {
     }
 }
 
+fn seed() -> u64 {
+    let given = std::env::var("KRAFT_TEST_SEED").map(|it| it.parse().expect("a number"));
+    let is_sample = std::env::var_os("KRAFT_TEST_CELLS").is_none();
+    given.unwrap_or_else(|_| if is_sample { 1 } else { fastrand::u64(..) })
+}
+
 fn run((file, damage, role, state): Cell) {
     let mut scene = Scene::start(role == Role::Follower);
     let (victim, others) = (scene.victim, scene.others);
@@ -86,7 +92,7 @@ fn run((file, damage, role, state): Cell) {
     if state != State::Running {
         end(&mut scene, victim);
     }
-    file.damage(damage, &scene.cluster.node(victim).data_dir(), &older);
+    file.damage(damage, &scene.cluster.node(victim).data_dir(), &older, seed());
     scene.start_if_stopped(victim);
     others.into_iter().for_each(|other| scene.start_if_stopped(other));
     for leader in [victim, others[0], others[1]] {

@@ -55,6 +55,25 @@ fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() 
 }
 
 #[test]
+fn invalid_bytes_in_deleted_records_and_behind_the_last_batch_are_removed() {
+    let mut scene = Scene::start(false);
+    (0..3).for_each(|round| scene.write_round(round));
+    scene.delete_first_records();
+    let (victim, log) = (scene.victim, scene.cluster.node(scene.victim).data_dir().join("t-0"));
+    scene.stop(victim);
+    let segments = of_log(&log, ".log");
+    let mut bytes = [0, 1].map(|at| fs::read(&segments[at]).expect("a segment"));
+    // The base offset and the length of the first batch.
+    (bytes[0][4], bytes[0][10]) = (0x10, 0x01);
+    bytes[1].extend([0x55; 100]);
+    segments.iter().zip(bytes).for_each(|(it, bytes)| fs::write(it, bytes).expect("it is ours"));
+    scene.start_if_stopped(victim);
+    replicas::become_equal(&mut scene);
+    scene.make_leader(victim);
+    scene.assert_all_is_there(victim);
+}
+
+#[test]
 fn a_hole_without_its_file_is_still_repaired() {
     let mut scene = Scene::start(false);
     (0..2).for_each(|round| scene.write_round(round));
