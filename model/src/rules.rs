@@ -358,4 +358,8 @@ bugs! {
     DivergedLogLeads = "diverged-log-leads",
     /// D3: a leader that has deleted records still resigns for a longer log, which takes its start.
     DeletionHidesRollback = "deletion-hides-rollback",
+    /// D3: a leader from outside ISR and ELR also resigns for a longer log that lacks its uncommitted records.
+    StandInIsTrusted = "stand-in-is-trusted",
+    /// D3: a leader that resigns drops the uncommitted records of its epoch.
+    ResignedKeepsTail = "resigned-keeps-tail",
 }

@@ -16,7 +16,7 @@ use kraft_model::metadata::{
 };
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_model::raft::{self, SnapshotId, Vote, VoterChange, VoterChangeError};
-use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
+use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection, ShorterLog};
 use kraft_model::transaction::{Producer, TransactionVersion};
 use kraft_model::{
     BrokerEpoch, DirectoryId, Epoch, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId, Offset,
@@ -271,8 +271,8 @@ fn messages() -> Vec<(String, Message)> {
             answer(FetchOutcome::Refused(ErrorCode::NotLeaderOrFollower)),
         ],
     };
-    let last = EpochEnd { epoch: 1, end: Offset(4) };
-    let partitions = vec![answer(FetchOutcome::Shorter { log_start: Offset(2), last })];
+    let kept = EpochEnd { epoch: 1, end: Offset(4) };
+    let partitions = vec![answer(FetchOutcome::Shorter(ShorterLog { start: Offset(2), kept }))];
     let shorter = ReplicaFetched { partitions, ..fetched.clone() };
     let clean_point = CleanPoint { id: ID, partition_epoch: PartitionEpoch(9), end: Offset(70) };
     let heartbeat = Request::Heartbeat(BrokerHeartbeat {

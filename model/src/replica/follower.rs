@@ -63,7 +63,7 @@ impl<R: Rules> Replica<R> {
                 self.on_out_of_range(log, log_start, end, fx);
             }
             FetchOutcome::Refused(_) => self.pause(fx),
-            FetchOutcome::Shorter { log_start, last } => self.on_shorter(log, log_start, last, fx),
+            FetchOutcome::Shorter(leader) => self.on_shorter(log, leader, fx),
         }
     }
 

@@ -45,9 +45,8 @@ pub enum FetchOutcome<B> {
     OutOfRange { log_start: Offset, end: Offset },
     /// NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, ...
     Refused(ErrorCode),
-    /// D3: the leader's log may be an older copy, and the follower's is longer. This is its start, and its last epoch and
-    /// end when it was elected. The epoch is [`LeaderEpoch::UNKNOWN`] if it had no record.
-    Shorter { log_start: Offset, last: EpochEnd },
+    /// D3: the leader's log may lack committed records, and the follower's is longer.
+    Shorter(ShorterLog),
 }
 
 impl<B> FetchOutcome<B> {
@@ -64,9 +63,17 @@ impl<B> FetchOutcome<B> {
                 FetchOutcome::OutOfRange { log_start: *log_start, end: *end }
             }
             FetchOutcome::Refused(error) => FetchOutcome::Refused(*error),
-            &FetchOutcome::Shorter { log_start, last } => FetchOutcome::Shorter { log_start, last },
+            FetchOutcome::Shorter(leader) => FetchOutcome::Shorter(*leader),
         }
     }
+}
+
+/// D3: the log of a leader that has committed nothing in its epoch.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct ShorterLog {
+    pub start: Offset,
+    /// The part that a successor must have too, with the epoch of its last record, or [`LeaderEpoch::UNKNOWN`].
+    pub kept: EpochEnd,
 }
 
 /// D3: a follower does not truncate its log to `at`, because records follow that are or may be committed.

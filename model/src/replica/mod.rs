@@ -41,7 +41,7 @@ pub use batch_header::{BatchHeader, BatchKind, Marker, ProducerBatch};
 pub use event::{Acks, Appended, Effect, Effects, Event, Origin, RequestId, Timer, View};
 pub use log::DataLog;
 pub use machine::{Replica, initial_high_watermark};
-pub use message::{Fetch, FetchOutcome, FetchPosition, Fetched, Objection};
+pub use message::{Fetch, FetchOutcome, FetchPosition, Fetched, Objection, ShorterLog};
 pub use producers::{EndedTransaction, ProducedBatch, ProducerEntry, ProducerStanding, Producers};
 #[cfg(feature = "check")]
 pub use projected::{FollowerState, LeaderState};

@@ -10,8 +10,8 @@
 use crate::metadata::{Finding, LogReport};
 use crate::{BrokerEpoch, Bug, EpochEnd, LeaderEpoch, NodeId, Offset, Rules};
 
-use super::role::Role;
-use super::{DataLog, Effect, Effects, Fetch, FetchOutcome, Objection, Replica, Timer};
+use super::role::{Role, Unproven};
+use super::{DataLog, Effect, Effects, Fetch, FetchOutcome, Objection, Replica, ShorterLog, Timer};
 
 impl<R: Rules> Replica<R> {
     pub(super) fn on_may_report<L: DataLog>(&mut self, log: &L, fx: &mut Effects) {
@@ -32,7 +32,7 @@ impl<R: Rules> Replica<R> {
             Some((holder, epoch)) => Finding::Lacks { holder, epoch },
             // A member of the ELR is elected as soon as its broker is active.
             None if partition.leader.is_none() && !partition.elr.contains(&self.me) => {
-                Finding::Ends(log_end(log))
+                Finding::Ends(part_below(log, log.end()))
             }
             None if self.is_leader() && self.health.is_damaged => {
                 partition.successor(self.me, |node| self.is_active(node))?;
@@ -61,57 +61,59 @@ impl<R: Rules> Replica<R> {
         (epoch == self.leader_epoch()).then_some((holder, registration))
     }
 
-    /// D3: the last epoch of a log that no other leader has confirmed since the process began.
-    pub(super) fn unconfirmed_epoch<L: DataLog>(&self, log: &L) -> Option<LeaderEpoch> {
-        let has_only_its_disk = self.health.may_report && !self.health.is_confirmed;
-        has_only_its_disk.then(|| LeaderEpoch(log_end(log).epoch))
+    /// D3: the log of a new leader, unless it was eligible and another leader has confirmed it since the process began.
+    pub(super) fn unproven<L: DataLog>(&self, log: &L) -> Option<Unproven> {
+        let was_eligible =
+            !self.view.partition.recovering || self.rules.injects(Bug::StandInIsTrusted);
+        let is_proven = was_eligible && self.health.is_confirmed;
+        (self.health.may_report && !is_proven)
+            .then(|| Unproven { last: part_below(log, log.end()), was_eligible })
     }
 
-    /// D3: the response to a follower with a longer log, while this leader's own may be an older copy and it has
-    /// committed nothing in its epoch.
+    /// D3: the response to a follower with a longer log, while this leader has committed nothing in its epoch.
     pub(super) fn doubt<L: DataLog>(&self, log: &L, fetch: &Fetch) -> Option<FetchOutcome<Offset>> {
         let (Role::Leader(leader), position) = (&self.role, fetch.position) else { return None };
-        let (epoch, end) = (leader.unconfirmed_epoch?, leader.epoch_start);
-        let is_longer = position.offset > end.max(position.log_start)
-            && (epoch..self.leader_epoch()).contains(&position.last_epoch);
-        let hides =
-            self.rules.injects(Bug::DeletionHidesRollback) && position.log_start < log.start();
+        let (Unproven { last, was_eligible }, start) = (leader.unproven?, log.start());
+        let is_longer = (position.last_epoch.0, position.offset) > (last.epoch, last.end)
+            && position.last_epoch < self.leader_epoch()
+            && position.offset > self.high_watermark.max(position.log_start);
+        let hides = self.rules.injects(Bug::DeletionHidesRollback) && position.log_start < start;
         let doubts = is_longer
-            && self.high_watermark <= end
+            && self.high_watermark <= last.end
             && !self.committed_isr().contains(&fetch.follower)
             && !hides
             && !self.rules.injects(Bug::ShorterLogLeads);
-        let last = EpochEnd { epoch: epoch.0, end };
-        doubts.then_some(FetchOutcome::Shorter { log_start: log.start(), last })
+        // A leader also commits records of earlier epochs, so a log with a later epoch may lack some.
+        let keeps_all = was_eligible || self.high_watermark == last.end;
+        let kept = if keeps_all { last } else { part_below(log, self.high_watermark) };
+        doubts.then_some(FetchOutcome::Shorter(ShorterLog { start, kept }))
     }
 
-    /// D3: this log leads if it continues the leader's, because nothing is lost then. One that has diverged may lack
-    /// committed records, whatever its epochs are: a leader also commits records of earlier epochs.
+    /// D3: this follower asks to lead if it has the records that the leader must keep.
     pub(super) fn on_shorter<L: DataLog>(
         &mut self,
         log: &mut L,
-        leader_start: Offset,
-        last: EpochEnd,
+        other: ShorterLog,
         fx: &mut Effects,
     ) {
         let Some(leader) = self.leader() else { return };
-        let own = log.end_of_epoch(last.epoch);
-        let is_known = LeaderEpoch(last.epoch) != LeaderEpoch::UNKNOWN;
-        let continues = self.high_watermark >= last.end
-            || (own.epoch == last.epoch && own.end >= last.end)
-            || self.rules.injects(Bug::DivergedLogLeads);
-        if !continues {
-            let epoch = if is_known { last.epoch } else { log.last_epoch() };
-            return self.on_diverging(log, EpochEnd { epoch, ..last }, fx);
+        let ShorterLog { start, kept } = other;
+        let own = log.end_of_epoch(kept.epoch);
+        let has_them =
+            self.high_watermark >= kept.end || (own.epoch == kept.epoch && own.end >= kept.end);
+        if !has_them && !self.rules.injects(Bug::DivergedLogLeads) {
+            let is_known = LeaderEpoch(kept.epoch) != LeaderEpoch::UNKNOWN;
+            let epoch = if is_known { kept.epoch } else { log.last_epoch() };
+            return self.on_diverging(log, EpochEnd { epoch, ..kept }, fx);
         }
         // D6: the records that the leader has deleted must not return.
-        if leader_start > log.start() && leader_start <= log.end() {
-            self.high_watermark = self.high_watermark.max(leader_start);
+        if start > log.start() && start <= log.end() {
+            self.high_watermark = self.high_watermark.max(start);
             self.forget_committed_markers();
-            log.advance_start(leader_start);
+            log.advance_start(start);
         }
         let (leader_epoch, log_start) = (self.leader_epoch(), Some(log.start()));
-        let objection = Objection { leader_epoch, at: last.end, log_start };
+        let objection = Objection { leader_epoch, at: kept.end, log_start };
         fx.push(Effect::Object { leader, objection });
         self.pause(fx);
     }
@@ -119,7 +121,7 @@ impl<R: Rules> Replica<R> {
     /// D3: the leader resigns, unless it has committed other records at these offsets.
     pub(super) fn on_objection<L: DataLog>(
         &mut self,
-        log: &L,
+        log: &mut L,
         (follower, epoch): (NodeId, BrokerEpoch),
         objection: Objection,
         fx: &mut Effects,
@@ -127,25 +129,32 @@ impl<R: Rules> Replica<R> {
         if !self.is_leader() || objection.leader_epoch != self.leader_epoch() {
             return;
         }
-        if self.high_watermark > objection.at {
-            fx.push(Effect::Overrule { follower, objection });
-        } else if objection.log_start.is_none_or(|start| start >= log.start()) {
-            // Otherwise the follower learns the new start with its next fetch.
-            self.resign_for(log, follower, epoch, fx);
+        let has_committed = self.high_watermark > objection.at;
+        match objection.log_start {
+            None if has_committed => fx.push(Effect::Overrule { follower, objection }),
+            // The response to its next fetch tells the follower what has changed.
+            Some(start) if has_committed || start < log.start() => {}
+            _ => self.resign_for(log, follower, epoch, fx),
         }
     }
 
     /// Commits nothing more, and asks the controller to elect `holder`. One that cannot be elected yet asks again.
     fn resign_for<L: DataLog>(
         &mut self,
-        log: &L,
+        log: &mut L,
         holder: NodeId,
         epoch: BrokerEpoch,
         fx: &mut Effects,
     ) {
+        let Role::Leader(leader) = &self.role else { return };
+        let own_records = leader.epoch_start.max(self.high_watermark);
         if self.registration(holder) == Some((epoch, true)) {
             self.health.resigned = Some((self.leader_epoch(), holder, epoch));
             self.become_idle(fx);
+            // Their epoch would make this log look longer than that of the holder.
+            if !self.rules.injects(Bug::ResignedKeepsTail) {
+                self.truncate(log, own_records, fx);
+            }
             fx.push(Effect::Resigned { holder });
             self.report(log, fx);
         }
@@ -172,8 +181,14 @@ impl<R: Rules> Replica<R> {
     }
 }
 
-/// The end of `log`, with the epoch of its last record. An empty log has the epoch -1.
-fn log_end<L: DataLog>(log: &L) -> EpochEnd {
-    let epoch = if log.end() > log.start() { log.last_epoch() } else { LeaderEpoch::UNKNOWN.0 };
-    EpochEnd { epoch, end: log.end() }
+/// The part of `log` below `end`, with the epoch of its last record. An empty part has the epoch -1.
+fn part_below<L: DataLog>(log: &L, end: Offset) -> EpochEnd {
+    if end <= log.start() {
+        return EpochEnd { epoch: LeaderEpoch::UNKNOWN.0, end };
+    }
+    let mut epoch = log.last_epoch();
+    while let Some(earlier) = Some(log.end_of_epoch(epoch - 1)).filter(|it| it.end >= end) {
+        epoch = earlier.epoch;
+    }
+    EpochEnd { epoch, end }
 }

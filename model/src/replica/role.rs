@@ -3,7 +3,7 @@
 use crate::inline::InlineVec;
 use crate::limits::MAX_REPLICAS;
 use crate::metadata::IsrProposal;
-use crate::{ErrorCode, LeaderEpoch, NodeId, Offset};
+use crate::{EpochEnd, ErrorCode, NodeId, Offset};
 
 use super::first_batches::FirstBatches;
 use super::progress::Progress;
@@ -21,11 +21,18 @@ pub(super) enum Role {
 pub(super) struct Leader {
     /// The log's end when the epoch began. All records below are from earlier epochs.
     pub epoch_start: Offset,
-    /// D3: the epoch of the last of them, if only the disk says that the log is complete. Retention may delete it.
-    pub unconfirmed_epoch: Option<LeaderEpoch>,
+    /// D3: the log at that time, if nothing shows that it is complete. Retention may delete its records.
+    pub unproven: Option<Unproven>,
     pub proposal: Proposal,
     pub waiting: Acknowledgements,
     pub first_batches: FirstBatches,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Unproven {
+    pub last: EpochEnd,
+    /// The leader came from the ISR or the ELR, so it has all committed records unless its disk is wrong.
+    pub was_eligible: bool,
 }
 
 /// Produce requests that wait for their acknowledgement.
@@ -48,7 +55,7 @@ impl Leader {
     pub fn new(epoch_start: Offset, waiting: Acknowledgements) -> Leader {
         Leader {
             epoch_start,
-            unconfirmed_epoch: None,
+            unproven: None,
             proposal: Proposal::None,
             waiting,
             first_batches: FirstBatches::default(),

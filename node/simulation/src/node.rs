@@ -119,6 +119,7 @@ impl Node {
         let is_excused = running.process.device().has_failed();
         self.had_faulty_disk |= is_excused;
         if is_excused && self.config.directories().len() > 1 {
+            self.judge.directory_failed(NodeId(self.id.into()));
             running.restarts_at.get_or_insert(now + DISK_REPLACED * 4);
         }
         if ended.is_none() && running.restarts_at.is_some_and(|at| at <= now) {

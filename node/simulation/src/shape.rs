@@ -9,7 +9,7 @@ use fastrand::Rng;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{ClusterId, DirectoryId, NodeId, ReplicaKey};
 use kraft_node::config::{NodeConfig, Sources};
-use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter, fs};
+use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter};
 
 use crate::setup::Setup;
 
@@ -204,7 +204,9 @@ fn format_disk(dirs: &[&str], key: ReplicaKey, voters: &[VoterNode]) -> Result<(
 /// The directory of a partition's log on the disk of this thread.
 pub fn log_dir(partition: &str) -> PathBuf {
     let [first, second] = LOG_DIRS.map(|dir| Path::new(dir).join(partition));
-    if fs::is_dir(&second) { second } else { first }
+    // A power failure can leave an empty directory in the other one.
+    let is_second = kraft_storage::read_topic(&second).is_ok_and(|id| id.is_some());
+    if is_second { second } else { first }
 }
 
 /// The identity of a node with its first disk.

@@ -145,7 +145,7 @@ pub struct ReplicaFetched {
 
 impl ReplicaFetched {
     fn has_doubt(&self) -> bool {
-        self.partitions.iter().any(|it| matches!(it.outcome, FetchOutcome::Shorter { .. }))
+        self.partitions.iter().any(|it| matches!(it.outcome, FetchOutcome::Shorter(_)))
     }
 }
 

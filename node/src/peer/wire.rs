@@ -292,7 +292,7 @@ fn fetched_header(fetched: ReplicaFetched, attachments: &mut Vec<Bytes>) -> Fetc
             O::Diverging(end) => O::Diverging(end),
             O::OutOfRange { log_start, end } => O::OutOfRange { log_start, end },
             O::Refused(error) => O::Refused(error),
-            O::Shorter { log_start, last } => O::Shorter { log_start, last },
+            O::Shorter(leader) => O::Shorter(leader),
         };
         (id, position, outcome)
     };
@@ -314,7 +314,7 @@ fn fetched(
             O::Diverging(end) => O::Diverging(end),
             O::OutOfRange { log_start, end } => O::OutOfRange { log_start, end },
             O::Refused(error) => O::Refused(error),
-            O::Shorter { log_start, last } => O::Shorter { log_start, last },
+            O::Shorter(leader) => O::Shorter(leader),
         };
         Ok(FetchedPartition { id, position, outcome })
     };

@@ -17,7 +17,7 @@ pub enum StorageError {
     #[error("cannot append to {} at byte {position}: none of it was kept", path.display())]
     Append { path: PathBuf, position: u64, source: io::Error },
 
-    #[error("cannot flush {}; it is unknown which data is on disk, so the process must stop", path.display())]
+    #[error("cannot flush {}; it is unknown which data is on disk", path.display())]
     Flush { path: PathBuf, source: io::Error },
 
     #[error("{} is not a valid checkpoint: {reason}", path.display())]

@@ -202,9 +202,8 @@ impl History {
                             self.add_offset(batch.end);
                         }
                     }
-                    FetchOutcome::Diverging(last) | FetchOutcome::Shorter { last, .. } => {
-                        self.add_offset(last.end)
-                    }
+                    FetchOutcome::Diverging(end) => self.add_offset(end.end),
+                    FetchOutcome::Shorter(leader) => self.add_offset(leader.kept.end),
                     FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 }
@@ -218,9 +217,8 @@ impl History {
                     FetchOutcome::Records { high_watermark, .. } => {
                         self.add_offset(*high_watermark)
                     }
-                    FetchOutcome::Diverging(last) | FetchOutcome::Shorter { last, .. } => {
-                        self.add_offset(last.end)
-                    }
+                    FetchOutcome::Diverging(end) => self.add_offset(end.end),
+                    FetchOutcome::Shorter(leader) => self.add_offset(leader.kept.end),
                     FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 },

@@ -26,6 +26,8 @@ pub enum Action {
     /// The broker stops, and is fenced.
     Stop(usize),
     Harm(usize, Harm),
+    /// A stopped broker loses its high watermark. Only in preludes.
+    Forget(usize),
     /// The broker starts, registers, and is unfenced.
     Start(usize),
 }
@@ -101,6 +103,11 @@ impl State {
                 self.controller.fence(index);
             }
             Action::Harm(index, harm) => self.harm(index, harm),
+            Action::Forget(index) => {
+                let Broker { stopped, log, .. } = self.brokers[index];
+                self.brokers[index] =
+                    Broker { stopped, ..Broker::new(index, self.rules, log, log.start()) };
+            }
             Action::Start(index) => {
                 let Some(restart) = self.brokers[index].stopped.take() else { return };
                 self.controller.register(index, restart);
@@ -135,16 +142,22 @@ impl State {
     }
 
     /// A follower may lose a committed record if the leader has committed another one at its offset. It may also if it
-    /// does not know that the record is committed, and the leader is not the broker with the older disk.
+    /// does not know that the record is committed, unless the leader is the broker with the older disk or its stand-in,
+    /// and no new record of theirs has reached a second replica.
     fn judge_truncation(&mut self, before: &Broker, follower: usize, leader: usize) {
-        let log = &self.brokers[follower].log;
-        let after = self.held(log);
+        let (log, epoch) =
+            (self.brokers[follower].log, self.brokers[leader].replica.leader_epoch());
+        let history = &mut self.history;
+        let is_suspect = history.rolled_back == Some(leader) || history.stand_in == Some(epoch);
+        history.has_spread |=
+            is_suspect && log.end() > before.log.end() && log.last_epoch() == epoch.0;
+        let after = self.held(&log);
         let is_lost = |at: &Offset| *at >= log.start() && !after.contains(at);
         let Some(lost) = self.held(&before.log).into_iter().find(is_lost) else { return };
         let is_replaced = lost < self.brokers[leader].replica.high_watermark();
-        let is_unknown =
-            lost >= before.replica.high_watermark() && self.history.rolled_back != Some(leader);
-        self.history.has_truncated |= !is_replaced && !is_unknown;
+        let is_known = lost < before.replica.high_watermark();
+        let is_shown = is_known || (is_suspect && !self.history.has_spread);
+        self.history.has_truncated |= is_shown && !is_replaced;
     }
 
     fn report(&mut self, index: usize) {
@@ -154,7 +167,9 @@ impl State {
         self.controller.report(index, report);
         let is_elected = self.controller.partition.leader != before;
         match report.finding {
-            Finding::Lacks { .. } => self.history.has_resigned |= is_elected,
+            Finding::Lacks { .. } if is_elected => {
+                self.history.stand_in = Some(self.controller.partition.leader_epoch);
+            }
             _ => self.history.has_compared_logs |= is_elected,
         }
     }

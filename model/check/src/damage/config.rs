@@ -24,7 +24,7 @@ pub(super) const ROLLBACK: DamageModel = DamageModel {
     min_isr: 2,
     leader_epochs: 4,
     harms: &[Harm::RolledBack],
-    witnesses: &[("a leader resigns for a follower", |_, it| it.history.has_resigned)],
+    witnesses: &[("a leader resigns for a follower", |_, it| it.history.stand_in.is_some())],
     ..LOSS
 };
 
@@ -63,6 +63,28 @@ const DELETION: DamageModel = DamageModel {
         Action::Stop(2),
         Action::Stop(0),
         Action::Harm(0, Harm::OneRecordLeft),
+    ],
+    ..ROLLBACK
+};
+
+/// A leader on an older copy may resign for a replica with an uncommitted record, before the one with the committed
+/// record returns.
+const STAND_IN: DamageModel = DamageModel {
+    name: "damage-stand-in",
+    leader_epochs: 7,
+    left: Budget { appends: 3, stops: 3, ..LOSS.left },
+    prelude: &[
+        Action::Append(0),
+        Action::Stop(0),
+        Action::Replay(1),
+        Action::Replay(2),
+        Action::Append(1),
+        Action::Fetch(2),
+        Action::Fetch(2),
+        Action::Stop(2),
+        Action::Forget(2),
+        Action::Stop(1),
+        Action::Harm(1, Harm::RolledBack),
     ],
     ..ROLLBACK
 };
@@ -106,6 +128,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(ROLLBACK, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(DELETION, Tier::Quick),
+        configuration!(STAND_IN, Tier::Quick),
         configuration!(TAILS, Tier::Quick),
         configuration!(STARTS, Tier::Quick),
     ]
@@ -120,6 +143,8 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ShorterLogLeads, ROLLBACK),
         mutation!(TruncateCommitted, FAILOVER),
         mutation!(DeletionHidesRollback, DELETION),
+        mutation!(StandInIsTrusted, STAND_IN),
+        mutation!(ResignedKeepsTail, STAND_IN),
         mutation!(DivergedLogLeads, TAILS),
         mutation!(FollowerDeletes, STARTS),
         mutation!(ConfirmDeletionAtOnce, STARTS),

@@ -88,6 +88,7 @@ fn sentence(action: Action) -> String {
         Action::Harm(index, Harm::OneRecordLeft) => {
             format!("the disk of broker {index} is rolled back to its first record")
         }
+        Action::Forget(index) => format!("broker {index} loses its high watermark"),
         Action::Start(index) => format!("broker {index} starts and registers"),
     }
 }

@@ -7,7 +7,7 @@ use kraft_model::log::Log;
 use kraft_model::metadata::partition::Restart;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
 use kraft_model::replica::{Effects, Event, Producers, Replica};
-use kraft_model::{Offset, TopicPartition};
+use kraft_model::{LeaderEpoch, Offset, TopicPartition};
 
 use super::DamageModel;
 use super::controller::{BROKERS, Controller, node};
@@ -57,8 +57,11 @@ pub struct History {
     pub rolled_back: Option<usize>,
     /// A follower has truncated a committed record although something showed that the leader was wrong.
     pub has_truncated: bool,
+    /// A follower has copied a new record from that broker or its stand-in.
+    pub has_spread: bool,
     pub has_compared_logs: bool,
-    pub has_resigned: bool,
+    /// The last leader epoch that began because a leader has resigned.
+    pub stand_in: Option<LeaderEpoch>,
 }
 
 impl Broker {

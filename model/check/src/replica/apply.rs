@@ -326,9 +326,9 @@ fn has_news(outcome: &FetchOutcome<SmallBatch>, known: Offset) -> bool {
         FetchOutcome::Records { records, high_watermark, .. } => {
             records.end() > records.base() || *high_watermark > known
         }
-        FetchOutcome::Diverging(_)
-        | FetchOutcome::OutOfRange { .. }
-        | FetchOutcome::Shorter { .. } => true,
+        FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. } | FetchOutcome::Shorter(_) => {
+            true
+        }
         FetchOutcome::Refused(_) => false,
     }
 }

@@ -229,6 +229,6 @@ fn outcome(outcome: &FetchOutcome<kraft_model::replica::small_log::SmallBatch>) 
         FetchOutcome::OutOfRange { end, .. } => {
             Value::record([("kind", "out-of-range".into()), ("end", end.0.into())])
         }
-        FetchOutcome::Refused(_) | FetchOutcome::Shorter { .. } => Value::kind("refused"),
+        FetchOutcome::Refused(_) | FetchOutcome::Shorter(_) => Value::kind("refused"),
     }
 }

@@ -36,6 +36,8 @@ pub struct Metadata {
     pub recovered: BTreeSet<TopicId>,
     /// Brokers that have had a reason to report a loss. The replicas of all others stay electable when they register.
     pub may_report_loss: BTreeSet<NodeId>,
+    /// Brokers that may go on without a log directory (D4), until they register again.
+    pub with_failed_directory: BTreeSet<NodeId>,
     /// The replicas whose brokers have created their logs. The others are not electable after a restart (D1).
     pub created: BTreeSet<(NodeId, TopicPartition)>,
     /// Broker epochs that were fenced after they had been active.
@@ -75,6 +77,7 @@ impl Metadata {
             if let Some((id, before)) = before {
                 let mut lost = registered.clone();
                 lost.retain(|node| lossy.contains(node) || !self.created.contains(&(*node, id)));
+                lost.extend(&self.with_failed_directory);
                 self.judge_change(id, &before, &lost)?;
                 let replicas = self.image.partition(id).map(|it| it.replicas).unwrap_or_default();
                 for node in before.replicas.without(&replicas).iter() {
@@ -82,6 +85,7 @@ impl Metadata {
                 }
             }
         }
+        self.with_failed_directory.retain(|broker| !registered.contains(broker));
         self.images.insert(self.image.end(), self.image.clone());
         Ok(registered)
     }

@@ -298,6 +298,11 @@ impl Judge {
         self.may_report_loss(node);
     }
 
+    /// The replicas in one log directory of this broker may be offline.
+    pub fn directory_failed(&self, node: NodeId) {
+        self.state.borrow_mut().metadata.with_failed_directory.insert(node);
+    }
+
     /// The next process of this broker cannot know that nothing is lost.
     pub fn may_report_loss(&self, node: NodeId) {
         self.state.borrow_mut().metadata.may_report_loss.insert(node);

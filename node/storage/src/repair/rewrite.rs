@@ -97,8 +97,14 @@ impl RepairJob {
         self.write(Some(&file), &runs, stays.then_some(front))
     }
 
+    /// F1: the log may start inside a batch. A lost first segment was replaced by one that begins at the start.
+    fn base(&self) -> Offset {
+        let first = self.patch.first().filter(|_| self.segment.base == self.start);
+        first.map_or(self.segment.base, |records| records.base.min(self.segment.base))
+    }
+
     fn write(&self, file: Option<&File>, runs: &[Run], front: Option<Run>) -> io::Result<Repaired> {
-        let base = front.as_ref().map_or(self.segment.base, |front| front.offsets.end);
+        let base = front.as_ref().map_or(self.base(), |front| front.offsets.end);
         let staging = Staging::new(&self.log, base)?;
         let output = Output::new(staging.files(), base, self.interval_bytes)?;
         let (epochs, holes) = (EpochCache::default(), Vec::new());
@@ -114,7 +120,7 @@ impl RepairJob {
             file.map_or(Ok(SystemTime::now()), |it| it.status().map(|it| it.modified))?;
         let (segment, aborted) = output.finish(modified)?;
         let group = Group { swap: staging.complete(&self.lease, self.end)?, segment, aborted };
-        let (lease, old) = (self.lease.clone(), self.segment.base..self.end);
+        let (lease, old) = (self.lease.clone(), base.min(self.segment.base)..self.end);
         Ok(Repaired { group, lease, old, front: front.map(|it| it.bytes.end), holes, epochs })
     }
 

@@ -155,22 +155,32 @@ impl Scene {
     }
 
     /// The records of each round have a segment of their own.
-    fn write(&mut self, round: i64, value: String, transaction: Option<Producer>) -> (i64, String) {
+    fn write(
+        &mut self,
+        round: i64,
+        values: &[&str],
+        transaction: Option<Producer>,
+    ) -> Vec<(i64, String)> {
         let (producer, time) =
             (transaction.unwrap_or(Producer::NONE), self.began_ms + round * 300_000);
-        let batch = batch_at(&[value.as_bytes()], producer, transaction.is_some(), time);
+        let bytes: Vec<_> = values.iter().map(|value| value.as_bytes()).collect();
+        let batch = batch_at(&bytes, producer, transaction.is_some(), time);
         let request = wire::produce_request("t", 0, -1, batch)
             .with_transactional_id(transaction.map(|_| TransactionalId(NAME)));
         let offset = self.eventually("a record is acknowledged", |it| {
             let (error, offset) = wire::produced(&it.call_leader("t", 12, &request)?).ok()?;
             (error == 0).then_some(offset)
         });
-        (offset, value)
+        (offset..).zip(values.iter().map(|value| (*value).to_owned())).collect()
+    }
+
+    pub fn write_batch(&mut self, round: i64, values: &[&str]) {
+        let records = self.write(round, values, None);
+        self.records.extend(records);
     }
 
     pub fn write_plain(&mut self, round: i64) {
-        let record = self.write(round, format!("plain {}", self.records.len()), None);
-        self.records.push(record);
+        self.write_batch(round, &[&format!("plain {}", self.records.len())]);
     }
 
     /// Plain records, a committed transaction, an aborted one, and an offset.
@@ -185,8 +195,8 @@ impl Scene {
             });
             self.producer =
                 Producer { id: owner.producer_id.0, epoch: owner.producer_epoch, sequence: 0 };
-            let record = self.write(round, format!("commits: {commits}"), Some(self.producer));
-            self.records.extend(commits.then_some(record));
+            let records = self.write(round, &[&format!("commits: {commits}")], Some(self.producer));
+            self.records.extend(records.into_iter().filter(|_| commits));
             let end = EndTxnRequest::default()
                 .with_transactional_id(TransactionalId(NAME))
                 .with_producer_id(owner.producer_id)
@@ -273,7 +283,8 @@ impl Scene {
             let batches =
                 RecordBatchDecoder::decode_all(&mut bytes).expect("the checksums are right");
             let aborted = part.aborted_transactions.unwrap_or_default();
-            for record in batches.into_iter().flat_map(|batch| batch.records) {
+            let records = batches.into_iter().flat_map(|batch| batch.records);
+            for record in records.filter(|record| record.offset >= self.start) {
                 assert_eq!(record.offset, offset, "the offsets from broker {broker}");
                 offset += 1;
                 // Each transaction has one record.

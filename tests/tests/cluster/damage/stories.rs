@@ -74,6 +74,21 @@ fn invalid_bytes_in_deleted_records_and_behind_the_last_batch_are_removed() {
 }
 
 #[test]
+fn a_lost_first_segment_is_fetched_again_if_the_log_starts_inside_a_batch() {
+    let mut scene = Scene::start(false);
+    scene.write_batch(0, &["one", "two", "three"]);
+    scene.write_round(1);
+    scene.delete_first_records();
+    let (victim, log) = (scene.victim, scene.cluster.node(scene.victim).data_dir().join("t-0"));
+    scene.stop(victim);
+    fs::remove_file(&of_log(&log, ".log")[0]).expect("it is ours");
+    scene.start_if_stopped(victim);
+    replicas::become_equal(&mut scene);
+    scene.make_leader(victim);
+    scene.assert_all_is_there(victim);
+}
+
+#[test]
 fn a_hole_without_its_file_is_still_repaired() {
     let mut scene = Scene::start(false);
     (0..2).for_each(|round| scene.write_round(round));
