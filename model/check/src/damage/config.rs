@@ -110,6 +110,15 @@ const TAILS: DamageModel = DamageModel {
     ..ROLLBACK
 };
 
+/// No disk is wrong, so the rules against wrong disks must lose nothing.
+const SOUND: DamageModel = DamageModel {
+    name: "damage-none",
+    leader_epochs: 5,
+    left: Budget { appends: 2, stops: 3, harms: 0, deletions: 1 },
+    harms: &[],
+    ..ROLLBACK
+};
+
 /// Retention on a replica whose clock is wrong, and DeleteRecords.
 pub(super) const STARTS: DamageModel = DamageModel {
     name: "damage-starts",
@@ -131,6 +140,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(STAND_IN, Tier::Quick),
         configuration!(TAILS, Tier::Quick),
         configuration!(STARTS, Tier::Quick),
+        configuration!(SOUND, Tier::Full),
     ]
 }
 

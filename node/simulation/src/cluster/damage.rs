@@ -114,6 +114,12 @@ impl Cluster {
         if self.random.bool() {
             self.nodes[at].kill(&self.network, back);
         }
+        let is_later = |other: &PathBuf| {
+            other.parent() == path.parent() && *other > path && is_of(other, ".log")
+        };
+        if kind == ".log" && !matches!(harm, Harm::Bit(_)) && !disk.paths().iter().any(is_later) {
+            self.judge.shortened(NodeId(at as i32 + 1));
+        }
         tracing::info!(node = at + 1, path = %path.display(), %harm, "is damaged");
         self.nodes[at].damage(|disk| disk.harm(&path, &harm));
         self.bad_disk.damaged.extend(path.parent().map(Path::to_owned));
@@ -160,10 +166,15 @@ impl Cluster {
             Fault::Rollback => self.start_rolled_back(at, &older)?,
             _ => self.start_without_one_log(at)?,
         }
-        brokers
-            .iter()
-            .filter(|it| **it != at)
-            .for_each(|it| self.nodes[*it].kill(&self.network, clock::elapsed()));
+        // The second last one has all records. The first one and an older copy could commit others without it (D3).
+        for &broker in brokers.iter().rev().skip(1) {
+            self.nodes[broker].kill(&self.network, clock::elapsed());
+            self.wait_until("a broker returns", Duration::from_secs(30), |cluster| {
+                let is_active = cluster.judge.is_active(NodeId(broker as i32 + 1));
+                (!is_active).then(|| format!("node {}", broker + 1))
+            })?;
+            self.run_for(Duration::from_secs(1))?;
+        }
         self.wait_until(
             "the replicas recover from the disk of the last broker",
             Duration::from_secs(60),

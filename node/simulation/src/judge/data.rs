@@ -27,6 +27,9 @@ pub struct Data {
     pub damaged: BTreeSet<NodeId>,
     /// The broker that has lost records without knowing it. Followers that copy its log lack them too.
     pub rolled_back: Option<NodeId>,
+    /// The broker that has lost the end of a log. Behind the last checkpoint that looks like a kill during a write, so it
+    /// may be elected, and then has to resign (D3).
+    pub shortened: Option<NodeId>,
 }
 
 /// The inputs of this judge: offsets and last epoch of the log, the partition, and the role.
@@ -85,7 +88,8 @@ impl Data {
             self.logs.remove(&(node, id));
             return Ok(());
         }
-        let is_electable = electable(partition).contains(&node) && !self.damaged.contains(&node);
+        let may_lack = |node: &NodeId| self.damaged.contains(node) || self.shortened == Some(*node);
+        let is_electable = electable(partition).contains(&node) && !may_lack(&node);
         let is_whole = !has_role || !is_latest || !is_electable || layout.contains(committed);
         ensure(is_whole, ELECTABLE, || {
             format!("node {node} has {layout:?} of {id:?}, committed is {committed:?}")
@@ -93,7 +97,7 @@ impl Data {
         self.logs.insert((node, id), (mark, layout));
         let lacks = |member: &&NodeId| {
             let log = self.logs.get(&(**member, id));
-            !self.damaged.contains(member) && log.is_some_and(|(_, log)| !log.contains(committed))
+            !may_lack(member) && log.is_some_and(|(_, log)| !log.contains(committed))
         };
         let lacking = partition.isr.iter().find(lacks).filter(|_| replica.is_leader() && is_latest);
         ensure(lacking.is_none(), ELECTABLE, || {
