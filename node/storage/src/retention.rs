@@ -92,16 +92,16 @@ impl SegmentedLog {
         if start <= self.start || self.failure().is_some() {
             return;
         }
-        if !self.drop_below(start) {
+        if self.may_repair {
+            self.note_start(Some(start));
+        }
+        if self.failure().is_some() || !self.drop_below(start) {
             return;
         }
         self.start = start;
         self.flushed = self.flushed.max(start);
         self.epochs_changed |= self.epochs.advance_start(start);
         self.fit_holes();
-        if self.may_repair {
-            self.note_start(Some(start));
-        }
     }
 
     /// Whether whole segments are below the log's start.

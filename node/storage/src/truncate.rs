@@ -137,12 +137,12 @@ impl SegmentedLog {
     /// Removes a segment from the log. A cleaning that may have read it ends.
     pub(super) fn set_aside(&mut self, base: Offset) -> io::Result<()> {
         self.stop_cleaning()?;
-        self.rename_away(base)
+        self.rename_away(base, ".deleted")
     }
 
     /// Renames a segment's files; [`SegmentedLog::take_garbage`] deletes them. The names are
     /// unique, because the same base offset may soon be used again.
-    pub(super) fn rename_away(&mut self, base: Offset) -> io::Result<()> {
+    pub(super) fn rename_away(&mut self, base: Offset, suffix: &str) -> io::Result<()> {
         self.version += 1;
         for kind in FileKind::ALL {
             self.garbage_count += 1;
@@ -150,7 +150,7 @@ impl SegmentedLog {
             let renamed = self.home.place.within(|dir| {
                 let path = kind.path(dir, base.0);
                 let mut name = path.clone().into_os_string();
-                name.push(format!(".{number}.deleted"));
+                name.push(format!(".{number}{suffix}"));
                 fs::rename(&path, &name).map(|()| PathBuf::from(name))
             });
             self.home.files.forget(self.home.key(kind, base));

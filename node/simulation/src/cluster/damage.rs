@@ -186,7 +186,8 @@ impl Cluster {
         Ok(true)
     }
 
-    /// It is elected from the ELR, and serves old records until the others return, so clients do not reach it meanwhile.
+    /// It is elected from the ELR, and has only old records until the others return. Meanwhile clients reach no broker:
+    /// they would read these records, or give them a second replica.
     fn start_rolled_back(&mut self, at: usize, older: &State) -> Result<(), Failure> {
         tracing::info!(node = at + 1, "is rolled back");
         self.nodes[at].damage(|disk| {
@@ -195,7 +196,7 @@ impl Cluster {
             })
         });
         self.judge.rolled_back(NodeId(at as i32 + 1), true);
-        self.network.cut(address(CLIENTS), self.nodes[at].address);
+        self.shape.brokers.clone().for_each(|id| self.network.cut(address(CLIENTS), address(id)));
         self.nodes[at].kill(&self.network, clock::elapsed());
         self.run_for(Duration::from_secs(3))
     }

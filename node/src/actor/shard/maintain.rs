@@ -83,6 +83,10 @@ impl Shard {
 
     /// Writes the checkpoints of changed partitions, and starts background work for their files.
     fn checkpoint(&mut self) {
+        // The marks have the only list of the files that wait for their deletion.
+        if !self.disks.takes_checkpoints() {
+            return;
+        }
         let moved = std::mem::take(&mut self.watermarks_moved);
         let mut marks = Vec::with_capacity(moved.len());
         for id in moved {

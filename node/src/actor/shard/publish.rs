@@ -141,7 +141,7 @@ impl Shard {
                 let is_full = |dir: &std::path::Path| !self.metrics.space.admits_producer(dir, 0);
                 let created =
                     self.disks.create_avoiding(&topic, id, metadata, settings.log, is_full)?;
-                // Otherwise the next metadata for this shard no longer contains the partition.
+                // Otherwise the next metadata for this shard no longer contains the partition, or the replica is offline.
                 let Some(found) = created else { return Ok(()) };
                 self.flushes.created(&found.log.dir());
                 found

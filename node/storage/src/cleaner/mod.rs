@@ -27,3 +27,4 @@ pub use job::{CleanJob, Cleaned, CleaningOrder};
 pub(super) use lease::{Grant, Lease};
 pub(super) use output::Output;
 pub(super) use staging::{Staging, Swap, is_unfinished};
+pub(super) use swap::REPLACED;

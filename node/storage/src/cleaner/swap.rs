@@ -21,6 +21,9 @@ use crate::log_path::LogPath;
 use crate::producers::SnapshotSource;
 use crate::read::HeaderWalk;
 
+/// The suffix of segments whose offsets another one has now. They do not show that the log's start has moved.
+pub(crate) const REPLACED: &str = ".replaced.deleted";
+
 impl SegmentedLog {
     /// C2: the segments that may be cleaned. Their records are on disk, and their transactions have ended.
     fn cleanable(&self, last_stable: Offset) -> impl Iterator<Item = Input> + '_ {
@@ -124,7 +127,7 @@ impl SegmentedLog {
             .map(|old| old.base)
             .take_while(|base| is_old(*base))
             .collect();
-        old.iter().try_for_each(|base| self.rename_away(*base))?;
+        old.iter().try_for_each(|base| self.rename_away(*base, REPLACED))?;
         move_in(&self.home.place, &swap)?;
         self.with_aborted.extend(aborted.map(|checksum| (swap.base, checksum.into())));
         self.version += 1;
@@ -190,11 +193,11 @@ impl SegmentedLog {
             (swap.base..swap.end).contains(&base) && (is_waiting || base > swap.base)
         };
         for base in bases.extract_if(.., |base| is_old(*base)).collect::<Vec<_>>() {
-            self.rename_away(base)?;
+            self.rename_away(base, REPLACED)?;
         }
         if is_waiting {
             // Only an index of the first one may be left.
-            self.rename_away(swap.base)?;
+            self.rename_away(swap.base, REPLACED)?;
             bases.push(swap.base);
             bases.sort_unstable();
         }

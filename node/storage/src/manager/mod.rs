@@ -52,6 +52,8 @@ pub struct LogManager {
     /// Whether the broker has registered. Until then the checkpoints are not written, because they
     /// may be the only evidence of a loss.
     is_registered: AtomicBool,
+    /// Partitions that the broker has lost while their logs were in an offline directory.
+    stranded: Mutex<BTreeSet<TopicPartition>>,
 }
 
 impl LogManager {
@@ -72,6 +74,7 @@ impl LogManager {
             files: OpenFiles::new(open_files),
             losses: Mutex::default(),
             is_registered: AtomicBool::new(false),
+            stranded: Mutex::default(),
         })
     }
 
@@ -111,6 +114,22 @@ impl LogManager {
     fn directory_of(&self, log: &PartitionLog) -> Option<&Arc<Directory>> {
         let path = log.dir();
         self.online().find(|one| path.parent() == Some(&*one.path))
+    }
+
+    /// The directory of a log that is about to be removed, unless it has to stay because that is offline.
+    fn leaving(&self, log: &PartitionLog, id: TopicPartition) -> Option<&Arc<Directory>> {
+        let directory = self.directory_of(log);
+        self.stranded().extend(directory.is_none().then_some(id));
+        directory
+    }
+
+    fn stranded(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        self.stranded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether [`LogManager::checkpoint`] writes anything yet.
+    pub fn takes_checkpoints(&self) -> bool {
+        self.is_registered.load(Ordering::Acquire)
     }
 
     /// The controller has the registration with the losses, so the checkpoints are written again
@@ -153,7 +172,7 @@ impl LogManager {
     /// it is flushed yet. `metadata` is the end of the metadata that contains the partition.
     ///
     /// Returns `None` if its topic has been deleted since, and a later one has its name: shards handle new metadata at
-    /// different times.
+    /// different times. Also if an offline directory still has a log of it, because the next start would find two.
     pub fn create(
         &self,
         topic: &Arc<str>,
@@ -173,6 +192,9 @@ impl LogManager {
         config: LogConfig,
         is_full: impl Fn(&Path) -> bool,
     ) -> Result<Option<FoundLog>, OpenError> {
+        if self.stranded().contains(&id) {
+            return Ok(None);
+        }
         let directory =
             self.online().min_by_key(|one| (is_full(&one.path), one.count.load(Ordering::Relaxed)));
         let directory = directory.ok_or_else(|| {
@@ -223,7 +245,7 @@ impl LogManager {
 
     /// Renames a partition's directory at once, and deletes it in the background.
     pub fn delete(&self, log: PartitionLog, topic: &Arc<str>, id: TopicPartition) {
-        let Some(directory) = self.directory_of(&log) else { return };
+        let Some(directory) = self.leaving(&log, id) else { return };
         let _alone = directory.names();
         directory.count.fetch_sub(1, Ordering::Relaxed);
         directory.offsets().release_name(&key(topic, id), log.number());
@@ -262,7 +284,7 @@ impl LogManager {
     }
 
     fn rename_stray(&self, Stray { id, topic, log }: Stray, why: &str) {
-        let Some(directory) = self.directory_of(&log) else { return };
+        let Some(directory) = self.leaving(&log, id) else { return };
         let _alone = directory.names();
         let renamed = log.place().rename_as(DirSuffix::Stray);
         directory.offsets().release_name(&key(&topic, id), log.number());

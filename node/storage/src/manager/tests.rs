@@ -238,6 +238,21 @@ fn a_partition_in_two_directories_is_refused_and_both_are_named() {
 }
 
 #[test]
+fn a_partition_that_returns_gets_no_second_log_while_its_directory_is_offline() {
+    let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
+    homes.iter().for_each(|home| write_empty_checkpoints(home.path()).expect("it is formatted"));
+    let (disks, _) = losses::on_both(&homes);
+    disks.allow_repairs();
+    disks.losses_are_known().expect("the checkpoints are written");
+    let log = create(&disks, 1);
+    assert_eq!(disks.take_offline(&log.directory), Some(true));
+    disks.delete(log.log, &log.topic, id(1));
+    let again = disks.create(&log.topic, id(1), SIX, LogConfig::default());
+    assert!(again.expect("it is no error").is_none());
+    assert_eq!(losses::on_both(&homes).1.logs.len(), 1);
+}
+
+#[test]
 fn a_new_log_avoids_a_full_directory() {
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
     let states = homes.iter().map(|home| {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use kraft_model::Offset;
 
-use crate::cleaner::{Swap, is_unfinished};
+use crate::cleaner::{REPLACED, Swap, is_unfinished};
 use crate::error::{Context, StorageError};
 use crate::log::SegmentedLog;
 use crate::repair::Hole;
@@ -81,10 +81,13 @@ impl SegmentedLog {
         let Some(&first) = bases.first() else { return false };
         let mut notes = self.truncation_notes.iter().filter_map(|name| TruncationNote::parse(name));
         let has_restarted = notes.any(|note| note.log_start < Offset(i64::MAX));
+        // Only a power failure can keep the renamed segments and lose their note.
+        let is_noted = state.intact && self.noted_start.is_some();
         let is_earlier = |path: &PathBuf| {
             let name = path.file_name().and_then(|name| name.to_str());
+            let name = name.filter(|name| !name.ends_with(REPLACED));
             let base = name.and_then(|name| segment_base(name.get(..SEGMENT_NAME)?));
-            base.is_some_and(|base| base < first)
+            !is_noted && base.is_some_and(|base| base < first)
         };
         let is_missing = state.is_start_known && first > state.log_start;
         is_missing && !has_restarted && !self.garbage.iter().any(is_earlier)

@@ -87,6 +87,21 @@ fn after_a_kill_a_missing_log_is_lost_also_if_it_was_empty_at_the_checkpoint() {
 }
 
 #[test]
+fn only_segments_that_retention_has_renamed_explain_a_missing_first_one() {
+    for (suffix, start) in [("1.deleted", SIX), ("1.replaced.deleted", Offset(0))] {
+        let (_, opened) = after(|log| {
+            let mut renamed = segment(log).into_os_string();
+            renamed.push(format!(".{suffix}"));
+            fs::rename(segment(log), renamed).expect("a segment");
+            let next = log.join("00000000000000000006.log");
+            fs::write(next, batch(6, 1, &[b"a"]).bytes).expect("a segment");
+        });
+        assert_eq!(opened.logs[0].1.log.start(), start, "{suffix}");
+        assert_eq!(opened.is_damaged, start < SIX, "{suffix}");
+    }
+}
+
+#[test]
 fn logs_without_partition_metadata_are_kept() {
     let (home, _) = after(|log| fs::remove_file(log.join("partition.metadata")).expect("a file"));
     let runtime = deletes();
@@ -190,7 +205,7 @@ fn a_deletion_is_repeated_if_the_checkpoints_cannot_be_written() {
 }
 
 /// A process on two disks, after a kill.
-fn on_both(homes: &[tempfile::TempDir; 2]) -> (LogManager, Opened) {
+pub(super) fn on_both(homes: &[tempfile::TempDir; 2]) -> (LogManager, Opened) {
     let directory = |home: &tempfile::TempDir| DirectoryState {
         path: home.path().to_owned(),
         was_clean: false,
