@@ -6,6 +6,7 @@ mod follower;
 mod isr;
 mod leader;
 mod query;
+mod recovery;
 mod roles;
 mod transactions;
 

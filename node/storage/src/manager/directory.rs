@@ -188,6 +188,16 @@ impl Directory {
         fs::remove_dir_all(path).map_err(failed("delete"))
     }
 
+    /// Removes what a power failure has left of a log that begins again in another directory: no topic, and no record.
+    pub fn remove_remains(&self, name: &str) {
+        let (path, _alone) = (self.path.join(name), self.names());
+        let is_worthless = fs::is_dir(&path)
+            && matches!((read_topic(&path), has_records(&path)), (Ok(None), Ok(false)));
+        if is_worthless && let Err(error) = fs::remove_dir_all(&path) {
+            tracing::warn!(path = %path.display(), %error, "cannot delete the remains of a log");
+        }
+    }
+
     /// Schedules the deletion of a renamed log.
     pub fn doom(self: &Arc<Directory>, job: DeleteJob) {
         let mut doomed = lock(&self.doomed);

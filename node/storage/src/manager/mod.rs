@@ -201,8 +201,10 @@ impl LogManager {
             let none = io::Error::new(io::ErrorKind::NotFound, "there is no log directory");
             io_error("create a log in", Path::new(""), Path::new(""), none)
         })?;
-        let (key, path) =
-            (key(topic, id), directory.path.join(format!("{topic}-{}", id.partition)));
+        let name = format!("{topic}-{}", id.partition);
+        let others = self.online().filter(|other| !Arc::ptr_eq(other, directory));
+        others.for_each(|other| other.remove_remains(&name));
+        let (key, path) = (key(topic, id), directory.path.join(name));
         let _alone = directory.names();
         let Some((owner, is_named)) = self.take_name(directory, &key, metadata) else {
             return Ok(None);

@@ -253,6 +253,18 @@ fn a_partition_that_returns_gets_no_second_log_while_its_directory_is_offline() 
 }
 
 #[test]
+fn a_new_log_removes_the_remains_of_its_name_in_all_directories() {
+    let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
+    for home in &homes {
+        write_empty_checkpoints(home.path()).expect("it is formatted");
+        fs::create_dir(home.path().join("t-0")).expect("a directory");
+    }
+    let (disks, _) = losses::on_both(&homes);
+    create(&disks, 1);
+    assert_eq!(homes.iter().filter(|home| home.path().join("t-0").exists()).count(), 1);
+}
+
+#[test]
 fn a_new_log_avoids_a_full_directory() {
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
     let states = homes.iter().map(|home| {
