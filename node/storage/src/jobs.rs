@@ -233,14 +233,13 @@ impl SegmentedLog {
         base: Offset,
         kinds: &[FileKind],
     ) -> Vec<Result<(PathBuf, Arc<File>), StorageError>> {
+        // A small segment has no index. A missing sealed segment is a hole (D9), and no failure of its disk.
+        let may_lack = |kind| kind != FileKind::Log || self.may_repair && base < self.active.base;
         let open = |kind: &FileKind| {
             let path = self.home.path(*kind, base);
             match self.home.open(*kind, base) {
                 Ok(file) => Some(Ok((path, file))),
-                // A small segment has no index.
-                Err(error) if error.kind() == io::ErrorKind::NotFound && *kind != FileKind::Log => {
-                    None
-                }
+                Err(error) if error.kind() == io::ErrorKind::NotFound && may_lack(*kind) => None,
                 Err(source) => Some(Err(StorageError::Flush { path, source })),
             }
         };

@@ -162,8 +162,12 @@ impl Cluster {
             })?;
         }
         (self.has_lost_log, self.bad_disk.damaged) = (true, vec![HOME.into()]);
+        // A reassignment may have begun meanwhile. An older copy and a new replica could commit other records (D3).
+        let ids = [at + 1, at].map(|id| NodeId(id as i32));
         match fault {
-            Fault::Rollback => self.start_rolled_back(at, &older)?,
+            Fault::Rollback if self.judge.is_eligible_with(ids[0], ids[1]) => {
+                self.start_rolled_back(at, &older)?
+            }
             _ => self.start_without_one_log(at)?,
         }
         // The second last one has all records. The first one and an older copy could commit others without it (D3).

@@ -206,6 +206,13 @@ impl Judge {
         state.data.damaged.is_empty() && state.metadata.is_in_sync()
     }
 
+    /// Whether `other` is in each ELR that has `node`, unless it is no replica of that partition.
+    pub fn is_eligible_with(&self, node: NodeId, other: NodeId) -> bool {
+        self.state.borrow().metadata.image.partitions().all(|(_, it)| {
+            !it.elr.contains(&node) || it.elr.contains(&other) || !it.replicas.contains(&other)
+        })
+    }
+
     /// Whether the committed metadata has the topic.
     pub fn has_topic(&self, name: &str) -> bool {
         self.state.borrow().metadata.image.topic_ids.contains_key(name)

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
+use kraft_records::RecordBatch;
 
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
@@ -12,6 +13,35 @@ use crate::read::{HeaderWalk, locate};
 use crate::{checkpoint, durable};
 
 use super::Opening;
+
+/// Notes the epochs of a log's batches, one after the other.
+///
+/// No checksum covers a batch's epoch. One that has grown would hide all later epochs, so a single batch above both of
+/// its neighbours counts as damaged, unless the checkpoint has its epoch. It is then found and repaired like any other (D9).
+pub(super) struct EpochReader {
+    stored: EpochCache,
+    previous: Option<Offset>,
+}
+
+impl EpochReader {
+    pub fn new(stored: Option<EpochCache>) -> EpochReader {
+        EpochReader { stored: stored.unwrap_or_default(), previous: None }
+    }
+
+    pub fn note(&mut self, epochs: &mut EpochCache, batch: &RecordBatch) {
+        let (epoch, mut start) = (batch.leader_epoch.0, batch.base);
+        if let Some((&(last, at), earlier)) = epochs.entries().split_last()
+            && self.previous == Some(at)
+            && (earlier.last().map_or(0, |it| it.0)..last).contains(&epoch)
+            && self.stored.epoch_at(at) != Some(last)
+        {
+            epochs.truncate(at);
+            start = at;
+        }
+        epochs.note(epoch, start);
+        self.previous = Some(batch.base);
+    }
+}
 
 impl Opening<'_> {
     /// Loads the epochs below `end` from their checkpoint if it agrees with the log, otherwise from
@@ -32,6 +62,7 @@ impl Opening<'_> {
         self.log.epochs = EpochCache::default();
         self.recovery.epochs_rebuilt = true;
         self.log.epochs_changed = true;
+        let mut reader = EpochReader::new(self.stored_epochs()?);
         for segment in self.log.sealed.clone().into_iter().chain([self.log.active.as_segment()]) {
             if segment.size == 0 || segment.base >= end {
                 continue;
@@ -40,7 +71,7 @@ impl Opening<'_> {
             let epochs = &mut self.log.epochs;
             HeaderWalk::new(&file, segment.size)
                 .visit(0, |_, batch| {
-                    epochs.note(batch.leader_epoch.0, batch.base);
+                    reader.note(epochs, batch);
                     ControlFlow::Continue(())
                 })
                 .context("read", &self.path(segment.base))?;

@@ -22,6 +22,7 @@ use crate::read::{HeaderWalk, locate};
 use crate::scan::{Verdict, former_end, scan_below};
 use crate::segment::{ActiveSegment, Segment};
 
+use epochs::EpochReader;
 pub use found::{Damage, OpenState, Recovery, mark_as_reported};
 
 /// How much of a damaged segment's valid part is copied at once.
@@ -212,9 +213,10 @@ impl Opening<'_> {
         }
         self.log.active = ActiveSegment::new(bases[first]);
         self.load_epochs(bases[first])?;
+        let mut epochs = EpochReader::new(self.stored_epochs()?);
         for (index, &base) in bases.iter().enumerate().skip(first) {
             let next = bases.get(index + 1).copied();
-            if !self.recover_segment(base, next)? {
+            if !self.recover_segment(base, next, &mut epochs)? {
                 return self.drop_segments(&bases[index + 1..]);
             }
             if base != last {
@@ -297,6 +299,7 @@ impl Opening<'_> {
         &mut self,
         base: Offset,
         next: Option<Offset>,
+        epochs: &mut EpochReader,
     ) -> Result<bool, StorageError> {
         let path = self.path(base);
         let file = self.file(base)?;
@@ -308,7 +311,7 @@ impl Opening<'_> {
         let mut has_marker = false;
         let scan = scan_below(&file, base, next, |position, batch| {
             has_marker |= batch.marker.is_some();
-            log.epochs.note(batch.leader_epoch.0, batch.base);
+            epochs.note(&mut log.epochs, batch);
             log.active.note(position, batch, interval);
             log.active.spill_if_due(&log.home);
         })
@@ -316,7 +319,7 @@ impl Opening<'_> {
         let is_whole = scan.verdict == Verdict::Whole && next.is_none_or(|next| next == scan.end);
         if !is_whole && self.bridge(base, next)? {
             self.log.epochs.truncate(base);
-            return self.recover_segment(base, next);
+            return self.recover_segment(base, next, epochs);
         }
         let log = &mut *self.log;
         // The marker of a transaction may be in a hole, or the index may have the entry of one.

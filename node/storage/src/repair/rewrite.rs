@@ -83,7 +83,7 @@ impl RepairJob {
         let survey =
             Survey { file: &file, size, offsets: base..self.end, epochs: Some(&self.epochs) };
         let mut runs = survey.runs(&mut |position, batch| {
-            if position == front.bytes.end && !batch.is_hole() {
+            if position == front.bytes.end && self.keeps(batch) {
                 (front.bytes.end, front.offsets.end) = (position + batch.size as u64, batch.end());
             }
             Ok(())
@@ -95,6 +95,11 @@ impl RepairJob {
             (first.bytes.start, first.offsets.start) = (front.bytes.end, front.offsets.end);
         }
         self.write(Some(&file), &runs, stays.then_some(front))
+    }
+
+    /// A gap below the log's start may stand for the deleted part of a batch, which another replica sends whole.
+    fn keeps(&self, batch: &RecordBatch) -> bool {
+        !(batch.is_hole() || batch.is_gap() && batch.end() <= self.start)
     }
 
     /// F1: the log may start inside a batch. A lost first segment was replaced by one that begins at the start.
@@ -147,7 +152,7 @@ impl Writer<'_> {
         let (mut position, mut base) = (run.bytes.start, run.offsets.start);
         while position < run.bytes.end {
             let batch = window.batch(position, base, i32::MIN)?.map_err(not_a_batch)?;
-            if !batch.is_hole() {
+            if self.job.keeps(&batch) {
                 self.fill(batch.base, batch.leader_epoch.0)?;
                 self.push(&batch, window.at(position, batch.size)?)?;
             }

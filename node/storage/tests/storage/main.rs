@@ -10,6 +10,7 @@ mod directory;
 mod metadata;
 mod model;
 mod recovery;
+mod repair;
 mod retention;
 mod support;
 mod threads;
