@@ -1,7 +1,7 @@
-//! The configuration of topics and brokers.
+//! The configuration of topics, brokers and groups.
 
 use kraft_client::{AlterOp, Client, ClientError, ConfigEntry, ResourceKind};
-use kraft_model::metadata::config::without_effect;
+use kraft_model::metadata::config::{did_you_mean, is_foreign, nearest, node_keys, without_effect};
 use serde::Serialize;
 
 use crate::report::{Context, Failure};
@@ -53,6 +53,7 @@ pub async fn alter(
     changes: &[AlterOp],
     dry_run: bool,
 ) -> Result<Altered, Failure> {
+    refuse_typing_errors(kind, name, changes)?;
     let altered = client.alter_configs(kind, name, changes, dry_run).await;
     altered.doing(|| failed("alter", kind, name))?;
     let ignored = changes.iter().filter_map(|change| match change {
@@ -61,6 +62,22 @@ pub async fn alter(
     });
     let (name, changed) = (name.to_owned(), changes.len());
     Ok(Altered { kind: kind_name(kind), name, changed, without_effect: ignored.collect() })
+}
+
+/// Brokers store keys that they do not know, because a plugin may read them.
+fn refuse_typing_errors(kind: ResourceKind, name: &str, changes: &[AlterOp]) -> Result<(), Failure> {
+    for change in changes {
+        if let (ResourceKind::Broker, AlterOp::Set(key, _)) = (kind, change)
+            && is_foreign(key)
+            && let Some(meant) = nearest(key, node_keys().map(|key| key.name))
+        {
+            let why = format!("Unknown broker config name: {key}{}", did_you_mean(Some(meant)));
+            return Err(Failure::new(failed("alter", kind, name))
+                .because(why)
+                .next("for a plugin's key use 'kraft kafka-configs --alter'"));
+        }
+    }
+    Ok(())
 }
 
 /// The changes that `--set` and `--delete` ask for.
@@ -90,6 +107,8 @@ fn kind_name(kind: ResourceKind) -> &'static str {
     match kind {
         ResourceKind::Topic => "topic",
         ResourceKind::Broker => "broker",
+        ResourceKind::Group => "group",
+        ResourceKind::ClientMetrics => "client-metrics",
     }
 }
 

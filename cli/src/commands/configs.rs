@@ -7,7 +7,7 @@ use crate::admin::configs::{self, Altered, Config};
 use crate::output::{OutputArgs, or_dash, table};
 use crate::report::Failure;
 
-/// Describe and alter the configuration of topics and brokers
+/// Describe and alter the configuration of topics, brokers and groups
 ///
 /// JSON: describe: {kind, name, configs: [{name, value, source, read_only, sensitive,
 /// without_effect}]}; alter: {kind, name, changed}.
@@ -26,7 +26,7 @@ enum ConfigsCommand {
     /// Show the configuration
     Describe {
         kind: Kind,
-        /// A topic's name or a broker's id
+        /// The name of a topic or a group, or a broker's id
         name: String,
         /// Include defaults
         #[arg(long)]
@@ -35,7 +35,7 @@ enum ConfigsCommand {
     /// Change some keys
     Alter {
         kind: Kind,
-        /// A topic's name or a broker's id; an empty broker name means all brokers
+        /// The name of a topic or a group, or a broker's id; an empty broker name means all brokers
         name: String,
         #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
         set: Vec<(String, String)>,
@@ -52,6 +52,7 @@ enum ConfigsCommand {
 enum Kind {
     Topic,
     Broker,
+    Group,
 }
 
 impl From<Kind> for ResourceKind {
@@ -59,6 +60,7 @@ impl From<Kind> for ResourceKind {
         match kind {
             Kind::Topic => ResourceKind::Topic,
             Kind::Broker => ResourceKind::Broker,
+            Kind::Group => ResourceKind::Group,
         }
     }
 }

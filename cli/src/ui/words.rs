@@ -61,6 +61,8 @@ impl Words<'_> {
                     (ResourceKind::Broker, "") => "all brokers".to_owned(),
                     (ResourceKind::Broker, id) => format!("broker {id}"),
                     (ResourceKind::Topic, name) => format!("topic {name}"),
+                    (ResourceKind::Group, name) => format!("group {name}"),
+                    (ResourceKind::ClientMetrics, name) => format!("client metrics {name}"),
                 };
                 match &it.value {
                     Some(value) => format!("{of}: {} is {value}", it.name),

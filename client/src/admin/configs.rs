@@ -29,7 +29,8 @@ pub struct ConfigEntry {
     pub name: String,
     /// `None` if the broker hides it.
     pub value: Option<String>,
-    /// `default`, `static`, `dynamic-topic`, `dynamic-broker`, `dynamic-default` or `other`.
+    /// `default`, `static`, `dynamic-topic`, `dynamic-broker`, `dynamic-default`,
+    /// `dynamic-group`, `dynamic-client-metrics` or `other`.
     pub source: &'static str,
     pub read_only: bool,
     pub sensitive: bool,
@@ -125,6 +126,8 @@ fn number(kind: ResourceKind) -> i8 {
     match kind {
         ResourceKind::Topic => 2,
         ResourceKind::Broker => 4,
+        ResourceKind::ClientMetrics => 16,
+        ResourceKind::Group => 32,
     }
 }
 
@@ -135,6 +138,8 @@ fn source_name(source: i8) -> &'static str {
         3 => "dynamic-default",
         4 => "static",
         5 => "default",
+        7 => "dynamic-client-metrics",
+        8 => "dynamic-group",
         _ => "other",
     }
 }
