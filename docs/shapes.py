@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Writes node/src/kafka/shapes.rs: the shape of every request that a broker of Apache Kafka serves.
+"""Writes node/src/kafka/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
+node/src/kafka/messages/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
 
     docs/shapes.py [JAR]
 
@@ -22,6 +23,19 @@ KINDS = {
     "int64": "INT64", "float64": "INT64", "uuid": "UUID", "string": "TEXT", "bytes": "BYTES", "records": "BYTES",
 }
 LAST = 32767
+NEWER = ["ListOffsets", "OffsetCommit", "OffsetFetch", "WriteTxnMarkers", "DescribeLogDirs", "AddRaftVoter"]
+TYPES = {"bool": "bool", "int8": "i8", "int16": "i16", "uint16": "u16", "int32": "i32", "int64": "i64", "uuid": "Uuid",
+         "string": "StrBytes"}
+ENTITIES = {"brokerId": "BrokerId", "groupId": "GroupId", "producerId": "ProducerId", "topicName": "TopicName"}
+MESSAGES_HEAD = """\
+//! Made by docs/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
+
+use bytes::BytesMut;
+use proto_kafka::protocol::buf::ByteBufMut;
+use proto_kafka::protocol::{{Decodable, Encodable, HeaderVersion, Message, Request, VersionRange}};
+
+use super::*;
+"""
 
 HEAD = """\
 //! Made by docs/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
@@ -88,16 +102,51 @@ def row(fields, structs):
     return ", ".join(cells)
 
 
+def definition(files, name):
+    """JSON with comments, on lines of their own or behind a value."""
+    text = re.sub(r"^\s*//.*$", "", files.read(name).decode(), flags=re.M)
+    return json.loads(re.sub(r'("\s*[,}\]]?|[,{}\[\]])\s*//.*$', r"\1", text, flags=re.M))
+
+
+def member(field):
+    """A field for the macro `structure`."""
+    if "taggedVersions" in field:
+        raise ValueError(f"{field['name']} is tagged: messages/mod.rs has no such fields yet")
+    name, inner = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", field["name"]).lower(), field["type"].removeprefix("[]")
+    kind = inner if "fields" in field else ENTITIES.get(field.get("entityType"), TYPES[inner])
+    default = str(field.get("default", "")).lower()
+    default = "Default::default()" if default in ("", "null") else default if kind in TYPES.values() else f"{kind}({default})"
+    kind = f"Vec<{kind}>" if inner != field["type"] else kind
+    if "nullableVersions" in field:
+        kind, default = f"Option<{kind}>", "None" if field.get("default") == "null" else f"Some({default})"
+    first, last = versions(field["versions"])
+    return f"    {name} with_{name}: {kind} = {default}, {first}..{f'={last}' if last < LAST else ''};\n"
+
+
+def structures(name, fields):
+    yield f"structure!({name} {{\n{''.join(map(member, fields))}}});\n"
+    for field in fields:
+        if "fields" in field:
+            yield from structures(field["type"].removeprefix("[]"), field["fields"])
+
+
+def messages(jar):
+    with zipfile.ZipFile(jar) as files:
+        for api in NEWER:
+            request, response = (definition(files, f"common/message/{api}{it}.json") for it in ["Request", "Response"])
+            (first, last), (flexible, _) = versions(request["validVersions"]), versions(request["flexibleVersions"])
+            yield f"\napi!({request['apiKey']}, {api}Request, {api}Response, {first}..={last}, {flexible});\n"
+            for message in request, response:
+                yield from structures(message["name"], message["fields"])
+
+
 def requests(jar):
     """Key and Rust expression of each request that brokers serve."""
     with zipfile.ZipFile(jar) as files:
         for name in files.namelist():
             if not re.fullmatch(r"common/message/\w+Request\.json", name):
                 continue
-            text = files.read(name).decode()
-            # JSON with comments, on lines of their own or behind a value.
-            text = re.sub(r"^\s*//.*$", "", text, flags=re.M)
-            message = json.loads(re.sub(r'("\s*[,}\]]?|[,{}\[\]])\s*//.*$', r"\1", text, flags=re.M))
+            message = definition(files, name)
             if "broker" not in message.get("listeners", []) or message["validVersions"] == "none":
                 continue
             structs = {it["name"]: it["fields"] for it in message.get("commonStructs", [])}
@@ -117,6 +166,8 @@ def main():
         jar = pathlib.Path(sys.argv[1]) if len(sys.argv) > 1 else fetch(folder)
         version = re.search(r"(\d[\d.]*)\.jar$", jar.name)
         arms = [f"    ({key}, {expression}),\n" for key, expression in sorted(requests(jar))]
+        head = MESSAGES_HEAD.format(version=version[1] if version else "?")
+        (OUTPUT.parent / "messages/generated.rs").write_text(head + "".join(messages(jar)))
     OUTPUT.write_text(HEAD.format(version=version[1] if version else "?") + "".join(arms) + TAIL)
 
 

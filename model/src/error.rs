@@ -89,6 +89,8 @@ codes! {
     SaslAuthenticationFailed = 58, "SASL_AUTHENTICATION_FAILED";
     UnknownProducerId = 59, "UNKNOWN_PRODUCER_ID";
     ReassignmentInProgress = 60, "REASSIGNMENT_IN_PROGRESS";
+    DelegationTokenAuthDisabled = 61, "DELEGATION_TOKEN_AUTH_DISABLED";
+    DelegationTokenRequestNotAllowed = 64, "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED";
     NonEmptyGroup = 68, "NON_EMPTY_GROUP";
     GroupIdNotFound = 69, "GROUP_ID_NOT_FOUND";
     FetchSessionIdNotFound = 70, "FETCH_SESSION_ID_NOT_FOUND";
@@ -136,6 +138,8 @@ codes! {
     UnreleasedInstanceId = 111, "UNRELEASED_INSTANCE_ID";
     UnsupportedAssignor = 112, "UNSUPPORTED_ASSIGNOR";
     StaleMemberEpoch = 113, "STALE_MEMBER_EPOCH";
+    MismatchedEndpointType = 114, "MISMATCHED_ENDPOINT_TYPE";
+    UnsupportedEndpointType = 115, "UNSUPPORTED_ENDPOINT_TYPE";
     InvalidRegularExpression = 128, "INVALID_REGULAR_EXPRESSION";
 }
 

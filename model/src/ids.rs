@@ -184,6 +184,15 @@ uuid!(
     Incarnation
 );
 
+impl ClusterId {
+    /// The id of the cluster that users call `name`. Kafka allows any text.
+    pub fn named(name: &str) -> ClusterId {
+        let hash = |seed| name.bytes().fold(seed, |hash: u64, byte| mixed(hash ^ u64::from(byte)));
+        let hashed = || ClusterId(u128::from(hash(1 << 8)) << 64 | u128::from(hash(2 << 8)));
+        name.trim_end_matches('=').parse().unwrap_or_else(|_| hashed())
+    }
+}
+
 impl TopicId {
     /// The id of the `nth` topic that one decision creates. The controller draws it, not the
     /// client: if a request arrives again after its topic was deleted, it must not create the same
@@ -283,6 +292,9 @@ mod tests {
         assert_eq!(text, "TWtVM09FVkJOVGN3TlRKRQ");
         assert_eq!(text.parse::<ClusterId>(), Ok(id));
         assert_eq!("TWtVM09FVkJOVGN3TlRKRR".parse::<ClusterId>(), Ok(id), "as Kafka reads it");
+        assert_eq!(ClusterId::named("TWtVM09FVkJOVGN3TlRKRQ=="), id);
+        // Directories store this value.
+        assert_eq!(ClusterId::named("my-test-cluster").to_string(), "CchYqoJfQ5YSugBRNoJyfg");
         assert!("short".parse::<ClusterId>().is_err());
         assert!("TWtVM09FVkJOVGN3TlRKR=".parse::<ClusterId>().is_err());
     }

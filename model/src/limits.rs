@@ -51,9 +51,11 @@ pub const MAX_CONFIG_VALUE: usize = 32_767;
 /// them.
 pub const MAX_EDITED_BYTES: usize = 1024 * 1024;
 
-/// Partitions in one topic: its creation is one atomic batch, which needs some records more than
-/// the partitions have.
-pub const MAX_PARTITIONS_PER_TOPIC: i32 = 9_000;
+/// Groups with a configuration, which every node has in memory.
+pub const MAX_CONFIGURED_GROUPS: usize = 50_000;
+
+/// Partitions in one topic. One request adds fewer than [`MAX_RECORDS_PER_BATCH`], as in Kafka.
+pub const MAX_PARTITIONS_PER_TOPIC: i32 = 100_000;
 
 /// Bytes of a topic's name. Kafka's limit, which leaves room for `-<partition>` in a directory
 /// name.
@@ -82,7 +84,7 @@ pub const MAX_OPEN_TRANSACTIONS: usize = MAX_PRODUCERS;
 
 /// Protocols that a member of a group may support. Clients have at most four, and each is compared
 /// with those of all members.
-pub const MAX_GROUP_PROTOCOLS: usize = 16;
+pub const MAX_GROUP_PROTOCOLS: usize = 64;
 
 /// Bytes of records in one batch of a coordinator, unless a single record is larger. With its
 /// framing a batch stays below Kafka's default of `max.message.bytes`.

@@ -23,6 +23,7 @@ pub mod issuing;
 pub mod kafka;
 pub mod lag;
 pub mod limits;
+pub mod loggers;
 pub mod metrics;
 pub mod peer;
 pub mod quota;

@@ -118,8 +118,9 @@ pub const RESPONSE_COALESCE: usize = 1024 * 1024;
 pub const REQUEST_MEMORY: usize = 512 * 1024 * 1024;
 pub const ANSWER_MEMORY: usize = 512 * 1024 * 1024;
 
-/// Bytes of a group's name: it is part of each of the group's records, one for each offset.
-pub const GROUP_ID: usize = 1_024;
+/// Bytes of a group's name unless `coordinator.id.max.bytes` is set: it is part of each of the group's records, one for
+/// each offset.
+pub const GROUP_ID: usize = 4_096;
 
 /// Bytes of a name that a member chooses: its id, its instance id, its rack, its protocols. A coordinator copies
 /// them for short requests.

@@ -114,6 +114,15 @@ fn records() -> Vec<(&'static str, Record)> {
                 value: None,
             }),
         ),
+        (
+            "group-config",
+            Record::Config(ConfigRecord {
+                kind: ResourceKind::Group,
+                resource: "billing".to_owned(),
+                name: "consumer.session.timeout.ms".to_owned(),
+                value: Some("50000".to_owned()),
+            }),
+        ),
         ("format-level", FormatLevel::FEATURES.record()),
         (
             "transaction-version",

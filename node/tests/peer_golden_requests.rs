@@ -143,8 +143,17 @@ fn requests() -> Vec<(&'static str, Request)> {
             "report-logs",
             Request::ReportLogs(ReportLogs { broker: BROKER, epoch: EPOCH, reports: reports() }),
         ),
+        (
+            "alter-group-configs",
+            Request::AlterConfigs { changes: of_group(), validate_only: false },
+        ),
         ("of-client", Request::OfClient(Box::new(of_client))),
     ]
+}
+
+fn of_group() -> Vec<ConfigChange> {
+    let change = |kind| ConfigChange { kind, resource: name(), ops: Vec::new(), replace: true };
+    [ResourceKind::Group, ResourceKind::ClientMetrics].map(change).into()
 }
 
 fn reports() -> Vec<LogReport> {
@@ -218,6 +227,10 @@ fn responses() -> Vec<(&'static str, Response)> {
         ("not-controller", Response::NotController { leader: Some(NodeId(3)) }),
         ("update-features", Response::UpdateFeatures(Err(refusal()))),
         ("report-logs", Response::ReportLogs(Err(ErrorCode::StaleBrokerEpoch))),
+        (
+            "alter-group-configs",
+            Response::AlterConfigs(vec![(ResourceKind::Group, name(), Ok(()))]),
+        ),
         ("too-large", Response::TooLarge),
         (
             "alter-users",

@@ -15,13 +15,9 @@ use super::read::{MAX_INFLATED, RecordError, RecordReader, Step};
 #[cfg(test)]
 mod tests;
 
-/// A batch may always decompress to this size. Beyond it, the limit is [`MAX_RATIO`] times the
-/// compressed size: small batches of equal records compress far better than that, and are harmless.
+/// A batch may always decompress to this size.
 const FREE_INFLATED: usize = 4 * 1024 * 1024;
-const MAX_RATIO: usize = 100;
-/// The same limit relative to the topic's `max.message.bytes`. With Kafka's default, librdkafka's
-/// consumers can decompress at least as much: they try buffers of up to 100 MB, each three times as
-/// large as the last.
+/// And to so many times its topic's `max.message.bytes`.
 const MAX_GROWTH: usize = 30;
 
 /// How much is checked without a pause: about a millisecond's work.
@@ -97,11 +93,27 @@ impl<'a> Inspection<'a> {
         room: usize,
         scratch: &'a mut Vec<u8>,
     ) -> Result<Inspection<'a>, Refused> {
+        Inspection::up_to(0, batch, bytes, rules, room, scratch)
+    }
+
+    /// The same for a batch that may decompress to `allowed` bytes, if that is more than its topic allows.
+    ///
+    /// # Errors
+    /// As [`Inspection::new`].
+    pub fn up_to(
+        allowed: usize,
+        batch: RecordBatch,
+        bytes: &'a [u8],
+        rules: RecordRules,
+        room: usize,
+        scratch: &'a mut Vec<u8>,
+    ) -> Result<Inspection<'a>, Refused> {
         let packed = &bytes[HEADER..batch.size];
         if batch.codec()? == Codec::Lz4 && !lz4::is_plain_frame(packed) {
             return Err(Refused::Unreadable("not one whole LZ4 frame of independent blocks"));
         }
-        let bound = bound(packed.len(), rules.max_bytes);
+        let by_topic = rules.max_bytes.saturating_mul(MAX_GROWTH).max(FREE_INFLATED);
+        let bound = by_topic.max(allowed).min(MAX_INFLATED);
         let reader = RecordReader::new(batch, bytes, bound, scratch)?;
         Ok(Inspection {
             rules,
@@ -201,11 +213,4 @@ fn refused(error: RecordError, bound: usize) -> Refused {
         RecordError::Inflate { reason: InflateError::TooLarge, .. } => Refused::TooLarge(bound),
         error => Refused::Malformed(error),
     }
-}
-
-/// The largest decompressed size of `packed` bytes in a topic with this `max.message.bytes`.
-fn bound(packed: usize, max_message_bytes: usize) -> usize {
-    let by_ratio = FREE_INFLATED.saturating_add(packed.saturating_mul(MAX_RATIO));
-    let by_topic = max_message_bytes.saturating_mul(MAX_GROWTH).max(FREE_INFLATED);
-    by_ratio.min(by_topic).min(MAX_INFLATED)
 }

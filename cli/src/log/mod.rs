@@ -1,5 +1,6 @@
 //! A node's log: structured lines on standard error, with a limit for repeated ones, in files of limited size.
 
+mod fields;
 mod file;
 mod sparse;
 
@@ -7,23 +8,36 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::sync::Mutex;
 
+use kraft_node::loggers::Loggers;
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
 
+use self::fields::VisibleFields;
 use self::file::LogFile;
 use self::sparse::Sparse;
 
 /// Starts logging. `KRAFT_LOG` sets levels like `RUST_LOG` elsewhere (`info`, `debug`, `kraft_node::peer=trace`).
 /// `file`: the file behind standard error, which this process then keeps small.
-pub fn start(file: Option<&Path>) {
-    let filter = EnvFilter::try_from_env("KRAFT_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
+pub fn start(file: Option<&Path>, loggers: &Loggers) {
+    let given = std::env::var("KRAFT_LOG").ok().filter(|text| EnvFilter::try_new(text).is_ok());
+    let given = given.unwrap_or_else(|| "info".to_owned());
+    let writer = match file.map(LogFile::of_process) {
+        Some(Ok(file)) => BoxMakeWriter::new(Mutex::new(file)),
+        Some(Err(_)) | None => BoxMakeWriter::new(std::io::stderr),
+    };
     let lines = tracing_subscriber::fmt()
-        .with_env_filter(filter)
         .with_ansi(std::io::stderr().is_terminal())
         // Internal errors go to standard error too. On a full disk they would end the process.
         .log_internal_errors(false)
-        .map_event_format(Sparse::new);
-    match file.map(LogFile::of_process) {
-        Some(Ok(file)) => lines.with_writer(Mutex::new(file)).init(),
-        Some(Err(_)) | None => lines.with_writer(std::io::stderr).init(),
-    }
+        .fmt_fields(VisibleFields)
+        .map_event_format(Sparse::new)
+        .with_writer(writer)
+        .with_env_filter(EnvFilter::new(&given))
+        .with_filter_reloading();
+    let filter = lines.reload_handle();
+    lines.init();
+    loggers.watch(&given.clone(), move |directives| {
+        // This fails only if the subscriber is gone.
+        let _ = filter.reload(EnvFilter::new(format!("{given},{}", directives.join(","))));
+    });
 }

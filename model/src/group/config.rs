@@ -31,6 +31,15 @@ pub struct GroupConfig {
     pub migration: MigrationPolicy,
 }
 
+/// The values of a group's own configuration that its coordinator uses, in milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct OwnTimes {
+    /// `consumer.session.timeout.ms`
+    pub session_timeout: Option<i32>,
+    /// `consumer.heartbeat.interval.ms`
+    pub heartbeat_interval: Option<i32>,
+}
+
 /// N20: in which direction groups with members can change their protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub enum MigrationPolicy {

@@ -40,8 +40,19 @@ pub fn delete_offsets<R: Rules>(
         Ok(())
     });
     let results = results.collect();
+    if !records.is_empty() {
+        records.splice(..0, remainder(active, step.latest(), group));
+    }
     step.append(records);
     Ok(results)
+}
+
+/// O10: the record with which a group that has only offsets outlives them, until the next expiry.
+fn remainder(active: &Active, state: &GroupState, group: &str) -> Option<Record> {
+    let has_record = state.group(group).is_some() || state.consumer_group(group).is_some();
+    let is_unknown = !has_record && Readers::of(active, state, group).is_none();
+    let metadata = Some(GroupMetadata::default());
+    is_unknown.then(|| Record::Group { group: group.to_owned(), metadata })
 }
 
 /// O8: deletes a group without members, with all its offsets.
@@ -78,14 +89,22 @@ fn tombstones(group: &str, state: &GroupState) -> Vec<Record> {
 }
 
 /// O10: deletes the offsets of deleted topics in all groups.
-pub fn topics_deleted<R: Rules>(deleted: &BTreeMap<String, TopicId>, step: &mut Step<'_, R>) {
+pub fn topics_deleted<R: Rules>(
+    active: &Active,
+    deleted: &BTreeMap<String, TopicId>,
+    step: &mut Step<'_, R>,
+) {
     let state = step.latest();
     let mut records = Vec::new();
     for (group, _) in state.groups() {
+        let first = records.len();
         for (topic, partitions) in state.offsets(group).into_iter().flatten() {
             let Some(&id) = deleted.get(topic) else { continue };
             let own = partitions.iter().filter(|(_, stored)| stored.is_of(id));
             records.extend(own.map(|(&partition, _)| tombstone(group, topic, partition)));
+        }
+        if records.len() > first {
+            records.splice(first..first, remainder(active, state, group));
         }
     }
     step.append(records);

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::TopicId;
 use crate::coordinator;
 
+use super::config::OwnTimes;
 use super::consumer::KnownTopic;
 use super::request::Connection;
 use super::service::GroupService;
@@ -31,6 +32,8 @@ pub enum Notice {
     TopicsChanged(Vec<KnownTopic>),
     /// Comes instead of [`Notice::Clock`] while no majority has agreed on the time. Nothing expires then (W1).
     UnconfirmedClock(i64),
+    /// The configurations of these groups have changed. Members get the new times with their next heartbeats.
+    Configured(BTreeMap<String, OwnTimes>),
 }
 
 /// A timer with its length. A new timer replaces the one with the same key. To cancel a timer, only

@@ -59,7 +59,7 @@ mod transactions;
 pub use checked::member_suffix;
 #[cfg(feature = "check")]
 pub use classic::{ClassicGroup, Phase};
-pub use config::{GroupConfig, MigrationPolicy};
+pub use config::{GroupConfig, MigrationPolicy, OwnTimes};
 #[cfg(feature = "check")]
 pub use consumer::MemberPhase;
 pub use consumer::{

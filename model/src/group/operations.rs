@@ -4,6 +4,7 @@ use crate::coordinator::{RequestId, Service, Unfinished};
 use crate::{Epoch, Rules};
 
 use super::active::Active;
+use super::config::OwnTimes;
 use super::consumer::ResolvedPattern;
 use super::copied::{copied_bytes, result_bytes};
 use super::event::{Notice, Report, Timer, TimerKey};
@@ -157,18 +158,22 @@ impl Service for GroupService {
             Notice::TopicsDeleted(topics) => {
                 topics.iter().for_each(|(topic, id)| self.topics.remove(topic, *id));
             }
+            Notice::Configured(groups) => {
+                self.own_times.extend(groups.clone());
+                self.own_times.retain(|_, times| *times != OwnTimes::default());
+            }
             Notice::Disconnected { .. } => {}
         }
     }
 
     fn notice<R: Rules>(&self, active: &mut Active, notice: Notice, step: &mut Step<'_, R>) {
         match notice {
-            Notice::Clock(_) | Notice::UnconfirmedClock(_) => {}
+            Notice::Clock(_) | Notice::UnconfirmedClock(_) | Notice::Configured(_) => {}
             Notice::Disconnected { group, connection } => {
                 self.disconnected(active, &group, connection, step);
             }
             Notice::TopicsDeleted(topics) => {
-                delete::topics_deleted(&topics, step);
+                delete::topics_deleted(active, &topics, step);
                 let names = topics.keys().map(String::as_str);
                 self.topics_changed(|group| group.may_read(names.clone()), step);
             }

@@ -1,9 +1,11 @@
 //! The coordinator of groups, and the state that it has also while it is not active.
 
+use std::collections::BTreeMap;
+
 use crate::coordinator::{self, Coordinator};
 use crate::{Rules, Shipped};
 
-use super::config::GroupConfig;
+use super::config::{GroupConfig, OwnTimes};
 use super::consumer::Topics;
 
 /// A broker's coordinator for the groups of one partition of `__consumer_offsets`.
@@ -22,12 +24,19 @@ pub struct GroupService {
     pub(super) is_confirmed: bool,
     /// The topics of the cluster, as far as the shell has said.
     pub(super) topics: Topics,
+    /// The groups that have times of their own.
+    pub(super) own_times: BTreeMap<String, OwnTimes>,
 }
 
 impl GroupService {
     /// `now` is the time in milliseconds since 1970.
     pub fn new(config: GroupConfig, now: i64) -> GroupService {
-        GroupService { config, now, is_confirmed: true, topics: Topics::default() }
+        let (topics, own_times) = (Topics::default(), BTreeMap::new());
+        GroupService { config, now, is_confirmed: true, topics, own_times }
+    }
+
+    pub(super) fn times_of(&self, group: &str) -> OwnTimes {
+        self.own_times.get(group).copied().unwrap_or_default()
     }
 }
 

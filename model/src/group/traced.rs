@@ -1,12 +1,14 @@
 //! How a trace records the coordinator of groups.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::Rules;
 use crate::coordinator::Coordinator;
 use crate::trace::{ExtentLog, Replayable};
 
-use super::config::GroupConfig;
+use super::config::{GroupConfig, OwnTimes};
 use super::consumer::Topics;
 use super::service::{GroupCoordinator, GroupService};
 
@@ -19,13 +21,15 @@ pub struct Start {
     pub now: i64,
     pub topics: Topics,
     pub is_confirmed: bool,
+    pub own_times: BTreeMap<String, OwnTimes>,
 }
 
 impl GroupService {
     /// The arguments for creating a coordinator with this service.
     pub fn start(&self, partition: i32) -> Start {
         let (config, topics) = (self.config.clone(), self.topics.clone());
-        Start { partition, config, now: self.now, topics, is_confirmed: self.is_confirmed }
+        let (is_confirmed, own_times) = (self.is_confirmed, self.own_times.clone());
+        Start { partition, config, now: self.now, topics, is_confirmed, own_times }
     }
 }
 
@@ -38,7 +42,7 @@ impl<R: Rules> Replayable<R> for GroupCoordinator<R> {
 
     fn begin(rules: R, start: Start, _: &mut ExtentLog) -> GroupCoordinator<R> {
         let service = GroupService::new(start.config, start.now);
-        let (topics, is_confirmed) = (start.topics, start.is_confirmed);
-        Coordinator::of(GroupService { topics, is_confirmed, ..service }, rules)
+        let (topics, is_confirmed, own_times) = (start.topics, start.is_confirmed, start.own_times);
+        Coordinator::of(GroupService { topics, is_confirmed, own_times, ..service }, rules)
     }
 }

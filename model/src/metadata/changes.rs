@@ -57,6 +57,7 @@ impl Image {
                 ResourceKind::Broker => {
                     defaults |= resource.is_empty() || *resource == me.to_string();
                 }
+                ResourceKind::Group | ResourceKind::ClientMetrics => {}
             }
         }
         (topics, defaults)

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Image, Record, Refusal, Request, Response};
+use super::{Image, Record, Refusal, Request, ResourceKind, Response};
 use crate::group::OFFSETS_TOPIC;
 use crate::transaction::TRANSACTIONS_TOPIC;
 
@@ -29,9 +29,11 @@ impl FormatLevel {
     pub const FEATURES: FormatLevel = FormatLevel(3);
     /// Reports about logs, their repair from other replicas, and checksums of checkpoints.
     pub const REPAIRS: FormatLevel = FormatLevel(4);
+    /// Configurations of groups, and of subscriptions to the metrics of clients.
+    pub const GROUP_CONFIGS: FormatLevel = FormatLevel(5);
 
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::REPAIRS;
+    pub const NEWEST: FormatLevel = FormatLevel::GROUP_CONFIGS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
@@ -78,6 +80,14 @@ fn of_topic(name: &str) -> FormatLevel {
     }
 }
 
+fn of_resources(kinds: impl Iterator<Item = ResourceKind>) -> FormatLevel {
+    let level = |kind| match kind {
+        ResourceKind::Topic | ResourceKind::Broker => FormatLevel::TOPICS,
+        ResourceKind::Group | ResourceKind::ClientMetrics => FormatLevel::GROUP_CONFIGS,
+    };
+    kinds.map(level).fold(FormatLevel::TOPICS, Ord::max)
+}
+
 impl Record {
     /// The level that a node needs to replay this record.
     pub fn level(&self) -> FormatLevel {
@@ -89,11 +99,11 @@ impl Record {
             | Record::RemoveTopic { .. }
             | Record::Partition(_)
             | Record::PartitionChange(_)
-            | Record::Config(_)
             | Record::ProducerIds { .. }
             | Record::ClearElr { .. }
             | Record::NoOp => FormatLevel::TOPICS,
             Record::Topic { name, .. } => of_topic(name),
+            Record::Config(config) => of_resources([config.kind].into_iter()),
             Record::AccessControlEntry(_)
             | Record::RemoveAccessControlEntry(_)
             | Record::UserScramCredential { .. }
@@ -119,7 +129,6 @@ impl Request {
             | Request::UnregisterBroker { .. }
             | Request::DeleteTopics { .. }
             | Request::CreatePartitions { .. }
-            | Request::AlterConfigs { .. }
             | Request::AlterPartition(_)
             | Request::ElectLeaders(_)
             | Request::ReassignPartitions { .. }
@@ -127,6 +136,7 @@ impl Request {
             Request::CreateTopics { topics, .. } => {
                 topics.iter().map(|it| of_topic(&it.name)).fold(FormatLevel::TOPICS, Ord::max)
             }
+            Request::AlterConfigs { changes, .. } => of_resources(changes.iter().map(|it| it.kind)),
             Request::AlterUsers(_)
             | Request::CreateAcls { .. }
             | Request::DeleteAcls { .. }
@@ -153,6 +163,9 @@ impl Request {
                 users.dedup();
                 Response::AlterUsers(each(&users, |user| (user.clone(), Err(no()))))
             }
+            Request::AlterConfigs { changes, .. } => Response::AlterConfigs(each(changes, |it| {
+                (it.kind, it.resource.clone(), Err(no()))
+            })),
             Request::CreateAcls { acls } => Response::CreateAcls(each(acls, |_| Err(no()))),
             Request::DeleteAcls { .. } => Response::DeleteAcls(Err(refusal)),
             Request::AlterQuotas { changes, .. } => {
@@ -168,7 +181,6 @@ impl Request {
             | Request::UnregisterBroker { .. }
             | Request::DeleteTopics { .. }
             | Request::CreatePartitions { .. }
-            | Request::AlterConfigs { .. }
             | Request::AlterPartition(_)
             | Request::ElectLeaders(_)
             | Request::ReassignPartitions { .. }
@@ -187,11 +199,11 @@ impl Response {
             | Response::CreateTopics(_)
             | Response::DeleteTopics(_)
             | Response::CreatePartitions(_)
-            | Response::AlterConfigs(_)
             | Response::AlterPartition(_)
             | Response::ElectLeaders(_)
             | Response::ReassignPartitions(_)
             | Response::AllocateProducerIds(_) => FormatLevel::TOPICS,
+            Response::AlterConfigs(results) => of_resources(results.iter().map(|it| it.0)),
             // The first level has another number for `NotController`.
             Response::NotController { .. }
             | Response::CreateAcls(_)

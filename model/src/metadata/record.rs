@@ -159,6 +159,9 @@ impl PartitionChange {
 pub enum ResourceKind {
     Topic,
     Broker,
+    Group,
+    /// A subscription to the metrics of clients.
+    ClientMetrics,
 }
 
 /// One configuration value; `value: None` removes it.

@@ -73,6 +73,10 @@ pub fn touched(record: &Record) -> Touched<'_> {
         Record::Config(ConfigRecord { kind: ResourceKind::Topic, resource, .. }) => {
             Touched::TopicConfig(resource)
         }
+        Record::Config(ConfigRecord {
+            kind: ResourceKind::Group | ResourceKind::ClientMetrics,
+            ..
+        }) => Touched::Nothing,
         Record::Config(ConfigRecord { resource, .. }) if resource.is_empty() => Touched::Everything,
         Record::Config(ConfigRecord { resource, .. }) => Touched::BrokerConfig(resource),
         Record::ClearElr { topic: Some(id) } => Touched::Topic(*id),

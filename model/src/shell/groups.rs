@@ -2,8 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use crate::group::{KnownTopic, Notice};
-use crate::metadata::Image;
+use crate::group::{KnownTopic, Notice, OwnTimes};
+use crate::metadata::config::{CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT};
+use crate::metadata::{Image, ResourceKind};
+
+/// The notice about the groups whose configuration has changed.
+pub fn config_notice(before: &Image, after: &Image) -> Option<Notice> {
+    let changes = before.configs.changes(&after.configs);
+    let groups = changes.filter(|((kind, _), ..)| *kind == ResourceKind::Group);
+    let times = groups.map(|((_, group), _, now)| {
+        let time = |name: &str| now?.get(name)?.parse().ok();
+        let (session_timeout, heartbeat_interval) =
+            (time(CONSUMER_SESSION_TIMEOUT), time(CONSUMER_HEARTBEAT_INTERVAL));
+        (group.clone(), OwnTimes { session_timeout, heartbeat_interval })
+    });
+    let times: BTreeMap<_, _> = times.collect();
+    (!times.is_empty()).then_some(Notice::Configured(times))
+}
 
 /// The notices about topics that were created, deleted or got more partitions.
 pub fn topic_notices(before: &Image, after: &Image) -> Vec<Notice> {

@@ -16,7 +16,7 @@ mod groups;
 pub mod quorum;
 mod replies;
 
-pub use groups::topic_notices;
+pub use groups::{config_notice, topic_notices};
 pub use replies::Replies;
 
 /// The functions that a shell needs from its process.

@@ -100,7 +100,7 @@ impl Shape {
             slowness,
             has_busy_administrators: random.bool(),
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
-            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - i16::from(setup.seed % 8 == 5)),
+            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 3) as i16),
             has_bad_disk: setup.seed.is_multiple_of(2),
             has_two_dirs: setup.seed.is_multiple_of(3),
             has_short_slices: setup.seed % 8 == 7,

@@ -11,7 +11,7 @@ use kraft_model::group::{
     OFFSETS_TOPIC, Record, Report, Request, Response, Sync, Timer, TimerKey,
 };
 use kraft_model::metadata::Image;
-use kraft_model::shell::topic_notices;
+use kraft_model::shell::{config_notice, topic_notices};
 use kraft_model::trace::Track;
 use kraft_model::{ErrorCode, TopicPartition};
 
@@ -95,7 +95,7 @@ impl Kind for Groups {
     }
 
     fn compare(before: &Image, after: &Image) -> Vec<Notice> {
-        topic_notices(before, after)
+        config_notice(before, after).into_iter().chain(topic_notices(before, after)).collect()
     }
 
     /// Clients choose the names of groups, so they are logged as quoted text: a line break in one

@@ -69,6 +69,11 @@ pub trait Backend: Authorizer {
 
     fn cluster_id(&self) -> ClusterId;
 
+    /// The cluster's id as clients see it: the text with which it was formatted.
+    fn cluster_name(&self) -> String {
+        self.cluster_id().to_string()
+    }
+
     /// Sends a request to the active controller, and waits for a new one if there is none.
     /// [`Response::NotController`] means REQUEST_TIMED_OUT here.
     fn controller(&self, request: Request, timeout: Duration) -> LocalBoxFuture<'_, Response>;

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use kraft_model::metadata::config::INTERNAL_SEGMENT_BYTES;
 use kraft_model::metadata::{Configs, Image, Refusal, ResourceKind, Topic};
 use kraft_model::shared_map::SharedMap;
 use kraft_model::{ErrorCode, Offset, TopicId};
@@ -17,8 +18,8 @@ use kraft_records::{
 };
 use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
+use super::call::Call;
 use super::effective::Effective;
-use super::turns::Turns;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
 
@@ -43,6 +44,7 @@ thread_local! {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TopicRules {
     max_bytes: i64,
+    segment_bytes: i64,
     is_compacted: bool,
     /// The topic uses `LogAppendTime`.
     has_append_time: bool,
@@ -110,6 +112,9 @@ impl TopicRules {
         };
         TopicRules {
             max_bytes: number("max.message.bytes"),
+            segment_bytes: text(INTERNAL_SEGMENT_BYTES.name)
+                .parse()
+                .unwrap_or(number("segment.bytes")),
             is_compacted: text("cleanup.policy").contains("compact"),
             has_append_time: text("message.timestamp.type") == "LogAppendTime",
             before_max_ms: number("message.timestamp.before.max.ms"),
@@ -120,6 +125,16 @@ impl TopicRules {
                 name => name.parse().ok().map(|codec| Compression { codec, level: level(codec) }),
             },
         }
+    }
+
+    /// A batch must fit into one segment.
+    fn fit(&self, batch: Bytes) -> Result<Bytes, Rejected> {
+        let (size, most) = (batch.len(), self.segment_bytes);
+        if size as i64 <= most {
+            return Ok(batch);
+        }
+        let message = format!("the batch has {size} bytes, segment.bytes is {most}");
+        Err(Refusal::new(ErrorCode::RecordListTooLarge, message).into())
     }
 
     /// A timestamp is valid by the cluster's time or by this host's: when all clocks jump, the cluster follows a moment later.
@@ -144,23 +159,21 @@ impl TopicRules {
 pub async fn admit(
     bytes: Bytes,
     rules: &TopicRules,
-    cluster_ms: i64,
-    version: i16,
     room: usize,
-    turns: &Turns,
+    call: &Call,
 ) -> Result<Bytes, Rejected> {
-    let batch = check_header(&bytes, rules.max_bytes, version)?;
-    let inspected = inspect(batch, &bytes, rules.at(cluster_ms), room, turns).await;
+    let batch = check_header(&bytes, rules.max_bytes, call.version)?;
+    let inspected = inspect(batch, &bytes, rules.at(call.now_ms()), room, call).await;
     let Inspected { largest, record_bytes } = inspected.map_err(rejected)?;
     let other = rules.compression.filter(|other| other.codec.id() != batch.compression());
     if let Some(other) = other {
-        let turn = turns.for_recompressing(record_bytes).await;
-        return Ok(recompress(batch, bytes, other, rules.max_bytes, turn).await?);
+        let turn = call.context.memory.turns.for_recompressing(record_bytes).await;
+        return rules.fit(recompress(batch, bytes, other, rules.max_bytes, turn).await?);
     }
     if largest == batch.max_timestamp {
-        return Ok(bytes);
+        return rules.fit(bytes);
     }
-    Ok(batch.with_max_timestamp(bytes, largest))
+    rules.fit(batch.with_max_timestamp(bytes, largest))
 }
 
 /// Compresses the batch in another way, on a thread for slow work.
@@ -235,7 +248,7 @@ fn check_header(bytes: &Bytes, limit: i64, version: i16) -> Result<RecordBatch, 
 fn broken(error: BatchError) -> Refusal {
     let code = match error {
         BatchError::Magic(_) | BatchError::Malformed(_) => ErrorCode::InvalidRecord,
-        BatchError::Short { have: 0 } => ErrorCode::InvalidRecord,
+        BatchError::Short { .. } => ErrorCode::InvalidRecord,
         _ => ErrorCode::CorruptMessage,
     };
     Refusal::new(code, error.to_string())
@@ -253,15 +266,16 @@ async fn inspect(
     bytes: &Bytes,
     rules: RecordRules,
     room: usize,
-    turns: &Turns,
+    call: &Call,
 ) -> Result<Inspected, Refused> {
     if batch.compression() == 0 {
         return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?, usize::MAX)
             .await;
     }
-    let _turn = turns.for_inflating().await;
+    let _turn = call.context.memory.turns.for_inflating().await;
     let mut scratch = SCRATCH.take();
-    let inspection = Inspection::new(batch, bytes, rules, room, &mut scratch)?;
+    let allowed = call.config().max_decompressed_bytes;
+    let inspection = Inspection::up_to(allowed, batch, bytes, rules, room, &mut scratch)?;
     let result = finish(inspection, USUAL_INFLATED).await;
     if scratch.capacity() <= KEPT_SCRATCH {
         SCRATCH.set(scratch);
@@ -284,11 +298,14 @@ async fn finish(mut inspection: Inspection<'_>, usual: usize) -> Result<Inspecte
 }
 
 fn rejected(refused: Refused) -> Rejected {
-    let message = refused.to_string();
+    let mut message = refused.to_string();
     let (code, records) = match refused {
         Refused::Malformed(_) | Refused::Unreadable(_) => (ErrorCode::InvalidRecord, Vec::new()),
         // Java's producers split such a batch and continue.
-        Refused::TooLarge(_) => (ErrorCode::MessageTooLarge, Vec::new()),
+        Refused::TooLarge(_) => {
+            message += ", the broker's message.max.decompressed.bytes";
+            (ErrorCode::MessageTooLarge, Vec::new())
+        }
         Refused::Records { faults, worst, .. } => match worst {
             Reason::NoKey => (ErrorCode::InvalidRecord, faults),
             Reason::Time { .. } => (ErrorCode::InvalidTimestamp, faults),

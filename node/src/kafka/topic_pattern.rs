@@ -13,6 +13,7 @@ use regex_automata::nfa::thompson;
 use regex_automata::util::syntax;
 use regex_automata::{Anchored, Input};
 
+use super::re2;
 use crate::limits::{TOPIC_PATTERN_BYTES, TOPIC_PATTERN_LENGTH, TOPIC_PATTERN_STEPS};
 
 /// The names that match the expression. This can take a second: run it by `Call::compute`. Pass only names that the client
@@ -21,7 +22,8 @@ use crate::limits::{TOPIC_PATTERN_BYTES, TOPIC_PATTERN_LENGTH, TOPIC_PATTERN_STE
 /// # Errors
 /// INVALID_REGULAR_EXPRESSION, also if the expression needs too much memory or time.
 pub fn matching(pattern: &str, names: Vec<String>) -> Result<BTreeSet<String>, Refusal> {
-    let (mut pattern, mut found) = (TopicPattern::new(pattern)?, BTreeSet::new());
+    let is_ascii = names.iter().all(|name| name.is_ascii());
+    let (mut pattern, mut found) = (TopicPattern::new(pattern, is_ascii)?, BTreeSet::new());
     for name in names {
         if pattern.matches(&name)? {
             found.insert(name);
@@ -30,8 +32,7 @@ pub fn matching(pattern: &str, names: Vec<String>) -> Result<BTreeSet<String>, R
     Ok(found)
 }
 
-/// A regular expression for whole names. Its syntax is that of RE2, as far as names of topics need
-/// it.
+/// A regular expression for whole names. Its syntax is that of RE2.
 struct TopicPattern {
     automaton: DFA,
     cache: Cache,
@@ -44,15 +45,19 @@ fn invalid(reason: impl Display) -> Refusal {
 }
 
 impl TopicPattern {
-    fn new(pattern: &str) -> Result<TopicPattern, Refusal> {
+    /// The automaton for names in ASCII is much smaller.
+    fn new(pattern: &str, is_for_ascii: bool) -> Result<TopicPattern, Refusal> {
         if pattern.len() > TOPIC_PATTERN_LENGTH {
             return Err(invalid(format!(
                 "the expression has more than {TOPIC_PATTERN_LENGTH} bytes"
             )));
         }
-        let syntax = syntax::Config::new().unicode(false).utf8(false);
-        // Alone first: "a)|(b" is valid only between parentheses.
-        syntax::parse_with(pattern, &syntax).map_err(invalid)?;
+        let pattern = re2::translate(pattern).map_err(invalid)?;
+        let bytes = syntax::Config::new().unicode(false).utf8(false);
+        let is_plain = is_for_ascii && syntax::parse_with(&pattern, &bytes).is_ok();
+        let syntax = bytes.unicode(!is_plain);
+        syntax::parse_with(&pattern, &syntax)
+            .map_err(|_| invalid("an unknown class, or too many nested groups"))?;
         let nfa = thompson::Config::new().utf8(false).nfa_size_limit(Some(TOPIC_PATTERN_BYTES));
         let whole = format!("(?:{pattern})$");
         let automaton = DFA::builder().syntax(syntax).thompson(nfa).build(&whole);
@@ -101,17 +106,44 @@ mod tests {
     }
 
     #[test]
+    fn the_grammar_is_that_of_re2() {
+        assert_eq!(matching(r"\Qorders-eu\E|\Qorder"), ["orders-eu", "order"]);
+        assert_eq!(matching(r"[\w-.]{9}"), ["orders-eu"]);
+        assert_eq!(matching(r"(?i:ORDER)\163?|a{,3}|a{"), ["orders", "order"]);
+        assert_eq!(matching(r"(?P<all>[[:lower:]]{5,6}?)|[]&&]"), ["orders", "order"]);
+        assert_eq!(matching(r"\pL+\PL\p{^Greek}+"), ["orders-eu"]);
+        for pattern in [
+            "a**",
+            "a*+",
+            "a{1001}",
+            "a{2,1}",
+            "(?x)a",
+            "(?=a)",
+            r"\Z",
+            "[b-a]",
+            "[a",
+            "*",
+            r"\p{Nothing}",
+        ] {
+            assert!(super::matching(pattern, Vec::new()).is_err(), "{pattern}");
+        }
+        let found = super::matching("caf.", vec!["café".to_owned()]);
+        assert_eq!(found.map(|found| found.len()), Ok(1));
+    }
+
+    #[test]
     fn a_pattern_that_is_invalid_or_too_large_is_refused() {
         let long = format!("[{}]", "a".repeat(TOPIC_PATTERN_LENGTH));
         for pattern in ["(", "a)|(b", r"(a)\1", "(?:a{1000}){1000}", &long] {
-            let refused = TopicPattern::new(pattern).err().map(|refusal| refusal.code);
+            let refused = TopicPattern::new(pattern, true).err().map(|refusal| refusal.code);
             assert_eq!(refused, Some(ErrorCode::InvalidRegularExpression), "{pattern}");
         }
     }
 
     #[test]
     fn a_pattern_with_a_huge_automaton_is_refused_when_the_names_need_too_much_of_it() {
-        let mut pattern = TopicPattern::new("[ab]*a[ab]{30}|c{5000}").expect("a short expression");
+        let mut pattern =
+            TopicPattern::new("[ab]*a[ab]{30}|(c{1000}){5}", true).expect("a short expression");
         let mut random = fastrand::Rng::with_seed(1);
         let mut name =
             || (0..249).map(|_| if random.bool() { 'a' } else { 'b' }).collect::<String>();
@@ -123,7 +155,7 @@ mod tests {
     fn a_list_of_200_topics_is_matched_with_100_000() {
         let name = |number: usize| format!("team-{}.events-{number}", number % 50);
         let list: Vec<String> = (0..200).map(name).collect();
-        let mut pattern = TopicPattern::new(&list.join("|")).expect("a short expression");
+        let mut pattern = TopicPattern::new(&list.join("|"), true).expect("a short expression");
         let matching =
             (0..100_000).filter(|&number| pattern.matches(&name(number)).expect("simple"));
         assert_eq!(matching.count(), 200);

@@ -14,7 +14,7 @@ use super::segment::MaxTimestamp;
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
     /// `high_watermark` are deleted, at most [`SEGMENTS_AT_ONCE`]. The caller passes the result to
-    /// [`SegmentedLog::advance_start`] and to the machine. If the whole active segment is too old,
+    /// [`SegmentedLog::advance_start`] and to the machine. If the whole active segment must go,
     /// it is sealed first, so that an unused partition becomes empty too.
     ///
     /// # Errors
@@ -22,7 +22,8 @@ impl SegmentedLog {
     /// If a segment's timestamps cannot be read.
     pub fn retention_start(&mut self, now_ms: i64, high_watermark: Offset) -> io::Result<Offset> {
         let by_time = self.first_young_segment(now_ms)?;
-        if by_time > self.sealed.len() {
+        let keeps_nothing = self.config.retention_bytes == 0 && self.active.size > 0;
+        if by_time > self.sealed.len() || keeps_nothing {
             self.roll();
         }
         let first_kept = by_time.max(self.first_within_size()).min(SEGMENTS_AT_ONCE);

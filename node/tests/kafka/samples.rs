@@ -63,13 +63,13 @@ impl<V: Visit> Visitor for Made<'_, V> {
     }
 }
 
-/// A body without missing parts: each array has one element, each text is [`TOPIC`], and each
+/// A body without missing parts: each array has one element, each text and id is that of [`TOPIC`], and each
 /// number is 2, which is the resource type of topics and the number of an existing partition.
 struct Filling;
 
 impl Values for Filling {
-    fn number(&mut self, _: usize) -> i128 {
-        2
+    fn number(&mut self, size: usize) -> i128 {
+        if size == size_of::<uuid::Uuid>() { TOPIC_ID.as_u128() as i128 } else { 2 }
     }
 
     fn text(&mut self) -> Option<String> {

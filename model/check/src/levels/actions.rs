@@ -1,8 +1,10 @@
 //! The actions of the model.
 
+use kraft_model::metadata::config::CONSUMER_SESSION_TIMEOUT;
 use kraft_model::metadata::{
-    BrokerRegistration, Endpoint, Event, FORMAT_FEATURE, Feature, FeatureUpdate, FormatLevel,
-    Notice, Request, SecurityProtocol, TRANSACTION_FEATURE,
+    BrokerRegistration, ConfigChange, ConfigOp, Endpoint, Event, FORMAT_FEATURE, Feature,
+    FeatureUpdate, FormatLevel, Notice, Request, ResourceKind, SecurityProtocol,
+    TRANSACTION_FEATURE,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 use kraft_model::{BrokerEpoch, DirectoryId, Incarnation};
@@ -36,15 +38,17 @@ pub enum Wish {
     /// Both in one request.
     RaiseAndLower,
     SetQuota,
+    ConfigureGroup,
     Unregister,
 }
 
 impl Wish {
-    const ALL: [Wish; 5] = [
+    const ALL: [Wish; 6] = [
         Wish::Raise,
         Wish::LowerTransactionVersion,
         Wish::RaiseAndLower,
         Wish::SetQuota,
+        Wish::ConfigureGroup,
         Wish::Unregister,
     ];
 
@@ -66,6 +70,12 @@ impl Wish {
                 let rates = vec![(QuotaKind::Mutation, Some(Rate::new(1.0)))];
                 let changes = vec![QuotaChange { entity, rates }];
                 Request::AlterQuotas { changes, validate_only: false }
+            }
+            Wish::ConfigureGroup => {
+                let ops = vec![(CONSUMER_SESSION_TIMEOUT.into(), ConfigOp::Set("50000".into()))];
+                let (kind, resource) = (ResourceKind::Group, "g".into());
+                let changes = vec![ConfigChange { kind, resource, ops, replace: false }];
+                Request::AlterConfigs { changes, validate_only: false }
             }
             Wish::Unregister => Request::UnregisterBroker { broker: id(BROKER) },
         }

@@ -20,7 +20,7 @@ pub struct LevelsModel {
 pub(super) const PREVIOUS: LevelsModel = LevelsModel {
     name: "levels",
     rules: Mutated(None),
-    // The last level that lacks a kind of metadata record.
+    // The first level with coordinators. It lacks the records of all later ones.
     old: FormatLevel::GROUPS,
     stops: 4,
     batches: 4,

@@ -60,6 +60,7 @@ fn wanted(wish: Wish) -> &'static str {
         Wish::LowerTransactionVersion => "lower transaction.version",
         Wish::RaiseAndLower => "raise the format level and lower transaction.version",
         Wish::SetQuota => "set a quota",
+        Wish::ConfigureGroup => "configure a group",
         Wish::Unregister => "unregister the broker",
     }
 }

@@ -138,7 +138,9 @@ impl GroupService {
             _ => {}
         }
         let unresolved = self.unresolved(&draft.group, id);
-        let interval = self.heartbeat_interval(&draft.group, unresolved.is_some());
+        let own = self.times_of(group).heartbeat_interval;
+        let interval =
+            own.unwrap_or_else(|| self.heartbeat_interval(&draft.group, unresolved.is_some()));
         let (member, epoch) = (id.clone(), member.current.epoch);
         step.append(draft.into_records());
         Beat { member, epoch, interval, assignment, unresolved }

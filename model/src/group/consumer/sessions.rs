@@ -94,6 +94,7 @@ impl GroupService {
     /// The time after which a silent member is removed. Classic members have chosen it.
     pub fn session_timer(&self, group: &str, member: &str, consumer: Consumer<'_>) -> Timer {
         let own = consumer.subscriber.classic.as_ref().map(|classic| classic.session_timeout);
+        let own = own.or(self.times_of(group).session_timeout);
         session(group, member).after(own.unwrap_or(self.config.consumer_session_timeout))
     }
 

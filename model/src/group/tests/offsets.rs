@@ -114,7 +114,9 @@ fn offsets_of_a_deleted_topic_do_not_count_for_a_new_one() {
     broker.step(deleted(TopicId(6)));
     assert_eq!(broker.fetch_offset(), Some(5));
     broker.step(deleted(TopicId(7)));
-    assert_eq!((broker.fetch_offset(), broker.phase()), (None, None));
+    assert_eq!((broker.fetch_offset(), broker.phase()), (None, Some(GroupPhase::Empty)));
+    broker.expire(0);
+    assert_eq!(broker.phase(), None);
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Tests that docs/configuration.md has the present tables.
 
 use super::unused::{UNUSED, Unused};
-use super::{NODE_KEYS, NodeKey, TOPIC_KEYS, TopicKey};
+use super::{
+    GROUP_KEYS, INTERNAL_SEGMENT_BYTES, NODE_KEYS, NodeKey, ResourceKey, TOPIC_KEYS, TopicKey,
+};
 
 const PAGE: &str = include_str!("../../../../docs/configuration.md");
 
@@ -38,8 +40,17 @@ fn nodes() -> String {
 fn topics() -> String {
     let row =
         |key: &TopicKey| vec![code(key.name), defaults(key), code(key.default), key.doc.to_owned()];
-    let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none());
+    let used =
+        TOPIC_KEYS.iter().chain([&INTERNAL_SEGMENT_BYTES]).filter(|key| key.unused.is_none());
     table("| key | default for all topics | default | meaning |", used.map(row))
+}
+
+fn groups() -> String {
+    let row = |key: &ResourceKey| {
+        vec![code(key.name), code(&key.node_name().unwrap_or_default()), key.doc.to_owned()]
+    };
+    let used = GROUP_KEYS.iter().filter(|key| key.unused.is_none());
+    table("| key | default for all groups | meaning |", used.map(row))
 }
 
 fn unused_topics() -> String {
@@ -63,6 +74,7 @@ fn the_page_has_the_present_tables() {
     let parts = [
         ("nodes", nodes()),
         ("topics", topics()),
+        ("groups", groups()),
         ("unused topics", unused_topics()),
         ("unused nodes", unused_nodes()),
     ];

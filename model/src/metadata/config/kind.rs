@@ -1,5 +1,7 @@
 //! The types of configuration values.
 
+use std::collections::BTreeSet;
+
 /// The type of a key's value, with its bounds.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Kind {
@@ -27,12 +29,29 @@ pub enum Kind {
     OneOf(&'static [&'static str]),
     /// `*`, or a comma-separated list of `partition:broker`.
     Throttles,
+    /// A boolean that must be false.
+    Off,
+    /// The name of a Java class.
+    Class,
+    /// `earliest`, `latest`, or `by_duration:` with a duration in ISO 8601.
+    OffsetReset,
+    /// Comma-separated, each element `property=pattern` with a property of clients (KIP-714).
+    ClientPatterns,
 }
+
+const CLIENT_PROPERTIES: [&str; 6] = [
+    "client_instance_id",
+    "client_id",
+    "client_software_name",
+    "client_software_version",
+    "client_source_address",
+    "client_source_port",
+];
 
 impl Kind {
     /// Whether operators can append to the value and subtract from it.
     pub fn is_list(self) -> bool {
-        matches!(self, Kind::List | Kind::ListOf(_) | Kind::Throttles)
+        matches!(self, Kind::List | Kind::ListOf(_) | Kind::Throttles | Kind::ClientPatterns)
     }
 
     /// Checks one value.
@@ -46,31 +65,59 @@ impl Kind {
         let value = value.trim();
         let number = |right: &dyn Fn(i64) -> bool| value.parse().is_ok_and(right);
         let right = match self {
-            Kind::Text | Kind::Secret | Kind::List => true,
+            Kind::Text | Kind::Secret | Kind::List | Kind::Class => true,
             Kind::Bool => parse_bool(value).is_some(),
+            Kind::Off => parse_bool(value) == Some(false),
             Kind::Short(min, max) | Kind::Int(min, max) | Kind::Long(min, max) => {
                 number(&|it| (min..=max).contains(&it))
             }
             Kind::IntOrNone(min, max) => number(&|it| it == -1 || (min..=max).contains(&it)),
             Kind::LongOrNone(min) => number(&|it| it == -1 || it >= min),
             Kind::Double(min, max) => {
-                value.parse().is_ok_and(|number: f64| (min..=max).contains(&number))
+                parse_double(value).is_some_and(|number| (min..=max).contains(&number))
             }
             Kind::OneOf(names) => names.contains(&value),
             Kind::ListOf(names) => {
                 value.is_empty() || value.split(',').all(|element| names.contains(&element.trim()))
             }
-            Kind::Throttles => {
-                value.is_empty() || value == "*" || value.split(',').all(is_throttle)
-            }
+            Kind::Throttles => elements(value).eq(["*"]) || elements(value).all(is_throttle),
+            Kind::OffsetReset => match value.strip_prefix("by_duration:") {
+                Some(duration) => is_duration(duration),
+                None => matches!(value, "earliest" | "latest"),
+            },
+            Kind::ClientPatterns => value.is_empty() || value.split(',').all(is_client_pattern),
         };
         if right { Ok(()) } else { Err(self.expected()) }
+    }
+
+    /// A valid value as Kafka prints it after it has read it: ` 05 ` is `5`, and `TRUE` is `true`.
+    pub fn normal(self, value: &str) -> String {
+        let value = value.trim();
+        let parts = || value.split(',').map(str::trim);
+        let normal = match self {
+            Kind::Bool | Kind::Off => parse_bool(value).map(|flag| flag.to_string()),
+            Kind::Short(..)
+            | Kind::Int(..)
+            | Kind::IntOrNone(..)
+            | Kind::Long(..)
+            | Kind::LongOrNone(_) => value.parse().ok().map(|number: i64| number.to_string()),
+            Kind::Double(..) => parse_double(value).map(java_double),
+            Kind::Throttles => Some(parts().collect::<Vec<_>>().join(",")),
+            Kind::List | Kind::ListOf(_) | Kind::ClientPatterns => {
+                let mut seen = BTreeSet::new();
+                Some(parts().filter(|part| seen.insert(*part)).collect::<Vec<_>>().join(","))
+            }
+            Kind::Text | Kind::Secret | Kind::Class | Kind::OneOf(_) | Kind::OffsetReset => None,
+        };
+        normal.unwrap_or_else(|| value.to_owned())
     }
 
     /// A number with thousands of zeros before it would be a valid one, and is in every description.
     fn longest(self) -> usize {
         match self {
-            Kind::Text | Kind::Secret | Kind::List | Kind::Throttles => usize::MAX,
+            Kind::Text | Kind::Secret | Kind::List | Kind::Throttles | Kind::ClientPatterns => {
+                usize::MAX
+            }
             _ => 256,
         }
     }
@@ -92,6 +139,13 @@ impl Kind {
             Kind::OneOf(names) => format!("one of {}", names.join(", ")),
             Kind::ListOf(names) => format!("a comma-separated list of {}", names.join(", ")),
             Kind::Throttles => "* or a comma-separated list of partition:broker".to_owned(),
+            Kind::Off => "false".to_owned(),
+            Kind::Class => "the name of a class".to_owned(),
+            Kind::OffsetReset => "earliest, latest, or a time such as by_duration:PT1H".to_owned(),
+            Kind::ClientPatterns => format!(
+                "a comma-separated list of property=pattern, with the properties {}",
+                CLIENT_PROPERTIES.join(", ")
+            ),
         }
     }
 }
@@ -108,6 +162,51 @@ pub fn parse_bool(value: &str) -> Option<bool> {
 /// The elements of a comma-separated list, trimmed and without empty ones.
 pub fn elements(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|element| !element.is_empty())
+}
+
+/// Java allows a letter for the type behind a number.
+fn parse_double(value: &str) -> Option<f64> {
+    value.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(value).parse().ok()
+}
+
+/// As Java's `Double.toString`.
+pub fn java_double(number: f64) -> String {
+    if number == 0.0 || (1e-3..1e7).contains(&number.abs()) {
+        return format!("{number:?}");
+    }
+    let text = format!("{number:E}");
+    if text.contains('.') { text } else { text.replace('E', ".0E") }
+}
+
+/// `PnDTnHnMn.nS`, with at least one of the parts.
+fn is_duration(text: &str) -> bool {
+    let text = text.to_ascii_uppercase();
+    let Some(text) = text.strip_prefix('P').filter(|text| text.ends_with(['D', 'H', 'M', 'S']))
+    else {
+        return false;
+    };
+    let has_only = |mut rest: &str, units: &str| {
+        for unit in units.chars() {
+            let is_part = |c: char| c.is_ascii_digit() || (c == '.' && unit == 'S');
+            match rest.split_once(unit) {
+                Some((number, after)) if !number.is_empty() && number.chars().all(is_part) => {
+                    rest = after;
+                }
+                _ => {}
+            }
+        }
+        rest.is_empty()
+    };
+    let (days, time) = text.split_once('T').unwrap_or((text, ""));
+    has_only(days, "D") && has_only(time, "HMS")
+}
+
+fn is_client_pattern(item: &str) -> bool {
+    item.split_once('=').is_some_and(|(property, pattern)| {
+        CLIENT_PROPERTIES.contains(&property.trim())
+            && !pattern.is_empty()
+            && !pattern.contains('=')
+    })
 }
 
 fn is_throttle(item: &str) -> bool {
@@ -162,8 +261,27 @@ mod tests {
     }
 
     #[test]
+    fn values_are_printed_as_kafka_prints_them() {
+        let ratio = Kind::Double(0.0, 1.0);
+        let printed = ["1", ".10", " 0.5f", "1e-4", "0.00025"].map(|value| ratio.normal(value));
+        assert_eq!(printed, ["1.0", "0.1", "0.5", "1.0E-4", "2.5E-4"]);
+        assert_eq!(Kind::Long(0, 9).normal(" +007 "), "7");
+        assert_eq!(Kind::Bool.normal("TRUE"), "true");
+        assert_eq!(Kind::List.normal("compact, delete,compact"), "compact,delete");
+    }
+
+    #[test]
+    fn an_offset_is_reset_to_an_end_or_by_a_duration() {
+        let right = ["latest", "by_duration:P1D", "by_duration:PT1H2.5S", "by_duration:p1dt3m"];
+        let wrong =
+            ["none", "by_duration:", "by_duration:P", "by_duration:P1H", "by_duration:P1DT"];
+        let expected = "earliest, latest, or a time such as by_duration:PT1H";
+        check_values(Kind::OffsetReset, &right, &wrong, expected);
+    }
+
+    #[test]
     fn throttles_name_partitions_and_brokers() {
-        let right = ["", "*", "0:1", "0:1, 3:2"];
+        let right = ["", "*", "0:1", "0:1, 3:2", "0:1,"];
         let wrong = ["0", "0:", ":1", "-1:1", "0:-1", "0:1;0:2", "*,0:1"];
         let expected = "* or a comma-separated list of partition:broker";
         check_values(Kind::Throttles, &right, &wrong, expected);

@@ -5,13 +5,16 @@
 //! |---|---|
 //! | [`TOPIC_KEYS`] | a topic's keys, each with the node keys that are its default |
 //! | [`NODE_KEYS`] | the other keys with an effect on a node |
+//! | [`GROUP_KEYS`], [`CLIENT_METRICS_KEYS`] | the keys of a group, and of a subscription to clients' metrics |
 //! | [`unused`] | Kafka's keys without effect in kraft, each with the reason |
 //!
 //! A node uses these tables to read its file and to answer DescribeConfigs, and the controller to
 //! check changes, so that all parts of kraft accept the same values.
 
+mod described;
 #[cfg(test)]
 mod documented;
+mod group_keys;
 mod kind;
 mod node_keys;
 mod topic_keys;
@@ -22,9 +25,14 @@ use crate::limits::MAX_CONFIG_VALUE;
 
 use super::{Refusal, ResourceKind};
 
-pub use kind::{Kind, elements, parse_bool};
+pub use described::DESCRIBED;
+pub use group_keys::{
+    CLIENT_METRICS_KEYS, CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT, GROUP_KEYS,
+    ResourceKey, check_group,
+};
+pub use kind::{Kind, elements, java_double, parse_bool};
 pub use node_keys::NODE_KEYS;
-pub use topic_keys::TOPIC_KEYS;
+pub use topic_keys::{INTERNAL_SEGMENT_BYTES, TOPIC_KEYS};
 
 pub const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// K3: among the values of all brokers once a request has set their [`MIN_INSYNC_REPLICAS`] to 1. Without it a 1 is only
@@ -83,7 +91,25 @@ pub enum Change {
 
 /// The topic key with this name.
 pub fn topic_key(name: &str) -> Option<&'static TopicKey> {
-    TOPIC_KEYS.iter().find(|key| key.name == name)
+    TOPIC_KEYS.iter().chain([&INTERNAL_SEGMENT_BYTES]).find(|key| key.name == name)
+}
+
+/// The keys of groups or of subscriptions. Topics and brokers have tables of other types.
+pub fn resource_keys(resource: ResourceKind) -> &'static [ResourceKey] {
+    match resource {
+        ResourceKind::Group => GROUP_KEYS,
+        ResourceKind::ClientMetrics => CLIENT_METRICS_KEYS,
+        ResourceKind::Topic | ResourceKind::Broker => &[],
+    }
+}
+
+fn resource_key(resource: ResourceKind, name: &str) -> Option<&'static ResourceKey> {
+    resource_keys(resource).iter().find(|key| key.name == name)
+}
+
+/// Whether neither Kafka nor kraft has this key of brokers. Kafka stores such keys for its plugins.
+pub fn is_foreign(name: &str) -> bool {
+    node_key(name).is_none() && unused::why(name).is_none() && name != MIN_ISR_OF_ONE_IS_CHOSEN
 }
 
 /// All keys with an effect on a node, the defaults of topics last.
@@ -143,10 +169,26 @@ impl TopicKey {
 /// # Errors
 /// Kafka's error code, and a message with the valid values.
 pub fn check(resource: ResourceKind, name: &str, value: &str) -> Result<(), Refusal> {
-    // Kafka has different error codes for brokers and topics.
-    let (kind, code) = match resource {
-        ResourceKind::Topic => (topic_kind(name)?, ErrorCode::InvalidConfig),
-        ResourceKind::Broker => (broker_kind(name)?, ErrorCode::InvalidRequest),
+    checked(resource, name, value).map(drop)
+}
+
+/// The value as it is stored ([`Kind::normal`]).
+///
+/// # Errors
+/// As [`check`].
+pub fn checked(resource: ResourceKind, name: &str, value: &str) -> Result<String, Refusal> {
+    let kind = match resource {
+        ResourceKind::Topic => topic_kind(name)?,
+        ResourceKind::Broker => broker_kind(name)?,
+        ResourceKind::Group | ResourceKind::ClientMetrics => resource_kind(resource, name)?,
+    };
+    // Kafka's error code depends on the resource.
+    let code = match resource {
+        ResourceKind::Broker => ErrorCode::InvalidRequest,
+        ResourceKind::ClientMetrics if !kind.is_list() && value.trim().parse::<i32>().is_ok() => {
+            ErrorCode::InvalidRequest
+        }
+        _ => ErrorCode::InvalidConfig,
     };
     if value.len() > MAX_CONFIG_VALUE {
         let message =
@@ -154,7 +196,24 @@ pub fn check(resource: ResourceKind, name: &str, value: &str) -> Result<(), Refu
         return Err(Refusal::new(code, message));
     }
     let wrong = |expected| format!("{name} cannot be '{value}'; expected {expected}");
-    kind.check(value).map_err(|expected| Refusal::new(code, wrong(expected)))
+    kind.check(value).map_err(|expected| Refusal::new(code, wrong(expected)))?;
+    Ok(kind.normal(value))
+}
+
+/// Checks the values of a topic that depend on each other. `value` returns the one in force, unless that is the default.
+///
+/// # Errors
+/// INVALID_CONFIG
+pub fn check_together<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Result<(), Refusal> {
+    let [min, max] = ["min.compaction.lag.ms", "max.compaction.lag.ms"];
+    let number = |name| value(name)?.trim().parse::<i64>().ok();
+    match (number(min), number(max)) {
+        (Some(least), Some(most)) if least > most => {
+            let message = format!("{min} ({least}) must not be above {max} ({most})");
+            Err(Refusal::new(ErrorCode::InvalidConfig, message))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Kafka's default of a key whose value is a list. `None` for other keys, which cannot be appended
@@ -166,6 +225,9 @@ pub fn list_default(resource: ResourceKind, name: &str) -> Option<&'static str> 
             Some(key) => (key.kind, key.default.unwrap_or_default()),
             None => (alterable(name)?.kind, ""),
         },
+        ResourceKind::Group | ResourceKind::ClientMetrics => {
+            resource_key(resource, name).map(|key| (key.kind, key.default))?
+        }
     };
     kind.is_list().then_some(default)
 }
@@ -179,8 +241,12 @@ pub fn without_effect(resource: ResourceKind, name: &str, value: &str) -> Option
                 (Some("nodes use the value in their files"), None)
             }
             Some(key) => (key.unused, key.default),
+            None if is_foreign(name) => (Some("neither Kafka nor kraft has such a key"), None),
             None => (unused::why(name), None),
         },
+        ResourceKind::Group | ResourceKind::ClientMetrics => {
+            (resource_key(resource, name)?.unused, None)
+        }
     };
     // For such a key kraft behaves as with the default, so only other values have no effect.
     unused.filter(|_| default != Some(value.trim()))
@@ -191,6 +257,17 @@ fn topic_kind(name: &str) -> Result<Kind, Refusal> {
         let nearest = nearest(name, TOPIC_KEYS.iter().map(|key| key.name));
         let message = format!("Unknown topic config name: {name}{}", did_you_mean(nearest));
         Refusal::new(ErrorCode::InvalidConfig, message)
+    })
+}
+
+fn resource_kind(resource: ResourceKind, name: &str) -> Result<Kind, Refusal> {
+    resource_key(resource, name).map(|key| key.kind).ok_or_else(|| {
+        let (what, code) = match resource {
+            ResourceKind::Group => ("group", ErrorCode::InvalidConfig),
+            _ => ("client metrics", ErrorCode::InvalidRequest),
+        };
+        let nearest = nearest(name, resource_keys(resource).iter().map(|key| key.name));
+        Refusal::new(code, format!("Unknown {what} config name: {name}{}", did_you_mean(nearest)))
     })
 }
 
@@ -207,10 +284,8 @@ fn broker_kind(name: &str) -> Result<Kind, Refusal> {
             format!("{name} can be changed only in the node's file, and needs a restart")
         }
         (None, Some(why)) => format!("{name} has no effect in kraft: {why}"),
-        (None, None) => {
-            let nearest = nearest(name, node_keys().map(|key| key.name));
-            format!("Unknown broker config name: {name}{}", did_you_mean(nearest))
-        }
+        (None, None) if is_foreign(name) => return Ok(Kind::Secret),
+        (None, None) => format!("Unknown broker config name: {name}"),
     };
     Err(Refusal::new(ErrorCode::InvalidRequest, message))
 }

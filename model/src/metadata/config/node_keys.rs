@@ -31,6 +31,7 @@ const fn live(name: &'static str, kind: Kind, default: &'static str, doc: &'stat
 }
 
 const ROLES: &[&str] = &["broker", "controller"];
+const PROTOCOLS: &[&str] = &["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 const FLUSHES: &[&str] = &["page-cache", "before-ack"];
 const CLIENT_AUTHS: &[&str] = &["none", "requested", "required"];
 const PEER_MODES: &[&str] = &["required", "optional"];
@@ -52,12 +53,13 @@ pub const NODE_KEYS: &[NodeKey] = &[
     // Listeners.
     key("listeners", Kind::List, "PLAINTEXT://:9092", "The addresses on which the node listens: NAME://host:port, comma-separated. Port 0 is any free port."),
     unset("advertised.listeners", Kind::List, "The addresses to which clients and brokers connect. By default the same as listeners."),
-    unset("listener.security.protocol.map", Kind::List, "The protocol of each listener name: NAME:PROTOCOL, comma-separated."),
-    unset("inter.broker.listener.name", Kind::Text, "The listener for connections between brokers. By default PLAINTEXT."),
+    key("listener.security.protocol.map", Kind::Text, "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", "The protocol of each listener name: NAME:PROTOCOL, comma-separated."),
+    unset("inter.broker.listener.name", Kind::Text, "The listener for connections between brokers. By default that of security.inter.broker.protocol."),
+    key("security.inter.broker.protocol", Kind::OneOf(PROTOCOLS), "PLAINTEXT", "The name of the listener for connections between brokers if inter.broker.listener.name is not set."),
     unset("controller.listener.names", Kind::List, "The listeners of the controllers. Brokers connect to the first."),
 
     // Permissions.
-    unset("authorizer.class.name", Kind::Text, "With org.apache.kafka.metadata.authorizer.StandardAuthorizer, clients may do only what ACLs allow. If it is unset, they may do everything."),
+    key("authorizer.class.name", Kind::Text, "", "With org.apache.kafka.metadata.authorizer.StandardAuthorizer, clients may do only what ACLs allow. If it is unset, they may do everything."),
     unset("super.users", Kind::Text, "The users who may do everything, such as User:admin, separated by semicolons."),
     key("allow.everyone.if.no.acl.found", Kind::Bool, "false", "Whether clients may do everything with a resource that no ACL is about."),
 
@@ -69,17 +71,17 @@ pub const NODE_KEYS: &[NodeKey] = &[
     live("max.connection.creation.rate", Kind::Int(0, INT), "2147483647", "The most new connections of clients per second. Further ones wait."),
 
     // TLS. Each key can have the prefix listener.name.NAME., and then counts for this listener only.
-    unset("ssl.keystore.location", Kind::Text, "The file with the node's key and its certificates, in PEM or PKCS#12, for listeners with SSL or SASL_SSL."),
-    unset("ssl.keystore.password", Kind::Secret, "The password of ssl.keystore.location in PKCS#12."),
-    unset("ssl.key.password", Kind::Secret, "The password of an encrypted key in PEM."),
+    unset("ssl.keystore.location", Kind::Text, "The file with the node's key and its certificates, in PEM, PKCS#12 or JKS, for listeners with SSL or SASL_SSL."),
+    unset("ssl.keystore.password", Kind::Secret, "The password of ssl.keystore.location in PKCS#12 or JKS."),
+    unset("ssl.key.password", Kind::Secret, "The password of an encrypted key in PEM, or of a key in JKS if it is not that of the file."),
     unset("ssl.keystore.key", Kind::Secret, "The node's key itself in PEM, instead of ssl.keystore.location."),
     unset("ssl.keystore.certificate.chain", Kind::Secret, "The certificates for ssl.keystore.key in PEM."),
-    unset("ssl.truststore.location", Kind::Text, "The file with the authorities that issue the clients' certificates, in PEM or PKCS#12."),
-    unset("ssl.truststore.password", Kind::Secret, "The password of ssl.truststore.location in PKCS#12."),
+    unset("ssl.truststore.location", Kind::Text, "The file with the authorities that issue the clients' certificates, in PEM, PKCS#12 or JKS."),
+    unset("ssl.truststore.password", Kind::Secret, "The password of ssl.truststore.location in PKCS#12 or JKS."),
     unset("ssl.truststore.certificates", Kind::Secret, "These authorities themselves in PEM, instead of ssl.truststore.location."),
     key("ssl.client.auth", Kind::OneOf(CLIENT_AUTHS), "none", "Whether clients need a certificate. For a listener with SASL_SSL only the key with its prefix counts."),
     key("ssl.enabled.protocols", Kind::List, "TLSv1.2,TLSv1.3", "The versions of TLS. Older ones are not supported."),
-    unset("ssl.cipher.suites", Kind::List, "The cipher suites by their names in Java. By default all safe ones."),
+    key("ssl.cipher.suites", Kind::List, "", "The cipher suites by their names in Java. By default all safe ones."),
     key("ssl.principal.mapping.rules", Kind::Text, "DEFAULT", "How the user follows from the subject of a client's certificate: RULE:pattern/replacement/[LU] or DEFAULT, comma-separated. The first match counts."),
     key("ssl.allow.dn.changes", Kind::Bool, "false", "Whether a renewed certificate can be for another subject."),
     key("ssl.allow.san.changes", Kind::Bool, "false", "Whether a renewed certificate can lack host names of the earlier one."),
@@ -87,8 +89,9 @@ pub const NODE_KEYS: &[NodeKey] = &[
     // SASL. Each key can have the prefix listener.name.NAME., and then counts for this listener only.
     unset("sasl.enabled.mechanisms", Kind::List, "How clients log in at listeners with SASL_PLAINTEXT or SASL_SSL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER."),
     unset("sasl.jaas.config", Kind::Secret, "Users of PLAIN, in addition to those of the cluster. It needs the prefix listener.name.NAME.plain., with options such as user_alice=\"PASSWORD\"."),
+    unset("java.security.auth.login.config", Kind::Text, "A JAAS file whose section KafkaServer, or NAME.KafkaServer for one listener, counts where sasl.jaas.config is not set. A container takes it from KAFKA_OPTS."),
     unset("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, "The public keys that sign the tokens of OAUTHBEARER, as a JSON Web Key Set: file:PATH."),
-    unset("sasl.oauthbearer.expected.audience", Kind::List, "A token must have one of these in its claim aud. If unset, tokens with that claim are refused."),
+    key("sasl.oauthbearer.expected.audience", Kind::List, "", "A token must have one of these in its claim aud. If unset, tokens with that claim are refused."),
     unset("sasl.oauthbearer.expected.issuer", Kind::Text, "A token must have this in its claim iss."),
     key("sasl.oauthbearer.sub.claim.name", Kind::Text, "sub", "The claim of a token with the name of its user."),
     key("sasl.oauthbearer.clock.skew.seconds", Kind::Int(0, INT), "30", "The time for which a token is accepted before its beginning and after its end."),
@@ -96,8 +99,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("connection.failed.authentication.delay.ms", Kind::Int(0, INT), "100", "The time until a client gets the answer to its failed login. It doubles with each further one from the same address, up to 16 times this value."),
 
     // The quorum.
-    unset("controller.quorum.voters", Kind::List, "The voters: id@host:port or id@host:port:directory-id, comma-separated."),
-    unset("controller.quorum.bootstrap.servers", Kind::List, "Some controllers, from which a node learns the others: host:port, comma-separated."),
+    key("controller.quorum.voters", Kind::List, "", "The voters: id@host:port or id@host:port:directory-id, comma-separated."),
+    key("controller.quorum.bootstrap.servers", Kind::List, "", "Some controllers, from which a node learns the others: host:port, comma-separated."),
     key("controller.quorum.election.timeout.ms", Kind::Int(1, INT), "1000", "The time after which an election without a result is repeated."),
     key("controller.quorum.fetch.timeout.ms", Kind::Int(1, INT), "2000", "The time without a fetch response after which a voter starts an election."),
     key("metadata.log.check.interval.ms", Kind::Long(1, ANY), "300000", "The time between two checks of a node's metadata log, snapshot, vote and meta.properties for damage."),
@@ -125,7 +128,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("auto.create.topics.enable", Kind::Bool, "true", "Whether a client's metadata request creates a missing topic, if the cluster has fewer than 10,000 topics."),
     key("delete.topic.enable", Kind::Bool, "true", "Whether topics can be deleted."),
     key("num.partitions", Kind::Int(1, INT), "1", "The number of partitions of a new topic if the request contains none."),
-    key("default.replication.factor", Kind::Short(1, SHORT), "1", "The replication factor of a new topic if the request contains none."),
+    key("default.replication.factor", Kind::Int(1, SHORT), "1", "The replication factor of a new topic if the request contains none."),
     key("log.retention.check.interval.ms", Kind::Long(1, ANY), "300000", "The time between two checks for segments that can be deleted."),
     key("replica.high.watermark.checkpoint.interval.ms", Kind::Long(1, ANY), "5000", "The time between two checkpoints of the high watermarks."),
     key("log.scrub.bytes.per.second", Kind::Long(0, ANY), "4194304", "The most bytes a second that the background scan for damaged records reads. 0: no scan; reads still check what they return."),
@@ -143,8 +146,11 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("group.max.size", Kind::Int(1, INT), "2147483647", "The most members of a group."),
     key("group.initial.rebalance.delay.ms", Kind::Int(0, INT), "3000", "The longest time that the first members of a group wait for others."),
     key("group.consumer.session.timeout.ms", Kind::Int(1, INT), "45000", "The time without a heartbeat after which a member of the consumer protocol is removed."),
+    key("group.consumer.min.session.timeout.ms", Kind::Int(1, INT), "45000", "The least that a group's own consumer.session.timeout.ms can be."),
+    key("group.consumer.max.session.timeout.ms", Kind::Int(1, INT), "60000", "The most that a group's own consumer.session.timeout.ms can be."),
+    key("group.consumer.max.heartbeat.interval.ms", Kind::Int(1, INT), "15000", "The most that a group's own consumer.heartbeat.interval.ms can be."),
     key("group.consumer.heartbeat.interval.ms", Kind::Int(1, INT), "5000", "The longest time between two heartbeats of the consumer protocol. Small groups send more."),
-    key("group.consumer.min.heartbeat.interval.ms", Kind::Int(1, INT), "200", "The shortest time between two heartbeats of the consumer protocol. librdkafka gives up a heartbeat that takes longer than this time, so raise it for brokers that are slow at times. (Kafka's default is 5000.)"),
+    key("group.consumer.min.heartbeat.interval.ms", Kind::Int(1, INT), "200", "The shortest time between two heartbeats of the consumer protocol. librdkafka gives up a heartbeat that takes longer than this time, so raise it for brokers that are slow at times. Also the least that a group's own consumer.heartbeat.interval.ms can be, for which the default is Kafka's 5000."),
     key("group.consumer.max.size", Kind::Int(1, INT), "2147483647", "The most members of a group of the consumer protocol."),
     key("group.consumer.migration.policy", Kind::OneOf(MIGRATIONS), "bidirectional", "In which direction a group with members can change its protocol: upgrade is to the consumer protocol."),
     key("offset.metadata.max.bytes", Kind::Int(0, INT), "4096", "The most characters of the text that a client can store with an offset."),
@@ -174,6 +180,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     // Only in kraft.
     key("log.flush", Kind::OneOf(FLUSHES), "page-cache", "When records count as replicated: in the page cache of each in-sync replica, or only on its disk."),
     unset("log.min.free.bytes", Kind::Long(0, ANY), "The free space of a log directory below which the broker refuses producers. If it is unset: 5% of the disk, but at least 16 MiB (a quarter of a disk below 64 MiB) and at most 1 GiB."),
+    key("message.max.decompressed.bytes", Kind::Int(0, 100_000_000), "100000000", "The most bytes that a batch may decompress to. 30 times its topic's max.message.bytes, and 4 MiB, are always allowed. librdkafka's consumers accept no more than the default."),
+    key("coordinator.id.max.bytes", Kind::Int(1, SHORT), "4096", "The most bytes of a group's id or a transactional id. Each committed offset is stored with the id."),
     key("allow.plaintext", Kind::Bool, "false", "Whether listeners without encryption can accept connections from other hosts."),
     unset("peer.tls.ca", Kind::Text, "The file with the authority that issues the certificates of nodes, in PEM. Nodes then accept only each other's certificates."),
     unset("peer.tls.certificate", Kind::Text, "The file with this node's certificate for other nodes, in PEM."),

@@ -49,6 +49,11 @@ const POLICIES: &[&str] = &["compact", "delete"];
 const FLUSHES: &str = "log.flush determines whether acknowledgements wait for the disk";
 const NO_TIERS: &str = "there is no tiered storage";
 
+/// Kafka describes this key only where it is set.
+#[rustfmt::skip]
+pub const INTERNAL_SEGMENT_BYTES: TopicKey = key("internal.segment.bytes", Kind::Int(1, INT), "", &[],
+    "Replaces segment.bytes, and may be less than 1 MiB. For tests.");
+
 #[rustfmt::skip]
 pub const TOPIC_KEYS: &[TopicKey] = &[
     key("cleanup.policy", Kind::ListOf(POLICIES), "delete", &[from("log.cleanup.policy")],
@@ -65,7 +70,7 @@ pub const TOPIC_KEYS: &[TopicKey] = &[
     unused("file.delete.delay.ms", Kind::Long(0, ANY), "60000", &[from("log.segment.delete.delay.ms")],
         "the files of a deleted segment are removed within seconds"),
     unused("flush.messages", Kind::Long(1, ANY), "9223372036854775807", &[from("log.flush.interval.messages")], FLUSHES),
-    unused("flush.ms", Kind::Long(0, ANY), "9223372036854775807", &[from("log.flush.interval.ms")], FLUSHES),
+    unused("flush.ms", Kind::Long(0, ANY), "9223372036854775807", &[unset("log.flush.interval.ms", 1, Kind::Long(0, ANY))], FLUSHES),
     key("follower.replication.throttled.replicas", Kind::Throttles, "", &[],
         "The replicas whose brokers limit how fast they fetch, until they are in the ISR: partition:broker, comma-separated, or *."),
     key("index.interval.bytes", Kind::Int(0, INT), "4096", &[from("log.index.interval.bytes")],
@@ -94,7 +99,7 @@ pub const TOPIC_KEYS: &[TopicKey] = &[
     unused("remote.log.copy.disable", Kind::Bool, "false", &[], NO_TIERS),
     unused("remote.log.delete.on.disable", Kind::Bool, "false", &[], NO_TIERS),
     // Kafka also refuses "true" if the brokers have no remote storage.
-    unused("remote.storage.enable", Kind::OneOf(&["false"]), "false", &[], NO_TIERS),
+    unused("remote.storage.enable", Kind::Off, "false", &[], NO_TIERS),
     key("retention.bytes", Kind::Long(i64::MIN, ANY), "-1", &[from("log.retention.bytes")],
         "The size of a partition in bytes above which its oldest segments are deleted. -1: no limit."),
     // Topics can have 0, but not the default of a node, which would delete almost everything.

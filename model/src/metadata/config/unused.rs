@@ -31,7 +31,7 @@ const fn alterable(name: &'static str, kind: Kind) -> Alterable {
 
 #[rustfmt::skip]
 pub(super) const UNUSED: &[Unused] = &[
-    Unused { why: "consumers choose the protocol, their assignor and their timeouts", names: &["group.consumer.", "group.coordinator.rebalance.protocols"] },
+    Unused { why: "consumers choose the protocol and their assignor, and partitions are assigned at once", names: &["group.consumer.", "group.coordinator.rebalance.protocols"] },
     Unused { why: "there are no share groups and no streams groups", names: &["group.share.", "group.streams.", "share."] },
     Unused { why: "offsets are stored without compression", names: &["offsets.topic.compression.codec"] },
     Unused { why: "the coordinator answers a transaction's next request as soon as the last one has ended", names: &["add.partitions.to.txn."] },
@@ -107,6 +107,7 @@ const INT: i64 = i32::MAX as i64;
 #[rustfmt::skip]
 pub const ALTERABLE: &[Alterable] = &[
     alterable("background.threads", Kind::Int(1, INT)),
+    alterable("follower.fetch.last.tiered.offset.enable", Kind::Bool),
     alterable("group.consumer.assignment.interval.ms", Kind::Int(0, INT)),
     alterable("group.coordinator.cached.buffer.max.bytes", Kind::Int(524_288, INT)),
     alterable("group.share.assignment.interval.ms", Kind::Int(0, INT)),
@@ -118,6 +119,15 @@ pub const ALTERABLE: &[Alterable] = &[
     alterable("num.network.threads", Kind::Int(1, INT)),
     alterable("num.recovery.threads.per.data.dir", Kind::Int(1, INT)),
     alterable("num.replica.fetchers", Kind::Int(1, INT)),
+    alterable("remote.fetch.max.wait.ms", Kind::Int(1, INT)),
+    alterable("remote.list.offsets.request.timeout.ms", Kind::Long(1, ANY)),
+    alterable("remote.log.index.file.cache.total.size.bytes", Kind::Long(1, ANY)),
+    alterable("remote.log.manager.copier.thread.pool.size", Kind::Int(1, INT)),
+    alterable("remote.log.manager.copy.max.bytes.per.second", Kind::Long(1, ANY)),
+    alterable("remote.log.manager.expiration.thread.pool.size", Kind::Int(1, INT)),
+    alterable("remote.log.manager.fetch.max.bytes.per.second", Kind::Long(1, ANY)),
+    alterable("remote.log.manager.follower.thread.pool.size", Kind::Int(1, INT)),
+    alterable("remote.log.reader.threads", Kind::Int(1, INT)),
     alterable("replica.alter.log.dirs.io.max.bytes.per.second", Kind::Long(0, ANY)),
     alterable("share.coordinator.cached.buffer.max.bytes", Kind::Int(524_288, INT)),
     alterable("transaction.partition.verification.enable", Kind::Bool),
@@ -138,6 +148,10 @@ mod tests {
     fn every_alterable_key_without_effect_has_a_reason_and_no_other_row() {
         for Alterable { name, .. } in ALTERABLE {
             assert!(why(name).is_some() && node_key(name).is_none(), "{name}");
+        }
+        for (name, kind, default) in crate::metadata::config::DESCRIBED {
+            assert!(why(name).is_some() && node_key(name).is_none(), "{name}");
+            assert_eq!(default.map_or(Ok(()), |it| kind.check(it)), Ok(()), "{name}");
         }
         for name in UNUSED.iter().flat_map(|unused| unused.names) {
             assert!(node_key(name).is_none(), "{name} has an effect");

@@ -1,8 +1,8 @@
-//! Dynamic configuration of topics and brokers.
+//! Dynamic configuration of topics, brokers and groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::limits::{MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
+use crate::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
 use crate::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use crate::metadata::partition::{Cause, Election};
 use crate::metadata::{
@@ -98,6 +98,13 @@ fn alter(image: &Image, change: &ConfigChange, edited: &mut usize) -> Result<Vec
     check_edited(before, change, edited)?;
     let mut after = altered(before, change)?;
     check_min_isr(before, &after, change)?;
+    if change.kind == ResourceKind::Topic {
+        config::check_together(|name| {
+            let own = after.get(name).map_or(before.get(name), Option::as_ref);
+            let default = || image.config(ResourceKind::Broker, "", config::broker_name(name));
+            own.map(String::as_str).or_else(default)
+        })?;
+    }
     let min_isr =
         after.get(MIN_INSYNC_REPLICAS).and_then(|value| value.as_ref()?.trim().parse().ok());
     if change.kind == ResourceKind::Broker && min_isr == Some(1) {
@@ -157,6 +164,19 @@ fn check_exists(image: &Image, change: &ConfigChange) -> Result<(), Refusal> {
                 refuse(ErrorCode::InvalidRequest, message)
             }
         },
+        ResourceKind::Group | ResourceKind::ClientMetrics => {
+            let is_new = !image.configs.contains_key(&(change.kind, resource.to_owned()));
+            if resource.is_empty() {
+                refuse(ErrorCode::InvalidRequest, "The name must not be empty.")
+            } else if is_new && image.configs.len() >= image.topics.len() + MAX_CONFIGURED_GROUPS {
+                let message = format!(
+                    "{MAX_CONFIGURED_GROUPS} groups have a configuration: delete those of unused ones."
+                );
+                refuse(ErrorCode::PolicyViolation, message)
+            } else {
+                Ok(())
+            }
+        }
     }
 }
 
@@ -183,10 +203,8 @@ fn altered<'a>(
             ConfigOp::Append(items) => Some(edit_list(change.kind, name, before, items, true)?),
             ConfigOp::Subtract(items) => Some(edit_list(change.kind, name, before, items, false)?),
         };
-        if let Some(value) = &value {
-            config::check(change.kind, name, value)?;
-        }
-        after.insert(name, value);
+        let value = value.map(|value| config::checked(change.kind, name, &value));
+        after.insert(name, value.transpose()?);
     }
     Ok(after)
 }
@@ -231,7 +249,7 @@ fn check_min_isr(
     after: &BTreeMap<&str, Option<String>>,
     change: &ConfigChange,
 ) -> Result<(), Refusal> {
-    if change.kind == ResourceKind::Topic {
+    if change.kind != ResourceKind::Broker {
         return Ok(());
     }
     let was = before.get(MIN_INSYNC_REPLICAS);

@@ -42,7 +42,13 @@ impl Permissions<'_> {
             Request::AlterConfigs { changes, .. } => {
                 changes.iter().try_for_each(|it| match it.kind {
                     ResourceKind::Topic => topics(self.topic(AlterConfigs, &it.resource)),
-                    ResourceKind::Broker => self.cluster(AlterConfigs),
+                    ResourceKind::Broker | ResourceKind::ClientMetrics => {
+                        self.cluster(AlterConfigs)
+                    }
+                    ResourceKind::Group => self
+                        .allows(AlterConfigs, ResourceType::Group, &it.resource)
+                        .then_some(())
+                        .ok_or(ErrorCode::GroupAuthorizationFailed),
                 })
             }
             Request::AlterQuotas { .. } => self.cluster(AlterConfigs),

@@ -1,6 +1,6 @@
 //! Creating and deleting topics, and adding partitions (P1).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::inline::Nodes;
 use crate::limits::{
@@ -86,20 +86,21 @@ impl<R: Rules> DecisionContext<R> {
         topic: &NewTopic,
         placer: &mut Placer,
     ) -> Result<(Vec<Record>, TopicCreated), Refusal> {
+        let configs = checked_configs(image, topic)?;
         let replicas = if topic.assignments.is_empty() {
             let partitions = topic.partitions.filter(|&it| it != -1);
             let factor = topic.replication_factor.filter(|&it| it != -1);
             let partitions = partitions.unwrap_or(self.defaults.num_partitions);
-            check_count(partitions)?;
+            // Kafka reports a wrong factor first.
+            if factor.is_none_or(|factor| factor > 0) {
+                check_count(partitions)?;
+            }
             placer.place(partitions, factor.unwrap_or(self.defaults.default_replication_factor))?
         } else {
             check_manual(image, topic)?
         };
-        for (name, value) in &topic.configs {
-            config::check(ResourceKind::Topic, name, value)?;
-        }
         let mut records = vec![Record::Topic { id, name: topic.name.clone() }];
-        records.extend(topic.configs.iter().map(|(name, value)| {
+        records.extend(configs.iter().map(|(name, value)| {
             Record::Config(ConfigRecord {
                 kind: ResourceKind::Topic,
                 resource: topic.name.clone(),
@@ -111,7 +112,7 @@ impl<R: Rules> DecisionContext<R> {
             id,
             partitions: replicas.len() as i32,
             replication_factor: replicas.first().map_or(0, |nodes| nodes.len() as i16),
-            configs: topic.configs.clone(),
+            configs,
         };
         records.extend(self.new_partitions(image, id, 0, &replicas)?);
         Ok((records, answer))
@@ -280,6 +281,19 @@ const TOO_MANY_PARTITIONS: &str = "Excessively large number of partitions per re
 
 fn refuse<T>(code: ErrorCode, message: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::new(code, message))
+}
+
+/// The values of a new topic as they are stored. Of a repeated key the last one counts.
+fn checked_configs(image: &Image, topic: &NewTopic) -> Result<Vec<(String, String)>, Refusal> {
+    let last: BTreeMap<&str, &str> =
+        topic.configs.iter().map(|(name, it)| (&**name, &**it)).collect();
+    let checked = last.iter().map(|(&name, value)| {
+        Ok((name.to_owned(), config::checked(ResourceKind::Topic, name, value)?))
+    });
+    let checked = checked.collect::<Result<_, Refusal>>()?;
+    let default = |name: &str| image.config(ResourceKind::Broker, "", config::broker_name(name));
+    config::check_together(|name| last.get(name).copied().or_else(|| default(name)))?;
+    Ok(checked)
 }
 
 /// The items that occur more than once.

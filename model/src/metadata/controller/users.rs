@@ -8,7 +8,7 @@ use crate::metadata::{AlterUsers, Image, Record, Refusal, Response, ScramCredent
 use crate::{ErrorCode, Rules};
 
 use super::scope::{ControllerResult, DecisionContext};
-use super::topics::{check_room, repeated};
+use super::topics::check_room;
 
 /// Kafka's bounds: fewer make it easy to guess the password, more make a login slow.
 const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
@@ -17,7 +17,7 @@ const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
 const MAX_CHANGES: usize = MAX_RECORDS_PER_BATCH - 1;
 
 impl<R: Rules> DecisionContext<R> {
-    /// All changes of a user are made, or none.
+    /// A request can have one change for each user.
     pub fn alter_users(&self, image: &Image, asked: &AlterUsers) -> ControllerResult {
         let mut users: BTreeMap<&str, Vec<&UserChange>> = BTreeMap::new();
         for change in &asked.changes {
@@ -42,11 +42,10 @@ impl<R: Rules> DecisionContext<R> {
     }
 }
 
-/// A request can set a user's password once for each mechanism. Kafka accepts only one mechanism.
 fn check_once(changes: &[&UserChange]) -> Result<(), Refusal> {
-    match repeated(changes.iter().map(|change| change.mechanism)).is_empty() {
-        true => Ok(()),
-        false => refuse(
+    match changes {
+        [_] => Ok(()),
+        _ => refuse(
             ErrorCode::DuplicateResource,
             "A user credential cannot be altered twice in the same request",
         ),
@@ -78,8 +77,8 @@ fn check_credential(user: &str, credential: &ScramCredential) -> Result<(), Refu
         "Too many iterations".to_owned()
     } else if user.len() > MAX_USER_NAME {
         format!("Username has more than {MAX_USER_NAME} bytes")
-    } else if credential.salt.is_empty() || credential.salt.len() > MAX_SALT {
-        format!("The salt must have 1 to {MAX_SALT} bytes")
+    } else if credential.salt.len() > MAX_SALT {
+        format!("The salt has more than {MAX_SALT} bytes")
     } else {
         return Ok(());
     };

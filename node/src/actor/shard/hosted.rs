@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
-use kraft_model::metadata::config::UNCLEAN_LEADER_ELECTION;
+use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, UNCLEAN_LEADER_ELECTION};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::replica::{Readable, Replica};
 use kraft_model::trace::Track;
@@ -194,10 +194,11 @@ impl Settings {
         let cleaning = Some(cleaning).filter(|_| policy.contains("compact"));
         // Only full segments are compacted.
         let longest = cleaning.map_or(i64::MAX, |cleaning| cleaning.max_lag_ms);
+        let segment_bytes = number("segment.bytes", standard.segment_bytes as i64);
         let forever = |kept: i64| if deletes { kept } else { -1 };
         Settings {
             log: LogConfig {
-                segment_bytes: number("segment.bytes", standard.segment_bytes as i64) as u64,
+                segment_bytes: number(INTERNAL_SEGMENT_BYTES.name, segment_bytes) as u64,
                 segment_ms: number("segment.ms", standard.segment_ms).min(longest),
                 index_interval_bytes: number("index.interval.bytes", 4096).min(INDEX_INTERVAL)
                     as u32,
@@ -266,7 +267,7 @@ mod tests {
         Settings::read(FlushPolicy::PageCache, ask);
         TopicRules::read(ask);
         let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none()).map(|key| key.name);
-        assert_eq!(asked.into_inner(), used.collect());
+        assert_eq!(asked.into_inner(), used.chain([INTERNAL_SEGMENT_BYTES.name]).collect());
     }
 
     #[test]

@@ -17,9 +17,9 @@ impl Shard {
             // The client may no longer wait, here and below.
             Ok(Listed::Now(listed)) => drop(answer.send(Ok(listed))),
             Err(error) => drop(answer.send(Err(error))),
-            Ok(Listed::Search { plan, below, epoch }) => {
+            Ok(Listed::Search { plan, below }) => {
                 drop(kraft_platform::spawn_blocking(move || {
-                    let _ = answer.send(search(plan, below, epoch));
+                    let _ = answer.send(search(plan, below));
                     drop(turn);
                 }));
             }
@@ -61,7 +61,7 @@ impl Shard {
             // The record that is searched for may be a damaged one.
             return Err(ErrorCode::KafkaStorageError);
         }
-        Ok(Listed::Search { plan, below, epoch: leader_epoch })
+        Ok(Listed::Search { plan, below })
     }
 
     pub(super) fn end_of_epoch(
@@ -124,20 +124,15 @@ enum Listed {
     Search {
         plan: TimestampPlan,
         below: Offset,
-        epoch: LeaderEpoch,
     },
 }
 
-fn search(
-    plan: TimestampPlan,
-    below: Offset,
-    epoch: LeaderEpoch,
-) -> Result<ListedOffset, ErrorCode> {
+fn search(plan: TimestampPlan, below: Offset) -> Result<ListedOffset, ErrorCode> {
     let found = plan.run().map_err(|error| {
         tracing::warn!(%error, "cannot search a log by time");
         ErrorCode::KafkaStorageError
     })?;
-    let nothing = ListedOffset { offset: -1, timestamp: -1, leader_epoch: epoch };
+    let nothing = ListedOffset { offset: -1, timestamp: -1, leader_epoch: LeaderEpoch(-1) };
     Ok(found.filter(|hit| hit.offset < below).map_or(nothing, |hit| ListedOffset {
         offset: hit.offset.0,
         timestamp: hit.timestamp,

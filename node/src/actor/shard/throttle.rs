@@ -26,7 +26,7 @@ impl Throttled {
             let (partition, broker) = text.split_once(':')?;
             Some((partition.trim().parse().ok()?, NodeId(broker.trim().parse().ok()?)))
         };
-        match value.trim() {
+        match value.trim().trim_matches(',') {
             "*" => Throttled::All,
             list => Throttled::Only(list.split(',').filter_map(replica).collect()),
         }

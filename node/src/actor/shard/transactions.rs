@@ -115,8 +115,9 @@ impl Shard {
     }
 
     pub(super) fn producers(&self, question: Question<(), Vec<ProducerEntry>>) {
-        let led = self.led(question.id, None);
-        let known = led.map(|slot| slot.replica.producers().entries().copied().collect());
+        let slot = self.slots.get(&question.id).ok_or(ErrorCode::UnknownTopicOrPartition);
+        let slot = slot.and_then(|slot| slot.usable().map(|()| slot));
+        let known = slot.map(|slot| slot.replica.producers().entries().copied().collect());
         // The client may no longer wait.
         let _ = question.answer.send(known);
     }

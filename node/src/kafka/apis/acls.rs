@@ -213,7 +213,9 @@ impl Api for DeleteAclsRequest {
             Ok(deleted) => {
                 let result = |acls: Vec<Acl>| {
                     let acls = acls.iter().map(matching).collect();
-                    DeleteAclsFilterResult::default().with_matching_acls(acls)
+                    DeleteAclsFilterResult::default()
+                        .with_error_message(None)
+                        .with_matching_acls(acls)
                 };
                 deleted.into_iter().map(result).collect()
             }
@@ -230,6 +232,7 @@ impl Api for DeleteAclsRequest {
 
 fn matching(acl: &Acl) -> DeleteAclsMatchingAcl {
     DeleteAclsMatchingAcl::default()
+        .with_error_message(None)
         .with_resource_type(acl.on.resource.code())
         .with_resource_name(string(&acl.on.name))
         .with_pattern_type(acl.on.pattern.code())

@@ -21,7 +21,8 @@ impl Api for ApiVersionsRequest {
             && !(is_software(&self.client_software_name)
                 && is_software(&self.client_software_version))
         {
-            return listed(ErrorCode::InvalidRequest.code());
+            return ApiVersionsResponse::default()
+                .with_error_code(ErrorCode::InvalidRequest.code());
         }
         call.context.round_trip.versions_answered();
         let cluster = call.cluster();

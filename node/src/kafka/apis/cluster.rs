@@ -1,6 +1,6 @@
 //! DescribeCluster and UnregisterBroker.
 
-use kraft_model::NodeId;
+use kraft_model::{ErrorCode, NodeId};
 use proto_kafka::messages::describe_cluster_response::DescribeClusterBroker;
 use proto_kafka::messages::{
     BrokerId, DescribeClusterRequest, DescribeClusterResponse, UnregisterBrokerRequest,
@@ -11,22 +11,21 @@ use super::wire::{NO_OPERATIONS, outcome, string};
 use super::{Api, Call, Operation, Versions};
 
 const BROKERS: i8 = 1;
-/// MISMATCHED_ENDPOINT_TYPE: a broker's listener describes brokers only (KIP-919).
-const MISMATCHED_ENDPOINT_TYPE: i16 = 114;
+const CONTROLLERS: i8 = 2;
 
 impl Api for DescribeClusterRequest {
     const SERVED: Versions = 0..=2;
 
     async fn answer(self, call: &Call) -> DescribeClusterResponse {
-        let cluster_id = string(&call.cluster_id().to_string());
-        let answer = DescribeClusterResponse::default()
-            .with_cluster_id(cluster_id)
-            .with_endpoint_type(self.endpoint_type);
         if self.endpoint_type != BROKERS {
+            let error = match self.endpoint_type {
+                CONTROLLERS => ErrorCode::MismatchedEndpointType,
+                _ => ErrorCode::UnsupportedEndpointType,
+            };
             let message =
                 "this listener is a broker's; it describes brokers (endpoint type 1) only";
-            return answer
-                .with_error_code(MISMATCHED_ENDPOINT_TYPE)
+            return DescribeClusterResponse::default()
+                .with_error_code(error.code())
                 .with_error_message(Some(string(message)));
         }
         let cluster = call.cluster();
@@ -50,7 +49,8 @@ impl Api for DescribeClusterRequest {
             true => call.cluster_operations(),
             false => NO_OPERATIONS,
         };
-        answer
+        DescribeClusterResponse::default()
+            .with_cluster_id(string(&call.cluster_name()))
             .with_controller_id(first.map_or(BrokerId(-1), |broker| broker.broker_id))
             .with_brokers(brokers)
             .with_cluster_authorized_operations(operations)

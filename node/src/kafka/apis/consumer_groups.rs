@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_model::group::{
     Beat, ConsumerGroupDescription, ConsumerHeartbeat, DescribedConsumer, Partitions, Unresolved,
 };
-use kraft_model::metadata::Refusal;
+use kraft_model::metadata::config::CONSUMER_HEARTBEAT_INTERVAL;
+use kraft_model::metadata::{Refusal, ResourceKind};
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 use proto_kafka::messages::consumer_group_describe_response::{
     Assignment as DescribedAssignment, DescribedGroup, Member, TopicPartitions as DescribedTopic,
@@ -20,7 +21,7 @@ use proto_kafka::protocol::StrBytes;
 use tokio::time::Instant;
 
 use super::groups::state_name;
-use super::repeats::keep_first;
+use super::repeats::limit_repeats;
 use super::wire::{
     UNKNOWN_GROUP_BYTES, in_order, is_internal, refused, string, topic_id, topic_name, wire_id,
 };
@@ -107,8 +108,14 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         // again.
         let _ = call.resolve_pattern(group, pattern, found, among.version()).await;
     }
-    // A member that leaves gets no interval.
-    if beat.interval > 0 {
+    // A member that leaves gets no interval, and a group's own one stays as it is.
+    let cluster = call.cluster();
+    let own = cluster.configs(&group).image.config(
+        ResourceKind::Group,
+        &group,
+        CONSUMER_HEARTBEAT_INTERVAL,
+    );
+    if beat.interval > 0 && own.is_none() {
         let round_trip = &call.context.round_trip;
         beat.interval = round_trip.heartbeat_interval(beat.interval, arrived, call.config());
     }
@@ -185,7 +192,7 @@ impl Api for ConsumerGroupDescribeRequest {
     const SERVED: Versions = 0..=1;
 
     fn drop_repeats(&mut self) {
-        keep_first(&mut self.group_ids, Clone::clone);
+        limit_repeats(&mut self.group_ids, Clone::clone);
     }
 
     fn answer_bytes(&self, _call: &Call) -> usize {
@@ -207,7 +214,9 @@ impl Api for ConsumerGroupDescribeRequest {
 }
 
 async fn describe(call: &Call, id: &GroupId) -> DescribedGroup {
-    let described = match call.authorize_group(Operation::Describe, id) {
+    let granted = call.authorize_group(Operation::Describe, id);
+    let described = match granted {
+        Ok(_) if id.is_empty() => Err(ErrorCode::InvalidGroupId),
         Ok(granted) => call.describe_consumer_group(granted).await,
         Err(denied) => Err(denied),
     };
@@ -222,7 +231,12 @@ async fn describe(call: &Call, id: &GroupId) -> DescribedGroup {
         Ok(group) => described_group(call, group),
         Err(error @ ErrorCode::GroupIdNotFound) => {
             // Kafka's tools then ask for a group of the classic protocol.
-            let message = format!("Group {} is not a consumer group.", id.as_str());
+            let is_classic = match granted {
+                Ok(granted) => call.describe_group(granted).await.is_ok(),
+                Err(_) => false,
+            };
+            let fault = if is_classic { "is not a consumer group" } else { "not found" };
+            let message = format!("Group {} {fault}.", id.as_str());
             answer.with_error_code(error.code()).with_error_message(Some(string(&message)))
         }
         Err(error) => answer.with_error_code(error.code()),
@@ -263,7 +277,9 @@ fn described(call: &Call, member: DescribedConsumer) -> Member {
         .with_client_id(StrBytes::from_string(subscriber.client_id))
         .with_client_host(StrBytes::from_string(subscriber.client_host))
         .with_subscribed_topic_names(subscriber.topics.iter().map(|it| topic_name(it)).collect())
-        .with_subscribed_topic_regex(subscriber.pattern.map(StrBytes::from_string))
+        .with_subscribed_topic_regex(Some(StrBytes::from_string(
+            subscriber.pattern.unwrap_or_default(),
+        )))
         .with_assignment(named(call, member.assigned))
         .with_target_assignment(named(call, member.target));
     match call.version >= MEMBER_TYPE_VERSION {

@@ -11,7 +11,7 @@ use proto_kafka::messages::delete_records_response::{
 use proto_kafka::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::timeout;
 
-use super::repeats::keep_first_partitions;
+use super::repeats::keep_last_partitions;
 use super::wire::{NONE, is_internal};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::limits::LONGEST_WAIT;
@@ -23,7 +23,7 @@ impl Api for DeleteRecordsRequest {
     const SERVED: Versions = 0..=2;
 
     fn drop_repeats(&mut self) {
-        keep_first_partitions(
+        keep_last_partitions(
             &mut self.topics,
             |t| t.name.clone(),
             |t| &mut t.partitions,
@@ -60,6 +60,15 @@ async fn delete(
     let partition = topic.partition(index)?;
     if is_internal(&topic.name) {
         return Err(ErrorCode::InvalidTopic);
+    }
+    let leader = topic.partitions.get(&index).and_then(|it| it.leader);
+    let policy = call.cluster().configs(&topic).topic_value(&topic.name, "cleanup.policy");
+    if leader != Some(call.config().node_id) {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
+    // The records of such a topic are a table, whose rows are deleted by their keys.
+    if policy.contains("compact") && !policy.contains("delete") {
+        return Err(ErrorCode::PolicyViolation);
     }
     if before < -1 {
         return Err(ErrorCode::OffsetOutOfRange);

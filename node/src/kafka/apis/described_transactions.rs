@@ -20,8 +20,8 @@ use proto_kafka::messages::{
     TransactionalId,
 };
 
-use super::repeats::{keep_first, keep_first_partitions};
-use super::wire::{UNKNOWN_GROUP_BYTES, string, topic_name};
+use super::repeats::{limit_partition_repeats, limit_repeats};
+use super::wire::{UNKNOWN_GROUP_BYTES, check_topic_name, string, topic_name};
 use super::{Api, Call, Granted, Operation, Resource, Versions};
 use crate::kafka::topic_pattern::matching;
 
@@ -109,7 +109,7 @@ impl Api for DescribeTransactionsRequest {
     const SERVED: Versions = 0..=0;
 
     fn drop_repeats(&mut self) {
-        keep_first(&mut self.transactional_ids, Clone::clone);
+        limit_repeats(&mut self.transactional_ids, Clone::clone);
     }
 
     /// For the copy of the largest transaction, which is larger in memory than in the log.
@@ -164,7 +164,7 @@ impl Api for DescribeProducersRequest {
     const SERVED: Versions = 0..=0;
 
     fn drop_repeats(&mut self) {
-        keep_first_partitions(
+        limit_partition_repeats(
             &mut self.topics,
             |it| it.name.clone(),
             |it| &mut it.partition_indexes,
@@ -180,7 +180,8 @@ impl Api for DescribeProducersRequest {
     async fn answer(self, call: &Call) -> DescribeProducersResponse {
         let (cluster, mut topics) = (call.cluster(), Vec::new());
         for topic in self.topics {
-            let found = cluster.topic(Operation::Read, &topic.name);
+            let found = check_topic_name(&topic.name).map_err(|refusal| refusal.code);
+            let found = found.and_then(|()| cluster.topic(Operation::Read, &topic.name));
             let mut partitions = Vec::new();
             // One after the other, because each can be large before its memory is reserved.
             for &index in &topic.partition_indexes {

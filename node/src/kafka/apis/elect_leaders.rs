@@ -69,6 +69,7 @@ async fn elect(
         for topic in topics {
             let found = cluster.any_topic(granted, &topic.topic);
             let mut unknown = Vec::new();
+            outcomes.entry(topic.topic.to_string()).or_default();
             for &partition in &topic.partitions {
                 match found.filter(|found| found.partitions.contains_key(&partition)) {
                     Some(found) => known.push(TopicPartition { topic: found.id, partition }),

@@ -5,9 +5,11 @@
 
 use std::time::Duration;
 
-use kraft_model::metadata::Topic;
+use bytes::Bytes;
+use kraft_model::metadata::{Partition, Topic};
 use kraft_model::quota::QuotaKind;
-use kraft_model::{ErrorCode, NodeId, Offset};
+use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset};
+use kraft_records::RecordBatch;
 use proto_kafka::messages::fetch_request::FetchPartition;
 use proto_kafka::messages::fetch_response::FetchableTopicResponse;
 use proto_kafka::messages::{FetchRequest, FetchResponse, TopicName};
@@ -15,14 +17,15 @@ use proto_kafka::protocol::Encodable;
 use uuid::Uuid;
 
 use super::fetched::{Leaders, partition, preferred};
-use super::repeats::keep_first_partitions;
+use super::repeats::keep_last_partitions;
 use super::wire::{READ_COMMITTED, leader_epoch, timeout, topic_id, topic_name};
 use super::{Api, Call, Granted, Operation, Reply, Versions};
 use crate::kafka::answer::{Answer, Held, encode_records};
-use crate::kafka::backend::{FetchItem, FetchedItem};
+use crate::kafka::backend::{FetchItem, FetchRead, FetchedItem};
 use crate::kafka::call::{Cluster, FetchLimits};
 use crate::limits::WAITING_ITEM_BYTES;
 
+const FIRST_EPOCH: i32 = 0;
 const FINAL_EPOCH: i32 = -1;
 /// The first version whose clients may read from a follower (KIP-392).
 const FOLLOWER_VERSION: i16 = 11;
@@ -31,7 +34,7 @@ impl Api for FetchRequest {
     const SERVED: Versions = 4..=18;
 
     fn drop_repeats(&mut self) {
-        keep_first_partitions(
+        keep_last_partitions(
             &mut self.topics,
             |t| (t.topic.clone(), t.topic_id),
             |t| &mut t.partitions,
@@ -88,14 +91,11 @@ fn throttled(call: &Call) -> Reply<FetchResponse> {
     Reply::Encoded(Answer { frame, held: Held::default() })
 }
 
-/// Session 0 with epoch 0 asks for a session and gets none; epoch -1 wants none or ends one. Any other request
-/// continues a session, and there are none.
+/// Epoch 0 asks for a new session and gets none; epoch -1 wants none or ends one. Any other request continues a session,
+/// and there are none.
 fn session_error(request: &FetchRequest, version: i16) -> Option<ErrorCode> {
-    if version < 7 || request.session_epoch == FINAL_EPOCH {
-        return None;
-    }
-    let begins = request.session_id == 0 && request.session_epoch == 0;
-    (!begins).then_some(ErrorCode::FetchSessionIdNotFound)
+    let is_whole = version < 7 || matches!(request.session_epoch, FIRST_EPOCH | FINAL_EPOCH);
+    (!is_whole).then_some(ErrorCode::FetchSessionIdNotFound)
 }
 
 /// The parts of a request that its answer needs, without the request's frame.
@@ -124,6 +124,33 @@ struct Place {
     index: usize,
     /// The broker from which the client should fetch, if it has this offset (F3).
     nearer: Option<(NodeId, Offset)>,
+    max_bytes: usize,
+    last_epoch: Option<LeaderEpoch>,
+}
+
+impl Place {
+    /// Applies the rules that concern more than the log. `left` is what remains of the request's limit, or `None` before
+    /// the first records: only their first batch may exceed the limits, so that the client makes progress.
+    fn judge(
+        &self,
+        mut read: FetchRead,
+        current: Option<&Partition>,
+        (left, all): (&mut Option<usize>, usize),
+    ) -> Result<FetchRead, ErrorCode> {
+        if read.diverging.is_some()
+            && current.is_some_and(|it| self.last_epoch > Some(it.leader_epoch))
+        {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        let Some(Ok(first)) = read.records.first().map(|bytes| RecordBatch::read(bytes)) else {
+            return Ok(read);
+        };
+        if left.is_some_and(|left| first.size > left.min(self.max_bytes)) {
+            (read.records, read.aborted) = Default::default();
+        }
+        *left = Some(left.unwrap_or(all).saturating_sub(read.records.iter().map(Bytes::len).sum()));
+        Ok(read)
+    }
 }
 
 impl Asked {
@@ -149,7 +176,12 @@ impl Asked {
                     let nearer = nearer.map(|replica| (replica, item.offset));
                     let asked = FetchItem { only_check: nearer.is_some(), committed_only, ..*item };
                     items.push(item.with(asked));
-                    Place { index: items.len() - 1, nearer }
+                    Place {
+                        index: items.len() - 1,
+                        nearer,
+                        max_bytes: item.max_bytes,
+                        last_epoch: item.last_epoch,
+                    }
                 });
                 is_sound &= matches!(place, Ok(Place { nearer: None, .. }));
                 Wanted { index: wanted.partition, place }
@@ -183,23 +215,22 @@ impl Asked {
     fn answer(self, cluster: &Cluster<'_>, fetched: Vec<FetchedItem>) -> FetchResponse {
         let mut fetched: Vec<_> = fetched.into_iter().map(|item| Some(item.result)).collect();
         let committed_only = self.committed_only;
-        let mut leaders = Leaders::default();
+        let (mut leaders, mut left) = (Leaders::default(), None);
         let topics = self.topics.into_iter().map(|WantedTopic { name, id, partitions }| {
             let found = cluster.requested_topic(Operation::Read, &name, topic_id(id)).ok();
             let partitions = partitions.into_iter().map(|Wanted { index, place }| {
-                let (read, nearer) = match place {
-                    Ok(Place { index, nearer }) => {
-                        (fetched.get_mut(index).and_then(Option::take), nearer)
-                    }
-                    Err(error) => (Some(Err(error)), None),
-                };
-                let read = read.unwrap_or(Err(ErrorCode::UnknownServerError));
+                let current = found.as_deref().and_then(|topic| topic.partitions.get(&index));
+                let nearer = place.as_ref().ok().and_then(|place| place.nearer);
+                let read = place.and_then(|place| {
+                    let read = fetched.get_mut(place.index).and_then(Option::take);
+                    let read = read.unwrap_or(Err(ErrorCode::UnknownServerError))?;
+                    place.judge(read, current, (&mut left, self.limits.max_bytes))
+                });
                 if let (Some((replica, offset)), Ok(read)) = (nearer, &read)
                     && read.is_everywhere(offset)
                 {
                     return preferred(index, replica);
                 }
-                let current = found.as_deref().and_then(|topic| topic.partitions.get(&index));
                 partition(index, read, committed_only, current, &mut leaders)
             });
             let partitions = partitions.collect();

@@ -67,7 +67,7 @@ pub fn partition(
     let answer = PartitionData::default()
         .with_partition_index(index)
         .with_preferred_read_replica(BrokerId(-1))
-        .with_aborted_transactions(committed_only.then(Vec::new))
+        .with_aborted_transactions(None)
         .with_records(Some(Bytes::new()));
     match outcome {
         Ok(read) => {
@@ -94,6 +94,11 @@ pub fn partition(
             match error {
                 ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => {
                     answer.with_current_leader(leaders.add(current))
+                }
+                ErrorCode::UnknownTopicOrPartition
+                | ErrorCode::UnknownTopicId
+                | ErrorCode::TopicAuthorizationFailed => {
+                    answer.with_aborted_transactions(Some(Vec::new()))
                 }
                 _ => answer,
             }

@@ -6,8 +6,8 @@ use kraft_model::metadata::Refusal;
 use proto_kafka::messages::find_coordinator_response::Coordinator;
 use proto_kafka::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 
-use super::repeats::keep_first;
-use super::wire::{refused, string};
+use super::repeats::limit_repeats;
+use super::wire::{NONE, refused, string};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::call::{Cluster, CoordinatorKind};
 
@@ -20,7 +20,7 @@ impl Api for FindCoordinatorRequest {
     const SERVED: Versions = 0..=6;
 
     fn drop_repeats(&mut self) {
-        keep_first(&mut self.coordinator_keys, Clone::clone);
+        limit_repeats(&mut self.coordinator_keys, Clone::clone);
     }
 
     async fn answer(self, call: &Call) -> FindCoordinatorResponse {
@@ -57,9 +57,11 @@ impl Api for FindCoordinatorRequest {
             return FindCoordinatorResponse::default().with_coordinators(coordinators);
         }
         let only = coordinators.pop().unwrap_or_default();
+        let message =
+            if only.error_code == NONE { Some(string("NONE")) } else { only.error_message };
         FindCoordinatorResponse::default()
             .with_error_code(only.error_code)
-            .with_error_message(only.error_message)
+            .with_error_message(message)
             .with_node_id(only.node_id)
             .with_host(only.host)
             .with_port(only.port)
@@ -72,11 +74,25 @@ fn wanted<'a>(
     key_type: i8,
     key: &'a str,
 ) -> Result<(CoordinatorKind, Granted<&'a str>), Refusal> {
+    // Other APIs have no message for this, but their clients come here first.
+    let explained = |code| match code {
+        ErrorCode::InvalidGroupId | ErrorCode::InvalidRequest => {
+            let (length, most) = (key.len(), call.config().longest_id);
+            Refusal::new(
+                code,
+                format!("the id has {length} bytes, coordinator.id.max.bytes is {most}"),
+            )
+        }
+        denied => denied.into(),
+    };
     match key_type {
-        GROUP => Ok((CoordinatorKind::Group, call.authorize_group(Operation::Describe, key)?)),
+        GROUP => {
+            let group = call.authorize_group(Operation::Describe, key);
+            Ok((CoordinatorKind::Group, group.map_err(explained)?))
+        }
         TRANSACTION => {
-            let id = call.authorize_transactional_id(Operation::Describe, key)?;
-            Ok((CoordinatorKind::Transaction, id))
+            let id = call.authorize_transactional_id(Operation::Describe, key);
+            Ok((CoordinatorKind::Transaction, id.map_err(explained)?))
         }
         _ => {
             let message = "there are only coordinators of consumer groups and transactions";

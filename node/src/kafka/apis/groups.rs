@@ -14,8 +14,8 @@ use proto_kafka::messages::{
 };
 use proto_kafka::protocol::StrBytes;
 
-use super::repeats::keep_first;
-use super::wire::{UNKNOWN_GROUP_BYTES, error_code, in_order, string};
+use super::repeats::limit_repeats;
+use super::wire::{NONE, UNKNOWN_GROUP_BYTES, error_code, in_order, string};
 use super::{Api, Call, Operation, Versions};
 
 /// The first version of ListGroups that returns the state of each group (KIP-518).
@@ -59,7 +59,7 @@ impl Api for ListGroupsRequest {
             Err(error) => return ListGroupsResponse::default().with_error_code(error.code()),
         };
         let lowercase = |filter: &[StrBytes]| -> HashSet<String> {
-            filter.iter().map(|wanted| wanted.to_ascii_lowercase()).collect()
+            filter.iter().map(|wanted| wanted.trim().to_ascii_lowercase()).collect()
         };
         let (states, types) = (lowercase(&self.states_filter), lowercase(&self.types_filter));
         let passes = |filter: &HashSet<String>, value: &str| {
@@ -88,7 +88,7 @@ impl Api for DescribeGroupsRequest {
     const SERVED: Versions = 0..=6;
 
     fn drop_repeats(&mut self) {
-        keep_first(&mut self.groups, Clone::clone);
+        limit_repeats(&mut self.groups, Clone::clone);
     }
 
     fn answer_bytes(&self, _call: &Call) -> usize {
@@ -103,12 +103,13 @@ impl Api for DescribeGroupsRequest {
                 Err(denied) => Err(denied),
             };
             let answer = match described {
-                Ok(group) if with_operations => {
-                    described_group(group).with_authorized_operations(call.group_operations(&id))
-                }
                 Ok(group) => described_group(group),
                 Err(ErrorCode::GroupIdNotFound) => not_found(&id, call.version),
                 Err(error) => DescribedGroup::default().with_error_code(error.code()),
+            };
+            let answer = match with_operations && answer.error_code == NONE {
+                true => answer.with_authorized_operations(call.group_operations(&id)),
+                false => answer,
             };
             answer.with_group_id(id)
         });

@@ -2,22 +2,22 @@
 
 use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, LeaderEpoch};
-use proto_kafka::messages::list_offsets_request::ListOffsetsPartition;
-use proto_kafka::messages::list_offsets_response::{
-    ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
-};
-use proto_kafka::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-use super::repeats::keep_first_partitions;
+use super::repeats::keep_last_partitions;
 use super::wire::{NONE, READ_COMMITTED, in_order, leader_epoch};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::backend::{ListOffset, ListedOffset};
+use crate::kafka::messages::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopicResponse,
+};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
 /// The first version that returns the leader epoch (KIP-320).
 const EPOCH_VERSION: i16 = 4;
 /// The first version that may ask for the largest timestamp (KIP-734).
@@ -26,26 +26,31 @@ const MAX_TIMESTAMP_VERSION: i16 = 7;
 const EARLIEST_LOCAL_VERSION: i16 = 8;
 /// The first that may ask for the last offset in tiered storage (KIP-1005).
 const LATEST_TIERED_VERSION: i16 = 9;
+/// The first that may ask for the first offset that tiered storage lacks (KIP-1023).
+const PENDING_UPLOAD_VERSION: i16 = 11;
 
 impl Api for ListOffsetsRequest {
-    const SERVED: Versions = 1..=10;
+    const SERVED: Versions = 1..=11;
 
-    fn drop_repeats(&mut self) {
-        keep_first_partitions(
+    async fn answer(mut self, call: &Call) -> ListOffsetsResponse {
+        let repeated = keep_last_partitions(
             &mut self.topics,
             |t| t.name.clone(),
             |t| &mut t.partitions,
             |p| p.partition_index,
         );
-    }
-
-    async fn answer(self, call: &Call) -> ListOffsetsResponse {
         let committed_only = self.isolation_level == READ_COMMITTED;
         let cluster = call.cluster();
         let topics = self.topics.iter().map(|topic| async {
             let found = cluster.topic(Operation::Describe, &topic.name);
+            let repeated = repeated.get(&topic.name);
             let partitions = topic.partitions.iter().map(|wanted| async {
-                let listed = list(call, found, wanted, committed_only).await;
+                let is_repeated = repeated.is_some_and(|it| it.contains(&wanted.partition_index));
+                let listed = match found {
+                    Err(denied @ ErrorCode::TopicAuthorizationFailed) => Err(denied),
+                    _ if is_repeated => Err(ErrorCode::InvalidRequest),
+                    _ => list(call, found, wanted, committed_only).await,
+                };
                 answer(wanted.partition_index, listed, call.version)
             });
             ListOffsetsTopicResponse::default()
@@ -73,6 +78,7 @@ async fn list(
         // All records are on the leader's disk.
         EARLIEST_LOCAL if call.version >= EARLIEST_LOCAL_VERSION => ListOffset::Earliest,
         LATEST_TIERED if call.version >= LATEST_TIERED_VERSION => ListOffset::Latest,
+        EARLIEST_PENDING_UPLOAD if call.version >= PENDING_UPLOAD_VERSION => ListOffset::Latest,
         time if time >= 0 && committed_only => ListOffset::StableTimestamp(time),
         time if time >= 0 => ListOffset::Timestamp(time),
         _ => return Err(ErrorCode::UnsupportedVersion),
@@ -81,7 +87,9 @@ async fn list(
     let epoch = leader_epoch(wanted.current_leader_epoch);
     let listed = call.list_offset(partition, epoch, query).await?;
     Ok(match wanted.timestamp {
-        LATEST_TIERED => ListedOffset { offset: -1, leader_epoch: LeaderEpoch(-1), ..listed },
+        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => {
+            ListedOffset { offset: -1, leader_epoch: LeaderEpoch(-1), ..listed }
+        }
         _ => listed,
     })
 }

@@ -1,22 +1,26 @@
-//! DescribeLogDirs: this broker's directories and what its replicas take up there (KIP-113).
+//! DescribeLogDirs and AlterReplicaLogDirs: this broker's directories and what its replicas take up there (KIP-113).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use kraft_model::TopicId;
-use proto_kafka::messages::describe_log_dirs_response::{
-    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+use kraft_model::{ErrorCode, TopicId, TopicPartition};
+use proto_kafka::messages::alter_replica_log_dirs_response::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
-use proto_kafka::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use proto_kafka::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 
-use super::wire::{NONE, PARTITION_BYTES, string, topic_name};
+use super::wire::{NONE, PARTITION_BYTES, error_code, string, topic_name};
 use super::{Api, Call, Operation, Versions};
 use crate::kafka::backend::LogDirInfo;
+use crate::kafka::messages::{
+    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
+    DescribeLogDirsResult, DescribeLogDirsTopic,
+};
 
 /// Topics by name with the partitions that were asked for; `None`: all.
 type Wanted = Option<BTreeMap<String, BTreeSet<i32>>>;
 
 impl Api for DescribeLogDirsRequest {
-    const SERVED: Versions = 1..=4;
+    const SERVED: Versions = 1..=5;
 
     fn answer_bytes(&self, call: &Call) -> usize {
         call.cluster().partition_count() * PARTITION_BYTES
@@ -74,4 +78,49 @@ fn describe<'a>(
         .with_topics(topics.collect())
         .with_total_bytes(dir.total_bytes)
         .with_usable_bytes(dir.usable_bytes)
+}
+
+/// Replicas do not move between directories, so only the one in which a replica is can be chosen. Kafka's tool names that
+/// one when it rolls a reassignment back.
+impl Api for AlterReplicaLogDirsRequest {
+    const SERVED: Versions = 1..=2;
+
+    async fn answer(self, call: &Call) -> AlterReplicaLogDirsResponse {
+        let granted = call.authorize_cluster(Operation::Alter);
+        let dirs = match granted {
+            Ok(granted) => call.log_dirs(granted).await,
+            Err(_) => Vec::new(),
+        };
+        let places = dirs.iter().flat_map(|dir| dir.replicas.iter().map(move |it| (it.0, dir)));
+        let (places, cluster): (HashMap<_, _>, _) = (places.collect(), call.cluster());
+        let mut codes = BTreeMap::<_, BTreeMap<i32, i16>>::new();
+        for (wanted, topic) in
+            self.dirs.iter().flat_map(|dir| dir.topics.iter().map(move |it| (dir, it)))
+        {
+            let found = granted.map(|granted| cluster.any_topic(granted, &topic.name));
+            let dir = dirs.iter().find(|dir| dir.path == *wanted.path);
+            let choose = |partition| {
+                let id = found?.map(|topic| TopicPartition { topic: topic.id, partition });
+                let dir = dir.ok_or(ErrorCode::LogDirNotFound)?;
+                dir.error.map_or(Ok(()), Err)?;
+                let place =
+                    id.and_then(|id| places.get(&id)).ok_or(ErrorCode::ReplicaNotAvailable)?;
+                (place.path == dir.path).then_some(()).ok_or(ErrorCode::PolicyViolation)
+            };
+            let chosen = topic.partitions.iter().map(|&index| (index, error_code(&choose(index))));
+            codes.entry(&topic.name).or_default().extend(chosen);
+        }
+        let topics =
+            codes.into_iter().filter(|(_, codes)| !codes.is_empty()).map(|(name, codes)| {
+                let partitions = codes.into_iter().map(|(index, code)| {
+                    AlterReplicaLogDirPartitionResult::default()
+                        .with_partition_index(index)
+                        .with_error_code(code)
+                });
+                AlterReplicaLogDirTopicResult::default()
+                    .with_topic_name(name.clone())
+                    .with_partitions(partitions.collect())
+            });
+        AlterReplicaLogDirsResponse::default().with_results(topics.collect())
+    }
 }

@@ -55,12 +55,13 @@ impl Api for MetadataRequest {
             Some(topics) => topics.is_empty() && call.version == 0,
         };
         let wanted = self.topics.unwrap_or_default();
+        // As in Kafka, a topic that this request creates is unknown to its response.
+        let cluster = call.cluster();
         let refused = if self.allow_auto_topic_creation && call.config().auto_create_topics {
-            create_missing(call, &wanted).await
+            create_missing(call, &cluster, &wanted).await
         } else {
             BTreeMap::new()
         };
-        let cluster = call.cluster();
         let view = View(&cluster);
         let mut topics: Vec<MetadataResponseTopic> = if all {
             cluster.topics().map(|topic| view.topic(topic)).collect()
@@ -68,8 +69,9 @@ impl Api for MetadataRequest {
             wanted.iter().map(|topic| view.wanted(topic, call.version, &refused)).collect()
         };
         if self.include_topic_authorized_operations {
-            for topic in topics.iter_mut().filter(|topic| topic.error_code == NONE) {
-                let name = topic.name.as_deref().map(|name| name.as_str()).unwrap_or_default();
+            let denied = ErrorCode::TopicAuthorizationFailed.code();
+            for topic in topics.iter_mut().filter(|topic| topic.error_code != denied) {
+                let Some(name) = &topic.name else { continue };
                 topic.topic_authorized_operations = call.topic_operations(name);
             }
         }
@@ -78,7 +80,7 @@ impl Api for MetadataRequest {
             false => NO_OPERATIONS,
         };
         MetadataResponse::default()
-            .with_cluster_id(Some(string(&call.cluster_id().to_string())))
+            .with_cluster_id(Some(string(&call.cluster_name())))
             .with_controller_id(any_broker(&view.brokers(|broker| !broker.fenced)))
             .with_brokers(view.brokers(|broker| cluster.is_listed(broker)))
             .with_topics(topics)
@@ -112,12 +114,12 @@ fn any_broker(brokers: &[MetadataResponseBroker]) -> BrokerId {
     }
 }
 
-/// Creates the topics that do not exist; returns the error of each that this broker may still lack afterwards.
+/// Creates the topics that do not exist; returns the error of each that the client may not create.
 async fn create_missing(
     call: &Call,
+    cluster: &Cluster<'_>,
     wanted: &[MetadataRequestTopic],
 ) -> BTreeMap<String, ErrorCode> {
-    let cluster = call.cluster();
     if cluster.topic_count() >= AUTO_CREATION_ENDS {
         return BTreeMap::new();
     }
@@ -135,15 +137,10 @@ async fn create_missing(
     let mut errors = BTreeMap::new();
     let mut topics = Vec::new();
     for name in missing {
-        let error = match call.authorize_new_topic(name) {
-            Ok(granted) => {
-                topics.push(granted.with(new_topic(call, name)));
-                // The client asks again, and then there may be a controller, or this broker may have the topic.
-                ErrorCode::LeaderNotAvailable
-            }
-            Err(denied) => denied,
-        };
-        errors.insert(name.to_owned(), error);
+        match call.authorize_new_topic(name) {
+            Ok(granted) => topics.push(granted.with(new_topic(call, name))),
+            Err(denied) => drop(errors.insert(name.to_owned(), denied)),
+        }
     }
     let results = call.create_topics(topics, false, AboveQuota::Refused, AUTO_CREATE_TIME).await;
     for (name, result) in results.unwrap_or_default() {
@@ -151,7 +148,11 @@ async fn create_missing(
             && refusal.code != ErrorCode::TopicAlreadyExists
             && refusal.code != ErrorCode::ThrottlingQuotaExceeded
         {
-            errors.insert(name, refusal.code);
+            tracing::warn!(
+                topic = name,
+                "cannot create a topic automatically: {}",
+                refusal.message
+            );
         }
     }
     errors

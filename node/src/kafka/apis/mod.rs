@@ -13,7 +13,10 @@ mod cluster;
 mod config_resources;
 mod configs;
 mod consumer_groups;
+mod delegation_tokens;
 mod delete_records;
+mod delete_topics;
+mod described_keys;
 mod described_transactions;
 mod elect_leaders;
 mod features;
@@ -25,6 +28,7 @@ mod groups;
 mod init_producer_id;
 mod list_offsets;
 mod log_dirs;
+mod loggers;
 mod metadata;
 mod offset_commit;
 mod offset_fetch;
@@ -52,6 +56,10 @@ use proto_kafka::protocol::{Decodable, Request};
 use super::access::{Granted, Operation, Resource, WholeCluster};
 use super::api::{Api, Reply, Throttled, Versions};
 use super::call::Call;
+use super::messages::{
+    AddRaftVoterRequest, DescribeLogDirsRequest, ListOffsetsRequest, OffsetCommitRequest,
+    OffsetFetchRequest, WriteTxnMarkersRequest,
+};
 use super::schema::Schema;
 use super::shapes;
 
@@ -155,9 +163,14 @@ serve! {
     DeleteAclsRequest,
     DescribeConfigsRequest,
     AlterConfigsRequest,
+    AlterReplicaLogDirsRequest,
     DescribeLogDirsRequest,
     SaslAuthenticateRequest: without_throttle_time,
     CreatePartitionsRequest,
+    CreateDelegationTokenRequest,
+    RenewDelegationTokenRequest,
+    ExpireDelegationTokenRequest,
+    DescribeDelegationTokenRequest,
     DeleteGroupsRequest,
     ElectLeadersRequest,
     IncrementalAlterConfigsRequest,

@@ -1,42 +1,80 @@
 //! OffsetCommit and OffsetDelete: what a group remembers of the partitions that it has read.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use kraft_model::group::{Caller, CommitOffsets, OffsetToCommit};
 use kraft_model::metadata::Topic;
-use kraft_model::{ErrorCode, Offset};
-use proto_kafka::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use proto_kafka::messages::offset_commit_response::{
-    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
-};
+use kraft_model::{ErrorCode, Offset, TopicPartition};
 use proto_kafka::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
-use proto_kafka::messages::{
-    OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
-};
+use proto_kafka::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 
-use super::wire::{error_code, leader_epoch};
+use super::wire::{error_code, leader_epoch, topic_id};
 use super::{Api, Call, Granted, Operation, Versions};
+use crate::kafka::messages::{
+    OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse,
+    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
 
 /// The outcome for one partition.
 pub type Outcome = Result<(), ErrorCode>;
 
-/// The outcomes of the partitions that the coordinator was asked about, one by one. If it has refused the whole
-/// request, that is the outcome of each.
-pub fn outcomes(answer: Result<Vec<Outcome>, ErrorCode>) -> impl FnMut() -> Outcome {
-    let mut answer = answer.map(Vec::into_iter);
-    move || match &mut answer {
-        Ok(outcomes) => outcomes.next().unwrap_or(Err(ErrorCode::UnknownServerError)),
+/// For one partition of a request: its place among those that the coordinator is asked about, or why it has none.
+pub type Place = Result<usize, ErrorCode>;
+
+/// The first version with the ids of topics instead of their names (KIP-848).
+pub const TOPIC_IDS_VERSION: i16 = 10;
+
+/// The error code of a partition. If the coordinator has refused the whole request, that is the outcome of each.
+pub fn code_at(place: Place, answer: &Result<Vec<Outcome>, ErrorCode>) -> i16 {
+    let outcome = place.and_then(|place| match answer {
+        Ok(outcomes) => outcomes.get(place).copied().unwrap_or(Err(ErrorCode::UnknownServerError)),
         Err(refused) => Err(*refused),
+    });
+    error_code(&outcome)
+}
+
+/// The offsets of a request. Of several for one partition the last counts. Only that one is kept, because each is a
+/// record, and so a small request could fill the log.
+#[derive(Default)]
+pub struct Commits {
+    pub offsets: Vec<OffsetToCommit>,
+    places: HashMap<TopicPartition, usize>,
+}
+
+impl Commits {
+    pub fn add(
+        &mut self,
+        call: &Call,
+        topic: Granted<&Topic>,
+        (partition, offset, epoch, metadata): (i32, i64, i32, Option<&str>),
+    ) -> Place {
+        let id = *topic.partition(partition)?;
+        let offset = OffsetToCommit {
+            topic: topic.name.to_string(),
+            topic_id: topic.id,
+            partition,
+            offset: Offset(offset),
+            leader_epoch: leader_epoch(epoch),
+            metadata: metadata.unwrap_or_default().to_owned(),
+        };
+        // The coordinator may refuse this offset. Then the one before it counts.
+        if offset.metadata.len() > call.config().groups.max_offset_metadata {
+            self.places.remove(&id);
+        } else if let Some(&place) = self.places.get(&id) {
+            self.offsets[place] = offset;
+            return Ok(place);
+        } else {
+            self.places.insert(id, self.offsets.len());
+        }
+        self.offsets.push(offset);
+        Ok(self.offsets.len() - 1)
     }
 }
 
-/// The codec does not know version 10, in which topics have their ids. Clients take 9 instead.
 impl Api for OffsetCommitRequest {
-    const SERVED: Versions = 2..=9;
+    const SERVED: Versions = 2..=10;
 
     async fn answer(self, call: &Call) -> OffsetCommitResponse {
         let group = call.authorize_group(Operation::Read, &self.group_id);
@@ -59,15 +97,14 @@ impl Api for OffsetCommitRequest {
             }
             _ => Ok(Vec::new()),
         };
-        let mut next = outcomes(committed);
         let topics = self.topics.into_iter().zip(checked).map(|(topic, checked)| {
             let partitions = topic.partitions.iter().zip(checked).map(|(partition, checked)| {
                 OffsetCommitResponsePartition::default()
                     .with_partition_index(partition.partition_index)
-                    .with_error_code(error_code(&checked.and_then(|()| next())))
+                    .with_error_code(code_at(checked, &committed))
             });
             let partitions = partitions.collect();
-            OffsetCommitResponseTopic::default().with_name(topic.name).with_partitions(partitions)
+            OffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions }
         });
         OffsetCommitResponse::default().with_topics(topics.collect())
     }
@@ -78,35 +115,20 @@ fn check(
     call: &Call,
     group: Result<Granted<&str>, ErrorCode>,
     topics: &[OffsetCommitRequestTopic],
-) -> (Vec<Vec<Outcome>>, Vec<OffsetToCommit>) {
-    let cluster = call.cluster();
-    let (mut offsets, mut seen) = (Vec::new(), HashSet::new());
+) -> (Vec<Vec<Place>>, Vec<OffsetToCommit>) {
+    let (cluster, mut commits) = (call.cluster(), Commits::default());
     let checked = topics.iter().map(|topic| {
-        let found = group.and_then(|_| cluster.topic(Operation::Read, &topic.name));
-        let partitions = topic.partitions.iter().map(|partition| {
-            let topic = found?;
-            topic.partition(partition.partition_index)?;
-            // No client names a partition twice. Each offset is a record, so a small request could fill the log.
-            if !seen.insert((topic.id, partition.partition_index)) {
-                return Err(ErrorCode::InvalidRequest);
-            }
-            offsets.push(offset(&topic, partition));
-            Ok(())
+        let found = group.and_then(|_| match call.version < TOPIC_IDS_VERSION {
+            true => cluster.topic(Operation::Read, &topic.name),
+            false => cluster.topic_by_id(Operation::Read, topic_id(topic.topic_id)),
+        });
+        let partitions = topic.partitions.iter().map(|it| {
+            let (epoch, metadata) = (it.committed_leader_epoch, it.committed_metadata.as_deref());
+            commits.add(call, found?, (it.partition_index, it.committed_offset, epoch, metadata))
         });
         partitions.collect()
     });
-    (checked.collect(), offsets)
-}
-
-fn offset(topic: &Topic, partition: &OffsetCommitRequestPartition) -> OffsetToCommit {
-    OffsetToCommit {
-        topic: topic.name.to_string(),
-        topic_id: topic.id,
-        partition: partition.partition_index,
-        offset: Offset(partition.committed_offset),
-        leader_epoch: leader_epoch(partition.committed_leader_epoch),
-        metadata: partition.committed_metadata.as_deref().unwrap_or_default().to_owned(),
-    }
+    (checked.collect(), commits.offsets)
 }
 
 impl Api for OffsetDeleteRequest {
@@ -120,20 +142,19 @@ impl Api for OffsetDeleteRequest {
             Ok(group) => group,
             Err(denied) => return refuse(denied),
         };
-        let (mut accepted, mut checked, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+        let (mut accepted, mut checked, mut places) = (Vec::new(), Vec::new(), HashMap::new());
         let cluster = call.cluster();
         for topic in &self.topics {
             let found = cluster.topic(Operation::Read, &topic.name);
             for partition in &topic.partitions {
                 let index = partition.partition_index;
                 let found = found.and_then(|topic| topic.partition(index));
-                checked.push(found.and_then(|found| {
-                    // As above: each deletion is a record.
-                    if !seen.insert(*found) {
-                        return Err(ErrorCode::InvalidRequest);
-                    }
-                    accepted.push(found.with((topic.name.to_string(), index)));
-                    Ok(())
+                // Each deletion is a record, so a repeated partition is deleted once.
+                checked.push(found.map(|found| {
+                    *places.entry(*found).or_insert_with(|| {
+                        accepted.push(found.with((topic.name.to_string(), index)));
+                        accepted.len() - 1
+                    })
                 }));
             }
         }
@@ -141,13 +162,13 @@ impl Api for OffsetDeleteRequest {
             Ok(deleted) => deleted,
             Err(refused) => return refuse(refused),
         };
-        let (mut checked, mut next) = (checked.into_iter(), outcomes(Ok(deleted)));
+        let (mut checked, deleted) = (checked.into_iter(), Ok(deleted));
         let topics = self.topics.into_iter().map(|topic| {
             let partitions = topic.partitions.iter().zip(checked.by_ref());
             let partitions = partitions.map(|(partition, checked)| {
                 OffsetDeleteResponsePartition::default()
                     .with_partition_index(partition.partition_index)
-                    .with_error_code(error_code(&checked.and_then(|()| next())))
+                    .with_error_code(code_at(checked, &deleted))
             });
             let partitions = partitions.collect();
             OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions)

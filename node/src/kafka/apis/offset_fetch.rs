@@ -2,19 +2,17 @@
 
 use kraft_model::group::{Caller, Committed, FetchOffsets, FetchedOffset, TopicToFetch};
 use kraft_model::{ErrorCode, TopicId};
-use proto_kafka::messages::offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
-use proto_kafka::messages::offset_fetch_response::{
+use proto_kafka::protocol::StrBytes;
+
+use super::offset_commit::TOPIC_IDS_VERSION;
+use super::repeats::{limit_partition_repeats, limit_repeats};
+use super::wire::{NONE, UNKNOWN_GROUP_BYTES, in_order, topic_id, topic_name, wire_id};
+use super::{Api, Call, Operation, Resource, Versions};
+use crate::kafka::messages::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
-use proto_kafka::messages::{OffsetFetchRequest, OffsetFetchResponse};
-use proto_kafka::protocol::StrBytes;
-
-use super::repeats::{keep_first, keep_first_partitions};
-use super::wire::{NONE, UNKNOWN_GROUP_BYTES, in_order, topic_name};
-use super::{Api, Call, Operation, Resource, Versions};
 
 /// The first version with an error for the whole group.
 const GROUP_ERROR_VERSION: i16 = 2;
@@ -22,26 +20,25 @@ const GROUP_ERROR_VERSION: i16 = 2;
 const GROUPS_VERSION: i16 = 8;
 
 /// The offsets of a topic, by partition. One that was never committed is -1.
-type Topic = (String, Vec<(i32, Result<Option<Committed>, ErrorCode>)>);
+type Topic = (String, TopicId, Vec<(i32, Result<Option<Committed>, ErrorCode>)>);
 
-/// The codec does not know version 10, in which topics have their ids. Clients take 9 instead.
 impl Api for OffsetFetchRequest {
-    const SERVED: Versions = 1..=9;
+    const SERVED: Versions = 1..=10;
 
     fn drop_repeats(&mut self) {
         if let Some(topics) = &mut self.topics {
-            keep_first_partitions(
+            limit_partition_repeats(
                 topics,
                 |t| t.name.clone(),
                 |t| &mut t.partition_indexes,
                 |it| *it,
             );
         }
-        keep_first(&mut self.groups, |group| group.group_id.clone());
+        limit_repeats(&mut self.groups, |group| group.group_id.clone());
         for topics in self.groups.iter_mut().filter_map(|group| group.topics.as_mut()) {
-            keep_first_partitions(
+            limit_partition_repeats(
                 topics,
-                |t| t.name.clone(),
+                |t| (t.name.clone(), t.topic_id),
                 |t| &mut t.partition_indexes,
                 |it| *it,
             );
@@ -97,16 +94,23 @@ async fn fetch(
 ) -> Result<Vec<Topic>, ErrorCode> {
     let granted = call.authorize_group(Operation::Describe, &group.group_id)?;
     let may_see = |topic: &str| call.may(Operation::Describe, Resource::Topic(topic));
-    let is_allowed = |topic: &str| call.authorize_topic(Operation::Describe, topic).is_ok();
-    let named = group.topics.as_deref();
-    let (seen, hidden): (Vec<_>, Vec<_>) =
-        named.unwrap_or_default().iter().partition(|topic| is_allowed(&topic.name));
-    let cluster = call.cluster();
-    let seen = seen.iter().map(|topic| TopicToFetch {
-        topic: topic.name.to_string(),
-        id: cluster.topic(Operation::Describe, &topic.name).map_or(TopicId::ZERO, |it| it.id),
-        partitions: topic.partition_indexes.clone(),
-    });
+    let (cluster, named) = (call.cluster(), group.topics.as_deref());
+    let (mut seen, mut hidden) = (Vec::new(), Vec::new());
+    for topic in named.unwrap_or_default() {
+        let found = match call.version < TOPIC_IDS_VERSION {
+            true => cluster.topic(Operation::Describe, &topic.name),
+            false => cluster.topic_by_id(Operation::Describe, topic_id(topic.topic_id)),
+        };
+        let (name, id) = match found {
+            Ok(found) => (found.name.to_string(), found.id),
+            Err(ErrorCode::UnknownTopicOrPartition) => (topic.name.to_string(), TopicId::ZERO),
+            Err(error) => {
+                hidden.push(failed(topic, error));
+                continue;
+            }
+        };
+        seen.push(TopicToFetch { topic: name, id, partitions: topic.partition_indexes.clone() });
+    }
     let request = FetchOffsets {
         caller: Caller {
             group: group.group_id.to_string(),
@@ -114,7 +118,7 @@ async fn fetch(
             instance: None,
             generation: group.member_epoch,
         },
-        topics: named.map(|_| seen.collect()),
+        topics: named.map(|_| seen),
         require_stable,
     };
     let mut fetched = call.fetch_offsets(granted.with(request)).await?;
@@ -130,16 +134,19 @@ async fn fetch(
         });
     }
     let offset = |it: FetchedOffset| (it.partition, it.committed);
-    let topics =
-        fetched.into_iter().map(|it| (it.topic, it.partitions.into_iter().map(offset).collect()));
-    let mut topics: Vec<Topic> = topics.collect();
-    topics.extend(hidden.into_iter().map(|it| failed(it, ErrorCode::TopicAuthorizationFailed)));
-    Ok(topics)
+    let topics = fetched.into_iter().filter_map(|it| {
+        let id = match call.version < TOPIC_IDS_VERSION {
+            true => TopicId::ZERO,
+            false => cluster.topic(Operation::Describe, &it.topic).ok()?.id,
+        };
+        Some((it.topic, id, it.partitions.into_iter().map(offset).collect()))
+    });
+    Ok(topics.chain(hidden).collect())
 }
 
 fn failed(topic: &OffsetFetchRequestTopics, error: ErrorCode) -> Topic {
     let partitions = topic.partition_indexes.iter().map(|&index| (index, Err(error)));
-    (topic.name.to_string(), partitions.collect())
+    (topic.name.to_string(), topic_id(topic.topic_id), partitions.collect())
 }
 
 /// The error of a group in the oldest version, which has errors of partitions only.
@@ -162,7 +169,7 @@ fn parts(committed: Result<Option<Committed>, ErrorCode>) -> (i64, i32, StrBytes
 }
 
 /// A topic of one group among several.
-fn of_group((name, partitions): Topic) -> OffsetFetchResponseTopics {
+fn of_group((name, id, partitions): Topic) -> OffsetFetchResponseTopics {
     let partitions = partitions.into_iter().map(|(index, committed)| {
         let (offset, epoch, metadata, error) = parts(committed);
         OffsetFetchResponsePartitions::default()
@@ -173,12 +180,13 @@ fn of_group((name, partitions): Topic) -> OffsetFetchResponseTopics {
             .with_error_code(error)
     });
     OffsetFetchResponseTopics::default()
+        .with_topic_id(wire_id(id))
         .with_name(topic_name(&name))
         .with_partitions(partitions.collect())
 }
 
 /// A topic of the only group.
-fn only((name, partitions): Topic) -> OffsetFetchResponseTopic {
+fn only((name, _, partitions): Topic) -> OffsetFetchResponseTopic {
     let partitions = partitions.into_iter().map(|(index, committed)| {
         let (offset, epoch, metadata, error) = parts(committed);
         OffsetFetchResponsePartition::default()

@@ -2,22 +2,24 @@
 //! truncated away (KIP-320).
 
 use kraft_model::metadata::Topic;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch};
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset};
 use proto_kafka::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use proto_kafka::messages::offset_for_leader_epoch_response::{
     EpochEndOffset, OffsetForLeaderTopicResult,
 };
 use proto_kafka::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use super::repeats::keep_first_partitions;
+use super::repeats::limit_partition_repeats;
 use super::wire::{in_order, leader_epoch};
 use super::{Api, Call, Granted, Operation, Versions};
+
+const NO_END: EpochEnd = EpochEnd { epoch: -1, end: Offset(-1) };
 
 impl Api for OffsetForLeaderEpochRequest {
     const SERVED: Versions = 2..=4;
 
     fn drop_repeats(&mut self) {
-        keep_first_partitions(
+        limit_partition_repeats(
             &mut self.topics,
             |t| t.topic.clone(),
             |t| &mut t.partitions,
@@ -46,9 +48,13 @@ async fn end(
     topic: Result<Granted<&Topic>, ErrorCode>,
     wanted: &OffsetForLeaderPartition,
 ) -> Result<EpochEnd, ErrorCode> {
-    let partition = topic?.partition(wanted.partition)?;
-    let current = leader_epoch(wanted.current_leader_epoch);
-    call.end_of_epoch(partition, current, LeaderEpoch(wanted.leader_epoch)).await
+    let (topic, epoch) = (topic?, LeaderEpoch(wanted.leader_epoch));
+    let partition = topic.partition(wanted.partition)?;
+    let end =
+        call.end_of_epoch(partition, leader_epoch(wanted.current_leader_epoch), epoch).await?;
+    let has_begun =
+        topic.partitions.get(&wanted.partition).is_some_and(|it| epoch <= it.leader_epoch);
+    Ok(if has_begun && epoch.0 != NO_END.epoch { end } else { NO_END })
 }
 
 fn answer(index: i32, end: Result<EpochEnd, ErrorCode>) -> EpochEndOffset {

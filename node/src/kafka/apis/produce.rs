@@ -189,7 +189,7 @@ async fn check(
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
     let (memory, size) = (&call.context.memory, batch.len());
-    let batch = admit(batch, &rules, call.now_ms(), call.version, room, &memory.turns).await?;
+    let batch = admit(batch, &rules, room, call).await?;
     // The request's memory covers only the batch as it was sent.
     if batch.len() > size && !call.try_more_room(&memory.answers, batch.len() - size) {
         let message =
@@ -205,7 +205,7 @@ fn respond(call: &Call, topics: &[TopicProduceData], outcomes: Vec<Outcome>) -> 
     let mut outcomes = outcomes.into_iter();
     let mut moved_to = BTreeSet::new();
     let mut responses = Vec::with_capacity(topics.len());
-    for topic in topics {
+    for topic in topics.iter().filter(|topic| !topic.partition_data.is_empty()) {
         let mut partitions = Vec::with_capacity(topic.partition_data.len());
         for (data, outcome) in topic.partition_data.iter().zip(outcomes.by_ref()) {
             let hint = call.version >= LEADER_VERSION

@@ -8,8 +8,8 @@ use proto_kafka::messages::describe_quorum_response::{
 use proto_kafka::messages::{BrokerId, DescribeQuorumRequest, DescribeQuorumResponse};
 use uuid::Uuid;
 
-use super::repeats::keep_first_partitions;
-use super::wire::{leader_id, string};
+use super::repeats::limit_partition_repeats;
+use super::wire::{NONE, leader_id, string};
 use super::{Api, Call, Operation, Versions};
 use crate::peer::{QuorumView, VoterView};
 
@@ -18,7 +18,7 @@ impl Api for DescribeQuorumRequest {
     const FOR_CONTROLLER: bool = true;
 
     fn drop_repeats(&mut self) {
-        keep_first_partitions(
+        limit_partition_repeats(
             &mut self.topics,
             |t| t.topic_name.clone(),
             |t| &mut t.partitions,
@@ -56,9 +56,10 @@ impl Api for DescribeQuorumRequest {
                 .with_partitions(partitions.collect())
         });
         let answer = DescribeQuorumResponse::default().with_topics(topics.collect());
-        match call.version {
-            ..2 => answer,
-            _ => answer.with_nodes(nodes(&view)),
+        let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        match call.version >= 2 && partitions.any(|partition| partition.error_code == NONE) {
+            true => answer.with_nodes(nodes(&view)),
+            false => answer,
         }
     }
 }

@@ -57,10 +57,16 @@ fn describe(
 fn filter(request: &DescribeClientQuotasRequest) -> Result<EntityFilter, Refusal> {
     let mut filter = EntityFilter { is_strict: request.strict, ..EntityFilter::default() };
     for component in &request.components {
-        let of = EntityType::from_name(&component.entity_type)
-            .map_err(|why| Refusal::new(ErrorCode::UnsupportedVersion, why))?;
+        let code = match component.entity_type.is_empty() {
+            true => ErrorCode::InvalidRequest,
+            false => ErrorCode::UnsupportedVersion,
+        };
+        let of =
+            EntityType::from_name(&component.entity_type).map_err(|why| Refusal::new(code, why))?;
         let name = match (component.match_type, component._match.as_deref()) {
-            (MATCH_EXACT, Some(name)) if of == EntityType::Ip => Some(address(name)?),
+            (MATCH_EXACT, Some(name)) if of == EntityType::Ip => {
+                Some(address(name).unwrap_or_else(|_| Name::new(Some(name))))
+            }
             (MATCH_EXACT, name @ Some(_)) | (MATCH_DEFAULT, name @ None) => Some(Name::new(name)),
             (MATCH_ANY, None) => None,
             _ => return Err(invalid("Expected match type 0 with a name, or 1 or 2 without one")),
@@ -94,7 +100,9 @@ impl Api for AlterClientQuotasRequest {
     async fn answer(self, call: &Call) -> AlterClientQuotasResponse {
         let results = alter(call, &self).await;
         let results = results.unwrap_or_else(|refusal| vec![Err(refusal); self.entries.len()]);
-        let entries = self.entries.into_iter().zip(results).map(|(entry, result)| {
+        let entries = self.entries.into_iter().zip(results).map(|(mut entry, result)| {
+            // Kafka's order, which the tests of some clients expect.
+            entry.entity.sort_by(|one, other| one.entity_type.cmp(&other.entity_type));
             let parts = entry.entity.into_iter().map(|part| {
                 altered::EntityData::default()
                     .with_entity_type(part.entity_type)
@@ -129,7 +137,9 @@ fn change(entry: &asked::EntryData) -> Result<QuotaChange, Refusal> {
     if let Some(Name::Exact(text)) = &entity.ip {
         entity.ip = Some(address(text)?);
     }
-    let rates = entry.ops.iter().map(|op| {
+    // An unknown quota is removed already.
+    let ops = entry.ops.iter().filter(|op| !op.remove || QuotaKind::from_name(&op.key).is_ok());
+    let rates = ops.map(|op| {
         let kind = QuotaKind::from_name(&op.key).map_err(invalid)?;
         Ok((kind, (!op.remove).then(|| Rate::new(op.value))))
     });

@@ -19,7 +19,7 @@ use proto_kafka::messages::{
 };
 use proto_kafka::protocol::StrBytes;
 
-use super::repeats::keep_first_partitions;
+use super::repeats::limit_partition_repeats;
 use super::wire::{PARTITION_BYTES, broker_ids, outcome, refused, timeout, topic_name};
 use super::{Api, Call, Operation, Versions};
 use crate::kafka::call::no_result;
@@ -73,6 +73,7 @@ impl Api for AlterPartitionReassignmentsRequest {
                 .with_partitions(partitions.collect())
         });
         AlterPartitionReassignmentsResponse::default()
+            .with_error_message(None)
             .with_allow_replication_factor_change(self.allow_replication_factor_change)
             .with_responses(responses.collect())
     }
@@ -132,7 +133,12 @@ impl Api for ListPartitionReassignmentsRequest {
 
     fn drop_repeats(&mut self) {
         if let Some(topics) = &mut self.topics {
-            keep_first_partitions(topics, |t| t.name.clone(), |t| &mut t.partition_indexes, |&i| i);
+            limit_partition_repeats(
+                topics,
+                |t| t.name.clone(),
+                |t| &mut t.partition_indexes,
+                |&i| i,
+            );
         }
     }
 
@@ -163,7 +169,7 @@ impl Api for ListPartitionReassignmentsRequest {
                 })
                 .collect(),
         };
-        ListPartitionReassignmentsResponse::default().with_topics(topics)
+        ListPartitionReassignmentsResponse::default().with_error_message(None).with_topics(topics)
     }
 }
 

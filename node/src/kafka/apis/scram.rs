@@ -157,11 +157,6 @@ fn removal(asked: &ScramCredentialDeletion) -> Result<UserChange, Refusal> {
 
 fn upsertion(asked: &ScramCredentialUpsertion) -> Result<UserChange, Refusal> {
     let (user, mechanism) = (asked.name.to_string(), mechanism(asked.mechanism)?);
-    let length = mechanism.hash_bytes();
-    if asked.salted_password.len() != length {
-        let message = format!("The salted password must have {length} bytes for {mechanism}");
-        return Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
-    }
     let (salted, salt) = (Secret::new(&*asked.salted_password), asked.salt.to_vec());
     let credential = Some(scram::credential(mechanism, &salted, salt, asked.iterations));
     Ok(UserChange { user, mechanism, credential })

@@ -38,6 +38,9 @@ impl Api for DescribeTopicPartitionsRequest {
         let mut first_index = 0;
         if let Some(cursor) = &self.cursor {
             let from = cursor.topic_name.to_string();
+            if cursor.partition_index < 0 || !(self.topics.is_empty() || names.contains(&from)) {
+                return with_invalid_cursor(&self);
+            }
             names = names.split_off(&from);
             if names.contains(&from) {
                 first_index = usize::try_from(cursor.partition_index).unwrap_or(0);
@@ -63,6 +66,17 @@ impl Api for DescribeTopicPartitionsRequest {
     }
 }
 
+fn with_invalid_cursor(
+    request: &DescribeTopicPartitionsRequest,
+) -> DescribeTopicPartitionsResponse {
+    let topics = request.topics.iter().map(|topic| {
+        DescribeTopicPartitionsResponseTopic::default()
+            .with_name(Some(topic.name.clone()))
+            .with_error_code(ErrorCode::InvalidRequest.code())
+    });
+    DescribeTopicPartitionsResponse::default().with_topics(topics.collect())
+}
+
 /// An answer that is being filled.
 struct Page<'a> {
     call: &'a Call,
@@ -85,7 +99,11 @@ impl Page<'_> {
                     error == ErrorCode::UnknownTopicOrPartition && check_topic_name(name).is_err();
                 let error = if is_invalid { ErrorCode::InvalidTopic } else { error };
                 let answer = answer.with_error_code(error.code());
-                self.topics.push(answer.with_topic_authorized_operations(NO_OPERATIONS));
+                let operations = match error {
+                    ErrorCode::TopicAuthorizationFailed => NO_OPERATIONS,
+                    _ => self.call.topic_operations(name),
+                };
+                self.topics.push(answer.with_topic_authorized_operations(operations));
                 return;
             }
         };

@@ -1,23 +1,25 @@
-//! CreateTopics, DeleteTopics and CreatePartitions.
+//! CreateTopics and CreatePartitions.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use kraft_model::metadata::{
-    CreatePartitions, NewTopic, Refusal, ResourceKind, TopicCreated, TopicRef,
+    CreatePartitions, METADATA_TOPIC, NewTopic, Refusal, ResourceKind, TopicCreated,
 };
-use kraft_model::{ErrorCode, NodeId, TopicId};
+use kraft_model::{ErrorCode, NodeId};
 use proto_kafka::messages::create_partitions_request::CreatePartitionsTopic;
 use proto_kafka::messages::create_partitions_response::CreatePartitionsTopicResult;
-use proto_kafka::messages::create_topics_request::CreatableTopic;
+use proto_kafka::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use proto_kafka::messages::create_topics_response::CreatableTopicResult;
-use proto_kafka::messages::delete_topics_response::DeletableTopicResult;
 use proto_kafka::messages::{
     BrokerId, CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
-    CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
+    CreateTopicsResponse,
 };
 
 use super::configs::{self, PLAIN_CONFIGURATION};
-use super::wire::{check_topic_name, is_internal, outcome, timeout, topic_id, topic_name, wire_id};
+use super::repeats::{keep_first, repeated};
+use super::wire::{
+    check_topic_name, is_internal, named_twice, outcome, timeout, topic_name, wire_id,
+};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::call::{AboveQuota, no_result};
 
@@ -32,16 +34,15 @@ impl Api for CreateTopicsRequest {
         self.topics.len() * PLAIN_CONFIGURATION
     }
 
-    async fn answer(self, call: &Call) -> CreateTopicsResponse {
-        let mut count = BTreeMap::<&str, usize>::new();
-        self.topics.iter().for_each(|topic| *count.entry(topic.name.as_str()).or_default() += 1);
+    async fn answer(mut self, call: &Call) -> CreateTopicsResponse {
+        let repeated = repeated(self.topics.iter().map(|topic| topic.name.clone()));
+        keep_first(&mut self.topics, |topic| topic.name.clone());
         let mut accepted = Vec::new();
         let mut results = BTreeMap::<String, Result<TopicCreated, Refusal>>::new();
         for topic in &self.topics {
-            let new = if count[topic.name.as_str()] > 1 {
-                Err(Refusal::new(ErrorCode::InvalidRequest, "the request names this topic twice"))
-            } else {
-                new_topic(call, topic)
+            let new = match repeated.contains(&topic.name) {
+                true => Err(named_twice()),
+                false => new_topic(call, topic),
             };
             match new {
                 Ok(new) => accepted.push(new),
@@ -106,6 +107,10 @@ fn warn_of_other_defaults(call: &Call, asked: &CreatableTopic, created: &TopicCr
 /// Checks the permission and the form: a legal name, counts or assignments but not both, assignments for
 /// partitions 0, 1, 2 ...
 fn new_topic(call: &Call, topic: &CreatableTopic) -> Result<Granted<NewTopic>, Refusal> {
+    if topic.name.as_str() == METADATA_TOPIC {
+        let message = format!("'{METADATA_TOPIC}' is the log of the cluster's metadata");
+        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+    }
     let granted = call.authorize_new_topic(&topic.name)?;
     check_topic_name(&topic.name)?;
     let mut assignments: Vec<_> = topic.assignments.iter().collect();
@@ -124,15 +129,15 @@ fn new_topic(call: &Call, topic: &CreatableTopic) -> Result<Granted<NewTopic>, R
         partitions: (topic.num_partitions != -1).then_some(topic.num_partitions),
         replication_factor: (topic.replication_factor != -1).then_some(topic.replication_factor),
         assignments: assignments.iter().map(|given| nodes(&given.broker_ids)).collect(),
-        configs: topic
-            .configs
-            .iter()
-            .filter_map(|config| {
-                Some((config.name.to_string(), config.value.as_ref()?.to_string()))
-            })
-            .collect(),
+        configs: topic.configs.iter().map(value).collect::<Result<_, _>>()?,
     };
     Ok(granted.with(new))
+}
+
+fn value(config: &CreatableTopicConfig) -> Result<(String, String), Refusal> {
+    let missing =
+        || Refusal::new(ErrorCode::InvalidConfig, format!("{} has no value", config.name));
+    Ok((config.name.to_string(), config.value.as_ref().ok_or_else(missing)?.to_string()))
 }
 
 fn nodes(brokers: &[BrokerId]) -> Vec<NodeId> {
@@ -165,102 +170,18 @@ fn created(
     }
 }
 
-impl Api for DeleteTopicsRequest {
-    const SERVED: Versions = 1..=6;
-    const FOR_CONTROLLER: bool = true;
-
-    async fn answer(self, call: &Call) -> DeleteTopicsResponse {
-        let topics: Vec<TopicRef> = if call.version >= 6 {
-            let refs = self.topics.iter().map(|topic| match &topic.name {
-                Some(name) => TopicRef::Name(name.to_string()),
-                None => TopicRef::Id(topic_id(topic.topic_id)),
-            });
-            refs.collect()
-        } else {
-            self.topic_names.iter().map(|name| TopicRef::Name(name.to_string())).collect()
-        };
-        let ids = topics.iter().filter_map(|topic| match topic {
-            TopicRef::Id(id) => Some(*id),
-            TopicRef::Name(_) => None,
-        });
-        call.wait_for_topics(&ids.collect::<Vec<_>>()).await;
-        let mut accepted = Vec::new();
-        let mut responses = Vec::new();
-        // The request may reach the controller twice, and there may be a new topic of that name by then.
-        let mut names = HashMap::new();
-        for topic in topics {
-            match deletion(call, &topic) {
-                Ok(granted) => accepted.push(granted.with(match (topic, *granted) {
-                    (TopicRef::Name(name), Some(id)) if !names.contains_key(&id) => {
-                        names.insert(id, name);
-                        TopicRef::Id(id)
-                    }
-                    (topic, _) => topic,
-                })),
-                Err(refusal) => responses.push(deleted(topic, Err(refusal))),
-            }
-        }
-        let asked: Vec<TopicRef> = accepted.iter().map(|topic| (**topic).clone()).collect();
-        let time = timeout(self.timeout_ms);
-        let results = call.delete_topics(accepted, AboveQuota::RefusedSince(5), time).await;
-        let results = results.unwrap_or_else(|refusal| {
-            asked.into_iter().map(|topic| (topic, Err(refusal.clone()))).collect()
-        });
-        responses.extend(results.into_iter().map(|(topic, result)| {
-            let name = match &topic {
-                TopicRef::Id(id) => names.remove(id),
-                TopicRef::Name(_) => None,
-            };
-            match name {
-                Some(name) => deleted(TopicRef::Name(name), result.map_err(of_name)),
-                None => deleted(topic, result),
-            }
-        }));
-        DeleteTopicsResponse::default().with_responses(responses)
-    }
-}
-
-/// The error for a client that has named the topic.
-fn of_name(refusal: Refusal) -> Refusal {
-    match refusal.code {
-        ErrorCode::UnknownTopicId => ErrorCode::UnknownTopicOrPartition.into(),
-        _ => refusal,
-    }
-}
-
-/// The controller checks its own `delete.topic.enable`. If controllers and brokers are configured differently, one
-/// `false` is enough, because a deletion cannot be undone.
-fn deletion(call: &Call, topic: &TopicRef) -> Result<Granted<Option<TopicId>>, Refusal> {
-    let granted = call.cluster().topic_to_delete(topic)?;
-    match call.config().delete_topics {
-        true => Ok(granted),
-        false => Err(Refusal::new(ErrorCode::TopicDeletionDisabled, "Topic deletion is disabled.")),
-    }
-}
-
-fn deleted(topic: TopicRef, result: Result<(TopicId, String), Refusal>) -> DeletableTopicResult {
-    let (error, message) = outcome(&result);
-    let (name, id) = match (result, topic) {
-        (Ok((id, name)), _) => (Some(name), id),
-        (Err(_), TopicRef::Name(name)) => (Some(name), TopicId::ZERO),
-        (Err(_), TopicRef::Id(id)) => (None, id),
-    };
-    DeletableTopicResult::default()
-        .with_name(name.as_deref().map(topic_name))
-        .with_topic_id(wire_id(id))
-        .with_error_code(error)
-        .with_error_message(message)
-}
-
 impl Api for CreatePartitionsRequest {
     const SERVED: Versions = 0..=3;
     const FOR_CONTROLLER: bool = true;
 
-    async fn answer(self, call: &Call) -> CreatePartitionsResponse {
+    async fn answer(mut self, call: &Call) -> CreatePartitionsResponse {
+        let repeated = repeated(self.topics.iter().map(|topic| topic.name.clone()));
+        keep_first(&mut self.topics, |topic| topic.name.clone());
         let mut accepted = Vec::new();
         let mut results = Vec::new();
         for topic in &self.topics {
-            match growth(call, &topic.name) {
+            let is_repeated = repeated.contains(&topic.name);
+            match if is_repeated { Err(named_twice()) } else { growth(call, &topic.name) } {
                 Ok(granted) => accepted.push(granted.with(more_partitions(topic))),
                 Err(refusal) => results.push((topic.name.to_string(), Err(refusal))),
             }

@@ -1,17 +1,15 @@
 //! TxnOffsetCommit: offsets that count when the transaction is committed (KIP-98, KIP-447, O5).
 
-use std::collections::HashSet;
-
+use kraft_model::ErrorCode;
 use kraft_model::group::{Caller, CommitOffsets, OffsetToCommit};
 use kraft_model::transaction::TransactionVersion;
-use kraft_model::{ErrorCode, Offset};
 use proto_kafka::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
 use proto_kafka::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
-use super::offset_commit::{Outcome, outcomes};
-use super::wire::{error_code, fencing_error, leader_epoch, producer};
+use super::offset_commit::{Commits, Outcome, Place, code_at};
+use super::wire::{fencing_error, producer};
 use super::{Api, Call, Operation, Versions};
 
 /// O5: clients expect PRODUCER_FENCED in no version.
@@ -34,12 +32,11 @@ impl Api for TxnOffsetCommitRequest {
                 commit(call, &self, offsets).await.map_err(|error| known_error(error, call.version))
             }
         };
-        let mut next = outcomes(committed);
         let topics = self.topics.into_iter().zip(checked).map(|(topic, checked)| {
             let partitions = topic.partitions.iter().zip(checked).map(|(partition, checked)| {
                 TxnOffsetCommitResponsePartition::default()
                     .with_partition_index(partition.partition_index)
-                    .with_error_code(error_code(&checked.and_then(|()| next())))
+                    .with_error_code(code_at(checked, &committed))
             });
             let partitions = partitions.collect();
             TxnOffsetCommitResponseTopic::default()
@@ -61,36 +58,21 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
 }
 
 /// Whether each partition may be committed, and the offsets of those that may.
-fn check(
-    call: &Call,
-    request: &TxnOffsetCommitRequest,
-) -> (Vec<Vec<Outcome>>, Vec<OffsetToCommit>) {
+fn check(call: &Call, request: &TxnOffsetCommitRequest) -> (Vec<Vec<Place>>, Vec<OffsetToCommit>) {
     let cluster = call.cluster();
     // As in Kafka, these errors come before those of topics.
     let id = call.authorize_transactional_id(Operation::Write, &request.transactional_id);
     let group = id.and_then(|_| call.authorize_group(Operation::Read, &request.group_id));
-    let (mut offsets, mut seen) = (Vec::new(), HashSet::new());
+    let mut commits = Commits::default();
     let checked = request.topics.iter().map(|topic| {
         let found = group.and_then(|_| cluster.topic(Operation::Read, &topic.name));
-        let partitions = topic.partitions.iter().map(|partition| {
-            let topic = found?;
-            topic.partition(partition.partition_index)?;
-            if !seen.insert((topic.id, partition.partition_index)) {
-                return Err(ErrorCode::InvalidRequest);
-            }
-            offsets.push(OffsetToCommit {
-                topic: topic.name.to_string(),
-                topic_id: topic.id,
-                partition: partition.partition_index,
-                offset: Offset(partition.committed_offset),
-                leader_epoch: leader_epoch(partition.committed_leader_epoch),
-                metadata: partition.committed_metadata.as_deref().unwrap_or_default().to_owned(),
-            });
-            Ok(())
+        let partitions = topic.partitions.iter().map(|it| {
+            let (epoch, metadata) = (it.committed_leader_epoch, it.committed_metadata.as_deref());
+            commits.add(call, found?, (it.partition_index, it.committed_offset, epoch, metadata))
         });
         partitions.collect()
     });
-    (checked.collect(), offsets)
+    (checked.collect(), commits.offsets)
 }
 
 async fn commit(

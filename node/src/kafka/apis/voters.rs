@@ -4,15 +4,13 @@ use std::time::Duration;
 
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::{DirectoryId, ErrorCode, NodeId, ReplicaKey};
-use proto_kafka::messages::add_raft_voter_request::Listener;
-use proto_kafka::messages::{
-    AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
-};
+use proto_kafka::messages::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use proto_kafka::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::wire::string;
 use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
+use crate::kafka::messages::{AddRaftVoterRequest, AddRaftVoterResponse, Listener};
 use crate::storage::VoterEndpoint;
 
 /// A removal names no time of its own.
@@ -21,8 +19,9 @@ const REMOVAL_TIME: Duration = Duration::from_secs(30);
 /// Listeners that a voter may name.
 const MAX_LISTENERS: usize = 32;
 
+/// The response comes when the change is committed, also if the request does not ask for that.
 impl Api for AddRaftVoterRequest {
-    const SERVED: Versions = 0..=0;
+    const SERVED: Versions = 0..=1;
     const FOR_CONTROLLER: bool = true;
 
     async fn answer(self, call: &Call) -> AddRaftVoterResponse {
@@ -76,7 +75,7 @@ async fn change_voters(
 }
 
 fn of_this_cluster(call: &Call, named: Option<&StrBytes>) -> Result<(), Refused> {
-    let ours = call.cluster_id().to_string();
+    let ours = call.cluster_name();
     match named {
         Some(named) if named.as_str() != ours => Err((
             ErrorCode::InconsistentClusterId,

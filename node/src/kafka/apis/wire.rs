@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use kraft_model::group::OFFSETS_TOPIC;
-use kraft_model::metadata::{METADATA_TOPIC, Refusal};
+use kraft_model::metadata::Refusal;
 use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, ProducerEpoch, TopicId};
 use proto_kafka::messages::{BrokerId, ProducerId, TopicName};
@@ -94,15 +94,12 @@ pub fn timeout(timeout_ms: i32) -> Duration {
     Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0)).min(LONGEST_WAIT)
 }
 
-/// Whether Kafka allows a topic of this name.
+/// Whether the name has the form of a topic's.
 pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     let invalid = |message: String| Err(Refusal::new(ErrorCode::InvalidTopic, message));
     let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     if name.is_empty() || name == "." || name == ".." {
         return invalid(format!("'{name}' cannot be a topic's name"));
-    }
-    if name == METADATA_TOPIC {
-        return invalid(format!("'{name}' is the log of the cluster's metadata"));
     }
     if name.len() > kraft_model::limits::MAX_TOPIC_NAME {
         let most = kraft_model::limits::MAX_TOPIC_NAME;
@@ -114,6 +111,10 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
         ));
     }
     Ok(())
+}
+
+pub fn named_twice() -> Refusal {
+    Refusal::new(ErrorCode::InvalidRequest, "the request names this topic twice")
 }
 
 pub fn is_internal(name: &str) -> bool {

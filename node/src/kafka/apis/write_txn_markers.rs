@@ -5,16 +5,16 @@ use futures_util::future::join_all;
 use kraft_model::replica::Marker;
 use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, ProducerEpoch, ProducerId};
-use proto_kafka::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
-use proto_kafka::messages::write_txn_markers_response::{
-    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
-};
-use proto_kafka::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 use super::{Api, Call, Granted, Operation, Resource, Versions, WholeCluster};
+use crate::kafka::messages::{
+    WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
+    WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
+};
 
 impl Api for WriteTxnMarkersRequest {
-    const SERVED: Versions = 1..=1;
+    const SERVED: Versions = 1..=2;
 
     /// T19: the response comes when each partition has its result.
     async fn answer(self, call: &Call) -> WriteTxnMarkersResponse {

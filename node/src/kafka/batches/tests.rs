@@ -4,6 +4,7 @@ use futures_util::FutureExt;
 use kraft_records::{BatchBuilder, Identity};
 
 use super::*;
+use crate::kafka::turns::Turns;
 
 #[test]
 fn a_batch_that_is_compressed_for_a_client_that_left_still_counts() {

@@ -178,6 +178,18 @@ impl Cluster<'_> {
         self.image.topics.len()
     }
 
+    /// The memory for the names of all topics and configured resources, with `each` bytes more for each.
+    pub fn resource_bytes(&self, each: usize) -> usize {
+        let configured = self.image.configs.keys().map(|(_, name)| name.len());
+        self.image
+            .topic_ids
+            .keys()
+            .map(|name| name.len())
+            .chain(configured)
+            .map(|name| name + each)
+            .sum()
+    }
+
     pub fn partition_count(&self) -> usize {
         self.image.topics.values().map(|topic| topic.partitions.len()).sum()
     }

@@ -54,6 +54,9 @@ fn refusal(response: &Response) -> Refusal {
             "the request or its response is too large for the controller: check which changes were made, and \
              split the request",
         ),
+        Response::Denied(code @ ErrorCode::RequestTimedOut) => {
+            Refusal::new(*code, "the request's timeout is 0, so nothing was changed")
+        }
         Response::Denied(code) => Refusal::from(*code),
         _ => no_result(),
     }
@@ -77,6 +80,9 @@ fn all<T>(granted: Vec<Granted<T>>) -> Vec<T> {
 impl Call {
     /// Sends a client's request. If the cluster has ACLs, the controller checks them again (A46).
     async fn controller(&self, request: Request, timeout: Duration) -> Response {
+        if timeout.is_zero() {
+            return Response::Denied(ErrorCode::RequestTimedOut);
+        }
         self.audit_changes(&request);
         let client = &self.context.client;
         let request = match &self.config().access {
@@ -86,15 +92,11 @@ impl Call {
             }
             _ => request,
         };
-        // With a timeout of 0 clients expect that the change is made all the same, and take REQUEST_TIMED_OUT for success.
-        let (began, waits) = (Instant::now(), !timeout.is_zero());
-        let deadline = began + if waits { timeout.max(SHORTEST_WAIT) } else { CONTROLLER_TIME };
+        let began = Instant::now();
+        let deadline = began + timeout.max(SHORTEST_WAIT);
         let Ok(mut turn) = timeout_at(deadline, self.context.memory.turns.for_controller()).await
         else {
-            return match waits {
-                true => Response::NotController { leader: None },
-                false => Response::Denied(ErrorCode::NotController),
-            };
+            return Response::NotController { leader: None };
         };
         let left = timeout.saturating_sub(began.elapsed()).max(SHORTEST_WAIT);
         let response = self.context.backend.controller(request, left).await;

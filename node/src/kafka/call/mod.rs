@@ -46,7 +46,7 @@ use super::memory::{Memory, RequestMemory};
 use super::round_trip::RoundTrip;
 use super::waits::Waits;
 use crate::config::NodeConfig;
-use crate::limits::{FREE_ANSWER, GROUP_ID};
+use crate::limits::FREE_ANSWER;
 use crate::quota::Throttle;
 use crate::secure::sasl::Session;
 
@@ -203,6 +203,20 @@ impl Call {
         self.context.backend.cluster_id()
     }
 
+    /// The cluster's id as clients see it.
+    pub fn cluster_name(&self) -> String {
+        self.context.backend.cluster_name()
+    }
+
+    /// The name of the user who has authenticated.
+    pub fn user(&self) -> &str {
+        self.context.origin.principal.name()
+    }
+
+    pub fn is_anonymous(&self) -> bool {
+        self.context.origin.principal == Principal::anonymous()
+    }
+
     fn asking(&self) -> Asking<'_> {
         let auditor = self.context.is_audited.then_some(self as &dyn Auditor);
         Asking { authorizer: &*self.context.backend, client: &self.context.client, auditor }
@@ -245,7 +259,11 @@ impl Call {
         name: &'a str,
     ) -> Result<Granted<&'a str>, ErrorCode> {
         let granted = access::authorize_group(self.asking(), operation, name)?;
-        if name.len() > GROUP_ID { Err(ErrorCode::InvalidGroupId) } else { Ok(granted) }
+        if name.len() > self.config().longest_id {
+            Err(ErrorCode::InvalidGroupId)
+        } else {
+            Ok(granted)
+        }
     }
 
     /// # Errors
@@ -257,7 +275,11 @@ impl Call {
         id: &'a str,
     ) -> Result<Granted<&'a str>, ErrorCode> {
         let granted = access::authorize_transactional_id(self.asking(), operation, id)?;
-        if id.len() > GROUP_ID { Err(ErrorCode::InvalidRequest) } else { Ok(granted) }
+        if id.len() > self.config().longest_id {
+            Err(ErrorCode::InvalidRequest)
+        } else {
+            Ok(granted)
+        }
     }
 
     /// # Errors

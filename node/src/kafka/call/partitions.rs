@@ -23,6 +23,15 @@ pub struct FetchLimits {
 }
 
 impl Call {
+    /// A broker without a replica does not know the partition, but its client has to look for another broker.
+    pub(super) fn elsewhere(&self, partition: TopicPartition, error: ErrorCode) -> ErrorCode {
+        let exists = || self.context.backend.image().partition(partition).is_some();
+        match error {
+            ErrorCode::UnknownTopicOrPartition if exists() => ErrorCode::NotLeaderOrFollower,
+            error => error,
+        }
+    }
+
     /// Appends; the results are in the order of `items`.
     pub async fn append(
         &self,
@@ -34,8 +43,11 @@ impl Call {
         if items.is_empty() {
             return Vec::new();
         }
+        let partitions: Vec<_> = items.iter().map(|item| item.partition).collect();
         let items = items.into_iter().map(Granted::into_inner).collect();
-        self.context.backend.append(items, acks, timeout, order).await
+        let results = self.context.backend.append(items, acks, timeout, order).await;
+        let results = results.into_iter().zip(partitions);
+        results.map(|(result, id)| result.map_err(|error| self.elsewhere(id, error))).collect()
     }
 
     /// Waits until `min_bytes` can be read or the wait has ended.
@@ -51,7 +63,13 @@ impl Call {
             max_bytes: limits.max_bytes.min(self.config().fetch_max_bytes).min(burst),
             memory: Arc::clone(&self.context.memory.answers),
         };
-        self.context.backend.fetch(spec, &self.context.waits).await
+        let mut fetched = self.context.backend.fetch(spec, &self.context.waits).await;
+        for item in &mut fetched.items {
+            if let Err(error) = &mut item.result {
+                *error = self.elsewhere(item.partition, *error);
+            }
+        }
+        fetched
     }
 
     pub async fn list_offset(
@@ -65,7 +83,8 @@ impl Call {
             true => Some(self.context.memory.turns.slow_work.lock().await),
             false => None,
         };
-        self.context.backend.list_offset(*partition, leader_epoch, query).await
+        let listed = self.context.backend.list_offset(*partition, leader_epoch, query).await;
+        listed.map_err(|error| self.elsewhere(*partition, error))
     }
 
     pub async fn end_of_epoch(
@@ -74,7 +93,8 @@ impl Call {
         current: Option<LeaderEpoch>,
         epoch: LeaderEpoch,
     ) -> Result<EpochEnd, ErrorCode> {
-        self.context.backend.end_of_epoch(*partition, current, epoch).await
+        let end = self.context.backend.end_of_epoch(*partition, current, epoch).await;
+        end.map_err(|error| self.elsewhere(*partition, error))
     }
 
     /// Moves the log's start. -1 means the high watermark. Returns the new start.
@@ -83,7 +103,8 @@ impl Call {
         partition: Granted<TopicPartition>,
         before: i64,
     ) -> Result<Offset, ErrorCode> {
-        self.context.backend.delete_records(*partition, before).await
+        let start = self.context.backend.delete_records(*partition, before).await;
+        start.map_err(|error| self.elsewhere(*partition, error))
     }
 
     /// This broker's log directories with all its replicas.

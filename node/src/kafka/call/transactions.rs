@@ -74,7 +74,8 @@ impl Call {
         &self,
         partition: Granted<TopicPartition>,
     ) -> Result<Vec<ProducerEntry>, ErrorCode> {
-        self.context.backend.producers(*partition).await
+        let producers = self.context.backend.producers(*partition).await;
+        producers.map_err(|error| self.elsewhere(*partition, error))
     }
 
     /// T19: ends a producer's transaction in a partition that this broker leads.

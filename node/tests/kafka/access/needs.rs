@@ -12,6 +12,7 @@ use crate::client::{encoded, framed};
 use crate::samples::{Sample, TOPIC, TOPIC_ID, filled, name, string};
 
 const BROKER: i8 = 4;
+const GROUP: i8 = 32;
 
 /// The versions of a request in one form, with the permissions from its row.
 pub struct Need {
@@ -97,8 +98,10 @@ fn special_forms() -> BTreeMap<&'static str, Requests> {
     BTreeMap::from([
         ("AlterConfigs for a broker", edited::<AlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
         ("CreateTopics", sampled::<CreateTopicsRequest>()),
+        ("DeleteTopics", edited::<DeleteTopicsRequest>(|it, _| it.topics.iter_mut().for_each(|it| it.topic_id = uuid::Uuid::nil()))),
         ("DeleteTopics for topic ids", edited::<DeleteTopicsRequest>(by_id).since(6)),
         ("DescribeConfigs for a broker", edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
+        ("DescribeConfigs for a group", edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = GROUP)),
         ("DescribeQuorum", sampled::<DescribeQuorumRequest>()),
         ("ElectLeaders", sampled::<ElectLeadersRequest>()),
         ("Fetch", sampled::<FetchRequest>()),
@@ -106,6 +109,7 @@ fn special_forms() -> BTreeMap<&'static str, Requests> {
         ("FindCoordinator for a transactional id", edited::<FindCoordinatorRequest>(|it, version| it.key_type = (version > 0).into()).since(1)),
         ("IncrementalAlterConfigs", sampled::<IncrementalAlterConfigsRequest>()),
         ("IncrementalAlterConfigs for a broker", edited::<IncrementalAlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
+        ("IncrementalAlterConfigs for a group", edited::<IncrementalAlterConfigsRequest>(|it, _| it.resources[0].resource_type = GROUP)),
         ("InitProducerId for an idempotent producer", sampled::<InitProducerIdRequest>()),
         ("JoinGroup", sampled::<JoinGroupRequest>()),
         ("Metadata", edited::<MetadataRequest>(|it, _| ask_for(it, TOPIC))),

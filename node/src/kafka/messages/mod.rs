@@ -1,0 +1,246 @@
+//! The messages of which Apache Kafka has newer versions than `proto-kafka`. docs/shapes.py generates them from Kafka's
+//! definitions, with the names and traits of that crate. When the crate has a version, its API leaves the script's list.
+
+use bytes::BufMut;
+use proto_kafka::error::{ProtoError, Result};
+use proto_kafka::messages::{BrokerId, GroupId, ProducerId, TopicName};
+use proto_kafka::protocol::StrBytes;
+use proto_kafka::protocol::buf::ByteBuf;
+use uuid::Uuid;
+
+/// A struct. Each field has its setter, its type, its default and its versions.
+macro_rules! structure {
+    ($name:ident { $($field:ident $setter:ident: $kind:ty = $default:expr, $versions:expr;)* }) => {
+        #[derive(Clone, PartialEq, Debug)]
+        pub struct $name { $(pub $field: $kind,)* }
+
+        impl Default for $name {
+            fn default() -> $name {
+                $name { $($field: $default,)* }
+            }
+        }
+
+        #[allow(dead_code, reason = "brokers only read requests")]
+        impl $name {
+            $(pub fn $setter(mut self, value: $kind) -> $name {
+                self.$field = value;
+                self
+            })*
+        }
+
+        impl Wire for $name {
+            fn put(&self, out: &mut impl BufMut, form: Form) {
+                $(if $versions.contains(&form.version) { self.$field.put(out, form) })*
+                form.put_tagged_fields(out);
+            }
+
+            fn get(from: &mut impl ByteBuf, form: Form) -> Result<$name> {
+                let mut read = $name::default();
+                $(if $versions.contains(&form.version) { read.$field = Wire::get(from, form)? })*
+                form.skip_tagged_fields(from).map(|()| read)
+            }
+        }
+    };
+}
+
+/// A request with its response, its versions, and the first of them with the flexible encoding.
+macro_rules! api {
+    ($key:literal, $request:ident, $response:ident, $min:literal..=$max:literal, $flexible:literal) => {
+        api!($request, $min..=$max, $flexible, header 1);
+        api!($response, $min..=$max, $flexible, header 0);
+
+        impl Request for $request {
+            const KEY: i16 = $key;
+            type Response = $response;
+        }
+    };
+    ($name:ident, $min:literal..=$max:literal, $flexible:literal, header $header:literal) => {
+        impl Message for $name {
+            const VERSIONS: VersionRange = VersionRange { min: $min, max: $max };
+            const DEPRECATED_VERSIONS: Option<VersionRange> = None;
+        }
+
+        impl HeaderVersion for $name {
+            fn header_version(version: i16) -> i16 {
+                if version >= $flexible { $header + 1 } else { $header }
+            }
+        }
+
+        impl Encodable for $name {
+            fn encode<B: ByteBufMut>(&self, out: &mut B, version: i16) -> Result<()> {
+                self.put(out, Form { version, is_flexible: version >= $flexible });
+                Ok(())
+            }
+
+            fn compute_size(&self, version: i16) -> Result<usize> {
+                let mut out = BytesMut::new();
+                self.encode(&mut out, version).map(|()| out.len())
+            }
+        }
+
+        impl Decodable for $name {
+            fn decode<B: ByteBuf>(from: &mut B, version: i16) -> Result<$name> {
+                $name::get(from, Form { version, is_flexible: version >= $flexible })
+            }
+        }
+    };
+}
+
+#[rustfmt::skip]
+mod generated;
+
+pub use generated::*;
+
+#[derive(Clone, Copy)]
+struct Form {
+    version: i16,
+    is_flexible: bool,
+}
+
+/// The encoding of a field.
+trait Wire: Sized {
+    fn put(&self, out: &mut impl BufMut, form: Form);
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Self>;
+}
+
+impl Form {
+    /// `size`: the bytes of a length in versions that are not flexible.
+    fn put_length(self, out: &mut impl BufMut, length: Option<usize>, size: usize) {
+        if !self.is_flexible {
+            return out.put_int(length.map_or(-1, |length| length as i64), size);
+        }
+        let mut rest = length.map_or(0, |length| length + 1);
+        while rest >= 0x80 {
+            out.put_u8(rest as u8 | 0x80);
+            rest >>= 7;
+        }
+        out.put_u8(rest as u8);
+    }
+
+    fn get_length(self, from: &mut impl ByteBuf, size: usize) -> Result<Option<usize>> {
+        match self.is_flexible {
+            true => Ok(varint(from)?.checked_sub(1)),
+            false => Ok(usize::try_from(from.try_get_int(size).map_err(short)?).ok()),
+        }
+    }
+
+    /// None of these messages has a tagged field.
+    fn put_tagged_fields(self, out: &mut impl BufMut) {
+        if self.is_flexible {
+            out.put_u8(0);
+        }
+    }
+
+    fn skip_tagged_fields(self, from: &mut impl ByteBuf) -> Result<()> {
+        for _ in 0..if self.is_flexible { varint(from)? } else { 0 } {
+            let (_tag, size) = (varint(from)?, varint(from)?);
+            from.try_get_bytes(size).map_err(short)?;
+        }
+        Ok(())
+    }
+}
+
+fn short<E>(_: E) -> ProtoError {
+    ProtoError::NotEnoughBytes
+}
+
+fn not_null<T>(value: Option<T>) -> Result<T> {
+    value.ok_or(ProtoError::NegativeLength { field: "length", value: -1 })
+}
+
+fn varint(from: &mut impl ByteBuf) -> Result<usize> {
+    let mut value = 0;
+    for shift in [0, 7, 14, 21, 28] {
+        let byte = u8::get(from, Form { version: 0, is_flexible: true })?;
+        value |= usize::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Ok(value);
+        }
+    }
+    Err(ProtoError::VarintTooLong)
+}
+
+macro_rules! numbers {
+    ($($kind:ty),*) => {$(
+        impl Wire for $kind {
+            fn put(&self, out: &mut impl BufMut, _: Form) {
+                out.put_slice(&self.to_be_bytes());
+            }
+
+            fn get(from: &mut impl ByteBuf, _: Form) -> Result<$kind> {
+                let mut bytes = [0; size_of::<$kind>()];
+                from.try_copy_to_slice(&mut bytes).map_err(short)?;
+                Ok(<$kind>::from_be_bytes(bytes))
+            }
+        }
+    )*};
+}
+
+numbers!(u8, i8, i16, u16, i32, i64, u128);
+
+/// Types that are encoded like another one: with the conversion to it, and from it.
+macro_rules! converted {
+    ($($kind:ty: $to:expr, $from:expr;)*) => {$(
+        impl Wire for $kind {
+            fn put(&self, out: &mut impl BufMut, form: Form) {
+                $to(self).put(out, form);
+            }
+
+            fn get(from: &mut impl ByteBuf, form: Form) -> Result<$kind> {
+                Wire::get(from, form).and_then($from)
+            }
+        }
+    )*};
+}
+
+converted! {
+    bool: |it: &bool| u8::from(*it), |byte: u8| Ok(byte != 0);
+    Uuid: Uuid::as_u128, |bits| Ok(Uuid::from_u128(bits));
+    StrBytes: |it: &StrBytes| Some(it.clone()), not_null;
+    BrokerId: |it: &BrokerId| it.0, |id| Ok(BrokerId(id));
+    ProducerId: |it: &ProducerId| it.0, |id| Ok(ProducerId(id));
+    GroupId: |it: &GroupId| it.0.clone(), |id| Ok(GroupId(id));
+    TopicName: |it: &TopicName| it.0.clone(), |name| Ok(TopicName(name));
+}
+
+impl Wire for Option<StrBytes> {
+    fn put(&self, out: &mut impl BufMut, form: Form) {
+        form.put_length(out, self.as_deref().map(str::len), size_of::<i16>());
+        out.put_slice(self.as_deref().unwrap_or_default().as_bytes());
+    }
+
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Option<StrBytes>> {
+        let Some(length) = form.get_length(from, size_of::<i16>())? else { return Ok(None) };
+        Ok(Some(StrBytes::from_utf8(from.try_get_bytes(length).map_err(short)?)?))
+    }
+}
+
+impl<T: Wire> Wire for Vec<T> {
+    fn put(&self, out: &mut impl BufMut, form: Form) {
+        form.put_length(out, Some(self.len()), size_of::<i32>());
+        self.iter().for_each(|element| element.put(out, form));
+    }
+
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Vec<T>> {
+        Wire::get(from, form).and_then(not_null)
+    }
+}
+
+impl<T: Wire> Wire for Option<Vec<T>> {
+    fn put(&self, out: &mut impl BufMut, form: Form) {
+        match self {
+            Some(elements) => elements.put(out, form),
+            None => form.put_length(out, None, size_of::<i32>()),
+        }
+    }
+
+    /// The walk over the request has counted the elements.
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Option<Vec<T>>> {
+        let Some(count) = form.get_length(from, size_of::<i32>())? else { return Ok(None) };
+        let mut elements = Vec::with_capacity(count.min(from.remaining()));
+        for _ in 0..count {
+            elements.push(T::get(from, form)?);
+        }
+        Ok(Some(elements))
+    }
+}
