@@ -71,7 +71,7 @@ pub struct Fetched {
 
 impl Client {
     /// The offset of each partition at which a consumer begins.
-    pub(crate) async fn start_offsets(
+    pub async fn start_offsets(
         &self,
         topic: &str,
         partitions: &[i32],
@@ -173,6 +173,20 @@ impl Consumer {
             true => self.client.stable_offsets(&self.topic, &partitions).await,
             false => self.client.latest_offsets(&self.topic, &partitions).await,
         }
+    }
+
+    /// After OFFSET_OUT_OF_RANGE: moves the positions that are outside their logs to `start`.
+    pub async fn reset(&mut self, start: Start) -> Result<(), ClientError> {
+        let (client, topic) = (&self.client, &self.topic);
+        let mut partitions: Vec<i32> = self.positions.keys().copied().collect();
+        let firsts = client.earliest_offsets(topic, &partitions).await?;
+        let ends = client.latest_offsets(topic, &partitions).await?;
+        partitions.retain(|index| {
+            let position = self.positions.get(index);
+            position < firsts.get(index) || position > ends.get(index)
+        });
+        self.positions.extend(client.start_offsets(topic, &partitions, start).await?);
+        Ok(())
     }
 
     /// Whether everything below `ends` was returned, of the partitions that this consumer reads.

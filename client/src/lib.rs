@@ -54,9 +54,9 @@ mod tests;
 mod versions;
 
 pub use admin::{
-    ActiveProducer, AlterOp, CommitOffset, CommittedOffset, ConfigEntry, Features,
-    GroupDescription, GroupMember, ListedGroup, NewTopic, TransactionDescription, UserDescription,
-    VoterListener, is_unknown_topic,
+    ActiveProducer, AlterOp, CommitOffset, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
+    GroupDescription, GroupEpochs, GroupMember, ListedGroup, MemberEpoch, NewTopic, Reassignment,
+    Synonym, TransactionDescription, UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerConfig, Fetched, Start};

@@ -61,6 +61,17 @@ impl Client {
         Ok(found)
     }
 
+    /// The offsets for a time, or for one of the protocol's negative numbers, such as -3 for the record with the largest
+    /// timestamp. -1 where there is none.
+    pub async fn offsets_for(
+        &self,
+        topic: &str,
+        partitions: &[i32],
+        timestamp: i64,
+    ) -> Result<BTreeMap<i32, i64>, ClientError> {
+        self.list_offsets(topic, partitions, (timestamp, 0)).await
+    }
+
     /// The high watermarks that the bootstrap broker has for partitions in these leader epochs, or its error codes.
     /// Sent once.
     pub async fn high_watermarks(

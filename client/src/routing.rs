@@ -180,6 +180,20 @@ impl Client {
 
     /// Asks for `topics` (all if `None`) and remembers the answer.
     pub async fn refresh(&self, topics: Option<&[&str]>) -> Result<ClusterMetadata, ClientError> {
+        self.ask_for(topics, false).await
+    }
+
+    /// A topic as it is. Brokers with `auto.create.topics.enable` create a missing one, which is unknown for a moment.
+    pub async fn topic_or_create(&self, name: &str) -> Result<TopicMetadata, ClientError> {
+        let metadata = retrying(self.options(), async || self.ask_for(Some(&[name]), true).await);
+        topic_in(metadata.await?, name)
+    }
+
+    async fn ask_for(
+        &self,
+        topics: Option<&[&str]>,
+        may_create: bool,
+    ) -> Result<ClusterMetadata, ClientError> {
         check_lengths(ApiKey::Metadata, topics.unwrap_or_default())?;
         let named = |name: &&str| {
             let name = TopicName(StrBytes::from_string((*name).to_owned()));
@@ -187,7 +201,7 @@ impl Client {
         };
         let request = MetadataRequest::default()
             .with_topics(topics.map(|topics| topics.iter().map(named).collect()))
-            .with_allow_auto_topic_creation(false);
+            .with_allow_auto_topic_creation(may_create);
         let connection = self.any().await?;
         let response = connection.call(&request, self.options().request_timeout).await?;
         let metadata = ClusterMetadata::from(response);
@@ -239,18 +253,7 @@ impl Client {
 
     /// One Metadata call for one topic. A topic that does not exist is an error at once.
     pub async fn refresh_topic(&self, name: &str) -> Result<TopicMetadata, ClientError> {
-        let mut metadata = self.refresh(Some(&[name])).await?;
-        let topic = metadata.topics.remove(name);
-        let topic = topic.ok_or_else(|| ClientError::UnknownTopic(name.to_owned()))?;
-        match topic.error {
-            0 => Ok(topic),
-            code if code == ErrorCode::UnknownTopicOrPartition.code() => {
-                Err(ClientError::UnknownTopic(name.to_owned()))
-            }
-            // Partitions carry their own error; the list is still good.
-            code if code == ErrorCode::LeaderNotAvailable.code() => Ok(topic),
-            code => Err(ClientError::Response { api: ApiKey::Metadata, code, message: None }),
-        }
+        topic_in(self.refresh(Some(&[name])).await?, name)
     }
 
     /// The leader of a partition as the cache has it; `None` asks for a refresh.
@@ -267,5 +270,19 @@ impl Client {
         for metadata in known.partitions.iter_mut().filter(|known| known.index == partition) {
             metadata.leader = None;
         }
+    }
+}
+
+fn topic_in(mut metadata: ClusterMetadata, name: &str) -> Result<TopicMetadata, ClientError> {
+    let topic = metadata.topics.remove(name);
+    let topic = topic.ok_or_else(|| ClientError::UnknownTopic(name.to_owned()))?;
+    match topic.error {
+        0 => Ok(topic),
+        code if code == ErrorCode::UnknownTopicOrPartition.code() => {
+            Err(ClientError::UnknownTopic(name.to_owned()))
+        }
+        // Partitions carry their own error; the list is still good.
+        code if code == ErrorCode::LeaderNotAvailable.code() => Ok(topic),
+        code => Err(ClientError::Response { api: ApiKey::Metadata, code, message: None }),
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use proto_kafka::messages::{
     AddRaftVoterRequest, ApiKey, DescribeClusterRequest, DescribeClusterResponse,
     DescribeQuorumRequest, DescribeQuorumResponse, RemoveRaftVoterRequest, TopicName,
-    add_raft_voter_request, describe_quorum_request,
+    UnregisterBrokerRequest, add_raft_voter_request, describe_quorum_request,
 };
 use proto_kafka::protocol::StrBytes;
 use uuid::Uuid;
@@ -44,6 +44,17 @@ impl Client {
         let message = response.error_message.as_deref();
         ClientError::check(ApiKey::DescribeCluster, response.error_code, message)?;
         Ok(response)
+    }
+
+    /// Removes a broker from the metadata.
+    pub async fn unregister_broker(&self, id: i32) -> Result<(), ClientError> {
+        let request = UnregisterBrokerRequest::default().with_broker_id(id.into());
+        retrying(self.options(), async || {
+            let response = self.call_any(&request).await?;
+            let message = response.error_message.as_deref();
+            ClientError::check(ApiKey::UnregisterBroker, response.error_code, message)
+        })
+        .await
     }
 
     /// The state of the metadata quorum, through a broker.

@@ -1,4 +1,4 @@
-//! DescribeConfigs and IncrementalAlterConfigs.
+//! DescribeConfigs, IncrementalAlterConfigs and ListConfigResources.
 
 use std::sync::Arc;
 
@@ -7,13 +7,18 @@ use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use proto_kafka::messages::{ApiKey, DescribeConfigsRequest, IncrementalAlterConfigsRequest};
+use proto_kafka::messages::{
+    ApiKey, DescribeConfigsRequest, IncrementalAlterConfigsRequest, ListConfigResourcesRequest,
+};
 
 use super::{first, text};
 use crate::connection::Connection;
 use crate::error::{ClientError, check_lengths};
 use crate::retry::retrying;
 use crate::routing::Client;
+
+/// The protocol's number for the loggers of a broker.
+const LOGGERS: i8 = 8;
 
 /// One change of one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,10 +35,19 @@ pub struct ConfigEntry {
     /// `None` if the broker hides it.
     pub value: Option<String>,
     /// `default`, `static`, `dynamic-topic`, `dynamic-broker`, `dynamic-default`,
-    /// `dynamic-group`, `dynamic-client-metrics` or `other`.
+    /// `dynamic-group`, `dynamic-client-metrics`, `dynamic-logger` or `other`.
     pub source: &'static str,
     pub read_only: bool,
     pub sensitive: bool,
+}
+
+/// One of the values that a key has from different sources. The first one is in force.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Synonym {
+    pub name: String,
+    pub value: Option<String>,
+    /// As [`ConfigEntry::source`].
+    pub source: &'static str,
 }
 
 impl Client {
@@ -42,12 +56,46 @@ impl Client {
         kind: ResourceKind,
         name: &str,
     ) -> Result<Vec<ConfigEntry>, ClientError> {
+        let described = self.describe_resource(number(kind), name, false).await?;
+        Ok(described.into_iter().map(|(entry, _)| entry).collect())
+    }
+
+    pub async fn describe_configs_with_synonyms(
+        &self,
+        kind: ResourceKind,
+        name: &str,
+    ) -> Result<Vec<(ConfigEntry, Vec<Synonym>)>, ClientError> {
+        self.describe_resource(number(kind), name, true).await
+    }
+
+    /// The level of each logger of a broker.
+    pub async fn describe_loggers(&self, broker: i32) -> Result<Vec<ConfigEntry>, ClientError> {
+        let described = self.describe_resource(LOGGERS, &broker.to_string(), false).await?;
+        Ok(described.into_iter().map(|(entry, _)| entry).collect())
+    }
+
+    /// The names of the resources of this kind. Of groups: those that have a configuration.
+    pub async fn config_resources(&self, kind: ResourceKind) -> Result<Vec<String>, ClientError> {
+        let request = ListConfigResourcesRequest::default().with_resource_types(vec![number(kind)]);
+        let response = self.call_any(&request).await?;
+        ClientError::check(ApiKey::ListConfigResources, response.error_code, None)?;
+        Ok(response.config_resources.iter().map(|it| it.resource_name.to_string()).collect())
+    }
+
+    async fn describe_resource(
+        &self,
+        kind: i8,
+        name: &str,
+        with_synonyms: bool,
+    ) -> Result<Vec<(ConfigEntry, Vec<Synonym>)>, ClientError> {
         check_lengths(ApiKey::DescribeConfigs, [name])?;
         let resource = DescribeConfigsResource::default()
-            .with_resource_type(number(kind))
+            .with_resource_type(kind)
             .with_resource_name(text(name))
             .with_configuration_keys(None);
-        let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
+        let request = DescribeConfigsRequest::default()
+            .with_resources(vec![resource])
+            .with_include_synonyms(with_synonyms);
         let timeout = self.options().request_timeout;
         retrying(self.options(), async || {
             let connection = self.config_target(kind, name).await?;
@@ -55,12 +103,20 @@ impl Client {
             let result = first(ApiKey::DescribeConfigs, "the resource", response.results)?;
             let message = result.error_message.as_deref();
             ClientError::check(ApiKey::DescribeConfigs, result.error_code, message)?;
-            let entries = result.configs.into_iter().map(|entry| ConfigEntry {
-                name: entry.name.to_string(),
-                value: entry.value.map(|value| value.to_string()),
-                source: source_name(entry.config_source),
-                read_only: entry.read_only,
-                sensitive: entry.is_sensitive,
+            let entries = result.configs.into_iter().map(|entry| {
+                let synonyms = entry.synonyms.into_iter().map(|synonym| Synonym {
+                    name: synonym.name.to_string(),
+                    value: synonym.value.map(|value| value.to_string()),
+                    source: source_name(synonym.source),
+                });
+                let entry = ConfigEntry {
+                    name: entry.name.to_string(),
+                    value: entry.value.map(|value| value.to_string()),
+                    source: source_name(entry.config_source),
+                    read_only: entry.read_only,
+                    sensitive: entry.is_sensitive,
+                };
+                (entry, synonyms.collect())
             });
             Ok(entries.collect())
         })
@@ -70,6 +126,21 @@ impl Client {
     pub async fn alter_configs(
         &self,
         kind: ResourceKind,
+        name: &str,
+        changes: &[AlterOp],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
+        self.alter_resource(number(kind), name, changes, validate_only).await
+    }
+
+    /// Sets the levels of loggers, until the broker ends.
+    pub async fn alter_loggers(&self, broker: i32, changes: &[AlterOp]) -> Result<(), ClientError> {
+        self.alter_resource(LOGGERS, &broker.to_string(), changes, false).await
+    }
+
+    async fn alter_resource(
+        &self,
+        kind: i8,
         name: &str,
         changes: &[AlterOp],
         validate_only: bool,
@@ -90,7 +161,7 @@ impl Client {
                 .with_value(None),
         };
         let resource = AlterConfigsResource::default()
-            .with_resource_type(number(kind))
+            .with_resource_type(kind)
             .with_resource_name(text(name))
             .with_configs(changes.iter().map(change).collect());
         let request = IncrementalAlterConfigsRequest::default()
@@ -109,13 +180,11 @@ impl Client {
     }
 
     /// A broker describes and alters its own configuration; any broker serves the rest.
-    async fn config_target(
-        &self,
-        kind: ResourceKind,
-        name: &str,
-    ) -> Result<Arc<Connection>, ClientError> {
-        match (kind, name.parse()) {
-            (ResourceKind::Broker, Ok(id)) => self.broker(id).await,
+    async fn config_target(&self, kind: i8, name: &str) -> Result<Arc<Connection>, ClientError> {
+        match name.parse() {
+            Ok(id) if kind == LOGGERS || kind == number(ResourceKind::Broker) => {
+                self.broker(id).await
+            }
             _ => self.any().await,
         }
     }
@@ -138,6 +207,7 @@ fn source_name(source: i8) -> &'static str {
         3 => "dynamic-default",
         4 => "static",
         5 => "default",
+        6 => "dynamic-logger",
         7 => "dynamic-client-metrics",
         8 => "dynamic-group",
         _ => "other",

@@ -1,15 +1,35 @@
 //! Groups whose coordinator assigns the partitions (KIP-848).
 
-use proto_kafka::messages::consumer_group_describe_response::Member;
+use std::collections::BTreeMap;
+
+use proto_kafka::messages::consumer_group_describe_response::{Assignment, DescribedGroup, Member};
 use proto_kafka::messages::{ApiKey, ConsumerGroupDescribeRequest, GroupId};
 
 use super::groups::{GroupDescription, GroupMember};
 use super::{first, text};
 use crate::error::ClientError;
+use crate::group::Partitions;
 use crate::routing::Client;
 
 /// GROUP_ID_NOT_FOUND: there is no such group, or it is one of the classic protocol.
 const NOT_FOUND: i16 = 69;
+
+/// How far the members of a group have got towards their target assignment.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct GroupEpochs {
+    pub group: i32,
+    pub target_assignment: i32,
+    /// By the members' ids.
+    pub members: BTreeMap<String, MemberEpoch>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MemberEpoch {
+    pub epoch: i32,
+    pub target: Partitions,
+    /// Whether it uses the consumer protocol. `None` if the broker does not say.
+    pub is_upgraded: Option<bool>,
+}
 
 impl Client {
     /// `None` if there is no such group of the consumer protocol, or the brokers do not know this
@@ -18,6 +38,35 @@ impl Client {
         &self,
         group: &str,
     ) -> Result<Option<GroupDescription>, ClientError> {
+        Ok(self.consumer_group(group).await?.map(|(coordinator, found)| GroupDescription {
+            group: group.to_owned(),
+            coordinator,
+            state: found.group_state.to_string(),
+            protocol_type: "consumer".to_owned(),
+            protocol: found.assignor_name.to_string(),
+            members: found.members.into_iter().map(described).collect(),
+        }))
+    }
+
+    /// `None` unless it is a group of the consumer protocol.
+    pub async fn group_epochs(&self, group: &str) -> Result<Option<GroupEpochs>, ClientError> {
+        let member = |it: Member| {
+            let is_upgraded = (it.member_type >= 0).then_some(it.member_type == 1);
+            let target = partitions(it.target_assignment);
+            (it.member_id.to_string(), MemberEpoch { epoch: it.member_epoch, target, is_upgraded })
+        };
+        Ok(self.consumer_group(group).await?.map(|(_, found)| GroupEpochs {
+            group: found.group_epoch,
+            target_assignment: found.assignment_epoch,
+            members: found.members.into_iter().map(member).collect(),
+        }))
+    }
+
+    /// With the id of its coordinator.
+    async fn consumer_group(
+        &self,
+        group: &str,
+    ) -> Result<Option<(i32, DescribedGroup)>, ClientError> {
         const API: ApiKey = ApiKey::ConsumerGroupDescribe;
         let request =
             ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text(group))]);
@@ -32,27 +81,24 @@ impl Client {
                 return Ok(None);
             }
             ClientError::check(API, found.error_code, found.error_message.as_deref())?;
-            Ok(Some(GroupDescription {
-                group: group.to_owned(),
-                coordinator: coordinator.id,
-                state: found.group_state.to_string(),
-                protocol_type: "consumer".to_owned(),
-                protocol: found.assignor_name.to_string(),
-                members: found.members.into_iter().map(described).collect(),
-            }))
+            Ok(Some((coordinator.id, found)))
         })
         .await
     }
 }
 
+fn partitions(assignment: Assignment) -> Partitions {
+    let topics = assignment.topic_partitions.into_iter();
+    topics.map(|it| (it.topic_name.to_string(), it.partitions)).collect()
+}
+
 fn described(member: Member) -> GroupMember {
-    let assigned = member.assignment.topic_partitions.into_iter();
     GroupMember {
         id: member.member_id.to_string(),
         instance: member.instance_id.map(|instance| instance.to_string()),
         client_id: member.client_id.to_string(),
         host: member.client_host.trim_start_matches('/').to_owned(),
         has_joined: true,
-        assignment: assigned.map(|it| (it.topic_name.to_string(), it.partitions)).collect(),
+        assignment: partitions(member.assignment),
     }
 }

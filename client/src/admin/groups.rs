@@ -1,9 +1,12 @@
-//! Groups: list, describe, delete; their offsets: fetch, commit.
+//! Groups: list, describe, delete; their offsets: fetch, commit, delete.
 
 use std::collections::BTreeMap;
 
 use proto_kafka::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use proto_kafka::messages::offset_delete_request::{
+    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use proto_kafka::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use proto_kafka::messages::offset_fetch_response::{
@@ -11,7 +14,7 @@ use proto_kafka::messages::offset_fetch_response::{
 };
 use proto_kafka::messages::{
     ApiKey, DeleteGroupsRequest, DescribeGroupsRequest, GroupId, ListGroupsRequest,
-    OffsetCommitRequest, OffsetFetchRequest,
+    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
 };
 
 use super::{first, text, topic_name};
@@ -146,6 +149,15 @@ impl Client {
         &self,
         group: &str,
     ) -> Result<Vec<CommittedOffset>, ClientError> {
+        let found = self.committed_offsets_with_epochs(group).await?;
+        Ok(found.into_iter().map(|(offset, _)| offset).collect())
+    }
+
+    /// The same, each with the leader epoch that was committed with it.
+    pub async fn committed_offsets_with_epochs(
+        &self,
+        group: &str,
+    ) -> Result<Vec<(CommittedOffset, Option<i32>)>, ClientError> {
         let timeout = self.options().request_timeout;
         self.with_coordinator(group, async |connection, _| {
             let id = GroupId(text(group));
@@ -161,6 +173,34 @@ impl Client {
             let found = first(ApiKey::OffsetFetch, "the group", response.groups)?;
             ClientError::check(ApiKey::OffsetFetch, found.error_code, None)?;
             found.topics.into_iter().flat_map(of_topics).collect()
+        })
+        .await
+    }
+
+    /// Deletes committed offsets. Returns each partition with its error code.
+    pub async fn delete_offsets(
+        &self,
+        group: &str,
+        partitions: &Partitions,
+    ) -> Result<Vec<(String, i32, i16)>, ClientError> {
+        let topics = partitions.iter().map(|(topic, indexes)| {
+            let partition = |&it| OffsetDeleteRequestPartition::default().with_partition_index(it);
+            OffsetDeleteRequestTopic::default()
+                .with_name(topic_name(topic))
+                .with_partitions(indexes.iter().map(partition).collect())
+        });
+        let request = OffsetDeleteRequest::default()
+            .with_group_id(GroupId(text(group)))
+            .with_topics(topics.collect());
+        let timeout = self.options().request_timeout;
+        self.with_coordinator(group, async |connection, _| {
+            let response = connection.call(&request, timeout).await?;
+            ClientError::check(ApiKey::OffsetDelete, response.error_code, None)?;
+            let results = response.topics.iter().flat_map(|topic| {
+                let partitions = topic.partitions.iter();
+                partitions.map(|it| (topic.name.to_string(), it.partition_index, it.error_code))
+            });
+            Ok(results.collect())
         })
         .await
     }
@@ -203,13 +243,14 @@ impl Client {
     }
 }
 
-type Found = Result<CommittedOffset, ClientError>;
+type Found = Result<(CommittedOffset, Option<i32>), ClientError>;
 
 fn of_topic(topic: OffsetFetchResponseTopic) -> impl Iterator<Item = Found> {
     let name = topic.name.to_string();
     topic.partitions.into_iter().map(move |it| {
         let metadata = it.metadata.unwrap_or_default();
-        found(&name, it.partition_index, it.committed_offset, &metadata, it.error_code)
+        let committed = (it.committed_offset, it.committed_leader_epoch);
+        found(&name, it.partition_index, committed, &metadata, it.error_code)
     })
 }
 
@@ -217,12 +258,19 @@ fn of_topics(topic: OffsetFetchResponseTopics) -> impl Iterator<Item = Found> {
     let name = topic.name.to_string();
     topic.partitions.into_iter().map(move |it| {
         let metadata = it.metadata.unwrap_or_default();
-        found(&name, it.partition_index, it.committed_offset, &metadata, it.error_code)
+        let committed = (it.committed_offset, it.committed_leader_epoch);
+        found(&name, it.partition_index, committed, &metadata, it.error_code)
     })
 }
 
-fn found(topic: &str, partition: i32, offset: i64, metadata: &str, error: i16) -> Found {
+fn found(
+    topic: &str,
+    partition: i32,
+    (offset, epoch): (i64, i32),
+    metadata: &str,
+    error: i16,
+) -> Found {
     ClientError::check(ApiKey::OffsetFetch, error, None)?;
     let (topic, metadata) = (topic.to_owned(), metadata.to_owned());
-    Ok(CommittedOffset { topic, partition, offset, metadata })
+    Ok((CommittedOffset { topic, partition, offset, metadata }, (epoch >= 0).then_some(epoch)))
 }

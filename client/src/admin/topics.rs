@@ -3,11 +3,15 @@
 use std::cell::Cell;
 
 use kraft_model::ErrorCode;
-use proto_kafka::messages::create_partitions_request::CreatePartitionsTopic;
-use proto_kafka::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use proto_kafka::messages::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
+use proto_kafka::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use proto_kafka::messages::delete_topics_request::DeleteTopicState;
 use proto_kafka::messages::{
-    ApiKey, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
+    ApiKey, BrokerId, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
 };
 
 use super::{first, text, topic_name};
@@ -39,6 +43,21 @@ impl Client {
         topic: &NewTopic,
         validate_only: bool,
     ) -> Result<(), ClientError> {
+        self.create_topic_on(topic, &[], validate_only).await
+    }
+
+    /// The same with the brokers of each partition. Without any, the controller chooses them.
+    pub async fn create_topic_on(
+        &self,
+        topic: &NewTopic,
+        replicas: &[Vec<i32>],
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
+        let assignments = replicas.iter().zip(0..).map(|(brokers, index)| {
+            CreatableReplicaAssignment::default()
+                .with_partition_index(index)
+                .with_broker_ids(broker_ids(brokers))
+        });
         let texts = topic.configs.iter().flat_map(|(name, value)| [name, value]);
         check_lengths(ApiKey::CreateTopics, texts.chain([&topic.name]))?;
         let configs = topic.configs.iter().map(|(name, value)| {
@@ -48,6 +67,7 @@ impl Client {
             .with_name(topic_name(&topic.name))
             .with_num_partitions(topic.partitions.unwrap_or(-1))
             .with_replication_factor(topic.replication_factor.unwrap_or(-1))
+            .with_assignments(assignments.collect())
             .with_configs(configs.collect());
         let request = CreateTopicsRequest::default()
             .with_topics(vec![wanted])
@@ -103,11 +123,24 @@ impl Client {
 
     /// Raises a topic's partition count to `count`.
     pub async fn create_partitions(&self, topic: &str, count: i32) -> Result<(), ClientError> {
+        self.create_partitions_on(topic, count, None).await
+    }
+
+    /// The same with the brokers of each new partition.
+    pub async fn create_partitions_on(
+        &self,
+        topic: &str,
+        count: i32,
+        replicas: Option<&[Vec<i32>]>,
+    ) -> Result<(), ClientError> {
         check_lengths(ApiKey::CreatePartitions, [topic])?;
+        let assignment = |brokers: &Vec<i32>| {
+            CreatePartitionsAssignment::default().with_broker_ids(broker_ids(brokers))
+        };
         let wanted = CreatePartitionsTopic::default()
             .with_name(topic_name(topic))
             .with_count(count)
-            .with_assignments(None);
+            .with_assignments(replicas.map(|all| all.iter().map(assignment).collect()));
         let request = CreatePartitionsRequest::default()
             .with_topics(vec![wanted])
             .with_timeout_ms(self.operation_timeout_ms());
@@ -119,6 +152,10 @@ impl Client {
         })
         .await
     }
+}
+
+fn broker_ids(brokers: &[i32]) -> Vec<BrokerId> {
+    brokers.iter().copied().map(BrokerId).collect()
 }
 
 /// Whether a deletion failed only because there was nothing to delete.

@@ -6,11 +6,11 @@ use kraft_model::ErrorCode;
 use proto_kafka::messages::describe_producers_request::TopicRequest;
 use proto_kafka::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use proto_kafka::messages::{
-    ApiKey, DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest,
-    ProducerId, WriteTxnMarkersRequest,
+    ApiKey, DescribeProducersRequest, DescribeTransactionsRequest, InitProducerIdRequest,
+    ListTransactionsRequest, ProducerId, TransactionalId, WriteTxnMarkersRequest,
 };
 
-use super::{first, topic_name};
+use super::{first, text, topic_name};
 use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::retry::retrying;
@@ -103,13 +103,26 @@ impl Client {
         topic: &str,
         partition: i32,
     ) -> Result<Vec<ActiveProducer>, ClientError> {
+        self.active_producers_at(topic, partition, None).await
+    }
+
+    /// The same as the replica on this broker knows them. `None`: the leader.
+    pub async fn active_producers_at(
+        &self,
+        topic: &str,
+        partition: i32,
+        broker: Option<i32>,
+    ) -> Result<Vec<ActiveProducer>, ClientError> {
         let wanted = TopicRequest::default()
             .with_name(topic_name(topic))
             .with_partition_indexes(vec![partition]);
         let request = DescribeProducersRequest::default().with_topics(vec![wanted]);
         retrying(self.options(), async || {
-            let leader = self.leader_of(topic, partition).await?;
-            let response = leader.call(&request, self.options().request_timeout).await?;
+            let replica = match broker {
+                Some(broker) => self.broker(broker).await?,
+                None => self.leader_of(topic, partition).await?,
+            };
+            let response = replica.call(&request, self.options().request_timeout).await?;
             let partitions = response.topics.into_iter().flat_map(|topic| topic.partitions);
             let found = first(ApiKey::DescribeProducers, "the partition", partitions.collect())?;
             let message = found.error_message.as_deref();
@@ -156,6 +169,21 @@ impl Client {
             let partitions = topics.flat_map(|topic| topic.partitions).collect();
             let written = first(ApiKey::WriteTxnMarkers, "the partition", partitions)?;
             self.check_leader(ApiKey::WriteTxnMarkers, (topic, partition), written.error_code, None)
+        })
+        .await
+    }
+
+    /// Fences the producer with this transactional id, and aborts its transaction.
+    pub async fn fence_producer(&self, id: &str) -> Result<(), ClientError> {
+        let request = InitProducerIdRequest::default()
+            .with_transactional_id(Some(TransactionalId(text(id))))
+            .with_transaction_timeout_ms(self.operation_timeout_ms())
+            .with_producer_id(ProducerId(-1))
+            .with_producer_epoch(-1);
+        retrying(self.options(), async || {
+            let coordinator = self.connection(&self.coordinator_of(id, 1).await?.address()).await?;
+            let response = coordinator.call(&request, self.options().request_timeout).await?;
+            ClientError::check(ApiKey::InitProducerId, response.error_code, None)
         })
         .await
     }

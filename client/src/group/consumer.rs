@@ -130,6 +130,14 @@ impl GroupConsumer {
         Ok(())
     }
 
+    /// After OFFSET_OUT_OF_RANGE: treats offsets outside their logs as if they had not been committed.
+    pub async fn reset(&mut self) -> Result<(), ClientError> {
+        for consumer in self.consumers.values_mut() {
+            consumer.reset(self.start).await?;
+        }
+        Ok(())
+    }
+
     async fn committed(&self) -> Result<Offsets, ClientError> {
         let mut committed = Offsets::new();
         for it in self.client.committed_offsets(&self.group).await? {

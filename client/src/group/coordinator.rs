@@ -30,14 +30,24 @@ impl Client {
 
     /// The broker that coordinates the group. Sent once.
     pub(crate) async fn coordinator(&self, group: &str) -> Result<Broker, ClientError> {
+        self.coordinator_of(group, 0).await
+    }
+
+    /// `key_type`: 0 for a group, 1 for a transactional id.
+    pub(crate) async fn coordinator_of(
+        &self,
+        key: &str,
+        key_type: i8,
+    ) -> Result<Broker, ClientError> {
         const API: ApiKey = ApiKey::FindCoordinator;
-        check_lengths(API, [group])?;
+        check_lengths(API, [key])?;
         let connection = self.any().await?;
         let is_list = connection.version(API)? >= LIST_VERSION;
         let request = match is_list {
-            true => FindCoordinatorRequest::default().with_coordinator_keys(vec![text(group)]),
-            false => FindCoordinatorRequest::default().with_key(text(group)),
+            true => FindCoordinatorRequest::default().with_coordinator_keys(vec![text(key)]),
+            false => FindCoordinatorRequest::default().with_key(text(key)),
         };
+        let request = request.with_key_type(key_type);
         let response = connection.call(&request, self.options().request_timeout).await?;
         let (code, message, id, host, port) = match is_list {
             true => {
