@@ -4,6 +4,7 @@ use kraft_client::{ApiKey, ClientError};
 
 use crate::output::notice;
 use crate::report::{advice, for_topic};
+use crate::visible::visible;
 
 /// For [`kraft_client::Delays`].
 pub fn report(error: &ClientError) {
@@ -16,5 +17,5 @@ pub fn report(error: &ClientError) {
             format!("{error}{}", advice.unwrap_or_default())
         }
     };
-    notice(&format!("waiting: {reason}"));
+    notice(&visible(&format!("waiting: {reason}")));
 }

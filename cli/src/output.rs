@@ -1,4 +1,7 @@
 //! Output of commands: tables for people, JSON for programs, and raw lines for pipes.
+//!
+//! No control character gets through, except for line breaks and tabs. [`table`] escapes these too, and so must whoever
+//! puts a name into a line, with [`visible`].
 
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -7,7 +10,7 @@ use comfy_table::{ContentArrangement, Table};
 use serde::Serialize;
 
 use crate::report::Failure;
-use crate::visible::visible;
+use crate::visible::{printable, visible};
 
 /// The format of a command's output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, clap::ValueEnum)]
@@ -73,13 +76,20 @@ pub fn table(header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> St
 
 /// One line to standard output.
 pub fn line(text: &str) -> Result<(), Failure> {
-    writeln!(io::stdout().lock(), "{text}").map_err(stdout_failed)
+    writeln!(io::stdout().lock(), "{}", printable(text)).map_err(stdout_failed)
+}
+
+/// Prints `text` in the place of the terminal's last lines.
+pub fn overwrite(lines: usize, text: &str) -> Result<(), Failure> {
+    // Up, and clear to the end of the screen.
+    let back = if lines > 0 { format!("\x1b[{lines}A\x1b[J") } else { String::new() };
+    writeln!(io::stdout().lock(), "{back}{}", printable(text)).map_err(stdout_failed)
 }
 
 /// Prints a notice to standard error, so that it does not get into pipes.
 pub fn notice(text: &str) {
     // Standard error may be closed.
-    let _ = writeln!(io::stderr(), "{text}");
+    let _ = writeln!(io::stderr(), "{}", printable(text));
 }
 
 pub fn stdout_failed(error: io::Error) -> Failure {

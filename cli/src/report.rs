@@ -103,12 +103,15 @@ fn shortened(line: &str) -> String {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Failure::Reported(report) = self else { return Ok(()) };
-        write!(f, "error: {}", report.what)?;
+        let what = visible(&report.what);
+        write!(f, "error: {what}")?;
+        // A reason may have several lines, unless they may come from the name that has failed.
+        let shown = |text: &str| if what == report.what { text.to_owned() } else { visible(text) };
         if let Some(why) = &report.why {
-            write!(f, "\n  why:  {why}")?;
+            write!(f, "\n  why:  {}", shown(why))?;
         }
         if let Some(next) = &report.next {
-            write!(f, "\n  next: {next}")?;
+            write!(f, "\n  next: {}", shown(next))?;
         }
         Ok(())
     }
@@ -124,7 +127,7 @@ impl<T> Context<T> for Result<T, ClientError> {
         self.map_err(|error| {
             let what = what();
             let advice = advice(&error).map(|advice| for_topic(advice, what.split('\'').nth(1)));
-            let failure = Failure::new(what).because(&error);
+            let failure = Failure::new(what).because(visible(&error.to_string()));
             match advice {
                 Some(advice) => failure.next(advice),
                 None => failure,

@@ -10,6 +10,21 @@ pub fn visible(text: &str) -> String {
     visible
 }
 
+/// Whole lines, of which only line breaks and tabs stay control characters. JSON stays valid, and keeps its meaning.
+pub fn printable(text: &str) -> String {
+    let mut printable = String::with_capacity(text.len());
+    for it in text.chars() {
+        match it {
+            '\n' | '\t' => printable.push(it),
+            // These are the only ones that a string of JSON may contain.
+            '\u{7f}'..='\u{9f}' => printable += &format!("\\u{:04x}", u32::from(it)),
+            _ if it.is_control() => printable.extend(it.escape_default()),
+            _ => printable.push(it),
+        }
+    }
+    printable
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

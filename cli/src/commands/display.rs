@@ -58,10 +58,7 @@ impl Display<'_> {
         let table = node_table(&ClusterStatus::from_state(self.dir, self.cluster, state));
         let address = self.address.iter().map(|address| format!("{address}\n"));
         let text = format!("{table}\n{}{}", address.collect::<String>(), self.event);
-        // Up over the last table, and clear to the end of the screen.
-        let back =
-            if self.lines > 0 { format!("\x1b[{}A\x1b[J", self.lines) } else { String::new() };
+        drop(output::overwrite(self.lines, &text));
         self.lines = text.lines().count();
-        drop(line(&format!("{back}{text}")));
     }
 }

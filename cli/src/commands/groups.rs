@@ -92,8 +92,9 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
             GroupsCommand::Delete { groups } => {
                 for group in groups {
                     let deleted = groups::delete(&client, group).await?;
-                    args.output
-                        .answer(&deleted, |it| format!("group '{}': {}", it.group, it.done))?;
+                    args.output.answer(&deleted, |it| {
+                        format!("group '{}': {}", visible(&it.group), it.done)
+                    })?;
                 }
                 Ok(())
             }

@@ -11,6 +11,7 @@ use super::decision::decision;
 use crate::moment::iso;
 use crate::output::{Format, OutputArgs, line};
 use crate::report::{Context, Failure};
+use crate::visible::visible;
 use kraft_node::storage::METADATA_LOG;
 use kraft_records::{BatchIter, BatchView, Record};
 
@@ -218,8 +219,8 @@ fn batch_text(batch: &Batch) -> String {
             "\n            {} {} {}{}",
             record.offset,
             iso(record.timestamp_ms),
-            record.key.as_ref().map(|key| format!("{key} = ")).unwrap_or_default(),
-            record.value.as_deref().unwrap_or("null")
+            record.key.as_ref().map(|key| format!("{} = ", visible(key))).unwrap_or_default(),
+            visible(record.value.as_deref().unwrap_or("null"))
         );
     }
     text

@@ -1,7 +1,7 @@
 //! `kraft logs`: the logs of all nodes as one story.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::Dir;
 use super::select::node;
 use crate::cluster::{Cluster, Node, now_ms};
 use crate::moment::{duration_ms, iso};
-use crate::output::stdout_failed;
+use crate::output;
 use crate::report::{Context, Failure};
 
 /// At most this much of a log's end is read at first.
@@ -100,12 +100,11 @@ fn new_lines(logs: &mut [Log]) -> Result<Vec<Line>, Failure> {
 }
 
 fn print(lines: &[Line]) -> Result<(), Failure> {
-    let mut stdout = io::stdout().lock();
     for Line { time, node, text } in lines {
         let time = time.get(11..).unwrap_or_default();
-        writeln!(stdout, "{time:12} {node} | {text}").map_err(stdout_failed)?;
+        output::line(&format!("{time:12} {node} | {text}"))?;
     }
-    stdout.flush().map_err(stdout_failed)
+    Ok(())
 }
 
 impl Log {

@@ -6,6 +6,7 @@ use super::{Target, block_on, key_value};
 use crate::admin::quotas::{self, DEFAULT, Row};
 use crate::output::{OutputArgs, line, or_dash, table};
 use crate::report::Failure;
+use crate::visible::visible;
 
 /// List, set and remove the quotas of users, client ids and addresses
 ///
@@ -91,7 +92,7 @@ pub fn run(args: &QuotasArgs) -> Result<(), Failure> {
     entity.check().map_err(|why| Failure::usage(why).next("pass --user, --client-id or --ip"))?;
     let (client, change) = (args.target.client()?, QuotaChange { entity, rates });
     block_on(quotas::alter(&client, &change))?;
-    line(&change.to_string())
+    line(&visible(&change.to_string()))
 }
 
 fn quota_table(rows: &[Row]) -> String {

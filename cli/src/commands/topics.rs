@@ -7,6 +7,7 @@ use crate::admin::configs::changes;
 use crate::admin::topics::{self, Done, Topic, TopicDescription};
 use crate::output::{OutputArgs, list, or_dash, table};
 use crate::report::Failure;
+use crate::visible::visible;
 
 /// Create, list, describe, alter and delete topics
 ///
@@ -128,7 +129,7 @@ pub fn run(args: &TopicsArgs) -> Result<(), Failure> {
 }
 
 fn done_line(done: &Done) -> String {
-    format!("topic '{}': {}", done.topic, done.done)
+    format!("topic '{}': {}", visible(&done.topic), done.done)
 }
 
 fn list_table(topics: &[Topic]) -> String {
@@ -171,7 +172,7 @@ fn describe_table(topic: &TopicDescription) -> String {
         "topic {} ({}), configuration: {}\n{}\n",
         topic.name,
         topic.id,
-        configs,
+        visible(&configs),
         table(&header, rows)
     )
 }

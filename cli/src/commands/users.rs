@@ -10,6 +10,7 @@ use crate::admin::users::{self, ITERATIONS, User};
 use crate::cluster::{Cluster, NewClient, add_client};
 use crate::output::{OutputArgs, line, table};
 use crate::report::{Context, Failure};
+use crate::visible::visible;
 
 /// List, add and remove users who log in by SCRAM, and make certificates for others
 ///
@@ -81,7 +82,7 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
                 None => ask_password()?,
             };
             block_on(users::set(&client, name, *mechanism, &password, ITERATIONS))?;
-            line(&format!("'{name}' has a password for {mechanism}"))
+            line(&format!("'{}' has a password for {mechanism}", visible(name)))
         }
         UsersCommand::Certificate { name } => {
             let dir = &args.target.dir.dir;
@@ -90,7 +91,7 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
         }
         UsersCommand::Remove { name, mechanism } => {
             block_on(users::remove(&client()?, name, *mechanism))?;
-            line(&format!("'{name}' is removed"))
+            line(&format!("'{}' is removed", visible(name)))
         }
     }
 }
