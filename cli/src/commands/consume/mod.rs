@@ -27,7 +27,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// Without options it prints new records until Ctrl-C. Values are raw bytes.
 ///
 /// JSON, a line for each record: {topic, partition, offset, timestamp_ms, headers: [[key, value]],
-/// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'.
+/// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'. If
+/// a header is no text, 'headers_hex' has all headers again. 'kraft produce --json' reads these lines.
 #[derive(Debug, clap::Args)]
 pub struct ConsumeArgs {
     /// Their names

@@ -48,6 +48,9 @@ struct JsonRecord<'a> {
     timestamp_ms: i64,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     headers: Vec<(String, Option<String>)>,
+    /// All headers again, if a name or a value is no text. `headers` then has U+FFFD for such bytes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    headers_hex: Vec<(String, Option<String>)>,
     key: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key_hex: Option<String>,
@@ -61,8 +64,12 @@ fn text_or_hex(bytes: Option<&[u8]>) -> (Option<&str>, Option<String>) {
     let Some(bytes) = bytes else { return (None, None) };
     match std::str::from_utf8(bytes) {
         Ok(text) => (Some(text), None),
-        Err(_) => (None, Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect())),
+        Err(_) => (None, Some(hex(bytes))),
     }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn write_json(
@@ -73,6 +80,10 @@ fn write_json(
 ) -> io::Result<()> {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let headers = record.headers().map(|(key, value)| (text(key), value.map(text)));
+    let mut parts = record.headers().flat_map(|(key, value)| [key, value.unwrap_or_default()]);
+    let has_bytes = parts.any(|part| std::str::from_utf8(part).is_err());
+    let headers_hex = record.headers().filter(|_| has_bytes);
+    let headers_hex = headers_hex.map(|(key, value)| (hex(key), value.map(hex)));
     let (key, key_hex) = text_or_hex(record.key);
     let (value, value_hex) = text_or_hex(record.value);
     let json = JsonRecord {
@@ -81,6 +92,7 @@ fn write_json(
         offset: record.offset.0,
         timestamp_ms: record.timestamp_ms,
         headers: headers.collect(),
+        headers_hex: headers_hex.collect(),
         key,
         key_hex,
         value,

@@ -29,6 +29,7 @@ impl Lines {
         self.bytes.extend_from_slice(chunk);
     }
 
+    /// The next whole line, without its LF or CRLF.
     pub fn next(&mut self) -> Option<&[u8]> {
         let start = self.at;
         let rest = &self.bytes[start + self.searched..];
@@ -38,7 +39,8 @@ impl Lines {
         };
         let length = std::mem::take(&mut self.searched) + more;
         self.at = start + length + 1;
-        Some(&self.bytes[start..start + length])
+        let line = &self.bytes[start..start + length];
+        Some(line.strip_suffix(b"\r").unwrap_or(line))
     }
 
     /// Bytes of the line that has not ended yet.

@@ -1,15 +1,17 @@
 //! `kraft produce`: lines as records.
 
 mod form;
+mod json;
 mod lines;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use kraft_records::Codec;
+use kraft_records::{Codec, NewRecord};
 
 use self::form::Form;
+use self::json::JsonLines;
 use self::lines::{Chunks, Lines, chunks};
 use super::{Target, block_on};
 use crate::cluster::now_ms;
@@ -23,7 +25,7 @@ const MAX_LINE: usize = 100 * 1024 * 1024;
 
 /// Write each line of standard input as a record to a topic
 ///
-/// Ends when all records of the input are acknowledged. An empty line is an empty record.
+/// Ends when all records of the input are acknowledged. Lines end with LF or CRLF. An empty line is an empty record.
 /// --timeout-ms is the time for each record.
 #[derive(Debug, clap::Args)]
 pub struct ProduceArgs {
@@ -113,20 +115,39 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     })
 }
 
-async fn produce(args: &ProduceArgs, client: &Client, mut input: Chunks) -> Result<u64, Failure> {
-    let failed = || format!("cannot produce to '{}'", args.topic);
+async fn produce(args: &ProduceArgs, client: &Client, input: Chunks) -> Result<u64, Failure> {
     let delivery_timeout = client.options().total_timeout;
     let config = ProducerConfig { delivery_timeout, ..args.options.config() };
-    let producer = Producer::open(client, &args.topic, config).await.doing(failed)?;
-    let (mut lines, mut number) = (Lines::default(), 0);
+    let producer = Producer::open(client, &args.topic, config).await.doing(|| failed(args))?;
+    let sent = send_lines(args, &producer, input).await;
+    // The records before a bad line are written, too.
+    let acknowledged = producer.close().await.doing(|| failed(args))?;
+    sent.map(|()| acknowledged)
+}
+
+fn failed(args: &ProduceArgs) -> String {
+    format!("cannot produce to '{}'", args.topic)
+}
+
+async fn send_lines(
+    args: &ProduceArgs,
+    producer: &Producer,
+    mut input: Chunks,
+) -> Result<(), Failure> {
+    let (mut lines, mut json, mut number) = (Lines::default(), JsonLines::default(), 0);
     let mut send = async |line: &[u8], now_ms| {
         number += 1;
-        let sent =
-            args.form.record(line, now_ms, async |record| producer.send_record(&record).await);
-        let sent = sent.await.map_err(|why| {
-            Failure::new(failed()).because(format!("line {number} is not a record: {why}"))
+        let send = async |record: NewRecord<'_>| producer.send_record(&record).await;
+        let sent = match args.form.json {
+            true => json.record(line, now_ms, send).await.map(|sent| sent.unwrap_or(Ok(()))),
+            false => args.form.record(line, now_ms, send).await,
+        };
+        let sent = sent.map_err(|why| {
+            Failure::new(failed(args))
+                .because(format!("line {number} is not a record: {why}"))
+                .next(format!("all lines before it are written: correct it, and continue with 'tail -n +{number}'"))
         });
-        sent?.doing(failed)
+        sent?.doing(|| failed(args))
     };
     while let Some(chunk) = input.recv().await {
         lines.push(&chunk.doing(|| "cannot read the input".to_owned())?);
@@ -135,9 +156,8 @@ async fn produce(args: &ProduceArgs, client: &Client, mut input: Chunks) -> Resu
             send(line, now_ms).await?;
         }
         if lines.unfinished() > MAX_LINE {
-            return Err(
-                Failure::new(failed()).because(format!("a line has more than {MAX_LINE} bytes"))
-            );
+            let why = format!("a line has more than {MAX_LINE} bytes");
+            return Err(Failure::new(failed(args)).because(why));
         }
     }
     // The last line may have no newline.
@@ -145,5 +165,5 @@ async fn produce(args: &ProduceArgs, client: &Client, mut input: Chunks) -> Resu
         lines.push(b"\n");
         send(lines.next().unwrap_or_default(), now_ms() as i64).await?;
     }
-    producer.close().await.doing(failed)
+    Ok(())
 }
