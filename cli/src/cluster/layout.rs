@@ -9,7 +9,7 @@ use kraft_node::storage::{VoterEndpoint, VoterNode};
 use serde::{Deserialize, Serialize};
 
 use super::ports::controller_base;
-use super::secure;
+use super::{place, secure};
 use crate::access::Access;
 use crate::report::{Context, Failure};
 
@@ -68,7 +68,11 @@ impl Cluster {
         Cluster { version: VERSION, cluster_id, host, secure, nodes, access }
     }
 
-    /// `None` if there is no cluster in `dir`.
+    pub(super) fn is_in(dir: &Path) -> bool {
+        dir.join(FILE).exists()
+    }
+
+    /// `None` if there is no cluster in `dir`. If it was moved or copied there, its files are changed to say so.
     pub fn load_if_any(dir: &Path) -> Result<Option<Cluster>, Failure> {
         let path = dir.join(FILE);
         let text = match std::fs::read_to_string(&path) {
@@ -89,6 +93,7 @@ impl Cluster {
                 ))
                 .next("use the version of kraft that created it"));
         }
+        place::settle(dir, &cluster)?;
         if cluster.secure {
             cluster.access = secure::access(dir)?;
         }

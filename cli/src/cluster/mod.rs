@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! .kraft/
+//!   .gitignore        keeps all of this out of git
 //!   cluster.json      ids, roles and ports of the nodes; written once, when the cluster is made
 //!   supervisor.json   pids with their start times, restarts, last exits
 //!   supervisor.log    output of a detached supervisor
@@ -19,6 +20,7 @@ mod faults;
 mod layout;
 mod level;
 mod logins;
+mod place;
 mod port_owner;
 mod ports;
 mod process;
@@ -38,7 +40,8 @@ pub use faults::{cut_off, end_all, heal, network, order};
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};
-pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports};
+pub use place::keep_out_of_git;
+pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports, check_ports};
 pub use process::{ProcessId, Signal, Stat, end};
 pub use readiness::{READY_LIMIT, wait_until_ready};
 pub use spawn::{Options as SupervisorOptions, faults_dir};

@@ -1,11 +1,14 @@
-//! The ports of a new cluster.
+//! The ports of a cluster.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::path::Path;
 use std::time::Duration;
 
+use super::layout::Cluster;
 use super::port_owner::port_owner;
+use super::state::is_supervised;
 use crate::report::Failure;
 
 pub const DEFAULT_BROKER: u16 = 9_092;
@@ -91,9 +94,33 @@ pub fn controller_base(broker: u16) -> u16 {
     broker.checked_add(CONTROLLER_ABOVE).unwrap_or(SEARCH.start)
 }
 
-pub fn in_use(port: u16) -> Failure {
+/// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
+/// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
+pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let all = cluster
+        .nodes
+        .iter()
+        .flat_map(|node| [node.broker_port, node.controller_port, node.host_port, node.login_port]);
+    let is_taken = |port: &u16| !Ports::default().is_free(*port);
+    // Another command may have started this cluster a moment ago.
+    let Some(port) = all.flatten().find(is_taken).filter(|_| !is_supervised(dir)) else {
+        return Ok(());
+    };
+    Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))
+        .because(in_use_by(port))
+        .next(
+            "stop that process. A cluster keeps its ports, also in a copy of its directory: run \
+             'kraft down' in the other one, or start a new cluster with another --dir",
+        ))
+}
+
+fn in_use_by(port: u16) -> String {
     let owner = port_owner(port).unwrap_or_else(|| "another process".to_owned());
-    Failure::new(format!("port {port} is in use by {owner}"))
+    format!("port {port} is in use by {owner}")
+}
+
+fn in_use(port: u16) -> Failure {
+    Failure::new(in_use_by(port))
         .next("stop that process, choose another --port, or omit --port for a free one")
 }
 

@@ -15,7 +15,7 @@ use super::layout::{Cluster, Node};
 use super::process::{ProcessId, Signal};
 use super::restart::{STABLE, back_off, is_due};
 use super::spawn::{Options, faults_dir, last_lines, spawn};
-use super::state::{LastExit, NodeOrder, SupervisorState, now_ms};
+use super::state::{LOCK, LastExit, NodeOrder, SupervisorState, now_ms};
 use crate::report::{Context, Failure};
 
 /// How often nodes that are down are checked for an order or the end of their back-off.
@@ -112,7 +112,7 @@ pub async fn supervise(
 
 /// One supervisor per directory. The kernel releases the lock when its process ends.
 fn lock(dir: &Path) -> Result<File, Failure> {
-    let path = dir.join("supervisor.lock");
+    let path = dir.join(LOCK);
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
     let file = file.doing(|| format!("cannot open {}", path.display()))?;
     flock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|_| {

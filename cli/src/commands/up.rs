@@ -142,6 +142,8 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     // A supervisor that was killed has left its nodes behind, if they were paused. They lock their directories.
     let left: Vec<_> = before.nodes.iter().filter_map(NodeState::running).collect();
     cluster::end(&left, false)?;
+    cluster::check_ports(&dir, &cluster)?;
+    cluster::keep_out_of_git(&dir);
     // Other users of the machine could use the page of a secure cluster as its super user.
     let page = (!args.no_ui && !cluster.secure).then_some(args.ui_port);
     if cluster.secure && args.ui_port != ui::DEFAULT_PORT {

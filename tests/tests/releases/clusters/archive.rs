@@ -86,7 +86,8 @@ pub fn unpack(archive: &Path, local: &Local) -> String {
     for (node, login) in nodes.iter().zip(&logins) {
         let home = dir.join(format!("node-{}", node["id"]));
         let config = home.join("node.properties");
-        replace(&config, DIRECTORY, &dir.to_string_lossy());
+        // As after `mv`.
+        replace(&config, DIRECTORY, &local.dir.path().join("before/.kraft").to_string_lossy());
         for (old, new) in &ports {
             replace(&config, &format!("{HOST}:{old}"), &format!("{HOST}:{new}"));
         }
