@@ -12,6 +12,8 @@ use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::certificate::Facts;
 use crate::live::Live;
+use crate::own;
+use crate::refusal::explained;
 use crate::server::Accepted;
 use crate::settings::{Invalid, Settings};
 use crate::store::Identity;
@@ -55,23 +57,21 @@ impl Client {
     pub async fn secure(&self, host: &str, stream: Connection) -> io::Result<Accepted> {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let connector = TlsConnector::from(self.0.config());
-        finished(TlsStream::from(connector.connect(name, Ahead::new(&[], stream)).await?))
+        let stream = connector.connect(name, Ahead::new(&[], stream)).await;
+        finished(TlsStream::from(stream.map_err(explained)?))
     }
 }
 
 fn config(settings: &Settings, identity: Option<Identity>) -> Result<ClientConfig, Invalid> {
     let provider = trust::provider(settings)?;
     let verifier = Arc::new(verifier(settings, &provider)?);
+    let shown = identity.map(|identity| own::shown(identity, &provider)).transpose()?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&trust::versions(settings))
         .map_err(|_| Invalid::new("ssl.cipher.suites", "no suite fits to ssl.enabled.protocols"))?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
-    let mut config = match identity {
-        Some(Identity { chain, key }) => {
-            builder.with_client_auth_cert(chain, key).map_err(|error| {
-                Invalid::new("ssl.keystore.location", format!("the key cannot be used: {error}"))
-            })?
-        }
+    let mut config = match shown {
+        Some(shown) => builder.with_client_cert_resolver(shown),
         None => builder.with_no_client_auth(),
     };
     config.alpn_protocols = settings.protocol.iter().map(|it| it.to_vec()).collect();

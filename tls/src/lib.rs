@@ -1,8 +1,8 @@
 //! TLS for clients and nodes.
 //!
 //! ```text
-//! Kafka's keys ssl.* ──▶ Settings ──▶ store (PEM, PKCS#12) ──▶ Server ──▶ Connection ──▶ the rest of the program
-//!                                                          └─▶ Client ──▶ Connection      notices no difference
+//! Kafka's keys ssl.* ──▶ Settings ──▶ store (PEM, PKCS#12, JKS) ──▶ Server ──▶ Connection ──▶ the rest of the program
+//!                                                               └─▶ Client ──▶ Connection      notices no difference
 //! ```
 //!
 //! `Server` reads its files again when they change. `issue` makes certificates, for local clusters and for nodes
@@ -11,8 +11,11 @@
 mod certificate;
 mod client;
 pub mod issue;
+mod jks;
 mod key;
 mod live;
+mod own;
+mod refusal;
 mod server;
 mod settings;
 mod store;

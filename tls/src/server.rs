@@ -12,6 +12,8 @@ use tokio_rustls::{LazyConfigAcceptor, TlsStream};
 
 use crate::certificate::Facts;
 use crate::live::Live;
+use crate::own;
+use crate::refusal::explained;
 use crate::settings::{ClientAuth, Invalid, Settings};
 use crate::store::Identity;
 use crate::stream::{Ahead, PeerCertificates, finished};
@@ -60,6 +62,7 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ServerConfi
         chain.extend(settings.trusted()?.unwrap_or_default());
     }
     let provider = trust::provider(settings)?;
+    let shown = own::shown(Identity { chain, key }, &provider)?;
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&trust::versions(settings))
         .map_err(|_| Invalid::new("ssl.cipher.suites", "no suite fits to ssl.enabled.protocols"))?;
@@ -80,9 +83,7 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ServerConfi
             builder.with_client_cert_verifier(Arc::new(OfClients::new(trusted, verifier)))
         }
     };
-    let mut config = builder
-        .with_single_cert(chain, key)
-        .map_err(|error| Invalid::new(KEY, format!("the key cannot be used: {error}")))?;
+    let mut config = builder.with_cert_resolver(shown);
     // Clients prefer AES-256, which costs more.
     config.ignore_client_order = true;
     config.session_storage = ServerSessionMemoryCache::new(SESSIONS);
@@ -119,6 +120,6 @@ impl Opening {
     /// If the handshake fails.
     pub async fn accept(self, server: &Server) -> io::Result<Accepted> {
         let config: Arc<ServerConfig> = server.0.config();
-        finished(TlsStream::from(self.0.into_stream(config).await?))
+        finished(TlsStream::from(self.0.into_stream(config).await.map_err(explained)?))
     }
 }

@@ -70,9 +70,9 @@ enum KeyStore {
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Settings {
     key_store: Option<KeyStore>,
-    /// Of a PKCS#12 store.
+    /// Of a store in PKCS#12 or JKS.
     store_password: Secret,
-    /// Of an encrypted key in PEM.
+    /// Of an encrypted key in PEM, or of a key in JKS.
     key_password: Secret,
     trust_store: Option<Place>,
     trust_password: Secret,

@@ -1,4 +1,4 @@
-//! Stores of keys and certificates: PEM and PKCS#12, which their content distinguishes. Kafka's `ssl.*.type`
+//! Stores of keys and certificates: PEM, PKCS#12 and JKS, which their content distinguishes. Kafka's `ssl.*.type`
 //! says JKS by default, although keytool has written PKCS#12 since Java 9.
 
 use std::fs::File;
@@ -11,7 +11,7 @@ use rustls::pki_types::pem::{PemObject, SectionKind};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use zeroize::Zeroizing;
 
-use crate::Secret;
+use crate::{Secret, jks};
 
 /// A larger file is no store of keys.
 const MAX_BYTES: u64 = 4 * 1024 * 1024;
@@ -64,20 +64,22 @@ fn read_file(path: &Path) -> std::io::Result<Zeroizing<Vec<u8>>> {
 enum Form {
     Pem,
     Pkcs12,
+    Jks,
 }
 
 fn form(bytes: &[u8], place: &Place) -> Result<Form, String> {
     match bytes {
-        [0xfe, 0xed, 0xfe, 0xed, ..] => {
+        _ if bytes.starts_with(&jks::MAGIC) => Ok(Form::Jks),
+        [0xce, 0xce, 0xce, 0xce, ..] => {
             let name = place.name();
             Err(format!(
-                "{name} is a JKS store of Java 8 or older; convert it: keytool -importkeystore \
+                "{name} is a JCEKS store; convert it: keytool -importkeystore \
                  -srckeystore {name} -destkeystore {name}.p12 -deststoretype PKCS12"
             ))
         }
         [0x30, ..] => Ok(Form::Pkcs12),
         _ if bytes.windows(11).any(|window| window == b"-----BEGIN ") => Ok(Form::Pem),
-        _ => Err(format!("{} is neither PEM nor PKCS#12", place.name())),
+        _ => Err(format!("{} is neither PEM nor PKCS#12 nor JKS", place.name())),
     }
 }
 
@@ -91,7 +93,35 @@ fn archive(bytes: &[u8], password: &Secret, place: &Place) -> Result<Pkcs12Archi
     })
 }
 
-/// The key and its certificates in one store. PKCS#12 has a password for all, PEM one for an encrypted key.
+/// The entries of a store in JKS. As in Java, its certificates can be read without a password.
+fn jks_entries<'a>(
+    bytes: &'a [u8],
+    password: &Secret,
+    place: &Place,
+) -> Result<Vec<jks::Entry<'a>>, String> {
+    let name = place.name();
+    let entries = jks::entries(bytes).ok_or_else(|| {
+        format!("{name} is a damaged JKS store: was it cut off, or copied as text?")
+    })?;
+    match password.is_empty() || jks::is_sealed_with(bytes, password) {
+        true => Ok(entries),
+        false => Err(format!("the password of {name} is wrong, or the file is damaged")),
+    }
+}
+
+fn jks_identity(mut entries: Vec<jks::Entry<'_>>, password: &Secret) -> Result<Identity, String> {
+    entries.retain(|entry| entry.key.is_some());
+    let [jks::Entry { key: Some(key), chain }] = &entries[..] else {
+        return Err(format!("there are {} private keys in it instead of one", entries.len()));
+    };
+    let key = jks::decrypt(key, password).ok_or(
+        "the password of the private key is wrong: it is ssl.key.password, or else ssl.keystore.password",
+    )?;
+    Ok(Identity { chain: chain.clone(), key })
+}
+
+/// The key and its certificates in one store. PKCS#12 has a password for all, PEM one for an encrypted key, and JKS
+/// both.
 pub fn identity(
     place: &Place,
     store_password: &Secret,
@@ -101,6 +131,11 @@ pub fn identity(
     match form(&bytes, place)? {
         Form::Pem => pem_identity(&bytes, &bytes, key_password)
             .map_err(|why| format!("{}: {why}", place.name())),
+        Form::Jks => {
+            let password = if key_password.is_empty() { store_password } else { key_password };
+            jks_identity(jks_entries(&bytes, store_password, place)?, password)
+                .map_err(|why| format!("{}: {why}", place.name()))
+        }
         Form::Pkcs12 => {
             let mut archive = archive(&bytes, store_password, place)?;
             if archive.keys.len() != 1 {
@@ -191,6 +226,15 @@ pub fn certificates(
     let bytes = place.read()?;
     match form(&bytes, place)? {
         Form::Pem => pem_certificates(&bytes).map_err(|why| format!("{}: {why}", place.name())),
+        // Java trusts the certificate of a key, but not those of its issuers.
+        Form::Jks => {
+            let entries = jks_entries(&bytes, password, place)?.into_iter();
+            let found: Vec<_> = entries.flat_map(|entry| entry.chain.into_iter().take(1)).collect();
+            if found.is_empty() {
+                return Err(format!("{} has no certificate", place.name()));
+            }
+            Ok(found)
+        }
         Form::Pkcs12 => {
             let found = archive(&bytes, password, place)?.certs;
             if found.is_empty() {

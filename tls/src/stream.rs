@@ -14,6 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsStream;
 
 use crate::certificate::facts;
+use crate::refusal::explained;
 
 /// The certificates that the other side has shown, its own first. Empty if it has none.
 pub type PeerCertificates = Vec<CertificateDer<'static>>;
@@ -53,7 +54,8 @@ impl AsyncRead for Encrypted {
             // The other side has closed its socket without TLS's own farewell, as many clients do. The
             // protocols inside have lengths, so nothing that was cut off looks complete.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
-            read => Poll::Ready(read),
+            // With TLS 1.3 a client learns only here that its certificate is refused.
+            read => Poll::Ready(read.map_err(explained)),
         }
     }
 }

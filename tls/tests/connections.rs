@@ -276,12 +276,90 @@ fn an_error_names_the_key_and_the_solution() {
         |set: &[(&str, &str)]| Server::new(settings(set)).err().expect("it is wrong").to_string();
     assert!(error(&[]).starts_with("ssl.keystore.location: is missing"));
     assert!(error(&[("ssl.keystore.location", "/nowhere")]).contains("cannot read /nowhere"));
-    files.write("old.jks", "");
-    std::fs::write(files.path("old.jks"), [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]).expect("written");
+    std::fs::write(files.path("old.jks"), [0xce, 0xce, 0xce, 0xce, 0, 0, 0, 2]).expect("written");
     let old = error(&[("ssl.keystore.location", &files.path("old.jks"))]);
     assert!(old.contains("-deststoretype PKCS12"), "{old}");
     let server = files.path("server.pem");
     let auth = [("ssl.keystore.location", &*server), ("ssl.client.auth", "required")];
     assert!(error(&auth).starts_with("ssl.truststore.location: is missing"));
     assert!(Path::new(&server).exists());
+}
+
+/// A file that `stores/make.sh` has made.
+fn stored(name: &str) -> String {
+    format!("{}/tests/stores/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+/// A side with this key store, which trusts the authority of all stored files.
+fn stored_side(key: &str, more: &[(&str, &str)]) -> Settings {
+    let (key, trusted) = (stored(key), stored("trust.jks"));
+    let usual = [
+        ("ssl.keystore.location", &*key),
+        ("ssl.keystore.password", PASSWORD),
+        ("ssl.key.password", "of-the-key"),
+        ("ssl.truststore.location", &trusted),
+        ("ssl.client.auth", "required"),
+    ];
+    settings(&[more, &usual].concat())
+}
+
+#[tokio::test]
+async fn both_sides_read_the_jks_stores_of_keytool() {
+    let server = stored_side("key.jks", &[("ssl.truststore.password", "geändert")]);
+    let seen = talk(Server::new(server), Client::new(stored_side("key.jks", &[]))).await;
+    assert_eq!(
+        facts(&seen.expect("a connection")[0]).expect("a certificate").subject,
+        "CN=localhost"
+    );
+    for (key, value, expected) in [
+        ("ssl.keystore.password", "tulip", "key.jks is wrong"),
+        ("ssl.truststore.password", "tulip", "trust.jks is wrong"),
+        ("ssl.key.password", "", "the password of the private key is wrong"),
+        ("ssl.keystore.location", &stored("trust.jks"), "trust.jks is wrong"),
+    ] {
+        let error =
+            Server::new(stored_side("key.jks", &[(key, value)])).err().expect(key).to_string();
+        assert!(error.contains(expected) && !error.contains("tulip"), "{error}");
+    }
+}
+
+#[test]
+fn a_jks_store_is_refused_wherever_it_is_damaged() {
+    let (whole, files) = (std::fs::read(stored("key.jks")).expect("it is stored"), Files::new());
+    let path = files.path("damaged.jks");
+    for at in 0..whole.len() {
+        let mut changed = whole.clone();
+        changed[at] ^= 0xff;
+        for damaged in [&whole[..at], &changed] {
+            std::fs::write(&path, damaged).expect("the directory is writable");
+            let server = Server::new(stored_side("key.jks", &[("ssl.keystore.location", &path)]));
+            assert!(server.err().is_some_and(|error| error.why.contains(&path)), "byte {at}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_certificate_of_version_1_is_shown_but_not_accepted() {
+    for version in ["TLSv1.2", "TLSv1.3"] {
+        let side = |key| stored_side(key, &[("ssl.enabled.protocols", version)]);
+        for (server, client) in [("version-1.pem", "key.jks"), ("key.jks", "version-1.pem")] {
+            let (server, client) = (Server::new(side(server)), Client::new(side(client)));
+            let error = talk(server, client).await.expect_err("it cannot be verified").to_string();
+            assert!(error.contains("X.509 version 1") && error.contains("-extfile"), "{error}");
+        }
+    }
+}
+
+#[test]
+fn a_key_is_refused_with_the_certificate_of_another() {
+    let files = Files::new();
+    let key =
+        String::from_utf8_lossy(Key::generate().expect("random").to_pem().expose()).into_owned();
+    for path in [files.path("server.pem"), stored("version-1.pem")] {
+        let pem = std::fs::read_to_string(path).expect("it is readable");
+        let chain = &pem[pem.find("-----BEGIN CERT").expect("a certificate")..];
+        let set = [("ssl.keystore.key", &*key), ("ssl.keystore.certificate.chain", chain)];
+        let error = Server::new(settings(&set)).err().expect("they do not fit").to_string();
+        assert!(error.contains("is for another key"), "{error}");
+    }
 }
