@@ -3,12 +3,19 @@
 
 use std::fmt;
 use std::path::Path;
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
-use kraft_client::{ClientOptions, Login, Security};
-use kraft_node::config::{PeerTls, parse_properties};
+use kraft_client::{ClientOptions, Invalid, Login, Security};
+use kraft_node::config::{PeerTls, parse_properties, read_properties};
 use kraft_node::peer::Credentials;
+use kraft_sasl::oauth::unsigned;
+use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
 
 use crate::report::{Context, Failure};
+
+/// The variable in which Kafka's tools have the options of their JVM.
+const OPTIONS: &str = "KAFKA_OPTS";
 
 /// The default reaches clusters without encryption.
 #[derive(Clone, Default)]
@@ -21,16 +28,18 @@ pub struct Access {
 impl Access {
     /// Reads a file with the keys of Kafka's clients, and `peer.tls.*` as nodes have it.
     pub fn read(path: &Path) -> Result<Access, Failure> {
-        let failed = || format!("cannot use {}", path.display());
-        let text = std::fs::read_to_string(path).doing(failed)?;
-        let properties = parse_properties(&text).map_err(|(line, why)| {
-            Failure::usage(failed()).because(format!("line {line}: {why}"))
-        })?;
+        Access::of(&properties(path)?, &path.display().to_string())
+    }
+
+    /// The same for keys and values. Of equal keys the last counts. `source` names them in messages.
+    pub fn of(properties: &[(String, String)], source: &str) -> Result<Access, Failure> {
         let value = |key: &str| {
             let (_, value) = properties.iter().rfind(|(known, _)| known == key)?;
-            Some(value.clone())
+            // Kafka's clients trim each value. librdkafka's password may begin with an escaped space.
+            Some(if key == "sasl.password" { value.trim_end() } else { value.trim() }.to_owned())
         };
-        let wrong = |invalid: kraft_client::Invalid| Failure::usage(failed()).because(invalid);
+        let wrong =
+            |invalid: Invalid| Failure::usage(format!("cannot use {source}")).because(invalid);
         let file = |key| value(key).filter(|path| !path.is_empty()).map(Into::into);
         let files = match ["peer.tls.ca", "peer.tls.certificate", "peer.tls.key"].map(file) {
             [Some(ca), Some(certificate), Some(key)] => {
@@ -39,7 +48,7 @@ impl Access {
             _ => None,
         };
         Ok(Access {
-            security: Security::read(&|key| value(key)).map_err(wrong)?,
+            security: security(&value).map_err(wrong)?,
             credentials: files.as_ref().map(Credentials::load).transpose().map_err(wrong)?,
         })
     }
@@ -58,6 +67,83 @@ impl Access {
     pub fn options(&self, bootstrap: Vec<String>) -> ClientOptions {
         ClientOptions { security: self.security.clone(), ..ClientOptions::new(bootstrap) }
     }
+}
+
+/// The keys and values in a file of properties, in order.
+pub fn properties(path: &Path) -> Result<Vec<(String, String)>, Failure> {
+    let failed = || format!("cannot use {}", path.display());
+    let text = read_properties(path).doing(failed)?;
+    parse_properties(&text)
+        .map_err(|(line, why)| Failure::usage(failed()).because(format!("line {line}: {why}")))
+}
+
+/// The value of a key, if it is set.
+type Values<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// As [`Security::read`], with the logins that only Kafka's Java clients have.
+fn security(value: Values<'_>) -> Result<Security, Invalid> {
+    const PROTOCOL: &str = "security.protocol";
+    let protocol = value(PROTOCOL).unwrap_or_default().to_ascii_uppercase();
+    if let Some(transport) = protocol.strip_prefix("SASL_")
+        && let Some(login) = javas_login(value)?
+    {
+        let without_login =
+            |key| if key == PROTOCOL { Some(transport.to_owned()) } else { value(key) };
+        return Ok(Security { login: Some(Arc::new(login)), ..Security::read(&without_login)? });
+    }
+    Security::read(&|key| value(key))
+}
+
+/// A login by the JAAS file in `KAFKA_OPTS`, or with an unsigned token. `None` leaves the login to [`Login::read`].
+fn javas_login(value: Values<'_>) -> Result<Option<Login>, Invalid> {
+    const JAAS: &str = "sasl.jaas.config";
+    let name = value("sasl.mechanism").or_else(|| value("sasl.mechanisms")).unwrap_or_default();
+    let Some(mechanism) = Mechanism::from_name(&name.to_ascii_uppercase()) else { return Ok(None) };
+    let has_token = mechanism == Mechanism::OAuthBearer;
+    if value(if has_token { "sasl.oauthbearer.token.endpoint.url" } else { "sasl.username" })
+        .is_some()
+    {
+        return Ok(None);
+    }
+    let (key, modules) = match value(JAAS) {
+        Some(text) => {
+            if let Some(warning) = Jaas::warning(&text) {
+                eprintln!("warning: {JAAS}: {warning}");
+            }
+            let jaas = Jaas::parse(&text).map_err(|why| Invalid::new(JAAS, why.to_string()))?;
+            (JAAS, Some(vec![jaas]).filter(|_| has_token))
+        }
+        None => (OPTIONS, client_section().map_err(|why| Invalid::new(OPTIONS, why))?),
+    };
+    let Some(modules) = modules else {
+        let why = format!("is missing: set it, or {OPTIONS}=-D{}=FILE", JaasFile::PROPERTY);
+        return if key == JAAS || has_token { Ok(None) } else { Err(Invalid::new(JAAS, why)) };
+    };
+    if has_token {
+        let Some(module) = modules.iter().find(|it| unsigned::is_named(it)) else {
+            return Ok(None);
+        };
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let password = unsigned::token(module, now).map_err(|why| Invalid::new(key, why))?;
+        return Ok(Some(Login { mechanism, user: String::new(), password }));
+    }
+    // Java's clients take the first user, whichever of the two classes has it.
+    let mut modules =
+        modules.iter().filter(|it| [PLAIN_MODULE, SCRAM_MODULE].contains(&&*it.module));
+    let found = modules.find_map(|it| Some((it.text("username")?, it.option("password")?)));
+    let why = || format!("KafkaClient needs {} with username and password", mechanism.module());
+    let (user, password) = found.ok_or_else(|| Invalid::new(key, why()))?;
+    Ok(Some(Login { mechanism, user: user.to_owned(), password: password.clone() }))
+}
+
+/// The section `KafkaClient` of the JAAS file, if `KAFKA_OPTS` names one.
+fn client_section() -> Result<Option<Vec<Jaas>>, String> {
+    let java = JavaOptions::of_variables(|name| std::env::var(name).ok());
+    let Some(path) = java.property(JaasFile::PROPERTY).map(JaasFile::path) else { return Ok(None) };
+    let bytes = std::fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+    let file = JaasFile::parse(&bytes, &java);
+    let modules = file.and_then(|file| file.first_of(&["KafkaClient"]).map(<[_]>::to_vec));
+    modules.map(Some).map_err(|why| format!("{path}: {why}"))
 }
 
 impl fmt::Debug for Access {

@@ -2,15 +2,15 @@
 //!
 //! * [`scram`]: both sides of a SCRAM login (RFC 5802), and the keys that are derived from a password.
 //! * [`plain`]: the message of a PLAIN login (RFC 4616).
-//! * [`oauth`]: the message of an OAUTHBEARER login (RFC 7628), and the check of its signed token.
-//! * [`Jaas`]: the value of `sasl.jaas.config`.
+//! * [`oauth`]: the message of an OAUTHBEARER login (RFC 7628), and the check of its token.
+//! * [`Jaas`]: the value of `sasl.jaas.config`. [`JaasFile`]: a file with such values.
 
 mod jaas;
 pub mod oauth;
 pub mod plain;
 pub mod scram;
 
-pub use jaas::{Jaas, JaasError, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
+pub use jaas::{Jaas, JaasError, JaasFile, JavaOptions, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
 
 use std::fmt;
 

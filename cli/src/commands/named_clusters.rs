@@ -4,25 +4,23 @@
 //! staging=kafka-1.example:9092,kafka-2.example:9092
 //! ```
 
+use std::collections::BTreeMap;
 use std::env;
-use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::report::{Context, Failure};
+use crate::access::properties;
+use crate::report::Failure;
 
 const FILE: &str = "kraft/clusters.properties";
 
 /// Some brokers of the cluster with this name: `HOST:PORT,HOST:PORT`.
 pub fn brokers(name: &str) -> Result<String, Failure> {
     let path = path()?;
-    let text = match std::fs::read_to_string(&path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        read => read.doing(|| format!("cannot read {}", path.display()))?,
-    };
-    if let Some((_, brokers)) = entries(&text).find(|(known, _)| *known == name) {
-        return Ok(brokers.to_owned());
+    let mut clusters = clusters(&path)?;
+    if let Some(brokers) = clusters.remove(name) {
+        return Ok(brokers.trim().to_owned());
     }
-    let known: Vec<&str> = entries(&text).map(|(name, _)| name).collect();
+    let known: Vec<String> = clusters.into_keys().collect();
     let known = if known.is_empty() { "no clusters".to_owned() } else { known.join(", ") };
     Err(Failure::usage(format!("there is no cluster with the name '{name}'"))
         .because(format!("{} has {known}", path.display()))
@@ -31,8 +29,7 @@ pub fn brokers(name: &str) -> Result<String, Failure> {
 
 /// All names, for the completion of shells.
 pub fn names() -> Vec<String> {
-    let text = path().ok().and_then(|path| std::fs::read_to_string(path).ok());
-    entries(&text.unwrap_or_default()).map(|(name, _)| name.to_owned()).collect()
+    path().and_then(|path| clusters(&path)).unwrap_or_default().into_keys().collect()
 }
 
 fn path() -> Result<PathBuf, Failure> {
@@ -44,18 +41,13 @@ fn path() -> Result<PathBuf, Failure> {
     Ok(config.join(FILE))
 }
 
-fn entries(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    lines.filter_map(|line| line.split_once('=')).map(|(name, value)| (name.trim(), value.trim()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_line_names_a_cluster() {
-        let text = "# mine\n\nstaging = a:1,b:2\n#old=c:3\nprod=d:4\n";
-        assert!(entries(text).eq([("staging", "a:1,b:2"), ("prod", "d:4")]));
+/// The brokers by the name of their cluster. Of equal names the last counts.
+fn clusters(path: &Path) -> Result<BTreeMap<String, String>, Failure> {
+    if matches!(path.try_exists(), Ok(false)) {
+        return Ok(BTreeMap::new());
     }
+    let mut clusters = BTreeMap::from_iter(properties(path)?);
+    // To Java a ruler is a key, too.
+    clusters.retain(|name, brokers| !name.is_empty() && !brokers.is_empty());
+    Ok(clusters)
 }

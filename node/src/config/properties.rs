@@ -1,4 +1,29 @@
-//! Kafka's `server.properties`, in the syntax of Java's properties.
+//! Files in the syntax of `java.util.Properties`: `server.properties`, and those of clients.
+//!
+//! `cli/tests/java_files.rs` compares the results with Java's.
+
+use std::io::{Error, ErrorKind};
+use std::path::Path;
+
+/// Java's white space within a line.
+const SPACE: [char; 3] = [' ', '\t', '\x0c'];
+
+/// The text of a file of properties: UTF-8 if its bytes are valid as such, or else ISO 8859-1, as
+/// Java reads it. A byte order mark is no part of the first key.
+///
+/// # Errors
+/// If the file cannot be read, or is in UTF-16.
+pub fn read(path: &Path) -> std::io::Result<String> {
+    let bytes = std::fs::read(path)?;
+    if let [0xff, 0xfe, ..] | [0xfe, 0xff, ..] = bytes[..] {
+        return Err(Error::new(ErrorKind::InvalidData, "it is in UTF-16; save it in UTF-8"));
+    }
+    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+    Ok(match std::str::from_utf8(bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => bytes.iter().copied().map(char::from).collect(),
+    })
+}
 
 /// A `key=value`, and the number of the line on which it begins, counted from 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -8,51 +33,63 @@ pub(super) struct Property {
     pub value: String,
 }
 
-/// The keys and values of a file in this syntax, in order.
+/// The keys and values of a file in this syntax, in order. Of equal keys the last counts. As in Java, a key may
+/// be empty, and a value keeps the spaces at its end. Half of a surrogate pair becomes U+FFFD.
 ///
 /// # Errors
 /// The first invalid line and why.
 pub fn parse_properties(text: &str) -> Result<Vec<(String, String)>, (usize, String)> {
     let pair = |property: Property| (property.key, property.value);
-    parse(text).map(|all| all.into_iter().map(pair).collect())
+    properties(text).map(|property| property.map(pair)).collect()
 }
 
-/// The properties in order, or the first invalid line and why.
+/// The properties of a node in order, or the first invalid line and why. Rulers such as `=====` and `-----` are
+/// left out: to Java they are keys, which Kafka ignores, and a node refuses unknown keys.
 pub(super) fn parse(text: &str) -> Result<Vec<Property>, (usize, String)> {
-    logical_lines(text).into_iter().map(|(line, content)| property(line, &content)).collect()
+    let mut all = properties(text).collect::<Result<Vec<_>, _>>()?;
+    all.retain(|property| property.key.contains(char::is_alphanumeric));
+    Ok(all)
+}
+
+fn properties(text: &str) -> impl Iterator<Item = Result<Property, (usize, String)>> {
+    logical_lines(text).into_iter().map(|(line, content)| property(line, &content))
 }
 
 /// The lines without comments and blank lines. A line that ends in a backslash is joined with the
 /// next.
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
-    let mut lines: Vec<(usize, String)> = Vec::new();
-    let mut continues = false;
-    for (index, raw) in text.lines().enumerate() {
-        let content = raw.trim_start();
-        if !continues && (content.is_empty() || content.starts_with(['#', '!'])) {
-            continue;
+    let mut lines = Vec::new();
+    let (mut first, mut joined, mut continues) = (0, String::new(), false);
+    for (index, raw) in text.replace("\r\n", "\n").split_terminator(['\n', '\r']).enumerate() {
+        let content = raw.trim_start_matches(SPACE);
+        continues = false;
+        if joined.is_empty() {
+            if content.is_empty() || content.starts_with(['#', '!']) {
+                continue;
+            }
+            first = index + 1;
         }
-        let ends_open = content.bytes().rev().take_while(|&b| b == b'\\').count() % 2 == 1;
-        let content = if ends_open { &content[..content.len() - 1] } else { content };
-        match lines.last_mut().filter(|_| continues) {
-            Some((_, so_far)) => so_far.push_str(content),
-            None => lines.push((index + 1, content.to_owned())),
+        continues = content.bytes().rev().take_while(|&b| b == b'\\').count() % 2 == 1;
+        joined.push_str(&content[..content.len() - usize::from(continues)]);
+        if !continues {
+            lines.push((first, std::mem::take(&mut joined)));
         }
-        continues = ends_open;
+    }
+    // To Java a last line with only a backslash is an empty key, unless CRLF follows.
+    if !joined.is_empty() || (continues && !text.ends_with("\r\n")) {
+        lines.push((first, joined));
     }
     lines
 }
 
 fn property(line: usize, content: &str) -> Result<Property, (usize, String)> {
-    let end = key_end(content);
-    let rest = content[end..].trim_start();
-    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim();
-    let unescaped = |text: &str| unescape(text).map_err(|problem| (line, problem));
-    let (key, value) = (unescaped(&content[..end])?, unescaped(value)?);
-    if key.is_empty() {
-        return Err((line, "this line has no key; expected key=value".to_owned()));
-    }
-    Ok(Property { line, key, value })
+    let (key, rest) = content.split_at(key_end(content));
+    let rest = rest.trim_start_matches(SPACE);
+    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(SPACE);
+    // The message has no part of the value, which may be a password.
+    let problem = r"\u needs four hexadecimal digits; write \\ for a backslash";
+    let unescaped = |text| unescape(text).ok_or_else(|| (line, problem.to_owned()));
+    Ok(Property { line, key: unescaped(key)?, value: unescaped(value)? })
 }
 
 /// The position of the first separator that is not escaped.
@@ -62,63 +99,52 @@ fn key_end(content: &str) -> usize {
         match c {
             _ if escaped => escaped = false,
             '\\' => escaped = true,
-            '=' | ':' | ' ' | '\t' => return at,
+            _ if c == '=' || c == ':' || SPACE.contains(&c) => return at,
             _ => {}
         }
     }
     content.len()
 }
 
-fn unescape(text: &str) -> Result<String, String> {
-    let mut plain = String::with_capacity(text.len());
+/// `\u` gives a unit of UTF-16, so two of them can be one character.
+fn unescape(text: &str) -> Option<String> {
+    let mut units = Vec::with_capacity(text.len());
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
-        if c != '\\' {
-            plain.push(c);
-            continue;
-        }
-        match chars.next() {
-            Some('t') => plain.push('\t'),
-            Some('n') => plain.push('\n'),
-            Some('r') => plain.push('\r'),
-            Some('u') => {
-                let hex: String = chars.by_ref().take(4).collect();
-                let code = u32::from_str_radix(&hex, 16).ok().filter(|_| hex.len() == 4);
-                let c = code.and_then(char::from_u32);
-                plain.push(c.ok_or_else(|| format!("'\\u{hex}' is not a character"))?);
-            }
-            Some(other) => plain.push(other),
-            None => {}
-        }
+        let plain = match c {
+            '\\' => match chars.next()? {
+                't' => '\t',
+                'n' => '\n',
+                'r' => '\r',
+                'f' => '\x0c',
+                'u' => {
+                    let digit = |unit: u16, _| Some(unit << 4 | chars.next()?.to_digit(16)? as u16);
+                    units.push((0..4).try_fold(0, digit)?);
+                    continue;
+                }
+                other => other,
+            },
+            _ => c,
+        };
+        units.extend_from_slice(plain.encode_utf16(&mut [0; 2]));
     }
-    Ok(plain)
+    Some(String::from_utf16_lossy(&units))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn pairs(text: &str) -> Vec<(usize, String, String)> {
-        let parsed = parse(text).expect("valid");
-        parsed.into_iter().map(|p| (p.line, p.key, p.value)).collect()
-    }
-
     #[test]
-    fn the_syntax_is_that_of_java() {
-        let text = "# comment\n\n! also\nnode.id=1\nlog.dirs : /a,\\\n   /b\n  empty=\nwide\\ key x\\u0041\n";
-        let expected = [
-            (4, "node.id", "1"),
-            (5, "log.dirs", "/a,/b"),
-            (7, "empty", ""),
-            (8, "wide key", "xA"),
-        ];
-        let expected = expected.map(|(line, k, v)| (line, k.to_owned(), v.to_owned()));
-        assert_eq!(pairs(text), expected);
+    fn a_property_has_the_number_of_its_first_line() {
+        let text = "# comment\r\n\r! also\nnode.id=1\nlog.dirs : /a,\\\r\n   /b\n====\n  empty=\n";
+        let parsed = parse(text).expect("valid");
+        let found = parsed.iter().map(|it| (it.line, &*it.key, &*it.value));
+        assert!(found.eq([(4, "node.id", "1"), (5, "log.dirs", "/a,/b"), (8, "empty", "")]));
     }
 
     #[test]
     fn an_invalid_line_is_reported_with_its_number() {
-        assert_eq!(parse("a=1\n=2").expect_err("no key").0, 2);
-        assert_eq!(parse("a=\\uZZZZ").expect_err("no character").0, 1);
+        assert_eq!(parse("a=1\nb=C:\\users").expect_err("no character").0, 2);
     }
 }

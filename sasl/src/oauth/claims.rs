@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::TokenError;
 
 /// Bounds of a token's remaining time, in seconds. To clients 0 ms means no end, and centuries overflow their clocks.
-const SHORTEST: f64 = 0.002;
-const LONGEST: f64 = 365.0 * 24.0 * 3600.0;
+pub(super) const SHORTEST: f64 = 0.002;
+pub(super) const LONGEST: f64 = 365.0 * 24.0 * 3600.0;
 
 /// `sasl.oauthbearer.*`
 #[derive(Clone, Debug)]

@@ -1,5 +1,5 @@
 //! OAUTHBEARER (RFC 7628, KIP-255, KIP-768): a client logs in with a JSON Web Token that an identity provider has
-//! signed.
+//! signed, or in tests with an [`unsigned`] one.
 //!
 //! ```text
 //!  client ── n,,^Aauth=Bearer TOKEN^A^A ──▶ broker: the signature by a KeySet, then the claims by TokenRules
@@ -11,6 +11,7 @@ mod keys;
 mod message;
 #[cfg(test)]
 mod tests;
+pub mod unsigned;
 
 pub use claims::{Bearer, TokenRules};
 pub use keys::KeySet;
@@ -43,6 +44,16 @@ pub enum TokenError {
     User,
     #[error("the client asks to act as another user")]
     OtherUser,
+    #[error(
+        "the token is malformed or has a signature, and this listener has no keys: it takes only unsigned tokens"
+    )]
+    NotUnsigned,
+    #[error(
+        "the token has no valid user name in the claim unsecuredValidatorPrincipalClaimName, by default sub"
+    )]
+    UnsignedUser,
+    #[error("the token lacks a scope of unsecuredValidatorRequiredScope")]
+    Scope,
 }
 
 /// Checks a client's message. `now` is in seconds since the Unix epoch.
@@ -55,8 +66,16 @@ pub fn verify(
     rules: &TokenRules,
     now: f64,
 ) -> Result<Bearer, TokenError> {
+    checked(message, |token| rules.check(&keys.verify(token)?, now))
+}
+
+/// The owner of the token in a client's message, by `check`.
+fn checked(
+    message: &[u8],
+    check: impl FnOnce(&str) -> Result<Bearer, TokenError>,
+) -> Result<Bearer, TokenError> {
     let (acts_as, token) = message::read(message).ok_or(TokenError::Message)?;
-    let bearer = rules.check(&keys.verify(token)?, now)?;
+    let bearer = check(token)?;
     match acts_as.is_none_or(|user| user == bearer.user) {
         true => Ok(bearer),
         false => Err(TokenError::OtherUser),

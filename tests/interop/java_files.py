@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+"""A node and its clients with the files of Java: JAAS files, JKS stores, a certificate of version 1, unsigned tokens.
+
+usage: KRAFT=path/to/kraft tests/interop/java_files.py [--kafka]
+
+With --kafka the node is Apache Kafka, which must pass the same checks. Needs Java, Maven, OpenSSL and confluent-kafka.
+"""
+
+import os
+import pathlib
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+import programs
+from common import KRAFT, run
+from confluent_kafka.admin import AdminClient
+from logins import free_port
+from tokens import encoded
+
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+OAUTH = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required"
+JAVA = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{programs.java_libraries()}/*"]
+PROTOCOLS = {
+    **dict.fromkeys(["INTERNAL", "CONTROLLER"], "PLAINTEXT"),
+    **dict.fromkeys(["GENERAL", "SECTION", "KEY", "TOKENS"], "SASL_PLAINTEXT"),
+    **dict.fromkeys(["JKS", "OLD"], "SSL"),
+}
+PORTS = {listener: free_port() for listener in PROTOCOLS}
+OPTIONS = ["-Djava.security.auth.login.config=jaas.conf", "-Dflower=tulip"]
+JAAS = rf"""// Each listener has other users.
+KafkaServer {{
+  {PLAIN}
+  username="ann" password="tulip"
+  user_ann="earlier" /* the last counts */ user_ann="${{flower}}"
+  "user_a@b"="a\tb";
+}};
+section.KafkaServer {{ {PLAIN} user_bob=tulip; }};
+key.KafkaServer {{ {PLAIN} user_bob=tulip; }};
+tokens.KafkaServer {{
+  {OAUTH} unsecuredLoginStringClaim_sub="admin"
+  unsecuredValidatorRequiredScope="read write" unsecuredValidatorAllowableClockSkewMs="60000";
+}};
+KafkaClient {{ {PLAIN} username="ann" password="${{flower}}"; }};
+"""
+SETTINGS = {
+    "process.roles": "broker,controller",
+    "node.id": "1",
+    "log.dirs": "data",
+    "listeners": ",".join(f"{listener}://127.0.0.1:{port}" for listener, port in PORTS.items()),
+    "advertised.listeners": ",".join(f"{listener}://localhost:{port}" for listener, port in PORTS.items()),
+    "listener.security.protocol.map": ",".join(map(":".join, PROTOCOLS.items())),
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": f"1@localhost:{PORTS['CONTROLLER']}",
+    "inter.broker.listener.name": "INTERNAL",
+    "connection.failed.authentication.delay.ms": "0",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.key.plain.sasl.jaas.config": f'{PLAIN} \\\n  user_eve="tulip";',
+    "listener.name.tokens.sasl.enabled.mechanisms": "OAUTHBEARER",
+    "ssl.keystore.location": "key.jks",
+    "ssl.keystore.password": "changeit",
+    "ssl.key.password": "changeit",
+    "ssl.truststore.location": "trust.jks",
+    "listener.name.jks.ssl.client.auth": "required",
+    "listener.name.old.ssl.keystore.location": "old.p12",
+}
+
+
+def make_files():
+    pathlib.Path("jaas.conf").write_text(JAAS)
+    pathlib.Path("names").write_text("subjectAltName=DNS:localhost")
+    store, sign = "-storetype JKS -storepass changeit -noprompt -keystore", "openssl x509 -req -CA ca.pem -CAkey ca.key"
+    for command in [
+        "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=authority -keyout ca.key -out ca.pem",
+        f"keytool -importcert -file ca.pem -alias CARoot {store} trust.jks",
+        f"keytool -genkeypair -keyalg RSA -dname CN=localhost -keypass changeit {store} key.jks",
+        f"keytool -certreq -file key.csr {store} key.jks",
+        f"{sign} -in key.csr -extfile names -out key.pem",
+        f"keytool -importcert -file ca.pem -alias CARoot {store} key.jks",
+        f"keytool -importcert -file key.pem {store} key.jks",
+    ]:
+        run(*command.split())
+    # Whether OpenSSL makes a certificate of version 1 depends on its release, so this one is stored.
+    old = pathlib.Path(programs.HERE, "../../tls/tests/stores")
+    run("openssl", "pkcs12", "-export", "-in", old / "version-1.pem", "-passout", "pass:changeit", "-out", "old.p12")
+    pathlib.Path("old.jks").write_bytes((old / "trust.jks").read_bytes())
+
+
+def start(is_kafka, log):
+    if is_kafka:
+        pathlib.Path("server.properties").write_text("".join(f"{key}={value}\n" for key, value in SETTINGS.items()))
+        run(*JAVA, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties")
+        return subprocess.Popen([*JAVA, *OPTIONS, "kafka.Kafka", "server.properties"], stdout=log, stderr=log)
+    variables = {"KAFKA_" + key.upper().replace(".", "_"): value for key, value in SETTINGS.items()}
+    variables["KAFKA_OPTS"] = " ".join(OPTIONS)
+    return subprocess.Popen([KRAFT, "node", "--from-environment"], env=variables, stdout=log, stderr=log)
+
+
+def log_in(listener, mechanism, message):
+    """The broker's answer to the first message, which is empty after a login. None if it is an error."""
+    with socket.create_connection(("127.0.0.1", PORTS[listener]), timeout=60) as connection:
+        def call(api, version, body):
+            connection.sendall(struct.pack(">ihhih", 10 + len(body), api, version, 1, -1) + body)
+            [length] = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))
+            with connection.makefile("rb") as stream:
+                return stream.read(length)[4:]
+
+        assert call(17, 1, struct.pack(">h", len(mechanism)) + mechanism.encode())[:2] == b"\0\0"
+        answer = call(36, 0, struct.pack(">i", len(message)) + message.encode())
+        error, length = struct.unpack_from(">hh", answer)
+        return None if error else answer[8 + max(length, 0):].decode()
+
+
+def check_users():
+    """A listener's key precedes its section, which precedes KafkaServer."""
+    users = [("ann", "tulip"), ("ann", "earlier"), ("a@b", "a\tb"), ("bob", "tulip"), ("eve", "tulip")]
+    for listener, expected in [("GENERAL", [users[0], users[2]]), ("SECTION", [users[3]]), ("KEY", [users[4]])]:
+        accepted = [user for user in users if log_in(listener, "PLAIN", "\0".join(["", *user])) == ""]
+        assert accepted == expected, (listener, accepted)
+
+
+def check_tokens():
+    now = time.time()
+    invalid, narrow = '{"status":"invalid_token"}', '{"status":"insufficient_scope", "scope":"[read, write]"}'
+
+    def token(algorithm="none", end=".", **changes):
+        claims = {"sub": "ann", "exp": now + 600, "scope": ["write", "read"], **changes}
+        return f"{encoded({'alg': algorithm})}.{encoded({name: it for name, it in claims.items() if it != 'absent'})}{end}"
+
+    for sent, expected in [
+        (token(), ""),
+        (token(iat=now + 30, nbf=now + 500, aud="other"), ""),
+        (token(exp=now - 1), ""),
+        (token(sub=True), ""),
+        (token(scope=[" read ", "write", 1]), ""),
+        (token(exp=now - 90), invalid),
+        (token(exp="absent"), invalid),
+        (token(exp=str(now + 600)), invalid),
+        (token(iat=now + 300), invalid),
+        (token(iat=None), invalid),
+        (token(iat=now + 30, exp=now + 30), invalid),
+        (token(sub="absent"), invalid),
+        (token(sub=" "), invalid),
+        (token(sub=1), invalid),
+        (token(sub=["ann"]), invalid),
+        (token(scope=1), invalid),
+        (token(algorithm="RS256"), invalid),
+        (token(end=".AAAA"), invalid),
+        (token(end=""), invalid),
+        (token(end=".."), invalid),
+        (token(scope="read write"), narrow),
+        (token(scope=["read"]), narrow),
+        (token(scope="absent"), narrow),
+    ]:
+        answer = log_in("TOKENS", "OAUTHBEARER", f"n,,\1auth=Bearer {sent}\1\1")
+        assert answer == expected, (sent, answer)
+    librdkafka = AdminClient({
+        "bootstrap.servers": f"localhost:{PORTS['TOKENS']}",
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "OAUTHBEARER",
+        "enable.sasl.oauthbearer.unsecure.jwt": True,
+        "sasl.oauthbearer.config": "principal=ann scope=read,write",
+    })
+    assert "orders" in librdkafka.list_topics(timeout=60).topics
+
+
+def arguments(listener, *lines):
+    file = pathlib.Path("client.properties")
+    file.write_text("\r".join(["# geändert", f"security.protocol={PROTOCOLS[listener]} ", *lines]), encoding="latin-1")
+    return ["--bootstrap-server", f"localhost:{PORTS[listener]}", "--command-config", file]
+
+
+def check_commands():
+    """Kafka's tool and kraft's take the same files."""
+    def javas(given):
+        return run(*JAVA, *OPTIONS, "org.apache.kafka.tools.TopicCommand", "--list", *given)
+
+    claims = 'unsecuredLoginStringClaim_sub="ann" unsecuredLoginListClaim_scope="|read|write"'
+    stores = ["ssl.keystore.location=key.jks", "ssl.keystore.password=changeit", "ssl.truststore.location=trust.jks"]
+    for client in [
+        ["GENERAL", "sasl.mechanism=PLAIN"],
+        ["SECTION", "sasl.mechanism=PLAIN", f'sasl.jaas.config={PLAIN} /* for tests */ username="bob" password="tulip";'],
+        ["TOKENS", "sasl.mechanism=OAUTHBEARER", f"sasl.jaas.config={OAUTH} {claims};"],
+        ["JKS", *stores],
+    ]:
+        given = arguments(*client)
+        assert b"orders" in javas(given), client
+        assert b"orders" in run(KRAFT, "topics", "list", *given, env={"KAFKA_OPTS": " ".join(OPTIONS)}), client
+    given = arguments("OLD", "ssl.truststore.location=old.jks")
+    assert b"orders" in javas(given)
+    refused = subprocess.run([KRAFT, "topics", "list", *given], capture_output=True, text=True, timeout=60, check=False)
+    assert refused.returncode == 1 and "version 1" in refused.stderr and "-extfile" in refused.stderr, refused
+
+
+def main():
+    is_kafka = sys.argv[1:] == ["--kafka"]
+    with tempfile.TemporaryDirectory(prefix="kraft-files-") as directory, open(f"{directory}/log", "w+") as log:
+        os.chdir(directory)
+        make_files()
+        node = start(is_kafka, log)
+        try:
+            deadline = time.monotonic() + 180
+            create = [KRAFT, "topics", "create", "orders", *arguments("INTERNAL")]
+            while subprocess.run(create, capture_output=True, check=False).returncode:
+                assert node.poll() is None and time.monotonic() < deadline, "the node does not start"
+                time.sleep(0.2)
+            for check in [check_users, check_tokens, check_commands]:
+                check()
+                print(f"  ok: {check.__name__}")
+            assert is_kafka or "TOKENS accepts unsigned tokens" in pathlib.Path("log").read_text()
+        except BaseException:
+            sys.stderr.write(pathlib.Path("log").read_text()[-4000:])
+            raise
+        finally:
+            node.kill()
+            node.wait()
+
+
+if __name__ == "__main__":
+    main()
