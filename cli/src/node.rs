@@ -45,14 +45,16 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     }
     let in_container = args.from_environment;
     let mounted = || in_container.then(container::mounted_configuration).flatten();
-    let file = args.config.clone().or_else(mounted);
+    let named =
+        args.config.clone().filter(|file| !(in_container && container::is_written_by_images(file)));
+    let file = named.or_else(mounted);
     let sources = Sources { in_container, ..Sources::of_process(file, args.set.clone()) };
     let (mut config, warnings) = loaded(&sources)?;
     if in_container {
         container::format_new_directories(&config)?;
     }
     config.faults.clone_from(&args.faults);
-    log::start(args.log.as_deref());
+    log::start(args.log.as_deref(), &config.loggers);
     for warning in warnings {
         tracing::warn!("{warning}");
     }
@@ -80,8 +82,17 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
 
 /// The whole configuration that [`run`] would start a node with.
 pub fn configuration(file: &Path, set: &[String]) -> Result<NodeConfig, Failure> {
-    let sources = Sources::of_process(Some(file.to_owned()), set.to_owned());
-    loaded(&sources).map(|(config, _)| config)
+    loaded(&sources(file, set.to_owned())).map(|(config, _)| config)
+}
+
+fn sources(file: &Path, set: Vec<String>) -> Sources {
+    match container::is_written_by_images(file) {
+        true => {
+            let mounted = container::mounted_configuration();
+            Sources { in_container: true, ..Sources::of_process(mounted, set) }
+        }
+        false => Sources::of_process(Some(file.to_owned()), set),
+    }
 }
 
 fn loaded(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Failure> {
@@ -90,8 +101,7 @@ fn loaded(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Failure> {
 
 /// The directories of a configuration. The rest of it may be invalid.
 pub fn directories(file: &Path) -> Result<Directories, Failure> {
-    let sources = Sources::of_process(Some(file.to_owned()), Vec::new());
-    Directories::load(&sources).map_err(cannot_be_used)
+    Directories::load(&sources(file, Vec::new())).map_err(cannot_be_used)
 }
 
 fn cannot_be_used(errors: ConfigErrors) -> Failure {

@@ -2,15 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_model::NodeId;
+use kraft_model::{ClusterId, NodeId};
 use kraft_node::restore::{MetadataCopy, format_restored};
-use kraft_node::storage::{MetaProperties, StorageError, VoterNode, format_voter, read_meta};
+use kraft_node::storage::{
+    MetaProperties, StorageError, VoterNode, format_voter, name_cluster, read_cluster_name,
+    read_meta,
+};
 use serde::Serialize;
 
 use crate::report::Failure;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Identity {
+    /// Any text, as in Kafka.
     pub cluster_id: String,
     pub node_id: i32,
     pub directory_id: String,
@@ -28,7 +32,7 @@ pub fn format(
 ) -> Result<(), Failure> {
     let failed = || Failure::new(format!("cannot format '{}'", dir.display()));
     let properties = MetaProperties {
-        cluster: identity.cluster_id.parse().map_err(|error| failed().because(error))?,
+        cluster: ClusterId::named(&identity.cluster_id),
         node: NodeId(identity.node_id),
         directory: identity.directory_id.parse().map_err(|error| failed().because(error))?,
     };
@@ -36,14 +40,17 @@ pub fn format(
         Some(copy) => format_restored(dir, properties, voters, copy),
         None => format_voter(dir, properties, voters),
     };
-    formatted.map(drop).map_err(|error| failed().because(error))
+    formatted
+        .and_then(|_| name_cluster(dir, &identity.cluster_id))
+        .map_err(|error| failed().because(error))
 }
 
 /// `None` if `dir` is not formatted.
 pub fn read(dir: &Path) -> Result<Option<Identity>, Failure> {
     match read_meta(dir) {
         Ok(found) => Ok(Some(Identity {
-            cluster_id: found.cluster.to_string(),
+            cluster_id: read_cluster_name(dir, found.cluster)
+                .unwrap_or_else(|| found.cluster.to_string()),
             node_id: found.node.0,
             directory_id: found.directory.to_string(),
         })),

@@ -65,15 +65,15 @@ enum StorageCommand {
 }
 
 #[derive(Debug, clap::Args)]
-struct FormatArgs {
-    /// The cluster's id, the same for all its nodes ('kraft storage random-uuid')
-    #[arg(long, short = 't', required_unless_present = "join")]
-    cluster_id: Option<ClusterId>,
+pub struct FormatArgs {
+    /// The cluster's id, the same for all its nodes: any text, or one of 'kraft storage random-uuid'
+    #[arg(long, short = 't', required_unless_present = "join", value_parser = cluster_name)]
+    cluster_id: Option<String>,
     #[arg(long, short, value_name = "FILE")]
-    config: PathBuf,
+    pub config: PathBuf,
     /// Overrides one key of the configuration, as for 'kraft node'; may be repeated
     #[arg(long, value_name = "KEY=VALUE")]
-    set: Vec<String>,
+    pub set: Vec<String>,
     #[command(flatten)]
     quorum: QuorumFlags,
     /// Skip directories that are already formatted for this node and cluster
@@ -87,6 +87,10 @@ struct FormatArgs {
     /// file, - for standard input, or the token itself. Without a value: KRAFT_JOIN_TOKEN
     #[arg(long, value_name = "FILE", conflicts_with_all = ["cluster_id", "new_authority", "standalone"])]
     join: Option<Option<String>>,
+}
+
+fn cluster_name(text: &str) -> Result<String, &'static str> {
+    Some(text.trim().to_owned()).filter(|name| !name.is_empty()).ok_or("it is empty")
 }
 
 pub fn run(args: &StorageArgs) -> Result<(), Failure> {
@@ -109,15 +113,17 @@ pub fn run(args: &StorageArgs) -> Result<(), Failure> {
 }
 
 /// Returns the directories.
-fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
+pub fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
     // Checks the whole configuration, as a node does at its start.
     let config = configuration(&flags.config, &flags.set)?;
     let first = flags.quorum.first_voters(&config)?;
     let token = flags.join.as_ref().map(|source| read_token(source.as_deref())).transpose()?;
-    let cluster = token.as_ref().map(|token| token.claims.name.cluster).or(flags.cluster_id);
-    let cluster = cluster.ok_or_else(|| Failure::usage("--cluster-id or --join is missing"))?;
+    let joined = token.as_ref().map(|token| token.claims.name.cluster.to_string());
+    let name = joined.or_else(|| flags.cluster_id.clone());
+    let name = name.ok_or_else(|| Failure::usage("--cluster-id or --join is missing"))?;
+    let cluster = ClusterId::named(&name);
     let is_own = |found: &Identity| {
-        found.cluster_id == cluster.to_string() && found.node_id == config.node_id.0
+        ClusterId::named(&found.cluster_id) == cluster && found.node_id == config.node_id.0
     };
     let mut dirs = Vec::new();
     for dir in config.directories() {
@@ -143,7 +149,7 @@ fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
     }
     for dir in &dirs {
         let (directory_id, voters, copy) = first.of(dir);
-        let cluster_id = cluster.to_string();
+        let cluster_id = name.clone();
         format(
             dir,
             &Identity { cluster_id, node_id: config.node_id.0, directory_id },

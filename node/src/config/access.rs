@@ -6,7 +6,7 @@ use super::reader::Reader;
 use crate::audit::AuditConfig;
 
 /// The only authorizer, by Kafka's name.
-const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub(super) const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 pub(super) fn read(reader: &mut Reader) -> Option<AccessPolicy> {
     const CLASS: &str = "authorizer.class.name";

@@ -23,6 +23,10 @@ pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
     if min > max {
         reader.conflict(SHORTEST, "must not be above group.max.session.timeout.ms");
     }
+    // These are read when a group's own configuration changes.
+    reader.is_given("group.consumer.min.session.timeout.ms");
+    reader.is_given("group.consumer.max.session.timeout.ms");
+    reader.is_given("group.consumer.max.heartbeat.interval.ms");
     GroupConfig {
         min_session_timeout: min as i32,
         max_session_timeout: max as i32,

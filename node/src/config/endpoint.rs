@@ -71,6 +71,24 @@ pub(super) fn is_wildcard(host: &str) -> bool {
     host.is_empty() || host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())
 }
 
+/// The name that the kernel has for this computer or container.
+pub(super) fn node_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+/// The name by which Kafka advertises a listener without a host. Only `/etc/hosts` is asked for the full name.
+pub(super) fn canonical_host_name() -> String {
+    canonical(&node_name(), &std::fs::read_to_string("/etc/hosts").unwrap_or_default())
+}
+
+fn canonical(name: &str, hosts: &str) -> String {
+    let first_name = |line: &str| {
+        let names: Vec<_> = line.split('#').next()?.split_whitespace().skip(1).collect();
+        names.iter().any(|it| it.eq_ignore_ascii_case(name)).then(|| names[0].to_owned())
+    };
+    hosts.lines().find_map(first_name).unwrap_or_else(|| name.to_owned())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -87,6 +105,13 @@ mod tests {
         for wrong in ["localhost:9092", "A://::1:9092", "A://h", "A://h:99999", "A b://h:1"] {
             assert_eq!(listener(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn the_canonical_name_is_the_first_in_the_line_of_the_host() {
+        let hosts = "127.0.0.1 localhost # pod\n10.0.0.7\tpod.kafka.svc pod\n";
+        assert_eq!(canonical("pod", hosts), "pod.kafka.svc");
+        assert_eq!(canonical("other", hosts), "other");
     }
 
     #[test]

@@ -207,11 +207,15 @@ fn advertised(
     const KEY: &str = "advertised.listeners";
     let mut advertised = parsed(reader, KEY, protocols);
     let given = !advertised.is_empty();
-    for Endpoint { listener, host, .. } in &advertised {
-        if !bound.iter().any(|endpoint| endpoint.listener == *listener) {
+    for Endpoint { listener, host, .. } in &mut advertised {
+        let own = bound.iter().find(|endpoint| endpoint.listener == *listener);
+        if own.is_none() {
             reader.conflict(KEY, format!("{listener} is not among listeners"));
         }
-        if endpoint::is_wildcard(host) {
+        if host.is_empty() {
+            let loopback = own.map(|at| at.host.clone()).filter(|it| endpoint::is_loopback(it));
+            *host = loopback.unwrap_or_else(endpoint::canonical_host_name);
+        } else if endpoint::is_wildcard(host) {
             reader.conflict(
                 KEY,
                 format!("{listener}: clients cannot connect to '{host}'; give a host name"),
@@ -224,7 +228,10 @@ fn advertised(
             continue;
         }
         let mut endpoint = endpoint.clone();
-        if endpoint::is_wildcard(&endpoint.host) {
+        let is_wildcard = endpoint::is_wildcard(&endpoint.host);
+        if endpoint.host.is_empty() || is_wildcard && controllers.contains(&endpoint.listener) {
+            endpoint.host = endpoint::canonical_host_name();
+        } else if is_wildcard {
             endpoint.host = "localhost".to_owned();
             let message = format!("{}: advertised as localhost", endpoint.listener);
             reader.warn(KEY, message);
@@ -234,7 +241,8 @@ fn advertised(
     advertised
 }
 
-/// As in Kafka: PLAINTEXT unless configured. If there is only one listener for brokers, that one.
+/// As in Kafka: the listener that is named, or the one with the name of a protocol, by default PLAINTEXT. If
+/// there is only one listener for brokers, that one.
 fn inter_broker(
     reader: &mut Reader,
     roles: Roles,
@@ -242,21 +250,28 @@ fn inter_broker(
     controllers: &[String],
 ) -> String {
     const KEY: &str = "inter.broker.listener.name";
+    const PROTOCOL: &str = "security.inter.broker.protocol";
     let of_brokers: Vec<&str> = advertised
         .iter()
         .map(|endpoint| endpoint.listener.as_str())
         .filter(|name| !controllers.iter().any(|controller| controller == name))
         .collect();
-    let chosen = match reader.text(KEY) {
-        Some(name) => name.to_ascii_uppercase(),
-        None if of_brokers.len() == 1 => of_brokers[0].to_owned(),
-        None => "PLAINTEXT".to_owned(),
+    let (key, chosen) = match reader.text(KEY) {
+        Some(name) => (KEY, name.to_ascii_uppercase()),
+        None => {
+            let key = if reader.is_given(PROTOCOL) { PROTOCOL } else { KEY };
+            let protocol = reader.text(PROTOCOL).unwrap_or_else(|| "PLAINTEXT".to_owned());
+            match of_brokers[..] {
+                [only] => (key, only.to_owned()),
+                _ => (key, protocol.to_ascii_uppercase()),
+            }
+        }
     };
     if roles.broker && controllers.contains(&chosen) {
-        reader.conflict(KEY, format!("{chosen} is the controllers' listener"));
+        reader.conflict(key, format!("{chosen} is the controllers' listener"));
     } else if roles.broker && !of_brokers.is_empty() && !of_brokers.contains(&chosen.as_str()) {
         let why = format!("expected one of the advertised listeners ({})", of_brokers.join(", "));
-        reader.conflict(KEY, why);
+        reader.conflict(key, why);
     }
     chosen
 }

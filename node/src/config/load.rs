@@ -12,18 +12,18 @@ use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
-    Directories, FlushPolicy, NodeConfig, Roles, Voter, access, cleaner, container, coordinators,
-    endpoint, listeners, tls,
+    Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
+    coordinators, endpoint, listeners, tls,
 };
 use crate::limits::{CLIENT_FRAME, TIME_SLICE};
 use crate::trace::TraceConfig;
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let given = collect(sources, &mut errors, &mut warnings);
+    let (given, seed) = collect(sources, &mut errors, &mut warnings);
     let mut reader = Reader::new(given, errors, warnings);
     let config = read(&mut reader);
-    let config = NodeConfig { given: reader.finish(), ..config };
+    let config = NodeConfig { given: reader.finish(), seed, ..config };
     if reader.errors.is_empty() {
         Ok((config, reader.warnings))
     } else {
@@ -31,19 +31,24 @@ pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Conf
     }
 }
 
-fn collect(sources: &Sources, errors: &mut Vec<ConfigError>, warnings: &mut Vec<Warning>) -> Layer {
+fn collect(
+    sources: &Sources,
+    errors: &mut Vec<ConfigError>,
+    warnings: &mut Vec<Warning>,
+) -> (Layer, Seed) {
     let mut given = source::collect(sources, errors, warnings);
-    if sources.in_container {
-        container::add_defaults(&mut given);
-    }
-    given
+    let seed = match sources.in_container {
+        true => container::add_defaults(&mut given, &sources.environment, errors, warnings),
+        false => Seed::default(),
+    };
+    (given, seed)
 }
 
 /// Reads only the node id and the directories. Other errors do not matter.
 pub(super) fn directories(sources: &Sources) -> Result<Directories, ConfigErrors> {
     const KEYS: &[&str] = &["node.id", "broker.id", "log.dirs", "log.dir", "metadata.log.dir"];
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let mut given = collect(sources, &mut errors, &mut warnings);
+    let (mut given, _) = collect(sources, &mut errors, &mut warnings);
     given.retain(|key, _| KEYS.contains(&key.as_str()));
     let mut reader = Reader::new(given, errors, warnings);
     let directories = read_directories(&mut reader);
@@ -147,6 +152,8 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         socket_request_max_bytes: reader.count("socket.request.max.bytes"),
         connections_max_idle: connections_max_idle(reader),
         fetch_max_bytes: reader.count("fetch.max.bytes"),
+        max_decompressed_bytes: reader.count("message.max.decompressed.bytes"),
+        longest_id: reader.count("coordinator.id.max.bytes"),
         max_connections: reader.count("max.connections"),
         max_connections_per_ip: reader.count("max.connections.per.ip"),
         quota_windows: quota_windows(reader),
@@ -157,6 +164,9 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         audit: access::audit(reader),
         topic_defaults: topic_defaults(reader),
         given: BTreeMap::new(),
+        given_unused: std::mem::take(&mut reader.unused),
+        seed: Seed::default(),
+        loggers: Default::default(),
     }
 }
 

@@ -39,10 +39,11 @@ use kraft_model::transaction::TransactionConfig;
 use kraft_model::{DirectoryId, NodeId};
 
 pub use cleaner::CleanerConfig;
+pub(crate) use container::{Seed, SeedUser};
 pub use coordinators::CoordinatorTopicConfig;
 pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
-pub use properties::parse_properties;
+pub use properties::{parse_properties, read as read_properties};
 pub(crate) use secrets::HIDDEN;
 pub use secrets::is_secret;
 pub use source::{Sources, variable_of_key};
@@ -139,6 +140,9 @@ pub struct NodeConfig {
     /// `connections.max.idle.ms`. For -1 it is a hundred years.
     pub(crate) connections_max_idle: Duration,
     pub(crate) fetch_max_bytes: usize,
+    pub(crate) max_decompressed_bytes: usize,
+    /// `coordinator.id.max.bytes`
+    pub(crate) longest_id: usize,
     pub(crate) max_connections: usize,
     pub(crate) max_connections_per_ip: usize,
     pub(crate) quota_windows: Windows,
@@ -153,6 +157,12 @@ pub struct NodeConfig {
     pub(crate) topic_defaults: BTreeMap<String, String>,
     /// All configured keys that have an effect, with their values, for DescribeConfigs.
     pub(crate) given: BTreeMap<String, String>,
+    /// The same for the keys without effect.
+    pub(crate) given_unused: BTreeMap<String, String>,
+    /// The topics and users that the variables of a container ask for.
+    pub(crate) seed: Seed,
+    /// The log levels that operators have set while the node runs.
+    pub loggers: crate::loggers::Loggers,
 }
 
 /// The log directories of a configuration and their node: what tools need to inspect them.
@@ -188,7 +198,12 @@ impl Directories {
 impl NodeConfig {
     /// The value of a key, unless it is left to its default.
     pub(crate) fn given_number<T: std::str::FromStr>(&self, key: &str) -> Option<T> {
-        self.given.get(key)?.parse().ok()
+        self.given_text(key)?.parse().ok()
+    }
+
+    /// The same as text, also for keys without effect.
+    pub(crate) fn given_text(&self, key: &str) -> Option<&str> {
+        self.given.get(key).or_else(|| self.given_unused.get(key)).map(String::as_str)
     }
 
     /// The time slice for new metadata and retention.

@@ -27,6 +27,8 @@ pub(super) struct Reader {
     asked: RefCell<BTreeSet<&'static str>>,
     /// Keys for one listener that were read.
     asked_of_listeners: RefCell<BTreeSet<String>>,
+    /// The values of keys without effect, except for secrets.
+    pub unused: BTreeMap<String, String>,
     pub errors: Vec<ConfigError>,
     pub warnings: Vec<Warning>,
 }
@@ -39,6 +41,7 @@ impl Reader {
         mut errors: Vec<ConfigError>,
         mut warnings: Vec<Warning>,
     ) -> Reader {
+        let mut unused = BTreeMap::new();
         given.retain(|key, given| {
             given.value = given.value.trim().to_owned();
             match judge(key, given) {
@@ -47,6 +50,8 @@ impl Reader {
                     let message = format!("has no effect: {why}");
                     let origin = given.origin.clone();
                     warnings.push(Warning { key: key.clone(), origin, message });
+                    let shown = if is_secret(key) { HIDDEN } else { &given.value };
+                    unused.insert(key.clone(), shown.to_owned());
                     false
                 }
                 Err(error) => {
@@ -56,7 +61,7 @@ impl Reader {
             }
         });
         let (asked, asked_of_listeners) = (RefCell::default(), RefCell::default());
-        Reader { given, asked, asked_of_listeners, errors, warnings }
+        Reader { given, asked, asked_of_listeners, unused, errors, warnings }
     }
 
     /// All configured values except for secrets, with a warning for each key that was not read, because

@@ -13,6 +13,9 @@ use super::error::{ConfigError, Warning};
 use super::properties;
 use super::reader::{self, Given};
 
+/// The prefix of keys in Bitnami's image.
+const BITNAMI: &str = "KAFKA_CFG_";
+
 /// Environment variables of the command line that look like keys, and those of Kafka's images for the
 /// JVM.
 const NO_KEYS: &[&str] = &[
@@ -83,7 +86,12 @@ pub(super) fn collect(
         }
     }
     if sources.in_container {
-        layers.push(environment_layer("KAFKA_", &sources.environment, warnings));
+        // In Bitnami's image, too, the shorter name counts.
+        for prefix in [BITNAMI, "KAFKA_"] {
+            let mut layer = environment_layer(prefix, &sources.environment, warnings);
+            layer.values_mut().for_each(|given| given.value = as_in_a_file(&given.value));
+            layers.push(layer);
+        }
     }
     layers.push(environment_layer("KRAFT_", &sources.environment, warnings));
     layers.push(set_layer(&sources.set, errors));
@@ -124,11 +132,11 @@ impl Source for FlatLayer {
 }
 
 fn file_layer(path: &Path, warnings: &mut Vec<Warning>) -> Result<Layer, ConfigError> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
+    let unreadable = |source| ConfigError::Read { path: path.to_owned(), source };
     let name = path.display().to_string();
     let toml = FileFormat::Toml;
     if path.extension().is_some_and(|e| toml.file_extensions().iter().any(|&known| e == known)) {
+        let text = std::fs::read_to_string(path).map_err(unreadable)?;
         let table = toml.parse(Some(&name), &text).map_err(|error| ConfigError::Syntax {
             origin: name.clone(),
             problem: without_excerpt(&error.to_string()),
@@ -136,11 +144,13 @@ fn file_layer(path: &Path, warnings: &mut Vec<Warning>) -> Result<Layer, ConfigE
         return Ok(flat(Value::new(Some(&name), table), ""));
     }
     let mut layer = Layer::new();
+    let text = properties::read(path).map_err(unreadable)?;
     let parsed = properties::parse(&text).map_err(|(line, problem)| ConfigError::Syntax {
         origin: format!("{name}:{line}"),
         problem,
     })?;
-    for property in parsed {
+    // Kafka ignores rulers such as `=====` and `-----`.
+    for property in parsed.into_iter().filter(|it| it.key.contains(char::is_alphanumeric)) {
         let origin = format!("{name}:{}", property.line);
         let given = Given { value: property.value, origin: origin.clone() };
         if let Some(earlier) = layer.insert(property.key.clone(), given) {
@@ -185,11 +195,12 @@ fn environment_layer(
         !NO_KEYS.contains(&name.as_str())
             && !NO_KEY_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
             && !is_service_link(name, value)
+            && name.starts_with(BITNAMI) == (prefix == BITNAMI)
     };
     let mut layer = Layer::new();
     for (name, value) in environment.iter().filter(is_key) {
         let Some(key) = name.strip_prefix(prefix).map(key_of_variable) else { continue };
-        let origin = format!("environment variable {name}");
+        let (key, origin) = (with_names_restored(prefix, key), origin_of_variable(name));
         // The variable may have been set for another purpose, so this is not an error.
         if reader::is_known(&key) {
             layer.insert(key, Given { value: value.clone(), origin });
@@ -199,6 +210,37 @@ fn environment_layer(
         }
     }
     layer
+}
+
+pub(super) fn origin_of_variable(name: &str) -> String {
+    format!("environment variable {name}")
+}
+
+/// Compose files for images write these names with single underscores.
+fn with_names_restored(prefix: &str, key: String) -> String {
+    if !key.starts_with("listener.name.") {
+        return key;
+    }
+    let key = key.replace(".scram.sha.", ".scram-sha-");
+    match prefix {
+        BITNAMI => key
+            .replace("name.sasl.ssl.", "name.sasl_ssl.")
+            .replace("name.sasl.plaintext.", "name.sasl_plaintext."),
+        _ => key,
+    }
+}
+
+/// The images write a variable into a file of properties, where a backslash escapes a character or continues a line.
+/// Other line breaks stay.
+fn as_in_a_file(value: &str) -> String {
+    let mut text = "key=".to_owned();
+    for line in value.lines() {
+        let backslashes = line.len() - line.trim_end_matches('\\').len();
+        text += line;
+        text += if backslashes % 2 == 1 { "\n" } else { "\\n" };
+    }
+    let parsed = properties::parse(&text).ok().and_then(|all| all.into_iter().next());
+    parsed.map_or_else(|| value.to_owned(), |property| property.value)
 }
 
 /// Whether Kubernetes or Docker created this variable for a service whose name begins with `kraft`.

@@ -42,6 +42,7 @@ const QUESTION_TIME: Duration = Duration::from_secs(5);
 pub struct BrokerBackend {
     pub config: Arc<NodeConfig>,
     pub cluster: ClusterId,
+    pub cluster_name: Arc<str>,
     /// Whether clients can be served. Once true, it stays true.
     pub serves: watch::Receiver<bool>,
     pub image: watch::Receiver<Arc<Image>>,
@@ -112,6 +113,10 @@ impl Backend for BrokerBackend {
 
     fn cluster_id(&self) -> ClusterId {
         self.cluster
+    }
+
+    fn cluster_name(&self) -> String {
+        self.cluster_name.to_string()
     }
 
     fn controller(&self, request: Request, timeout: Duration) -> LocalBoxFuture<'_, Response> {

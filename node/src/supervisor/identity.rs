@@ -7,7 +7,9 @@ use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
 
 use crate::config::NodeConfig;
 use crate::storage::fs::claims;
-use crate::storage::{LogDirectory, METADATA_LOG, MetadataLog, StorageError, read_level};
+use crate::storage::{
+    LogDirectory, METADATA_LOG, MetadataLog, StorageError, read_cluster_name, read_level,
+};
 use crate::trace::Origin;
 
 /// A node's directories, which are locked, and their metadata.
@@ -103,6 +105,13 @@ impl Identity {
     /// The highest format level of the directories when they were opened.
     pub fn level(&self) -> FormatLevel {
         self.level
+    }
+
+    /// The cluster's id as it was written when the directories were formatted.
+    pub fn cluster_name(&self) -> String {
+        let mut directories = self.directories.iter();
+        let name = directories.find_map(|at| read_cluster_name(at.path(), self.cluster));
+        name.unwrap_or_else(|| self.cluster.to_string())
     }
 
     /// The process to which a trace belongs.

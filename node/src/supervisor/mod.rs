@@ -29,6 +29,7 @@ mod own_files;
 mod panics;
 mod quorum_events;
 mod run;
+mod seed;
 mod start_broker;
 mod watchdog;
 mod workers;

@@ -18,7 +18,7 @@ use super::identity::Identity;
 use super::listeners::{self, Bound};
 use super::watchdog::Threads;
 use super::workers::Worker;
-use super::{NodeError, Stop};
+use super::{NodeError, Stop, seed};
 use crate::actor::controller_client::ControllerClient;
 use crate::actor::lifecycle::Lifecycle;
 use crate::actor::shard::{Dependencies, Partitions, ShardThreads};
@@ -102,7 +102,8 @@ pub async fn start_broker(
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
-        serves: serves_seen,
+        cluster_name: identity.cluster_name().into(),
+        serves: seed::plant(&config.seed, &controller, &image_seen, serves_seen),
         image: image_seen,
         recently_fenced: recently_fenced.clone(),
         broker_epoch: epoch_seen,

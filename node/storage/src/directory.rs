@@ -19,6 +19,8 @@ use crate::fs::{self, File, Mode};
 
 /// The same file until the directory has all that belongs to a formatted one.
 const UNFINISHED: &str = "meta.properties.tmp";
+/// The cluster's id as a user wrote it, if that differs from `cluster.id`. Kafka allows any text.
+const NAME_KEY: &str = "cluster.name";
 const LOCK: &str = ".lock";
 const CLEAN_SHUTDOWN: &str = ".kraft_cleanshutdown";
 
@@ -119,6 +121,31 @@ fn meta_text(MetaProperties { cluster, node, directory }: MetaProperties) -> Str
     )
 }
 
+/// Adds the text from which the id of a newly formatted directory comes. One that does not fit in a line is left out.
+///
+/// # Errors
+///
+/// If the directory is not formatted or in use; also I/O errors.
+pub fn name_cluster(dir: &Path, name: &str) -> Result<(), StorageError> {
+    let fits = name == name.trim() && !name.contains(char::is_control);
+    if !fits || name == read_meta(dir)?.cluster.to_string() {
+        return Ok(());
+    }
+    let _lock = lock(dir)?;
+    let (path, text) = (dir.join(META_PROPERTIES), level::read(dir)? + &name_line(name));
+    durable::replace_file(&path, text.as_bytes()).context("write", &path)
+}
+
+fn name_line(name: &str) -> String {
+    format!("{NAME_KEY}={name}\n")
+}
+
+/// The text of [`name_cluster`], if it can be read and belongs to this cluster.
+pub fn read_cluster_name(dir: &Path, cluster: ClusterId) -> Option<String> {
+    let name = level::value(&level::read(dir).ok()?, NAME_KEY)?;
+    (ClusterId::named(&name) == cluster).then_some(name)
+}
+
 /// Writes a damaged `meta.properties` again. The caller has read it before, and has held the directory's lock since.
 ///
 /// # Errors
@@ -130,7 +157,9 @@ pub fn restore_meta(
     level: Option<FormatLevel>,
 ) -> Result<(), StorageError> {
     let path = dir.join(META_PROPERTIES);
-    durable::replace_file(&path, meta_text(properties).as_bytes()).context("write", &path)?;
+    let name = read_cluster_name(dir, properties.cluster).map(|name| name_line(&name));
+    let text = meta_text(properties) + &name.unwrap_or_default();
+    durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
     level.map_or(Ok(()), |level| level::raise_level(dir, level))
 }
 

@@ -64,7 +64,7 @@ pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use dir_suffix::{DirSuffix, count_strays, was_partition};
 pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
-    read_meta, restore_meta, write_empty_checkpoints,
+    name_cluster, read_cluster_name, read_meta, restore_meta, write_empty_checkpoints,
 };
 pub use durable::{read_if_there, replace_file, sync_parent};
 pub use error::{StorageError, advice, causes, explain, is_disk_full};

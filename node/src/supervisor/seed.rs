@@ -1,0 +1,119 @@
+//! Creates the topics and users that the variables of a container ask for.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kraft_model::metadata::{AlterUsers, Image, NewTopic, Request, Response, UserChange};
+use kraft_model::{ErrorCode, Secret};
+use kraft_sasl::scram::{self, MIN_ITERATIONS};
+use tokio::sync::watch;
+use tokio::time::timeout;
+use tracing::warn;
+use uuid::Uuid;
+
+use crate::actor::controller_client::ControllerClient;
+use crate::config::{Seed, SeedUser};
+
+/// For the controller's response, and for its records to arrive here.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Starts the work. The result is true once `serves` is, and clients can see what could be created at once.
+pub fn plant(
+    seed: &Seed,
+    controller: &ControllerClient,
+    images: &watch::Receiver<Arc<Image>>,
+    mut serves: watch::Receiver<bool>,
+) -> watch::Receiver<bool> {
+    if seed.topics.is_empty() && seed.users.is_empty() {
+        return serves;
+    }
+    let (Seed { mut topics, mut users }, controller) = (seed.clone(), controller.clone());
+    let mut images = images.clone();
+    let (planted, seen) = watch::channel(false);
+    actix_rt::spawn(async move {
+        if serves.wait_for(|serves| *serves).await.is_err() {
+            return;
+        }
+        // Only a new cluster gets them: a user that was removed must not come back.
+        if !images.borrow().users.is_empty() {
+            users.clear();
+        }
+        loop {
+            let image = images.borrow_and_update().clone();
+            topics.retain(|topic| image.topic_named(&topic.name).is_none());
+            let has_new_users = create_users(&controller, &mut users).await;
+            let created = create_topics(&controller, &mut topics, !*planted.borrow()).await;
+            let mut arrivals = images.clone();
+            let arrived = arrivals.wait_for(|image| {
+                created.iter().all(|name| image.topic_named(name).is_some())
+                    && !(has_new_users && image.users.is_empty())
+            });
+            // Clients must not wait for ever, whatever has happened to the records.
+            let _ = timeout(PATIENCE, arrived).await;
+            planted.send_replace(true);
+            // The next attempt follows the next change, such as another broker.
+            if topics.is_empty() && users.is_empty() || images.changed().await.is_err() {
+                return;
+            }
+        }
+    });
+    seen
+}
+
+/// Returns whether one was created. `users` is empty afterwards, unless no controller has answered.
+async fn create_users(controller: &ControllerClient, users: &mut Vec<SeedUser>) -> bool {
+    let mut has_created = false;
+    // A request can name a user only once.
+    while let Some(SeedUser { name, mechanism, password }) = users.last().cloned() {
+        let salt = Uuid::new_v4().into_bytes().to_vec();
+        let salted = scram::salt_password(mechanism, &password, &salt, MIN_ITERATIONS);
+        let credential = Some(scram::credential(mechanism, &salted, salt, MIN_ITERATIONS));
+        let changes = vec![UserChange { user: name, mechanism, credential }];
+        let salt_secret =
+            Secret::new([Uuid::new_v4(), Uuid::new_v4()].map(Uuid::into_bytes).concat());
+        let request = Request::AlterUsers(AlterUsers { changes, salt_secret });
+        let Response::AlterUsers(results) = controller.request(request, PATIENCE).await else {
+            break;
+        };
+        for (user, result) in results {
+            match result {
+                Ok(()) => has_created = true,
+                Err(why) => warn!(?user, "KAFKA_CLIENT_USERS: not created: {}", why.message),
+            }
+        }
+        users.pop();
+    }
+    has_created
+}
+
+/// Returns the names of those that exist now. Those that wait for more brokers or a controller stay in `topics`.
+async fn create_topics(
+    controller: &ControllerClient,
+    topics: &mut Vec<NewTopic>,
+    is_first_attempt: bool,
+) -> Vec<String> {
+    let mut created = Vec::new();
+    if topics.is_empty() {
+        return created;
+    }
+    let request = Request::CreateTopics { topics: topics.clone(), validate_only: false };
+    let Response::CreateTopics(results) = controller.request(request, PATIENCE).await else {
+        return created;
+    };
+    for (name, result) in results {
+        match result {
+            Err(why) if why.code == ErrorCode::InvalidReplicationFactor => {
+                if is_first_attempt {
+                    warn!(topic = ?name, "KAFKA_CREATE_TOPICS: waits for more brokers: {}", why.message);
+                }
+                continue;
+            }
+            Err(why) if why.code != ErrorCode::TopicAlreadyExists => {
+                warn!(topic = ?name, "KAFKA_CREATE_TOPICS: not created: {}", why.message);
+            }
+            _ => created.push(name.clone()),
+        }
+        topics.retain(|topic| topic.name != name);
+    }
+    created
+}
