@@ -24,9 +24,13 @@ TOOLS = re.findall(r'\("(kafka-[a-z-]+)", Tool::', (HERE.parents[1] / "cli/src/k
 ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 USER = 1000
 OF_USER = ["etc/confluent/docker", "etc/kafka", "etc/kafka/docker", "home/appuser", "mnt/shared/config", "opt/kafka",
-           "var/lib/kafka/data"]
+           "etc/kafka/secrets", "opt/kafka/config", "opt/bitnami/kafka", "opt/bitnami/kafka/config", "bitnami", "bitnami/kafka",
+           "bitnami/kafka/data", "data", "kafka", "var/lib/kafka", "var/lib/kafka/data", "var/log/kafka"]
+# The names by which compose files start the broker in each of Kafka's images.
+STARTS = ["opt/bitnami/scripts/kafka/run.sh", "run.sh", "usr/bin/start-kafka.sh"]
+ENTRYPOINTS = ["opt/bitnami/scripts/kafka/entrypoint.sh", "entrypoint.sh", "__cacert_entrypoint.sh"]
 FOLDERS = ["dev", "etc", "home", "mnt/shared", "opt", "proc", "root", "run", "sys", "usr/bin", "usr/lib/kraft",
-           "usr/sbin", "var/lib/kafka", *OF_USER]
+           "usr/sbin", *OF_USER]
 
 
 class Layer:
@@ -43,14 +47,15 @@ class Layer:
         self.names.add(name)
         entry = tarfile.TarInfo(name)
         entry.type, entry.mode, entry.linkname = kind, mode, target
-        entry.uid = entry.gid = user
+        entry.uid = user
         entry.size = len(content)
         self.tar.addfile(entry, io.BytesIO(content))
 
     def folder(self, name, mode=0o755):
         for parent in reversed(pathlib.PurePath(name).parents[:-1]):
             self.folder(str(parent))
-        self.add(name, tarfile.DIRTYPE, mode, user=USER if name in OF_USER else 0)
+        # Group 0 may write, as in Confluent's and Bitnami's images: it is the group of any `user:` without a name.
+        self.add(name, tarfile.DIRTYPE, 0o775 if name in OF_USER else mode, user=USER if name in OF_USER else 0)
 
     def file(self, name, path):
         self.folder(str(pathlib.PurePath(name).parent))
@@ -59,6 +64,8 @@ class Layer:
         self.add(name, tarfile.REGTYPE, mode, path.read_bytes(), user=user)
 
     def link(self, name, target):
+        if "/" in name:
+            self.folder(str(pathlib.PurePath(name).parent))
         self.add(name, tarfile.SYMTYPE, 0o777, target=target)
 
     def close(self):
@@ -90,6 +97,16 @@ def file_system(kraft):
     for tool in TOOLS:
         layer.link(f"opt/kafka/bin/{tool}.sh", "/usr/bin/kraft")  # as in Apache's image
         layer.link(f"usr/bin/{tool}", "kraft")  # as in Confluent's
+    for name in ["opt/kafka/bin/kafka-server-start.sh", "usr/bin/kafka-server-start"]:
+        layer.link(name, "/usr/lib/kraft/kafka-server-start")
+    layer.link("opt/bitnami/kafka/bin", "/opt/kafka/bin")
+    for name in STARTS:
+        layer.link(name, "/usr/lib/kraft/start")
+    for name in ENTRYPOINTS:
+        layer.link(name, "/usr/lib/kraft/entrypoint")
+    layer.link("opt/bitnami/scripts/kafka/setup.sh", "/usr/lib/kraft/entrypoint")  # without arguments it does nothing
+    for name in ["dub", "ub"]:
+        layer.link(f"usr/bin/{name}", "cub")
     layer.file("usr/lib/kraft/bash", pathlib.Path("/bin/bash-static"))
     layer.file("usr/bin/busybox", pathlib.Path("/bin/busybox"))
     layer.link("usr/bin/sh", "bash")
@@ -106,8 +123,8 @@ def image(layer):
         "os": "linux",
         "created": "1970-01-01T00:00:00Z",
         "config": {
-            "Cmd": ["kraft", "node", "--from-environment"],
-            "Env": ["PATH=/opt/kafka/bin:/usr/sbin:/usr/bin", "KRAFT_BOOTSTRAP_SERVER=localhost:9092"],
+            "Cmd": ["/usr/lib/kraft/start"],
+            "Env": ["PATH=/opt/kafka/bin:/usr/sbin:/usr/bin", "KAFKA_HOME=/opt/kafka", "KRAFT_BOOTSTRAP_SERVER=localhost:9092"],
             # No "ExposedPorts": podman lists them as bindings, and Testcontainers for Node.js waits for all of these.
             "Labels": {"org.opencontainers.image.title": "kraft", "org.opencontainers.image.version": VERSION},
             "User": str(USER),

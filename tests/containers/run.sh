@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tests/containers/run.sh [possible] [single] [compose] [java] [go] [node] [without]
+# tests/containers/run.sh [possible] [single] [compose] [images] [java] [go] [node] [without]
 # kraft's container image as others use it: by itself, in a compose file, and in place of Kafka's images in the unmodified
 # modules of Testcontainers; then these modules without containers. Prints how long containers take to start and to stop.
 # KRAFT is the binary in the image, by default that of dist/build.sh. Installs podman if there is none.
@@ -84,6 +84,11 @@ compose() {
   echo "three nodes work, and two without the third: $((SECONDS - began)) s"
 }
 
+images() {
+  engine
+  "$here/images.sh"
+}
+
 # The modules find podman by the same interface as Docker.
 testcontainers() {
   [ -z "${DOCKER_HOST:-}" ] || return 0
@@ -111,7 +116,7 @@ node() {
 # The same tests without containers.
 without() { env -u DOCKER_HOST "$kraft" run --docker-api -- "$here/run.sh" java go node; }
 
-[ $# -gt 0 ] || set -- single compose java go node without
+[ $# -gt 0 ] || set -- single compose images java go node without
 [ -n "${DOCKER_HOST:-}" ] || {
   rm -f storage.conf
   trap finish EXIT
