@@ -55,14 +55,12 @@ fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
             Mechanism::Scram(_) => {}
             // With keys only signed tokens count: Kafka's manual has an option `unsecured...` beside them, too.
             Mechanism::OAuthBearer => {
-                match of_tokens(reader, listener, KEYS).is_none()
-                    && modules.iter().any(unsigned::is_named)
-                {
-                    true => {
-                        settings.unsigned_tokens = unsigned_tokens(reader, listener, key, &modules)
-                    }
-                    false => settings.tokens = tokens(reader, listener).map(Arc::new),
-                }
+                let has_keys = of_tokens(reader, listener, KEYS).is_some();
+                let tokens = match !has_keys && modules.iter().any(unsigned::is_named) {
+                    true => unsigned_tokens(reader, listener, key, &modules),
+                    false => tokens(reader, listener),
+                };
+                settings.tokens = tokens.map(Arc::new);
             }
         }
     }
@@ -118,7 +116,7 @@ fn unsigned_tokens(
     listener: &str,
     key: &'static str,
     modules: &[Jaas],
-) -> Option<unsigned::Rules> {
+) -> Option<Tokens> {
     let rules = match modules {
         _ if has_own_validator(reader, listener) => Err(
             "sasl.server.callback.handler.class checks the tokens, and kraft runs no Java classes: \
@@ -135,7 +133,7 @@ fn unsigned_tokens(
         )),
         Err(why) => reader.conflict(key, format!("{listener}: {why}")),
     }
-    rules.ok()
+    rules.ok().map(Tokens::unsigned)
 }
 
 /// Whether Kafka would give the tokens to another class than that for unsigned ones. Configurations with such a

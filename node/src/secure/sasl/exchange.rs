@@ -9,8 +9,8 @@ use kraft_sasl::plain::{self, PlainError};
 use kraft_sasl::scram::{self, ScramError};
 use uuid::Uuid;
 
-use super::SaslSettings;
 use super::passwords::Passwords;
+use super::tokens::Tokens;
 
 /// Why a login fails. Only the log has it: the client gets the same message for all causes, so that it
 /// does not learn whether a user exists.
@@ -64,7 +64,7 @@ impl Exchange {
         self,
         message: &[u8],
         passwords: Passwords<'_>,
-        settings: &SaslSettings,
+        tokens: Option<&Tokens>,
     ) -> Result<(Progress, String), LoginError> {
         match self {
             Exchange::Plain => {
@@ -90,7 +90,7 @@ impl Exchange {
                 Ok((Progress::Accepted { user, valid_for: None }, answer))
             }
             Exchange::Token => {
-                let Bearer { user, valid_for } = settings.bearer(message)?;
+                let Bearer { user, valid_for } = tokens.ok_or(TokenError::Key)?.verify(message)?;
                 Ok((Progress::Accepted { user, valid_for: Some(valid_for) }, String::new()))
             }
         }

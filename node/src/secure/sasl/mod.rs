@@ -20,9 +20,6 @@ use std::time::Duration;
 
 use kraft_model::Secret;
 use kraft_sasl::Mechanism;
-use kraft_sasl::oauth::{self, Bearer, TokenError, unsigned};
-
-use crate::clock::now_ms;
 
 pub use failures::FailedLogins;
 pub(crate) use failures::network;
@@ -38,25 +35,6 @@ pub struct SaslSettings {
     pub plain_users: Vec<(String, Secret)>,
     /// `sasl.oauthbearer.*`, if the mechanism is enabled.
     pub tokens: Option<Arc<Tokens>>,
-    /// Without `tokens`, if the JAAS configuration names Kafka's options `unsecured...`.
-    pub unsigned_tokens: Option<unsigned::Rules>,
     /// `connections.max.reauth.ms`, unless it is 0.
     pub session: Option<Duration>,
-}
-
-impl SaslSettings {
-    /// The owner of the token in a message of OAUTHBEARER.
-    fn bearer(&self, message: &[u8]) -> Result<Bearer, TokenError> {
-        match (&self.tokens, &self.unsigned_tokens) {
-            (Some(signed), _) => signed.verify(message),
-            (None, Some(unsigned)) => unsigned.verify(message, now_ms() as f64),
-            (None, None) => Err(TokenError::Key),
-        }
-    }
-
-    /// The answer to a token that is refused.
-    fn rejection(&self, cause: TokenError) -> String {
-        let unsigned = self.unsigned_tokens.as_ref();
-        unsigned.map_or_else(|| oauth::REJECTION.to_owned(), |rules| rules.rejection(cause))
-    }
 }

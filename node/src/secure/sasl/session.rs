@@ -11,7 +11,7 @@ use kraft_model::Offset;
 use kraft_model::access::Principal;
 use kraft_model::access::login::{Input, Stage};
 use kraft_model::metadata::{Image, ScramMechanism};
-use kraft_sasl::Mechanism;
+use kraft_sasl::{Mechanism, oauth};
 
 use super::exchange::{Exchange, LoginError, Progress};
 use super::passwords::Passwords;
@@ -182,18 +182,18 @@ impl Session {
             self.state.borrow_mut().over = Some(SessionError::Failed);
             return Err(SessionError::Failed);
         }
-        let settings = &sasl.logins.settings;
+        let tokens = sasl.logins.settings.tokens.as_deref();
         let exchange = self.state.borrow_mut().exchange.take();
-        let passwords = Passwords { image, plain_users: &settings.plain_users };
+        let passwords = Passwords { image, plain_users: &sasl.logins.settings.plain_users };
         let result = match exchange {
             // A later login arrives in ordinary frames, which can be longer.
             Some(_) if message.len() > LOGIN_BYTES => Err(LoginError::TooLong),
-            Some(exchange) => exchange.next(message, passwords, settings).await,
+            Some(exchange) => exchange.next(message, passwords, tokens).await,
             None => Err(LoginError::Changed),
         };
         let result = result.and_then(|(progress, message)| {
             let mut state = self.state.borrow_mut();
-            let session = state.advance(progress, settings.session)?;
+            let session = state.advance(progress, sasl.logins.settings.session)?;
             if let (Stage::LoggedIn, Some(user)) = (state.stage, &state.user) {
                 let details = || vec![("mechanism", state.mechanism.map(Mechanism::name).into())];
                 sasl.audit.record(Event::Login, sasl.subject(&Principal::user(user)), details);
@@ -205,7 +205,8 @@ impl Session {
             Err(LoginError::Token(cause)) => {
                 self.state.borrow_mut().is_rejected = true;
                 sasl.delay(&cause).await;
-                Ok(Answered { message: settings.rejection(cause), session: Duration::ZERO })
+                let message = tokens.map_or(oauth::REJECTION.to_owned(), |it| it.rejection(cause));
+                Ok(Answered { message, session: Duration::ZERO })
             }
             Err(cause) => {
                 self.state.borrow_mut().over = Some(SessionError::Failed);
