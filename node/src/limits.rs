@@ -124,7 +124,7 @@ pub const GROUP_ID: usize = 4_096;
 
 /// Bytes of a name that a member chooses: its id, its instance id, its rack, its protocols. A coordinator copies
 /// them for short requests.
-pub const MEMBER_NAME: usize = 1_024;
+pub const MEMBER_NAME: usize = 4_096;
 
 /// Characters of a client's name that its group remembers. Member ids begin with them.
 pub const MEMBER_CLIENT_ID: usize = 255;

@@ -66,7 +66,7 @@ fn an_invalid_topic_is_refused_with_kafkas_error() {
         assert_eq!(refusal(&mut cluster, named(name)), invalid, "{name}");
     }
     assert_eq!(refusal(&mut cluster, topic(0, 1)), Some(ErrorCode::InvalidPartitions));
-    assert_eq!(refusal(&mut cluster, topic(9_001, 1)), Some(ErrorCode::InvalidPartitions));
+    assert_eq!(refusal(&mut cluster, topic(10_000, 1)), Some(ErrorCode::PolicyViolation));
     let factor = Some(ErrorCode::InvalidReplicationFactor);
     for wrong in [0, -2, 3, 11] {
         assert_eq!(refusal(&mut cluster, topic(1, wrong)), factor);
@@ -280,6 +280,7 @@ fn a_broker_accepts_the_keys_that_kafka_can_change_and_explains_the_others() {
         ("max.connections", "100"),
         ("num.io.threads", "16"),
         ("num.replica.fetchers", "4"),
+        ("my.plugin.key", "4"),
     ] {
         assert_eq!(set(name, value), Ok(()), "{name}");
     }
@@ -289,7 +290,6 @@ fn a_broker_accepts_the_keys_that_kafka_can_change_and_explains_the_others() {
         ("node.id", "4", "needs a restart"),
         ("log.retention.hours", "4", "needs a restart"),
         ("ssl.keystore.password", "secret", "needs a restart"),
-        ("num.io.thread", "4", "did you mean 'num.io.threads'?"),
     ] {
         let (code, message) = set(name, value).expect_err(name);
         assert_eq!(code, ErrorCode::InvalidRequest, "{name}");

@@ -38,8 +38,9 @@ fn alter(cluster: &mut Cluster, changes: Vec<UserChange>) -> Vec<(String, Result
 #[test]
 fn a_user_has_a_password_for_each_mechanism() {
     let mut cluster = Cluster::new();
-    let both = vec![set("ann", Sha256, 4096), set("ann", Sha512, 16384)];
-    assert_eq!(alter(&mut cluster, both), [("ann".to_owned(), Ok(()))]);
+    for change in [set("ann", Sha256, 4096), set("ann", Sha512, 16384)] {
+        assert_eq!(alter(&mut cluster, vec![change]), [("ann".to_owned(), Ok(()))]);
+    }
     assert_eq!(cluster.image().users.len(), 2);
     assert_eq!(alter(&mut cluster, vec![remove("ann", Sha256)]), [("ann".to_owned(), Ok(()))]);
     let left: Vec<_> = cluster.image().users.keys().cloned().collect();
@@ -69,11 +70,10 @@ fn invalid_changes_of_a_user_change_nothing() {
     let changes = vec![
         set("", Sha256, 4096),
         set("few", Sha256, 4095),
-        set("few", Sha512, 4096),
         set("many", Sha256, 16385),
         remove("nobody", Sha256),
         set("twice", Sha256, 4096),
-        set("twice", Sha256, 8192),
+        set("twice", Sha512, 8192),
         set(&long, Sha256, 4096),
         salted,
     ];

@@ -119,7 +119,7 @@ fn topics_and_brokers_have_configurations_and_clients_have_no_quotas() {
         assert_eq!(listed(&[2], 1).await, [(2, TOPIC.to_owned())]);
         let brokers = ["1", "2", "3"].map(|id| (4, id.to_owned()));
         assert_eq!(listed(&[4], 1).await, brokers);
-        assert_eq!(listed(&[], 1).await.len(), 4);
+        assert_eq!(listed(&[], 1).await.len(), 7, "with the loggers of each broker");
         let quotas = client.call(&DescribeClientQuotasRequest::default(), 1).await;
         assert_eq!((quotas.error_code, quotas.entries), (0, Some(Vec::new())));
     });

@@ -219,7 +219,7 @@ fn produce_answers_name_the_new_leader_and_its_address_from_version_10_on() {
         assert_eq!(partition.current_leader.leader_id, BrokerId(2));
         assert_eq!(partition.current_leader.leader_epoch, 6);
         assert_eq!(response.node_endpoints[0].port, 9002);
-        let response = client.call(&fetch(TOPIC, 0, 0), 12).await;
+        let response = client.call(&<FetchRequest as crate::samples::Sample>::sample(16), 16).await;
         let partition = &response.responses[0].partitions[0];
         assert_eq!(partition.current_leader.leader_id, BrokerId(2));
     });

@@ -107,7 +107,15 @@ fn metadata_creates_a_missing_topic_only_if_client_and_broker_allow_it() {
         let request = metadata(&["new", "bad name"]).with_allow_auto_topic_creation(true);
         let response = client.call(&request, 9).await;
         let errors: Vec<_> = response.topics.iter().map(|topic| topic.error_code).collect();
-        assert_eq!(errors, [0, ErrorCode::InvalidTopic.code()], "made, and seen at once");
+        assert_eq!(
+            errors,
+            [ErrorCode::UnknownTopicOrPartition.code(), ErrorCode::InvalidTopic.code()]
+        );
+        assert_eq!(
+            client.call(&request, 9).await.topics[0].error_code,
+            0,
+            "the next request sees it"
+        );
 
         let strict = FakeBackend::with_settings(&[("auto.create.topics.enable", "false")]);
         let mut client = Client::connect(&strict);
@@ -123,6 +131,7 @@ fn metadata_requests_create_no_topic_in_a_full_cluster_and_no_internal_topic() {
         let mut client = Client::connect(&backend);
         let mut asked = async |topic: &str| {
             let request = metadata(&[topic]).with_allow_auto_topic_creation(true);
+            client.call(&request, 12).await;
             client.call(&request, 12).await.topics[0].error_code
         };
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
@@ -140,6 +149,7 @@ fn a_topic_that_metadata_creates_has_the_partitions_of_the_brokers_file() {
     run(async {
         let backend = FakeBackend::with_settings(&[("num.partitions", "7")]);
         let request = metadata(&["new"]).with_allow_auto_topic_creation(true);
+        Client::connect(&backend).call(&request, 9).await;
         let response = Client::connect(&backend).call(&request, 9).await;
         assert_eq!(response.topics[0].partitions.len(), 7);
     });

@@ -105,11 +105,14 @@ fn topics_above_the_mutation_quota_are_refused_if_the_client_knows_the_error() {
         let missing = metadata_request::MetadataRequestTopic::default().with_name(Some(name("b")));
         let automatic = MetadataRequest::default().with_topics(Some(vec![missing]));
         let answer = Client::connect(&backend).call(&automatic, 12).await;
-        assert_eq!(answer.topics[0].error_code, ErrorCode::LeaderNotAvailable.code());
-        let more = create_partitions_request::CreatePartitionsTopic::default();
+        assert_eq!(answer.topics[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
+        assert!(kraft_node::kafka::Backend::image(&backend).topic_named("b").is_none());
+        let more =
+            create_partitions_request::CreatePartitionsTopic::default().with_assignments(None);
         let more = vec![more.with_name(name("a")).with_count(30)];
-        let grow = CreatePartitionsRequest::default().with_topics(more);
-        let delete = DeleteTopicsRequest::default().with_topic_names(vec![name("a")]);
+        let grow = CreatePartitionsRequest::default().with_timeout_ms(1).with_topics(more);
+        let delete =
+            DeleteTopicsRequest::default().with_timeout_ms(1).with_topic_names(vec![name("a")]);
         // The debt stays at 20 partitions, less the burst.
         for (older, error) in [(0, EXCEEDED), (1, TIMED_OUT)] {
             let grown = Client::connect(&backend).call(&grow, 3 - older).await;
@@ -174,11 +177,13 @@ fn added_and_deleted_partitions_count() {
     run(async {
         let (backend, _, mut client) = one_topic();
         backend.set_quota(EACH_USER, QuotaKind::Mutation, 10.0);
-        let more = create_partitions_request::CreatePartitionsTopic::default();
+        let more =
+            create_partitions_request::CreatePartitionsTopic::default().with_assignments(None);
         let more = vec![more.with_name(name(TOPIC)).with_count(110)];
-        let grow = CreatePartitionsRequest::default().with_topics(more);
+        let grow = CreatePartitionsRequest::default().with_timeout_ms(1).with_topics(more);
         assert_eq!(client.call(&grow, 2).await.throttle_time_ms, 0);
-        let delete = DeleteTopicsRequest::default().with_topic_names(vec![name(TOPIC)]);
+        let delete =
+            DeleteTopicsRequest::default().with_timeout_ms(1).with_topic_names(vec![name(TOPIC)]);
         assert!((1..=10_901).contains(&client.call(&delete, 4).await.throttle_time_ms));
     });
 }

@@ -19,10 +19,11 @@ fn the_topic_of_committed_offsets_gets_no_more_partitions() {
         let topic = |of| {
             create_partitions_request::CreatePartitionsTopic::default()
                 .with_name(name(of))
+                .with_assignments(None)
                 .with_count(60)
         };
         let topics = ["__consumer_offsets", TOPIC].map(topic).into();
-        let request = CreatePartitionsRequest::default().with_topics(topics);
+        let request = CreatePartitionsRequest::default().with_timeout_ms(1000).with_topics(topics);
         let results = client.call(&request, 3).await.results;
         let codes: Vec<_> = results.iter().map(|result| result.error_code).collect();
         assert_eq!(codes, [ErrorCode::InvalidPartitions.code(), 0]);
@@ -77,7 +78,7 @@ fn a_malformed_creation_is_refused_topic_by_topic() {
         let errors: Vec<_> = response.topics.iter().map(|topic| topic.error_code).collect();
         let twice = ErrorCode::InvalidRequest.code();
         let invalid = ErrorCode::InvalidTopic.code();
-        assert_eq!(errors, [0, twice, twice, invalid, ErrorCode::InvalidReplicaAssignment.code()]);
+        assert_eq!(errors, [0, twice, invalid, ErrorCode::InvalidReplicaAssignment.code()]);
     });
 }
 
@@ -108,7 +109,8 @@ fn a_deleted_topic_is_named_whether_it_was_deleted_by_name_or_id() {
             .with_topic_id(Uuid::from_u128(id.0));
         let by_name =
             delete_topics_request::DeleteTopicState::default().with_name(Some(name("by-name")));
-        let request = DeleteTopicsRequest::default().with_topics(vec![by_id, by_name]);
+        let request =
+            DeleteTopicsRequest::default().with_timeout_ms(1000).with_topics(vec![by_id, by_name]);
         let response = client.call(&request, 6).await;
         let names: Vec<_> = response.responses.iter().map(|r| r.name.clone()).collect();
         assert_eq!(names, [Some(name("by-id")), Some(name("by-name"))]);
@@ -125,7 +127,7 @@ fn a_deletion_by_id_waits_until_this_broker_has_the_topic() {
         let topic = delete_topics_request::DeleteTopicState::default()
             .with_name(None)
             .with_topic_id(Uuid::from_u128(0x1000));
-        let request = DeleteTopicsRequest::default().with_topics(vec![topic]);
+        let request = DeleteTopicsRequest::default().with_timeout_ms(1000).with_topics(vec![topic]);
         let id = client.send(&request, 6).await;
         settle().await;
         assert_eq!(backend.add_topic("new", 1).0, 0x1000);
@@ -143,7 +145,7 @@ fn a_broker_that_forbids_deletion_sends_no_deletion_to_the_controller() {
         let mut client = Client::connect(&backend);
         let topic =
             delete_topics_request::DeleteTopicState::default().with_name(Some(name("precious")));
-        let request = DeleteTopicsRequest::default().with_topics(vec![topic]);
+        let request = DeleteTopicsRequest::default().with_timeout_ms(1000).with_topics(vec![topic]);
         let response = client.call(&request, 6).await;
         let code = response.responses[0].error_code;
         assert_eq!(code, ErrorCode::TopicDeletionDisabled.code());

@@ -96,20 +96,13 @@ fn a_request_for_the_controller_waits_for_a_turn_of_its_user_and_not_for_those_o
 }
 
 #[test]
-fn a_request_with_a_timeout_of_zero_is_sent_also_after_a_long_wait_for_its_turn() {
+fn a_request_with_a_timeout_of_zero_changes_nothing() {
     run(async {
-        let (backend, limits) = (FakeBackend::new(), ConnectionLimits::default());
-        let turns = limits.memory.turns.clone();
-        let mut all = join_all((0..CONTROLLER_TURNS).map(|_| turns.for_controller())).await;
-        let mut client = Client::connect_with(&backend, limits);
-        let id = client.send(&CreateTopicsRequest::sample(7).with_timeout_ms(0), 7).await;
-        settle().await;
-        tokio::time::pause();
-        tokio::time::advance(Duration::from_secs(5)).await;
-        settle().await;
-        all.drain(..).for_each(|mut turn| turn.is_answered = true);
-        client.receive::<CreateTopicsRequest>(id, 7).await;
-        assert_eq!(backend.reached(), ["controller"]);
+        let backend = FakeBackend::new();
+        let request = CreateTopicsRequest::sample(7).with_timeout_ms(0);
+        let response = Client::connect(&backend).call(&request, 7).await;
+        assert_eq!(response.topics[0].error_code, kraft_model::ErrorCode::RequestTimedOut.code());
+        assert_eq!(backend.reached(), [""; 0]);
     });
 }
 

@@ -96,7 +96,7 @@ fn a_user_with_an_invalid_change_stays_as_before() {
         let request = AlterUserScramCredentialsRequest::default().with_upsertions(vec![
             set("ann", 1, SALTED),
             set("ann", 3, SALTED),
-            set("bob", 2, SALTED),
+            set("bob", 2, SALTED).with_salted_password(Default::default()),
             set("cid", 1, SALTED),
         ]);
         let (unknown, short) =

@@ -11,6 +11,7 @@
 //! A node uses these tables to read its file and to answer DescribeConfigs, and the controller to
 //! check changes, so that all parts of kraft accept the same values.
 
+mod broker_changes;
 mod described;
 #[cfg(test)]
 mod documented;
@@ -25,6 +26,7 @@ use crate::limits::MAX_CONFIG_VALUE;
 
 use super::{Refusal, ResourceKind};
 
+pub use broker_changes::check_broker_change;
 pub use described::DESCRIBED;
 pub use group_keys::{
     CLIENT_METRICS_KEYS, CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT, GROUP_KEYS,

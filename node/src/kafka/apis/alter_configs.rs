@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use kraft_model::ErrorCode;
-use kraft_model::metadata::config::{check_group, is_foreign, without_effect};
+use kraft_model::metadata::config::{check_broker_change, check_group, is_foreign, without_effect};
 use kraft_model::metadata::{ConfigChange, ConfigOp, Refusal, ResourceKind};
 use proto_kafka::messages::{
     AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest,
@@ -157,12 +157,11 @@ impl Asked<'_> {
 fn check(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refusal> {
     let resource = change.resource.as_str();
     match change.kind {
-        ResourceKind::Broker if resource.is_empty() => Ok(()),
+        ResourceKind::Broker => check_broker(call, change),
         _ if resource.is_empty() => {
             Err(Refusal::new(ErrorCode::InvalidRequest, "the name must not be empty"))
         }
         ResourceKind::Topic => check_topic_name(resource),
-        ResourceKind::Broker => check_own(call, resource),
         ResourceKind::ClientMetrics => Ok(()),
         ResourceKind::Group => {
             let cluster = call.cluster();
@@ -176,6 +175,23 @@ fn check(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refusal> {
             check_group(own, |key| call.config().given_number(key))
         }
     }
+}
+
+fn check_broker(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refusal> {
+    let (cluster, resource) = (call.cluster(), change.resource.as_str());
+    if !resource.is_empty() {
+        check_own(call, resource)?;
+    }
+    let stored = |of, key: &str| cluster.configs(change).image.config(change.kind, of, key);
+    let present = |key: &str| {
+        let dynamic = stored(resource, key).or_else(|| stored("", key));
+        dynamic.or_else(|| call.config().given_text(key))?.trim().parse().ok()
+    };
+    let mut numbers = change.ops.iter().filter_map(|(name, op)| match op {
+        ConfigOp::Set(value) => Some((name, value.trim().parse().ok()?)),
+        _ => None,
+    });
+    numbers.try_for_each(|(name, number)| check_broker_change(name, number, present))
 }
 
 /// The new values that have no effect.

@@ -46,7 +46,7 @@ impl Api for ListConfigResourcesRequest {
             let topics = cluster.every_topic(granted);
             resources.extend(topics.map(|topic| resource(TOPIC, &topic.name)));
         }
-        for kind in [BROKER, LOGGERS].into_iter().filter(|&kind| is_wanted(kind)) {
+        for kind in [LOGGERS, BROKER].into_iter().filter(|&kind| is_wanted(kind)) {
             resources
                 .extend(cluster.brokers().map(|broker| resource(kind, &broker.id.to_string())));
         }

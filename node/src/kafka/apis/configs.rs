@@ -7,7 +7,8 @@ use std::collections::HashSet;
 
 use kraft_model::ErrorCode;
 use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, Kind, TOPIC_KEYS, without_effect};
-use kraft_model::metadata::{Refusal, ResourceKind, TopicCreated};
+use kraft_model::metadata::{Refusal, ResourceKind};
+use proto_kafka::messages::create_topics_request::CreatableTopic;
 use proto_kafka::messages::create_topics_response::CreatableTopicConfigs;
 use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::describe_configs_response::{
@@ -40,15 +41,16 @@ const MOST_GROUPS: usize = 5_000;
 /// topic yet.
 pub fn of_created_topic(
     call: &Call,
-    created: Granted<&TopicCreated>,
+    created: Granted<&CreatableTopic>,
 ) -> Vec<CreatableTopicConfigs> {
     let cluster = call.cluster();
     let effective = cluster.configs(&created);
-    let own = |key: &str| created.configs.iter().find(|(name, _)| name == key);
+    let own =
+        |key: &str| created.configs.iter().rfind(|it| it.name.as_str() == key)?.value.as_deref();
     let internal = Some(&INTERNAL_SEGMENT_BYTES).filter(|key| own(key.name).is_some());
     let configs = TOPIC_KEYS.iter().chain(internal).map(|key| {
         let (value, source) = match own(key.name) {
-            Some((_, value)) => (Some(value.clone()), Source::Topic),
+            Some(value) => (Some(value.to_owned()), Source::Topic),
             None => {
                 let first = effective.topic_default(key).into_iter().next();
                 first.map_or((None, Source::Default), |set| (set.value, set.source))
@@ -56,7 +58,7 @@ pub fn of_created_topic(
         };
         CreatableTopicConfigs::default()
             .with_name(string(key.name))
-            .with_value(value.map(|value| string(&key.kind.normal(&value))))
+            .with_value(value.as_deref().map(string))
             .with_config_source(source as i8)
     });
     configs.collect()

@@ -140,20 +140,19 @@ async fn resolve<'a>(
 /// Checks the fields that the epoch of the request requires.
 fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), Refusal> {
     let epoch = request.member_epoch;
-    let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.is_empty());
+    let is_empty =
+        |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.trim().is_empty());
     let has_subscription =
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
     let faults = [
         (request.group_id.is_empty(), "the group id is empty"),
         (
-            request.member_id.is_empty() && (version >= OWN_ID_VERSION || epoch != JOIN),
+            request.member_id.trim().is_empty() && (version >= OWN_ID_VERSION || epoch != JOIN),
             "the member id is empty",
         ),
         (
-            [&request.instance_id, &request.rack_id, &request.server_assignor]
-                .into_iter()
-                .any(is_empty),
-            "an instance id, a rack or an assignor is empty",
+            is_empty(&request.instance_id) || is_empty(&request.rack_id),
+            "an instance id or a rack is empty",
         ),
         (epoch < PAUSE, "there is no such member epoch"),
         (epoch == PAUSE && request.instance_id.is_none(), "only static members leave for a while"),

@@ -21,6 +21,11 @@ fn refusal(call: &Call) -> i16 {
     }
 }
 
+/// The times in such a response.
+fn no_time(call: &Call) -> i64 {
+    if call.is_anonymous() { -1 } else { 0 }
+}
+
 impl Api for CreateDelegationTokenRequest {
     const SERVED: Versions = 1..=3;
 
@@ -37,9 +42,9 @@ impl Api for CreateDelegationTokenRequest {
             .with_principal_name(owner.1)
             .with_token_requester_principal_type(requester.0)
             .with_token_requester_principal_name(requester.1)
-            .with_issue_timestamp_ms(-1)
-            .with_expiry_timestamp_ms(-1)
-            .with_max_timestamp_ms(-1)
+            .with_issue_timestamp_ms(no_time(call))
+            .with_expiry_timestamp_ms(no_time(call))
+            .with_max_timestamp_ms(no_time(call))
     }
 }
 
@@ -49,7 +54,7 @@ impl Api for RenewDelegationTokenRequest {
     async fn answer(self, call: &Call) -> RenewDelegationTokenResponse {
         RenewDelegationTokenResponse::default()
             .with_error_code(refusal(call))
-            .with_expiry_timestamp_ms(-1)
+            .with_expiry_timestamp_ms(no_time(call))
     }
 }
 
@@ -59,7 +64,7 @@ impl Api for ExpireDelegationTokenRequest {
     async fn answer(self, call: &Call) -> ExpireDelegationTokenResponse {
         ExpireDelegationTokenResponse::default()
             .with_error_code(refusal(call))
-            .with_expiry_timestamp_ms(-1)
+            .with_expiry_timestamp_ms(no_time(call))
     }
 }
 

@@ -9,7 +9,7 @@ use proto_kafka::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
 use super::repeats::{keep_first, repeated};
 use super::wire::{named_twice, outcome, timeout, topic_id, topic_name, wire_id};
-use super::{Api, Call, Granted, Versions};
+use super::{Api, Call, Granted, Operation, Resource, Versions};
 use crate::kafka::call::AboveQuota;
 
 impl Api for DeleteTopicsRequest {
@@ -103,7 +103,13 @@ fn of_name(refusal: Refusal) -> Refusal {
 /// The controller checks its own `delete.topic.enable`. If controllers and brokers are configured differently, one
 /// `false` is enough, because a deletion cannot be undone.
 fn deletion(call: &Call, topic: &TopicRef) -> Result<Granted<Option<TopicId>>, Refusal> {
-    let granted = call.cluster().topic_to_delete(topic)?;
+    let cluster = call.cluster();
+    let granted = cluster.topic_to_delete(topic).map_err(|denied| match topic {
+        TopicRef::Name(name) if call.may(Operation::Describe, Resource::Topic(name)) => {
+            cluster.topic(Operation::Describe, name).err().unwrap_or(denied)
+        }
+        _ => denied,
+    })?;
     match call.config().delete_topics {
         true => Ok(granted),
         false => Err(Refusal::new(ErrorCode::TopicDeletionDisabled, "Topic deletion is disabled.")),

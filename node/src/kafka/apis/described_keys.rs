@@ -4,9 +4,11 @@ use kraft_model::metadata::ResourceKind;
 use kraft_model::metadata::config::unused::{self, ALTERABLE};
 use kraft_model::metadata::config::{
     Change, DESCRIBED, INTERNAL_SEGMENT_BYTES, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, ResourceKey,
-    TOPIC_KEYS, TopicKey, listener_key, node_key, node_keys, resource_keys, without_effect,
+    TOPIC_KEYS, TopicKey, is_foreign, listener_key, node_key, node_keys, resource_keys,
+    without_effect,
 };
 
+use crate::config::is_secret;
 use crate::kafka::effective::{Effective, Source};
 
 /// A place that sets a key: the name that it uses, the value, and the number of the source.
@@ -113,6 +115,7 @@ fn of_broker(name: &str, synonyms: Vec<Synonym>) -> Described {
     let (used, alterable) = (node_key(general), ALTERABLE.iter().find(|key| key.name == name));
     let kind = used.map(|key| key.kind).or(alterable.map(|key| key.kind));
     let kind = kind.or_else(|| DESCRIBED.iter().find(|key| key.0 == general).map(|key| key.1));
+    let kind = kind.or((!is_foreign(name) && !is_secret(name)).then_some(Kind::Text));
     let first = synonyms.first().filter(|first| first.0 == name);
     let stored = first.filter(|first| first.2 < Source::Static as i8);
     let unused = match stored {

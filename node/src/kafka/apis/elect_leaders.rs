@@ -1,18 +1,18 @@
 //! ElectLeaders: preferred or unclean elections on request (KIP-183, KIP-460, P8).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::metadata::{ElectLeaders, ElectionType, Refusal};
 use kraft_model::{ErrorCode, TopicPartition};
 use proto_kafka::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use proto_kafka::messages::{ElectLeadersRequest, ElectLeadersResponse};
 
-use super::wire::{PARTITION_BYTES, outcome, timeout, topic_name};
+use super::wire::{NONE, PARTITION_BYTES, error_code, outcome, timeout, topic_name};
 use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
 
 const UNCLEAN: i8 = 1;
 
-type Outcomes = BTreeMap<String, Vec<(i32, Result<(), Refusal>)>>;
+type Outcomes = BTreeMap<String, BTreeMap<i32, Result<(), ErrorCode>>>;
 
 impl Api for ElectLeadersRequest {
     const SERVED: Versions = 0..=2;
@@ -28,26 +28,54 @@ impl Api for ElectLeadersRequest {
             Ok(granted) => elect(call, granted, &self).await,
             Err(denied) => Err(denied),
         };
-        let outcomes = match elected {
-            Ok(outcomes) => outcomes,
-            // Version 0 has no error of the whole request.
-            Err(error) if call.version == 0 => of_all(&self, error),
-            Err(error) => return ElectLeadersResponse::default().with_error_code(error.code()),
+        let (results, error) = match (&elected, &self.topic_partitions) {
+            (Ok(outcomes), None) => {
+                let topics = outcomes
+                    .iter()
+                    .map(|(name, all)| topic(name, all.iter().map(|(&index, &it)| (index, it))));
+                (topics.collect(), NONE)
+            }
+            (_, named) => {
+                let topics = named.iter().flatten().map(|wanted| {
+                    let outcomes =
+                        elected.as_ref().map(|outcomes| outcomes.get(wanted.topic.as_str()));
+                    let outcome = |index| match outcomes {
+                        Ok(outcomes) => outcomes.and_then(|all| all.get(&index).copied()),
+                        Err(&error) => Some(Err(error)),
+                    };
+                    let unknown = Err(ErrorCode::UnknownTopicOrPartition);
+                    topic(
+                        &wanted.topic,
+                        wanted
+                            .partitions
+                            .iter()
+                            .map(|&index| (index, outcome(index).unwrap_or(unknown))),
+                    )
+                });
+                // Version 0 has no error of the whole request.
+                (topics.collect(), if call.version == 0 { NONE } else { error_code(&elected) })
+            }
         };
-        let results = outcomes.into_iter().map(|(topic, partitions)| {
-            let partitions = partitions.iter().map(|(index, result)| {
-                let (error, message) = outcome(result);
-                PartitionResult::default()
-                    .with_partition_id(*index)
-                    .with_error_code(error)
-                    .with_error_message(message)
-            });
-            ReplicaElectionResult::default()
-                .with_topic(topic_name(&topic))
-                .with_partition_result(partitions.collect())
-        });
-        ElectLeadersResponse::default().with_replica_election_results(results.collect())
+        ElectLeadersResponse::default()
+            .with_error_code(error)
+            .with_replica_election_results(results)
     }
+}
+
+fn topic(
+    name: &str,
+    outcomes: impl Iterator<Item = (i32, Result<(), ErrorCode>)>,
+) -> ReplicaElectionResult {
+    let partitions = outcomes.map(|(index, result)| {
+        let (error, message) = outcome(&result.map_err(|code| Refusal::new(code, explained(code))));
+        PartitionResult::default()
+            .with_partition_id(index)
+            .with_error_code(error)
+            .with_error_message(message)
+    });
+    ReplicaElectionResult::default()
+        .with_topic(topic_name(name))
+        .with_partition_result(partitions.collect())
 }
 
 /// Has the controller elect leaders for those partitions that exist.
@@ -61,25 +89,19 @@ async fn elect(
         UNCLEAN => ElectionType::Unclean,
         _ => return Err(ErrorCode::InvalidRequest),
     };
-    let mut outcomes = Outcomes::new();
     // The names of now: a topic that is deleted meanwhile keeps its name in the answer.
     let cluster = call.cluster();
     let partitions = request.topic_partitions.as_ref().map(|topics| {
-        let mut known = Vec::new();
-        for topic in topics {
-            let found = cluster.any_topic(granted, &topic.topic);
-            let mut unknown = Vec::new();
-            outcomes.entry(topic.topic.to_string()).or_default();
-            for &partition in &topic.partitions {
-                match found.filter(|found| found.partitions.contains_key(&partition)) {
-                    Some(found) => known.push(TopicPartition { topic: found.id, partition }),
-                    None => unknown.push(partition),
-                }
-            }
-            record(&mut outcomes, &topic.topic, &unknown, Err(ErrorCode::UnknownTopicOrPartition));
+        let mut known = BTreeSet::new();
+        for wanted in topics {
+            let Some(topic) = cluster.any_topic(granted, &wanted.topic) else { continue };
+            let indexes =
+                wanted.partitions.iter().filter(|index| topic.partitions.contains_key(index));
+            known.extend(indexes.map(|&partition| TopicPartition { topic: topic.id, partition }));
         }
-        known
+        Vec::from_iter(known)
     });
+    let mut outcomes = Outcomes::new();
     if partitions.as_ref().is_some_and(Vec::is_empty) {
         return Ok(outcomes);
     }
@@ -91,27 +113,10 @@ async fn elect(
         if are_named || result != Err(ErrorCode::ElectionNotNeeded) {
             let name = cluster.name_of(granted, id.topic);
             let name = name.map_or_else(|| id.topic.to_string(), str::to_owned);
-            record(&mut outcomes, &name, &[id.partition], result);
+            outcomes.entry(name).or_default().insert(id.partition, result);
         }
     }
     Ok(outcomes)
-}
-
-/// The same error for each partition that the request names.
-fn of_all(request: &ElectLeadersRequest, error: ErrorCode) -> Outcomes {
-    let mut outcomes = Outcomes::new();
-    for topic in request.topic_partitions.iter().flatten() {
-        record(&mut outcomes, &topic.topic, &topic.partitions, Err(error));
-    }
-    outcomes
-}
-
-fn record(outcomes: &mut Outcomes, topic: &str, indexes: &[i32], result: Result<(), ErrorCode>) {
-    if !indexes.is_empty() {
-        let result = result.map_err(|code| Refusal::new(code, explained(code)));
-        let results = indexes.iter().map(|&index| (index, result.clone()));
-        outcomes.entry(topic.to_owned()).or_default().extend(results);
-    }
 }
 
 fn explained(code: ErrorCode) -> &'static str {

@@ -8,7 +8,7 @@ use proto_kafka::messages::update_features_request::FeatureUpdateKey;
 use proto_kafka::messages::update_features_response::UpdatableFeatureResult;
 use proto_kafka::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
-use super::wire::{outcome, timeout};
+use super::wire::{outcome, string, timeout};
 use super::{Api, Call, Operation, Versions};
 
 const UPGRADE: i8 = 1;
@@ -26,7 +26,8 @@ impl Api for UpdateFeaturesRequest {
         // As in Kafka, the last update of a feature counts.
         let last: BTreeMap<&str, _> =
             self.feature_updates.iter().map(|key| (&*key.feature, key)).collect();
-        let timeout = timeout(self.timeout_ms);
+        // Unlike other changes, this one is made also with a timeout of 0.
+        let timeout = timeout(self.timeout_ms.max(1));
         let updated = async {
             let granted = call.authorize_cluster(Operation::Alter)?;
             let updates = last.values().map(|key| update(key, call.version));
@@ -36,7 +37,7 @@ impl Api for UpdateFeaturesRequest {
         let result = updated.await;
         let listed = last.values().filter(|_| result.is_ok() && call.version < WITHOUT_RESULTS);
         let results = listed.map(|key| {
-            let result = UpdatableFeatureResult::default().with_error_message(None);
+            let result = UpdatableFeatureResult::default().with_error_message(Some(string("NONE")));
             result.with_feature(key.feature.clone())
         });
         let (error, message) = outcome(&result);

@@ -215,7 +215,7 @@ impl Asked {
     fn answer(self, cluster: &Cluster<'_>, fetched: Vec<FetchedItem>) -> FetchResponse {
         let mut fetched: Vec<_> = fetched.into_iter().map(|item| Some(item.result)).collect();
         let committed_only = self.committed_only;
-        let (mut leaders, mut left) = (Leaders::default(), None);
+        let (mut leaders, mut left) = (Leaders::of_version(cluster.version()), None);
         let topics = self.topics.into_iter().map(|WantedTopic { name, id, partitions }| {
             let found = cluster.requested_topic(Operation::Read, &name, topic_id(id)).ok();
             let partitions = partitions.into_iter().map(|Wanted { index, place }| {

@@ -14,27 +14,31 @@ use super::wire::{leader_id, string};
 use crate::kafka::backend::FetchRead;
 use crate::kafka::call::Cluster;
 
-/// The first version with the addresses of new leaders (KIP-951).
-const ENDPOINTS_VERSION: i16 = 16;
+/// The first version that names new leaders (KIP-951).
+const LEADERS_VERSION: i16 = 16;
 
 /// The new leaders of partitions that were refused.
-#[derive(Default)]
-pub struct Leaders(BTreeSet<NodeId>);
+pub struct Leaders {
+    ids: BTreeSet<NodeId>,
+    version: i16,
+}
 
 impl Leaders {
+    pub fn of_version(version: i16) -> Leaders {
+        Leaders { ids: BTreeSet::new(), version }
+    }
+
     fn add(&mut self, partition: Option<&Partition>) -> LeaderIdAndEpoch {
+        let partition = partition.filter(|_| self.version >= LEADERS_VERSION);
         let Some(partition) = partition else { return LeaderIdAndEpoch::default() };
-        self.0.extend(partition.leader);
+        self.ids.extend(partition.leader);
         LeaderIdAndEpoch::default()
             .with_leader_id(leader_id(partition.leader))
             .with_leader_epoch(partition.leader_epoch.0)
     }
 
     pub fn endpoints(&self, cluster: &Cluster<'_>) -> Vec<NodeEndpoint> {
-        if cluster.version() < ENDPOINTS_VERSION {
-            return Vec::new();
-        }
-        let endpoints = cluster.endpoints(&self.0).map(|(broker, host, port)| {
+        let endpoints = cluster.endpoints(&self.ids).map(|(broker, host, port)| {
             NodeEndpoint::default()
                 .with_node_id(BrokerId(broker.id.0))
                 .with_host(string(host))

@@ -62,7 +62,7 @@ impl Api for JoinGroupRequest {
 
 /// Takes the whole request, so that nothing of its frame remains while the member waits.
 fn join(request: JoinGroupRequest, call: &Call) -> Result<Granted<Join>, JoinError> {
-    let denied = |code| JoinError { code, member: text(&request.member_id) };
+    let denied = |code| JoinError { code, member: String::new() };
     let granted = call.authorize_group(Operation::Read, &request.group_id).map_err(denied)?;
     let protocols = request.protocols.iter();
     let protocols = protocols

@@ -29,7 +29,7 @@ impl Api for InitProducerIdRequest {
 
 async fn init(request: InitProducerIdRequest, call: &Call) -> Result<Producer, ErrorCode> {
     let known = producer(request.producer_id, request.producer_epoch);
-    let expected = match (known.id.0 >= 0, known.epoch.0 >= 0) {
+    let expected = match (known.id.0 != -1, known.epoch.0 != -1) {
         (true, true) => Ok(Some(known)),
         (false, false) => Ok(None),
         _ => Err(ErrorCode::InvalidRequest),

@@ -4,7 +4,7 @@ use kraft_model::metadata::Topic;
 use kraft_model::{ErrorCode, LeaderEpoch};
 
 use super::repeats::keep_last_partitions;
-use super::wire::{NONE, READ_COMMITTED, in_order, leader_epoch};
+use super::wire::{NONE, READ_COMMITTED, current_epoch, in_order};
 use super::{Api, Call, Granted, Operation, Versions};
 use crate::kafka::backend::{ListOffset, ListedOffset};
 use crate::kafka::messages::{
@@ -84,7 +84,7 @@ async fn list(
         _ => return Err(ErrorCode::UnsupportedVersion),
     };
     let partition = topic?.partition(wanted.partition_index)?;
-    let epoch = leader_epoch(wanted.current_leader_epoch);
+    let epoch = current_epoch(wanted.current_leader_epoch);
     let listed = call.list_offset(partition, epoch, query).await?;
     Ok(match wanted.timestamp {
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => {

@@ -100,11 +100,13 @@ impl Api for AlterReplicaLogDirsRequest {
             let found = granted.map(|granted| cluster.any_topic(granted, &topic.name));
             let dir = dirs.iter().find(|dir| dir.path == *wanted.path);
             let choose = |partition| {
-                let id = found?.map(|topic| TopicPartition { topic: topic.id, partition });
+                let topic = found?.filter(|topic| topic.partitions.contains_key(&partition));
                 let dir = dir.ok_or(ErrorCode::LogDirNotFound)?;
                 dir.error.map_or(Ok(()), Err)?;
-                let place =
-                    id.and_then(|id| places.get(&id)).ok_or(ErrorCode::ReplicaNotAvailable)?;
+                let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?.id;
+                let place = places
+                    .get(&TopicPartition { topic, partition })
+                    .ok_or(ErrorCode::ReplicaNotAvailable)?;
                 (place.path == dir.path).then_some(()).ok_or(ErrorCode::PolicyViolation)
             };
             let chosen = topic.partitions.iter().map(|&index| (index, error_code(&choose(index))));

@@ -106,6 +106,7 @@ impl Api for OffsetCommitRequest {
             let partitions = partitions.collect();
             OffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions }
         });
+        let topics = topics.filter(|topic| !topic.partitions.is_empty());
         OffsetCommitResponse::default().with_topics(topics.collect())
     }
 }
@@ -173,6 +174,7 @@ impl Api for OffsetDeleteRequest {
             let partitions = partitions.collect();
             OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions)
         });
+        let topics = topics.filter(|topic| !topic.partitions.is_empty());
         OffsetDeleteResponse::default().with_topics(topics.collect())
     }
 }

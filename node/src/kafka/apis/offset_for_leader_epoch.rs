@@ -10,7 +10,7 @@ use proto_kafka::messages::offset_for_leader_epoch_response::{
 use proto_kafka::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::repeats::limit_partition_repeats;
-use super::wire::{in_order, leader_epoch};
+use super::wire::{current_epoch, in_order};
 use super::{Api, Call, Granted, Operation, Versions};
 
 const NO_END: EpochEnd = EpochEnd { epoch: -1, end: Offset(-1) };
@@ -51,7 +51,7 @@ async fn end(
     let (topic, epoch) = (topic?, LeaderEpoch(wanted.leader_epoch));
     let partition = topic.partition(wanted.partition)?;
     let end =
-        call.end_of_epoch(partition, leader_epoch(wanted.current_leader_epoch), epoch).await?;
+        call.end_of_epoch(partition, current_epoch(wanted.current_leader_epoch), epoch).await?;
     let has_begun =
         topic.partitions.get(&wanted.partition).is_some_and(|it| epoch <= it.leader_epoch);
     Ok(if has_begun && epoch.0 != NO_END.epoch { end } else { NO_END })

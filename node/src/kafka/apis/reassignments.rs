@@ -35,19 +35,21 @@ impl Api for AlterPartitionReassignmentsRequest {
         };
         let cluster = call.cluster();
         let keep_factor = !self.allow_replication_factor_change;
-        let mut asked = Vec::new();
+        // Of several changes of a partition the last counts.
+        let mut asked = BTreeMap::new();
         // In the request's order: a refusal, or which partition was asked for.
         let mut forms = Vec::new();
         for topic in &self.topics {
             let found = cluster.any_topic(granted, &topic.name);
             for wanted in &topic.partitions {
                 forms.push(change(found, wanted, keep_factor).map(|change| {
-                    asked.push(change);
+                    asked.insert(change.id, change);
                     change.id
                 }));
             }
         }
-        let results = call.reassign_partitions(granted.with(asked), timeout(self.timeout_ms)).await;
+        let asked = granted.with(asked.into_values().collect());
+        let results = call.reassign_partitions(asked, timeout(self.timeout_ms)).await;
         let results: BTreeMap<_, _> = match results {
             Ok(results) => results.into_iter().collect(),
             Err(refusal) => {
@@ -151,7 +153,16 @@ impl Api for ListPartitionReassignmentsRequest {
         let granted = match call.authorize_cluster(Operation::Describe) {
             Ok(granted) => granted,
             Err(denied) => {
+                let topics = self.topics.into_iter().flatten().map(|topic| {
+                    let partition =
+                        |index| OngoingPartitionReassignment::default().with_partition_index(index);
+                    let partitions = topic.partition_indexes.into_iter().map(partition).collect();
+                    OngoingTopicReassignment::default()
+                        .with_name(topic.name)
+                        .with_partitions(partitions)
+                });
                 return ListPartitionReassignmentsResponse::default()
+                    .with_topics(topics.collect())
                     .with_error_code(denied.code());
             }
         };

@@ -38,7 +38,13 @@ impl Api for DescribeUserScramCredentialsRequest {
         let answer = DescribeUserScramCredentialsResponse::default();
         let granted = match call.authorize_cluster(Operation::Describe) {
             Ok(granted) => granted,
-            Err(denied) => return answer.with_error_code(denied.code()),
+            Err(denied) => {
+                let each = |_| {
+                    DescribeUserScramCredentialsResult::default().with_error_code(denied.code())
+                };
+                let results = self.users.iter().flatten().map(each).collect();
+                return answer.with_error_code(denied.code()).with_results(results);
+            }
         };
         let cluster = call.cluster();
         // Without names the request is for all users.
@@ -157,6 +163,12 @@ fn removal(asked: &ScramCredentialDeletion) -> Result<UserChange, Refusal> {
 
 fn upsertion(asked: &ScramCredentialUpsertion) -> Result<UserChange, Refusal> {
     let (user, mechanism) = (asked.name.to_string(), mechanism(asked.mechanism)?);
+    if asked.salted_password.is_empty() {
+        return Err(Refusal::new(
+            ErrorCode::UnacceptableCredential,
+            "The salted password is empty",
+        ));
+    }
     let (salted, salt) = (Secret::new(&*asked.salted_password), asked.salt.to_vec());
     let credential = Some(scram::credential(mechanism, &salted, salt, asked.iterations));
     Ok(UserChange { user, mechanism, credential })

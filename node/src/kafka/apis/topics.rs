@@ -165,7 +165,7 @@ fn created(
         Ok(granted) => answer
             .with_num_partitions(created.partitions)
             .with_replication_factor(created.replication_factor)
-            .with_configs(Some(configs::of_created_topic(call, granted.with(&created)))),
+            .with_configs(Some(configs::of_created_topic(call, granted.with(topic)))),
         Err(denied) => answer.with_topic_config_error_code(denied.code()),
     }
 }
@@ -181,7 +181,7 @@ impl Api for CreatePartitionsRequest {
         let mut results = Vec::new();
         for topic in &self.topics {
             let is_repeated = repeated.contains(&topic.name);
-            match if is_repeated { Err(named_twice()) } else { growth(call, &topic.name) } {
+            match if is_repeated { Err(named_twice()) } else { growth(call, topic) } {
                 Ok(granted) => accepted.push(granted.with(more_partitions(topic))),
                 Err(refusal) => results.push((topic.name.to_string(), Err(refusal))),
             }
@@ -210,9 +210,13 @@ impl Api for CreatePartitionsRequest {
 
 /// A coordinator finds its records by the number of partitions. With another number, all groups would lose their
 /// committed offsets.
-fn growth(call: &Call, topic: &str) -> Result<Granted<()>, Refusal> {
-    let granted = call.authorize_topic(Operation::Alter, topic)?.with(());
-    match is_internal(topic) {
+fn growth(call: &Call, topic: &CreatePartitionsTopic) -> Result<Granted<()>, Refusal> {
+    let granted = call.authorize_topic(Operation::Alter, &topic.name)?.with(());
+    if topic.assignments.as_ref().is_some_and(Vec::is_empty) {
+        let message = "the list of assignments is empty; null lets the controller choose";
+        return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
+    }
+    match is_internal(&topic.name) {
         true => Err(Refusal::new(
             ErrorCode::InvalidPartitions,
             "The number of partitions of an internal topic cannot change: groups would lose their offsets.",

@@ -43,6 +43,7 @@ impl Api for TxnOffsetCommitRequest {
                 .with_name(topic.name)
                 .with_partitions(partitions)
         });
+        let topics = topics.filter(|topic| !topic.partitions.is_empty());
         TxnOffsetCommitResponse::default().with_topics(topics.collect())
     }
 }

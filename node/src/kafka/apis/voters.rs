@@ -70,6 +70,14 @@ async fn change_voters(
     endpoints: Vec<VoterEndpoint>,
     timeout: Duration,
 ) -> Result<(), Refused> {
+    let (VoterChange::Add(voter) | VoterChange::Remove(voter) | VoterChange::Update(voter)) =
+        *change;
+    if voter.id.0 < 0 || voter.directory == DirectoryId::ZERO {
+        return Err((
+            ErrorCode::InvalidRequest,
+            "a voter needs an id of at least 0, and a directory id".to_owned(),
+        ));
+    }
     let changed = call.change_voters(change, endpoints, timeout).await;
     changed.map_err(|error: VoterChangeError| (error.code(), error.to_string()))
 }

@@ -64,6 +64,11 @@ pub fn leader_epoch(epoch: i32) -> Option<LeaderEpoch> {
     (epoch >= 0).then_some(LeaderEpoch(epoch))
 }
 
+/// The same where only -1 stands for none, and lower numbers are old epochs.
+pub fn current_epoch(epoch: i32) -> Option<LeaderEpoch> {
+    (epoch != -1).then_some(LeaderEpoch(epoch))
+}
+
 pub fn producer(id: ProducerId, epoch: i16) -> Producer {
     Producer { id: kraft_model::ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }

@@ -38,11 +38,7 @@ fn offsets_are_committed_where_the_partition_exists_and_each_gets_its_own_result
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
         assert_eq!(
             errors.collect::<Vec<_>>(),
-            [
-                vec![unknown],
-                vec![0, unknown, too_large.code(), 0],
-                vec![ErrorCode::InvalidRequest.code()]
-            ]
+            [vec![unknown], vec![0, unknown, too_large.code(), 0], vec![too_large.code()]]
         );
         let offset = |partition: i32, leader_epoch, metadata: &str| OffsetToCommit {
             topic: TOPIC.to_owned(),
@@ -230,8 +226,7 @@ fn deleted_offsets_get_a_result_each() {
         let answer = Client::connect(&backend).call(&request, 0).await;
         let errors: Vec<_> = answer.topics[0].partitions.iter().map(|it| it.error_code).collect();
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
-        let repeated = ErrorCode::InvalidRequest.code();
-        assert_eq!(errors, [subscribed.code(), unknown, 0, repeated]);
+        assert_eq!(errors, [subscribed.code(), unknown, 0, subscribed.code()]);
         let partitions = vec![(TOPIC.to_owned(), 0), (TOPIC.to_owned(), 2)];
         assert_eq!(only(&asked), Request::DeleteOffsets { group: GROUP.to_owned(), partitions });
     });

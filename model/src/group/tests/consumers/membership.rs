@@ -180,3 +180,16 @@ fn a_group_without_members_can_always_change_its_protocol() {
     alice.beat(&mut broker);
     assert_eq!((broker.listed().kind, alice.owned.len()), (GroupKind::Consumer, 3));
 }
+
+#[test]
+fn a_group_with_its_own_times_uses_them_until_they_are_deleted() {
+    let mut broker = Broker::with_orders();
+    let [mut alice] = broker.reconciled(["alice"]);
+    let mut times = |session_timeout, heartbeat_interval| {
+        let own = crate::group::OwnTimes { session_timeout, heartbeat_interval };
+        broker.step(Event::Notice(Notice::Configured([(GROUP.to_owned(), own)].into())));
+        (alice.beat(&mut broker).interval, broker.timers[&alice.session()])
+    };
+    assert_eq!(times(Some(50_000), Some(7_000)), (7_000, 50_000));
+    assert_eq!(times(None, None), (1_000, 45_000));
+}

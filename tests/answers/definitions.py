@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""Writes messages.json: the fields of all requests that a broker of Apache Kafka serves, and of their responses.
+
+    tests/answers/definitions.py kafka-clients-VERSION.jar
+"""
+
+import json
+import pathlib
+import re
+import sys
+import zipfile
+
+OUTPUT = pathlib.Path(__file__).with_name("messages.json")
+KEPT = ["type", "versions", "nullableVersions", "taggedVersions", "tag", "default", "ignorable", "entityType"]
+
+
+def load(text):
+    """JSON with comments, on lines of their own or behind a value."""
+    text = re.sub(r"^\s*//.*$", "", text, flags=re.MULTILINE)
+    return json.loads(re.sub(r'("\s*[,}\]]?|[,{}\[\]])\s*//.*$', r"\1", text, flags=re.MULTILINE))
+
+
+def fields(struct, common):
+    result = []
+    for field in struct["fields"]:
+        kept = {"name": field["name"][0].lower() + field["name"][1:], **{key: field[key] for key in KEPT if key in field}}
+        inner = field if "fields" in field else common.get(field["type"].removeprefix("[]"))
+        result.append({**kept, "fields": fields(inner, common)} if inner else kept)
+    return result
+
+
+def body(message):
+    return fields(message, {it["name"]: it for it in message.get("commonStructs", [])})
+
+
+def apis(jar):
+    with zipfile.ZipFile(jar) as files:
+        for name in files.namelist():
+            if not re.fullmatch(r"common/message/\w+Request\.json", name):
+                continue
+            request = load(files.read(name).decode())
+            if "broker" not in request.get("listeners", []) or request["validVersions"] == "none":
+                continue
+            response = load(files.read(name.replace("Request", "Response")).decode())
+            first, _, last = request["validVersions"].partition("-")
+            yield {
+                "key": request["apiKey"],
+                "name": request["name"].removesuffix("Request"),
+                "versions": f"{first}-{int(last or first) - bool(request.get('latestVersionUnstable'))}",
+                "flexibleVersions": request["flexibleVersions"],
+                "request": body(request),
+                "response": body(response),
+            }
+
+
+if __name__ == "__main__":
+    lines = [json.dumps(api, separators=(",", ":")) for api in sorted(apis(sys.argv[1]), key=lambda it: it["key"])]
+    OUTPUT.write_text("[\n" + ",\n".join(lines) + "\n]\n")
