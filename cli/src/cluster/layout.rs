@@ -8,12 +8,13 @@ use kraft_model::{NodeId, ReplicaKey};
 use kraft_node::storage::{VoterEndpoint, VoterNode};
 use serde::{Deserialize, Serialize};
 
+use super::files::CLUSTER;
+use super::place::{NodeFiles, settle};
 use super::ports::controller_base;
-use super::{place, secure};
+use super::secure;
 use crate::access::Access;
 use crate::report::{Context, Failure};
 
-const FILE: &str = "cluster.json";
 const VERSION: u32 = 1;
 
 /// The number of nodes of each role.
@@ -68,13 +69,9 @@ impl Cluster {
         Cluster { version: VERSION, cluster_id, host, secure, nodes, access }
     }
 
-    pub(super) fn is_in(dir: &Path) -> bool {
-        dir.join(FILE).exists()
-    }
-
     /// `None` if there is no cluster in `dir`. If it was moved or copied there, its files are changed to say so.
     pub fn load_if_any(dir: &Path) -> Result<Option<Cluster>, Failure> {
-        let path = dir.join(FILE);
+        let path = dir.join(CLUSTER);
         let text = match std::fs::read_to_string(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -93,7 +90,9 @@ impl Cluster {
                 ))
                 .next("use the version of kraft that created it"));
         }
-        place::settle(dir, &cluster)?;
+        let top = Path::new("");
+        let files = |node: &Node| NodeFiles { config: node.config(top), data: node.data(top) };
+        settle(dir, cluster.nodes.iter().map(files))?;
         if cluster.secure {
             cluster.access = secure::access(dir)?;
         }
@@ -108,7 +107,7 @@ impl Cluster {
     }
 
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
-        write_json(&dir.join(FILE), self)
+        write_json(&dir.join(CLUSTER), self)
     }
 
     pub fn node(&self, id: i32) -> Result<&Node, Failure> {

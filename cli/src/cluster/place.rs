@@ -4,36 +4,42 @@
 //! says where the directory was before, in all releases. Each command first writes the present path into them.
 
 use std::fs::{OpenOptions, metadata, read_dir};
-use std::io::Write as _;
+use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use kraft_node::config::{parse_properties, read_properties};
 
-use super::layout::{Cluster, Node};
+use super::files::{STATE, is_cluster, is_supervised};
 use super::secure::{self, escaped};
-use super::state::SupervisorState;
 use crate::report::{Context, Failure};
 
+/// The paths of a node, relative to the cluster's directory.
+pub(super) struct NodeFiles {
+    pub config: PathBuf,
+    pub data: PathBuf,
+}
+
 /// Makes the files in `dir` point to `dir`, and not to the directory of which it is a copy.
-pub(super) fn settle(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+pub(super) fn settle(dir: &Path, nodes: impl Iterator<Item = NodeFiles>) -> Result<(), Failure> {
     let here = dir.canonicalize().doing(|| format!("cannot use '{}'", dir.display()))?;
-    let moved = cluster.nodes.iter().filter_map(|node| Some((node, origin(&here, node)?)));
+    let moved = nodes.filter_map(|node| origin(&here, &node).map(|origin| (node, origin)));
     let moved: Vec<_> = moved.collect();
     for (node, origin) in &moved {
         check(&here, node, origin)?;
     }
-    if !moved.is_empty() {
-        SupervisorState::forget_copy(&here)?;
+    // Otherwise the cluster was moved while it ran, and the processes are its own.
+    if !moved.is_empty() && !is_supervised(&here) {
+        forget_processes(&here)?;
     }
     for (node, origin) in &moved {
         // The node's file comes last: if this is interrupted, the next command does it again.
-        for file in files_of_clients(&here)?.into_iter().chain([node.config(&here)]) {
+        for file in files_of_clients(&here)?.into_iter().chain([here.join(&node.config)]) {
             rewrite(&file, origin, &here)?;
         }
         if self::origin(&here, node).is_some() {
             return Err(cannot_use(&here, origin)
-                .because(format!("{} still names the old place", node.config(&here).display()))
+                .because(format!("{} still names the old place", here.join(&node.config).display()))
                 .next("write the present path into that file"));
         }
     }
@@ -46,9 +52,17 @@ pub fn keep_out_of_git(dir: &Path) {
     let _ = file.and_then(|mut file| file.write_all(b"# Written by kraft.\n*\n"));
 }
 
+fn forget_processes(here: &Path) -> Result<(), Failure> {
+    let path = here.join(STATE);
+    match std::fs::remove_file(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed.doing(|| format!("cannot delete {}", path.display())),
+    }
+}
+
 /// The directories in which a node stores data. None if its file is wrong: the node's start reports that.
-fn data_directories(here: &Path, node: &Node) -> Vec<PathBuf> {
-    let text = read_properties(&node.config(here)).unwrap_or_default();
+fn data_directories(here: &Path, node: &NodeFiles) -> Vec<PathBuf> {
+    let text = read_properties(&here.join(&node.config)).unwrap_or_default();
     let properties = parse_properties(&text).unwrap_or_default();
     let last = |key: &str| properties.iter().rfind(|(known, _)| known == key);
     let values = [last("log.dirs").or_else(|| last("log.dir")), last("metadata.log.dir")];
@@ -57,13 +71,13 @@ fn data_directories(here: &Path, node: &Node) -> Vec<PathBuf> {
 }
 
 /// The directory for which a node's configuration was written, if that is another one.
-fn origin(here: &Path, node: &Node) -> Option<PathBuf> {
+fn origin(here: &Path, node: &NodeFiles) -> Option<PathBuf> {
     data_directories(here, node).into_iter().find_map(|data| {
         let origin = data.ancestors().nth(2).filter(|it| it.is_absolute())?;
         let is_here = origin.canonicalize().is_ok_and(|it| it == here);
         // The user may have put the node's data on another disk, under the same names.
-        let was_cluster = Cluster::is_in(origin) || (!data.exists() && node.data(here).exists());
-        (node.data(origin) == data && !is_here && was_cluster).then(|| origin.to_owned())
+        let was_cluster = is_cluster(origin) || (!data.exists() && here.join(&node.data).exists());
+        (origin.join(&node.data) == data && !is_here && was_cluster).then(|| origin.to_owned())
     })
 }
 
@@ -73,18 +87,18 @@ fn cannot_use(here: &Path, origin: &Path) -> Failure {
 }
 
 /// Refuses a place that `log.dirs` cannot name, and a copy that would share data with its original.
-fn check(here: &Path, node: &Node, origin: &Path) -> Result<(), Failure> {
+fn check(here: &Path, node: &NodeFiles, origin: &Path) -> Result<(), Failure> {
     if here.to_str().is_none_or(|path| path.contains([',', '\n', '\r'])) {
         return Err(cannot_use(here, origin)
             .because("log.dirs cannot have a path with a comma or a line break, or one that is not UTF-8")
             .next("rename the directory"));
     }
-    for old in data_directories(here, node).iter().filter(|_| Cluster::is_in(origin)) {
+    for old in data_directories(here, node).iter().filter(|_| is_cluster(origin)) {
         let new = old.strip_prefix(origin).map_or_else(|_| old.clone(), |rest| here.join(rest));
         if let Ok(shared) = new.canonicalize()
             && old.canonicalize().is_ok_and(|old| old == shared)
         {
-            let config = node.config(here);
+            let config = here.join(&node.config);
             return Err(cannot_use(here, origin)
                 .because(format!("both would keep data in {}", shared.display()))
                 .next(format!(

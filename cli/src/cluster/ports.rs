@@ -3,12 +3,9 @@
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::path::Path;
 use std::time::Duration;
 
-use super::layout::Cluster;
 use super::port_owner::port_owner;
-use super::state::is_supervised;
 use crate::report::Failure;
 
 pub const DEFAULT_BROKER: u16 = 9_092;
@@ -65,7 +62,7 @@ impl Ports {
         })
     }
 
-    fn is_free(&self, port: u16) -> bool {
+    pub(super) fn is_free(&self, port: u16) -> bool {
         let can_bind =
             !self.taken.contains(&port) && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
         can_bind && (cfg!(target_os = "linux") || !is_served(port))
@@ -94,27 +91,7 @@ pub fn controller_base(broker: u16) -> u16 {
     broker.checked_add(CONTROLLER_ABOVE).unwrap_or(SEARCH.start)
 }
 
-/// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
-/// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
-pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
-    let all = cluster
-        .nodes
-        .iter()
-        .flat_map(|node| [node.broker_port, node.controller_port, node.host_port, node.login_port]);
-    let is_taken = |port: &u16| !Ports::default().is_free(*port);
-    // Another command may have started this cluster a moment ago.
-    let Some(port) = all.flatten().find(is_taken).filter(|_| !is_supervised(dir)) else {
-        return Ok(());
-    };
-    Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))
-        .because(in_use_by(port))
-        .next(
-            "stop that process. A cluster keeps its ports, also in a copy of its directory: run \
-             'kraft down' in the other one, or start a new cluster with another --dir",
-        ))
-}
-
-fn in_use_by(port: u16) -> String {
+pub(super) fn in_use_by(port: u16) -> String {
     let owner = port_owner(port).unwrap_or_else(|| "another process".to_owned());
     format!("port {port} is in use by {owner}")
 }

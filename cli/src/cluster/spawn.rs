@@ -8,7 +8,9 @@ use std::process::{Child, Command, Stdio};
 
 use kraft_node::config::{is_secret, variable_of_key};
 
-use super::layout::Node;
+use super::files::is_supervised;
+use super::layout::{Cluster, Node};
+use super::ports::{Ports, in_use_by};
 use crate::report::{Context, Failure};
 
 const LAST_LINES: usize = 5;
@@ -42,6 +44,26 @@ impl Options {
 /// Where the nodes look for the faults of `kraft cut` and its like.
 pub fn faults_dir(cluster: &Path) -> PathBuf {
     cluster.join("faults")
+}
+
+/// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
+/// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
+pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let all = cluster
+        .nodes
+        .iter()
+        .flat_map(|node| [node.broker_port, node.controller_port, node.host_port, node.login_port]);
+    let is_taken = |port: &u16| !Ports::default().is_free(*port);
+    // Another command may have started this cluster a moment ago.
+    let Some(port) = all.flatten().find(is_taken).filter(|_| !is_supervised(dir)) else {
+        return Ok(());
+    };
+    Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))
+        .because(in_use_by(port))
+        .next(
+            "stop that process. A cluster keeps its ports, also in a copy of its directory: run \
+             'kraft down' in the other one, or start a new cluster with another --dir",
+        ))
 }
 
 /// Starts a node in a process group of its own: Ctrl-C at the terminal reaches the supervisor only.

@@ -1,21 +1,17 @@
 //! `supervisor.json`: the running processes, written by the supervisor at every change; and the orders that
 //! other commands leave for it in a node's directory.
 
-use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 
+use super::files::{STATE, is_supervised};
 use super::layout::{Cluster, Node, write_json};
 use super::process::ProcessId;
 use crate::report::{Context, Failure};
 
-const FILE: &str = "supervisor.json";
-/// The supervisor locks this file while it runs.
-pub(super) const LOCK: &str = "supervisor.lock";
 const ORDER: &str = "order";
 /// The controllers notice within this time that a process has ended.
 const NOTICED_MS: u64 = 300;
@@ -99,20 +95,8 @@ impl SupervisorState {
         Ok(if is_copy { SupervisorState::default() } else { state })
     }
 
-    /// Deletes the file in a directory that comes from elsewhere, unless its supervisor was moved with it.
-    pub(super) fn forget_copy(dir: &Path) -> Result<(), Failure> {
-        let path = dir.join(FILE);
-        if is_supervised(dir) {
-            return Ok(());
-        }
-        match std::fs::remove_file(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed.doing(|| format!("cannot delete {}", path.display())),
-        }
-    }
-
     fn read(dir: &Path) -> Result<SupervisorState, Failure> {
-        let path = dir.join(FILE);
+        let path = dir.join(STATE);
         let failed = || format!("cannot read {}", path.display());
         match std::fs::read_to_string(&path) {
             Ok(text) => {
@@ -124,7 +108,7 @@ impl SupervisorState {
     }
 
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
-        write_json(&dir.join(FILE), self)
+        write_json(&dir.join(STATE), self)
     }
 
     /// The supervisor, if it runs.
@@ -197,12 +181,6 @@ impl NodeOrder {
         // If the file remains, the order is read again, which has no effect.
         let _ = std::fs::remove_file(node.dir(dir).join(ORDER));
     }
-}
-
-/// Whether a supervisor has the lock of this directory. A copy has the file, but not the lock.
-pub(super) fn is_supervised(dir: &Path) -> bool {
-    File::open(dir.join(LOCK))
-        .is_ok_and(|file| flock(&file, FlockOperation::NonBlockingLockShared).is_err())
 }
 
 pub fn page_address(port: u16) -> String {

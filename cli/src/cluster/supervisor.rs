@@ -11,11 +11,12 @@ use kraft_node::faults::Orders;
 use rustix::fs::{FlockOperation, flock};
 use tokio::signal::unix::{Signal as SignalStream, SignalKind, signal};
 
+use super::files::LOCK;
 use super::layout::{Cluster, Node};
 use super::process::{ProcessId, Signal};
 use super::restart::{STABLE, back_off, is_due};
 use super::spawn::{Options, faults_dir, last_lines, spawn};
-use super::state::{LOCK, LastExit, NodeOrder, SupervisorState, now_ms};
+use super::state::{LastExit, NodeOrder, SupervisorState, now_ms};
 use crate::report::{Context, Failure};
 
 /// How often nodes that are down are checked for an order or the end of their back-off.
