@@ -40,7 +40,7 @@ mod whole;
 
 use std::future::Future;
 
-pub use self::target::{Dir, REMOTE_VARIABLES, Target, host_and_port};
+pub use self::target::{Dir, REMOTE_VARIABLES, Target, broker_address, host_and_port};
 use crate::report::{Context, Failure};
 
 /// Runs `work` on this thread.

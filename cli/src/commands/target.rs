@@ -21,8 +21,6 @@ const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
 pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
-/// `default.api.timeout.ms` of Kafka's clients.
-const KAFKAS_TIMEOUT_MS: u64 = 60_000;
 /// A broker that refuses connections for so long is probably not there.
 const REFUSAL: Duration = Duration::from_secs(1);
 
@@ -36,7 +34,7 @@ pub struct Target {
         global = true,
         value_name = "HOST:PORT",
         value_delimiter = ',',
-        value_parser = host_and_port
+        value_parser = broker_address
     )]
     pub bootstrap_server: Vec<String>,
     /// The cluster with this name in ~/.config/kraft/clusters.properties, which has lines like
@@ -95,36 +93,40 @@ impl Target {
     }
 
     pub fn client(&self) -> Result<Client, Failure> {
+        let access = self.command_config.as_deref().map(Access::read).transpose()?;
+        self.options(access).map(Client::new)
+    }
+
+    /// Without `access`: none for named brokers, and its own for a local cluster.
+    pub fn options(&self, access: Option<Access>) -> Result<ClientOptions, Failure> {
         let named = self.named_brokers()?;
         let (options, refusal) = match named.is_empty() {
             // Its supervisor starts nodes again that have ended.
             true => {
                 let cluster = self.dir.cluster_with_brokers()?;
-                let options = match &self.command_config {
-                    Some(_) => cluster.options_with(&self.access()?),
+                let options = match &access {
+                    Some(access) => cluster.options_with(access),
                     None => cluster.client_options(),
                 };
                 (options, DEFAULT_TIMEOUT)
             }
-            false => (self.access()?.options(named), REFUSAL),
+            false => (access.unwrap_or_default().options(named), REFUSAL),
         };
         let total = self.timeout();
-        Ok(Client::new(ClientOptions {
+        Ok(ClientOptions {
             connect_timeout: options.connect_timeout.min(total),
             request_timeout: options.request_timeout.min(total),
             total_timeout: total,
             refusal_timeout: self.timeout_ms.map_or(refusal, Duration::from_millis),
             delays: Delays::reported_by(delay::report),
             ..options
-        }))
+        })
     }
-}
 
-impl Target {
-    /// For Kafka's own tools, which wait for a cluster that does not respond yet.
-    pub fn patient_client(&self) -> Result<Client, Failure> {
-        let timeout_ms = self.timeout_ms.or(Some(KAFKAS_TIMEOUT_MS));
-        Target { timeout_ms, ..self.clone() }.client()
+    /// For Kafka's tools, which have options of their own.
+    pub fn of(brokers: Vec<String>, cluster: Option<String>, dir: Dir, timeout_ms: u64) -> Target {
+        let timeout_ms = Some(timeout_ms);
+        Target { bootstrap_server: brokers, cluster, command_config: None, dir, timeout_ms }
     }
 }
 
@@ -206,8 +208,17 @@ impl clap::Args for Dir {
 
 /// `host:port,host:port`, which `place` has.
 fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
-    let brokers: Result<_, _> = text.split(',').map(host_and_port).collect();
+    let brokers: Result<_, _> = text.split(',').map(broker_address).collect();
     brokers.map_err(|why| Failure::usage(format!("cannot use {place}")).because(why))
+}
+
+/// `host:port` from the forms that Java's clients take: `PLAINTEXT://host:port`, and `:port` for this computer.
+pub fn broker_address(text: &str) -> Result<String, String> {
+    let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
+    match address.rsplit_once(':') {
+        Some(("", port)) => host_and_port(&format!("localhost:{port}")),
+        _ => host_and_port(address),
+    }
 }
 
 /// `host:port` of an argument, `[::1]:9092` included; the host is looked up later.

@@ -1,32 +1,39 @@
-//! `--property key=value` of the console tools.
+//! Properties from a file and from `--property key=value`. As in Kafka, keys that nothing reads are ignored.
 
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::str::FromStr;
+
+use crate::access::properties;
 use crate::report::Failure;
 
-/// Properties that the user has set. Each must be taken, so that none is ignored in silence.
-pub struct Properties(Vec<(String, String)>);
+pub struct Properties(pub BTreeMap<String, String>);
 
 impl Properties {
-    pub fn of(given: &[&Vec<(String, String)>]) -> Properties {
-        Properties(given.iter().flat_map(|some| some.iter().cloned()).collect())
-    }
-
-    /// The last value of a key.
-    pub fn take(&mut self, key: &str) -> Option<String> {
-        let value = self.0.iter().rfind(|(known, _)| known == key).map(|(_, value)| value.clone());
-        self.0.retain(|(known, _)| known != key);
-        value
-    }
-
-    pub fn is_set(&mut self, key: &str) -> bool {
-        self.take(key).is_some_and(|value| value.eq_ignore_ascii_case("true"))
-    }
-
-    /// Refuses what nobody has taken.
-    pub fn end(self) -> Result<(), Failure> {
-        match self.0.first() {
-            None => Ok(()),
-            Some((key, _)) => Err(Failure::usage(format!("the property '{key}' is not supported"))
-                .next("leave it out, or use Kafka's own tool")),
+    /// `given` overrides the file. A key without `=` has an empty value.
+    pub fn of(file: Option<&Path>, given: &[String]) -> Result<Properties, Failure> {
+        let mut all = BTreeMap::from_iter(file.map(properties).transpose()?.unwrap_or_default());
+        for text in given {
+            let (key, value) = text.split_once('=').unwrap_or((text, ""));
+            all.insert(key.to_owned(), value.to_owned());
         }
+        Ok(Properties(all))
+    }
+
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.0.get(key).map(String::as_str)
+    }
+
+    pub fn text(&self, key: &str, default: &str) -> String {
+        self.get(key).unwrap_or(default).to_owned()
+    }
+
+    pub fn flag(&self, key: &str, default: bool) -> bool {
+        self.get(key).map_or(default, |value| value.trim().eq_ignore_ascii_case("true"))
+    }
+
+    pub fn number<T: FromStr>(&self, key: &str) -> Result<Option<T>, Failure> {
+        let wrong = |value| Failure::usage(format!("{key} cannot be '{value}'; expected a number"));
+        self.get(key).map(|value| value.trim().parse().map_err(|_| wrong(value))).transpose()
     }
 }

@@ -2,9 +2,13 @@
 
 use std::time::Duration;
 
-use super::cluster::Cluster;
+use kraft_client::{ActiveProducer, Client};
+
+use super::connect::Cluster;
+use super::pattern::Pattern;
 use crate::admin::hanging::{self, Place};
 use crate::admin::transactions;
+use crate::cluster::now_ms;
 use crate::commands::block_on;
 use crate::output::line;
 use crate::report::{Context, Failure};
@@ -23,7 +27,13 @@ pub struct Args {
 #[derive(Debug, clap::Subcommand)]
 enum Command {
     /// List transactions
-    List,
+    List {
+        /// Only those that have been open for more milliseconds
+        #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true)]
+        duration_filter: i64,
+        #[arg(long, value_name = "REGEX")]
+        transactional_id_pattern: Option<String>,
+    },
     /// Describe the state of a transactional id
     Describe {
         #[arg(long)]
@@ -35,6 +45,9 @@ enum Command {
         topic: String,
         #[arg(long)]
         partition: i32,
+        /// The replica to ask [default: the leader]
+        #[arg(long)]
+        broker_id: Option<i32>,
     },
     /// Find hanging transactions
     #[command(group = clap::ArgGroup::new("scope").required(true).multiple(true))]
@@ -59,6 +72,12 @@ enum Command {
         #[arg(long)]
         start_offset: i64,
     },
+    /// Abort the transaction of a transactional id, and fence its producer
+    #[command(name = "forceTerminateTransaction")]
+    ForceTerminate {
+        #[arg(long = "transactionalId")]
+        transactional_id: String,
+    },
 }
 
 impl Args {
@@ -66,20 +85,11 @@ impl Args {
         let client = self.cluster.client()?;
         block_on(async {
             match &self.command {
-                Command::List => {
-                    let listed = transactions::list(&client, true).await?;
-                    let columns =
-                        ["TransactionalId", "Coordinator", "ProducerId", "TransactionState"];
-                    let row = |it: &transactions::Transaction| {
-                        let (coordinator, producer) = (it.coordinator, it.producer_id);
-                        vec![
-                            it.transactional_id.clone(),
-                            coordinator.to_string(),
-                            producer.to_string(),
-                            it.state.clone(),
-                        ]
-                    };
-                    print(&columns, listed.iter().map(row).collect())
+                Command::List { duration_filter, transactional_id_pattern } => {
+                    list(&client, *duration_filter, transactional_id_pattern.as_deref()).await
+                }
+                Command::ForceTerminate { transactional_id: id } => {
+                    client.fence_producer(id).await.doing(|| format!("cannot fence '{id}'"))
                 }
                 Command::Describe { transactional_id } => {
                     let ids = std::slice::from_ref(transactional_id);
@@ -89,28 +99,10 @@ impl Args {
                         described.iter().map(|it| description(&it.transaction)).collect(),
                     )
                 }
-                Command::DescribeProducers { topic, partition } => {
+                Command::DescribeProducers { topic, partition, broker_id } => {
                     let failed = || format!("cannot describe the producers of {topic}-{partition}");
-                    let found = client.active_producers(topic, *partition).await.doing(failed)?;
-                    let columns = [
-                        "ProducerId",
-                        "ProducerEpoch",
-                        "LatestCoordinatorEpoch",
-                        "LastSequence",
-                        "LastTimestamp",
-                        "CurrentTransactionStartOffset",
-                    ];
-                    let row = |it: &kraft_client::ActiveProducer| {
-                        vec![
-                            it.id.to_string(),
-                            it.epoch.to_string(),
-                            it.coordinator_epoch.unwrap_or(-1).to_string(),
-                            it.last_sequence.to_string(),
-                            it.last_timestamp_ms.to_string(),
-                            or_none(it.open_since),
-                        ]
-                    };
-                    print(&columns, found.iter().map(row).collect())
+                    let found = client.active_producers_at(topic, *partition, *broker_id).await;
+                    print(&PRODUCER, found.doing(failed)?.iter().map(producer).collect())
                 }
                 Command::FindHanging { broker_id, max_transaction_timeout, topic, partition } => {
                     let place =
@@ -126,6 +118,42 @@ impl Args {
             }
         })
     }
+}
+
+async fn list(client: &Client, duration_ms: i64, pattern: Option<&str>) -> Result<(), Failure> {
+    let pattern = pattern.filter(|text| !text.is_empty()).map(Pattern::new).transpose();
+    let pattern = pattern.map_err(|why| Failure::usage("cannot use the pattern").because(why))?;
+    let mut listed =
+        client.transactions().await.doing(|| "cannot list the transactions".to_owned())?;
+    // As in Kafka, the time counts from the last start, also if that transaction has ended.
+    let begun_before = (now_ms() as i64).saturating_sub(duration_ms);
+    listed
+        .retain(|it| duration_ms < 0 || it.started_ms.is_none_or(|started| started < begun_before));
+    listed.retain(|it| pattern.as_ref().is_none_or(|pattern| pattern.matches(&it.id)));
+    let rows = listed
+        .into_iter()
+        .map(|it| vec![it.id, it.coordinator.to_string(), it.producer_id.to_string(), it.state]);
+    print(&["TransactionalId", "Coordinator", "ProducerId", "TransactionState"], rows.collect())
+}
+
+const PRODUCER: [&str; 6] = [
+    "ProducerId",
+    "ProducerEpoch",
+    "LatestCoordinatorEpoch",
+    "LastSequence",
+    "LastTimestamp",
+    "CurrentTransactionStartOffset",
+];
+
+fn producer(it: &ActiveProducer) -> Vec<String> {
+    vec![
+        it.id.to_string(),
+        it.epoch.to_string(),
+        it.coordinator_epoch.unwrap_or(-1).to_string(),
+        it.last_sequence.to_string(),
+        it.last_timestamp_ms.to_string(),
+        or_none(it.open_since),
+    ]
 }
 
 const DESCRIBED: [&str; 9] = [

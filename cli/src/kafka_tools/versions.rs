@@ -2,10 +2,11 @@
 
 use kraft_client::ApiKey;
 
-use super::cluster::Cluster;
+use super::connect::Cluster;
 use crate::commands::block_on;
 use crate::output::line;
 use crate::report::{Context, Failure};
+use crate::visible::visible;
 
 /// Kafka's kafka-broker-api-versions, by kraft
 #[derive(Debug, clap::Parser)]
@@ -26,11 +27,12 @@ impl Args {
                 let apis = connection.supported().map(|(key, min, max)| {
                     let name = ApiKey::try_from(key);
                     let name = name.map_or("UNKNOWN".to_owned(), |name| format!("{name:?}"));
-                    format!("\t{name}({key}): {min} to {max} [usable: {max}]")
+                    let from = if min == max { String::new() } else { format!("{min} to ") };
+                    format!("\t{name}({key}): {from}{max} [usable: {max}]")
                 });
                 let apis: Vec<_> = apis.collect();
-                let rack = broker.rack.as_deref().unwrap_or("null");
-                let (address, id) = (broker.address(), broker.id);
+                let rack = visible(broker.rack.as_deref().unwrap_or("null"));
+                let (address, id) = (visible(&broker.address()), broker.id);
                 line(&format!(
                     "{address} (id: {id} rack: {rack} isFenced: false) -> (\n{}\n)",
                     apis.join(",\n")

@@ -1,10 +1,12 @@
-//! Kafka's own tools, by their names.
+//! Kafka's own tools, by their names. `tests/tools` compares their output with Kafka's, on one node.
 
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::process::{Command, Stdio};
 
 use kraft_tests::binary::binary;
 use kraft_tests::local::{shared, shared_plaintext};
+use kraft_tests::wait::eventually;
 
 /// The output of a tool, which must succeed.
 #[track_caller]
@@ -23,7 +25,8 @@ fn topics_are_created_described_and_listed_as_by_kafka() {
     let mut lines = described.lines();
     let head = lines.next().expect("a line for the topic");
     assert!(head.starts_with("Topic: tool\tTopicId: "), "{described}");
-    assert!(head.ends_with("ReplicationFactor: 3\tConfigs: cleanup.policy=compact,delete"));
+    assert!(head.contains("\tReplicationFactor: 3\tConfigs: "), "{head}");
+    assert!(head.contains("cleanup.policy=compact,delete"), "{head}");
     assert!(lines.all(|line| line.starts_with("\tTopic: tool\tPartition: ")), "{described}");
     let configs = tool("kafka-configs --describe --entity-type topics --entity-name tool");
     assert!(configs.contains("\n  cleanup.policy=compact,delete sensitive=false"), "{configs}");
@@ -42,7 +45,7 @@ fn records_are_written_and_read_and_their_group_is_described() {
     tool("kafka-console-consumer --topic console --from-beginning --timeout-ms 2000 --group tools");
     assert!(tool("kafka-consumer-groups --list").lines().any(|name| name == "tools"));
     let described = tool("kafka-consumer-groups --describe --group tools");
-    let row: Vec<&str> = described.lines().nth(1).expect("a row").split_whitespace().collect();
+    let row: Vec<&str> = described.lines().nth(2).expect("a row").split_whitespace().collect();
     assert_eq!(row[..6], ["tools", "console", "0", "2", "2", "0"], "{described}");
     let reset = "kafka-consumer-groups --reset-offsets --to-earliest --topic console --group tools";
     tool(&format!("{reset} --execute"));
@@ -61,4 +64,89 @@ fn a_health_check_calls_the_binary_by_the_name_of_the_tool() {
     assert!(answer.contains("\tProduce(0): "), "{answer}");
     let wrong = Command::new(&link).arg("--no-such-option").stderr(Stdio::null()).status();
     assert!(!wrong.expect("it runs").success());
+}
+
+#[test]
+fn a_consumer_of_a_pattern_reads_a_topic_that_a_producer_creates_later() {
+    let produce =
+        |topic, line: &[u8]| shared().feed(&["kafka-console-producer", "--topic", topic], line);
+    produce("later-1", b"one\n");
+    let words = [
+        "kafka-console-consumer",
+        "--include",
+        "later-.*",
+        "--from-beginning",
+        "--max-messages",
+        "2",
+    ];
+    let mut consumer = shared().command(&words).stdout(Stdio::piped()).spawn().expect("it runs");
+    let mut lines =
+        BufReader::new(consumer.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
+    assert_eq!(lines.next().as_deref(), Some("one"));
+    produce("later-2", b"two\n");
+    assert_eq!(lines.next().as_deref(), Some("two"));
+    assert!(consumer.wait().expect("it ends").success());
+}
+
+#[test]
+fn a_member_that_is_terminated_commits_and_leaves_its_group() {
+    shared().feed(&["kafka-console-producer", "--topic", "ended"], b"one\n");
+    let words =
+        ["kafka-console-consumer", "--topic", "ended", "--group", "ended", "--from-beginning"];
+    let mut consumer = shared().command(&words).stdout(Stdio::piped()).spawn().expect("it runs");
+    let mut lines =
+        BufReader::new(consumer.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
+    assert_eq!(lines.next().as_deref(), Some("one"));
+    assert!(
+        Command::new("kill").arg(consumer.id().to_string()).status().expect("it runs").success()
+    );
+    assert_eq!(consumer.wait().expect("it ends").code(), Some(143));
+    assert!(tool("kafka-consumer-groups --describe --group ended --state").contains(" Empty "));
+    let offsets = tool(
+        "kafka-consumer-groups --reset-offsets --group ended --all-topics --to-current --export",
+    );
+    assert!(offsets.lines().any(|line| line == "ended,0,1"), "{offsets}");
+}
+
+#[test]
+fn replicas_are_placed_as_assigned() {
+    let brokers = tool("kafka-cluster list-endpoints");
+    let ids: Vec<&str> = brokers.lines().skip(1).filter_map(|row| row.split(' ').next()).collect();
+    let [a, b, c] = ids[..] else { panic!("{brokers}") };
+    tool(&format!("kafka-topics --create --topic placed --replica-assignment {c}:{a}"));
+    tool(&format!(
+        "kafka-topics --alter --topic placed --partitions 2 --replica-assignment {c}:{a},{b}:{c}"
+    ));
+    let rows = [
+        format!("0\tLeader: {c}\tReplicas: {c},{a}\t"),
+        format!("1\tLeader: {b}\tReplicas: {b},{c}\t"),
+    ];
+    eventually("the broker has both partitions", || {
+        let described = tool("kafka-topics --describe --topic placed");
+        rows.iter().all(|row| described.contains(row)).then_some(())
+    });
+}
+
+#[test]
+fn a_name_cannot_send_control_characters_or_begin_a_line() {
+    let name = "a\u{1b}[2J\nb";
+    let altered = tool(&format!(
+        "kafka-configs --alter --user {name} --add-config SCRAM-SHA-256=[password=x]"
+    ));
+    assert_eq!(altered, "Completed updating config for user a\\u{1b}[2J\\nb.\n");
+    eventually("the broker has the user", || {
+        tool("kafka-configs --describe --entity-type users")
+            .contains("'a\\u{1b}[2J\\nb' are")
+            .then_some(())
+    });
+    tool(&format!("kafka-configs --alter --user {name} --delete-config SCRAM-SHA-256"));
+    let refused = tool(&format!("kafka-consumer-groups --delete --group {name}"));
+    assert!(refused.contains("* Group 'a\\u{1b}[2J\\nb' could not"), "{refused}");
+}
+
+#[test]
+fn kraft_configs_refuses_a_typing_error_that_a_broker_would_store() {
+    let (code, error) =
+        shared().failure(&["configs", "alter", "broker", "", "--set", "log.retension.ms=1"]);
+    assert!(code == 1 && error.contains("did you mean 'log.retention.ms'?"), "{error}");
 }
