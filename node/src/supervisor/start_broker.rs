@@ -122,7 +122,8 @@ pub async fn start_broker(
     let service =
         Service { backend, links, connections: parts.connections, metrics: metrics.clone(), ends };
     service.serve(bound, &workers, &children)?;
-    for endpoint in &advertised {
+    // Only the controller knows the port that the system has chosen for it.
+    for endpoint in advertised.iter().filter(|at| at.port != 0) {
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
 
