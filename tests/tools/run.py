@@ -26,9 +26,9 @@ if pathlib.Path(sys.prefix) != VENV:
     os.execv(VENV / "bin/python", [VENV / "bin/python", "-B", __file__, *sys.argv[1:]])
 
 sys.path.append(str(HERE.parent / "answers"))
-from cases import Case  # noqa: E402
-from clusters import CLUSTER_ID, KRAFT, Cluster  # noqa: E402
-from play import Play  # noqa: E402
+from cases import Case
+from clusters import CLUSTER_ID, KRAFT, Cluster
+from play import Play
 
 RECORDING = HERE / "recorded.json"
 # What differs between two runs on the same system.

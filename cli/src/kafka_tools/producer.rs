@@ -10,7 +10,7 @@ use kraft_records::{Codec, NewRecord};
 use super::connect::Connect;
 use super::fault::{Fault, code};
 use super::properties::Properties;
-use super::reader::{Parts, Reader, lines};
+use super::reader::{Parts, Reader, lines, pieces};
 use super::signals::Signals;
 use crate::cluster::now_ms;
 use crate::commands::block_on;
@@ -149,36 +149,43 @@ impl Args {
 
 impl Sending<'_> {
     async fn send_all(&mut self, reader: &Reader) -> Result<(), Fault> {
-        let (mut lines, mut number) = (lines(), 0_u64);
-        while let Some(line) = lines.recv().await {
-            let line = line.doing(|| "cannot read the input".to_owned())?;
-            number += 1;
-            let missing =
-                |what| Fault::Said(format!("No {what} found on line number {number}: '{line}'"));
-            let Parts { key, value, headers } = reader.parts(&line).map_err(missing)?;
-            let record = NewRecord { timestamp_ms: now_ms() as i64, key, value, headers: &headers };
-            if record.bound() > self.largest {
-                let largest = self.largest;
-                let text = format!(
-                    "RecordTooLargeException: line {number} is above max.request.size ({largest})"
-                );
-                match self.args.sync {
-                    true => return Err(Fault::Said(text)),
-                    false => notice(&format!("error: {text}, and is not sent")),
-                }
-                continue;
+        let (mut pieces, mut number) = (pieces(), 0_u64);
+        while let Some(piece) = pieces.recv().await {
+            let piece = piece.doing(|| "cannot read the input".to_owned())?;
+            let timestamp_ms = now_ms() as i64;
+            for line in lines(&piece) {
+                number += 1;
+                let missing = |what| {
+                    Fault::Said(format!("No {what} found on line number {number}: '{line}'"))
+                };
+                let Parts { key, value, headers } = reader.parts(line).map_err(missing)?;
+                self.send(&NewRecord { timestamp_ms, key, value, headers: &headers }, number)
+                    .await?;
             }
-            let producer = match &mut self.producer {
-                Some(producer) => producer,
-                none => {
-                    none.insert(open(&self.client, &self.args.topic, self.config.clone()).await?)
-                }
-            };
-            producer.send_record(&record).await?;
-            self.sent += 1;
+        }
+        Ok(())
+    }
+
+    async fn send(&mut self, record: &NewRecord<'_>, line: u64) -> Result<(), Fault> {
+        if record.bound() > self.largest {
+            let largest = self.largest;
+            let text = format!(
+                "RecordTooLargeException: line {line} is above max.request.size ({largest})"
+            );
             if self.args.sync {
-                producer.flush().await?;
+                return Err(Fault::Said(text));
             }
+            notice(&format!("error: {text}, and is not sent"));
+            return Ok(());
+        }
+        let producer = match &mut self.producer {
+            Some(producer) => producer,
+            none => none.insert(open(&self.client, &self.args.topic, self.config.clone()).await?),
+        };
+        producer.send_record(record).await?;
+        self.sent += 1;
+        if self.args.sync {
+            producer.flush().await?;
         }
         Ok(())
     }

@@ -1,35 +1,44 @@
 //! Lines as records, as Kafka's `LineMessageReader` reads them.
 
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Write};
 
 use tokio::sync::mpsc;
 
 use super::properties::Properties;
 use crate::report::Failure;
 
-/// The lines of standard input, which end at CR, LF or both. A thread reads them, because a read blocks.
-pub fn lines() -> mpsc::Receiver<io::Result<String>> {
-    let (sender, receiver) = mpsc::channel(256);
+/// Standard input in pieces of whole lines. A thread reads them, because a read blocks.
+pub fn pieces() -> mpsc::Receiver<io::Result<String>> {
+    let (sender, receiver) = mpsc::channel(4);
     let has_prompt = io::stdin().is_terminal() && io::stdout().is_terminal();
     std::thread::spawn(move || {
-        let mut pieces = io::stdin().lock().split(b'\n');
+        let mut input = BufReader::with_capacity(256 * 1024, io::stdin().lock());
         loop {
             if has_prompt {
                 // The prompt is no reason to fail.
                 let _ = io::stdout().write_all(b">").and_then(|()| io::stdout().flush());
             }
-            let piece = match pieces.next() {
-                Some(Ok(piece)) => piece,
-                Some(Err(error)) => return drop(sender.blocking_send(Err(error))),
-                None => return,
-            };
-            let text = String::from_utf8_lossy(piece.strip_suffix(b"\r").unwrap_or(&piece));
-            if text.split('\r').any(|line| sender.blocking_send(Ok(line.to_owned())).is_err()) {
+            let mut piece = Vec::new();
+            let read = input.read_until(b'\n', &mut piece);
+            let more =
+                input.buffer().iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+            piece.extend(&input.buffer()[..more]);
+            input.consume(more);
+            let is_last = !matches!(read, Ok(1..));
+            let piece = read.map(|_| String::from_utf8_lossy(&piece).into_owned());
+            if sender.blocking_send(piece).is_err() || is_last {
                 return;
             }
         }
     });
     receiver
+}
+
+/// A line ends at CR, LF or both.
+pub fn lines(piece: &str) -> impl Iterator<Item = &str> {
+    piece
+        .split_terminator('\n')
+        .flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'))
 }
 
 pub struct Reader {
