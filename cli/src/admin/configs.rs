@@ -65,7 +65,11 @@ pub async fn alter(
 }
 
 /// Brokers store keys that they do not know, because a plugin may read them.
-fn refuse_typing_errors(kind: ResourceKind, name: &str, changes: &[AlterOp]) -> Result<(), Failure> {
+fn refuse_typing_errors(
+    kind: ResourceKind,
+    name: &str,
+    changes: &[AlterOp],
+) -> Result<(), Failure> {
     for change in changes {
         if let (ResourceKind::Broker, AlterOp::Set(key, _)) = (kind, change)
             && is_foreign(key)

@@ -6,6 +6,7 @@ use super::{Target, block_on, key_value};
 use crate::admin::configs::{self, Altered, Config};
 use crate::output::{OutputArgs, or_dash, table};
 use crate::report::Failure;
+use crate::visible::visible;
 
 /// Describe and alter the configuration of topics, brokers and groups
 ///
@@ -92,6 +93,7 @@ fn altered_text(altered: &Altered, dry_run: bool) -> String {
     let keys = if *changed == 1 { "key" } else { "keys" };
     let how = if dry_run { "could be changed" } else { "changed" };
     let notes = without_effect.iter().map(|(key, why)| format!("\n{key} has no effect: {why}"));
+    let name = visible(name);
     format!("{kind} '{name}': {changed} {keys} {how}") + &notes.collect::<String>()
 }
 

@@ -18,8 +18,8 @@ use kraft_records::{
 };
 use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
-use super::call::Call;
 use super::effective::Effective;
+use super::turns::Turns;
 use crate::clock::now_ms;
 use crate::config::NodeConfig;
 
@@ -64,6 +64,17 @@ struct Known {
     /// The configurations from which the rules were read.
     configs: SharedMap<(ResourceKind, String), Arc<Configs>>,
     topics: HashMap<TopicId, TopicRules>,
+}
+
+/// What the check of a batch needs of its request and its broker.
+#[derive(Clone, Copy)]
+pub struct Checker<'a> {
+    /// That of Produce.
+    pub version: i16,
+    pub cluster_ms: i64,
+    /// `message.max.decompressed.bytes`
+    pub decompressed_bytes: usize,
+    pub turns: &'a Turns,
 }
 
 /// Why a batch is rejected, and the invalid records if only some are.
@@ -160,14 +171,14 @@ pub async fn admit(
     bytes: Bytes,
     rules: &TopicRules,
     room: usize,
-    call: &Call,
+    checker: Checker<'_>,
 ) -> Result<Bytes, Rejected> {
-    let batch = check_header(&bytes, rules.max_bytes, call.version)?;
-    let inspected = inspect(batch, &bytes, rules.at(call.now_ms()), room, call).await;
+    let batch = check_header(&bytes, rules.max_bytes, checker.version)?;
+    let inspected = inspect(batch, &bytes, rules.at(checker.cluster_ms), room, checker).await;
     let Inspected { largest, record_bytes } = inspected.map_err(rejected)?;
     let other = rules.compression.filter(|other| other.codec.id() != batch.compression());
     if let Some(other) = other {
-        let turn = call.context.memory.turns.for_recompressing(record_bytes).await;
+        let turn = checker.turns.for_recompressing(record_bytes).await;
         return rules.fit(recompress(batch, bytes, other, rules.max_bytes, turn).await?);
     }
     if largest == batch.max_timestamp {
@@ -266,15 +277,15 @@ async fn inspect(
     bytes: &Bytes,
     rules: RecordRules,
     room: usize,
-    call: &Call,
+    checker: Checker<'_>,
 ) -> Result<Inspected, Refused> {
     if batch.compression() == 0 {
         return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?, usize::MAX)
             .await;
     }
-    let _turn = call.context.memory.turns.for_inflating().await;
+    let _turn = checker.turns.for_inflating().await;
     let mut scratch = SCRATCH.take();
-    let allowed = call.config().max_decompressed_bytes;
+    let allowed = checker.decompressed_bytes;
     let inspection = Inspection::up_to(allowed, batch, bytes, rules, room, &mut scratch)?;
     let result = finish(inspection, USUAL_INFLATED).await;
     if scratch.capacity() <= KEPT_SCRATCH {

@@ -172,3 +172,19 @@ fn a_batch_is_compressed_again_in_a_turn_of_its_user_while_those_of_others_are_s
         client.receive::<ProduceRequest>(id, 9).await;
     });
 }
+
+#[test]
+fn a_batch_that_expands_beyond_the_brokers_limit_is_refused_with_the_name_of_its_key() {
+    run(async {
+        let backend = FakeBackend::with_settings(&[("message.max.decompressed.bytes", "40000000")]);
+        backend.add_topic(TOPIC, 1);
+        let mut client = Client::connect(&backend);
+        for (size, is_refused) in [(39_000_000, false), (41_000_000, true)] {
+            let batch = batch_of(Codec::Zstd, [(None, &vec![0; size][..], 0)].into_iter());
+            let answer = produced(&mut client, &produce(TOPIC, 0, 1, batch.freeze()), 9).await;
+            assert_eq!(answer.error_code == ErrorCode::MessageTooLarge.code(), is_refused);
+            let message = answer.error_message.unwrap_or_default();
+            assert_eq!(message.ends_with("message.max.decompressed.bytes"), is_refused);
+        }
+    });
+}

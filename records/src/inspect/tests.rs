@@ -180,7 +180,7 @@ fn zstd_with_the_window_of_its_highest_level_is_accepted() {
 fn a_batch_that_decompresses_to_too_much_is_too_large_with_every_codec() {
     let free = FREE_INFLATED - 1_000;
     for codec in &Codec::ALL[1..] {
-        for (size, fits) in [(free, true), (2 * free, *codec == Codec::Snappy), (8 * free, false)] {
+        for (size, fits) in [(free, true), (2 * free, true), (8 * free, false)] {
             let record = Raw { value_length: Some(size as i64), ..Raw::default() };
             let mut plain = BytesMut::new();
             let length = Some((size + 13) as i64);

@@ -130,7 +130,9 @@ fn an_invalid_join_gets_the_error_of_the_first_failed_check() {
     };
     refuse(&|it| it.protocol_type = "connect".into(), ErrorCode::InconsistentGroupProtocol);
     refuse(&|it| it.protocols[0].name = "sticky".into(), ErrorCode::InconsistentGroupProtocol);
-    let many = |it: &mut Join| it.protocols = vec![it.protocols[0].clone(); 17];
+    let many = |it: &mut Join| {
+        it.protocols = vec![it.protocols[0].clone(); crate::limits::MAX_GROUP_PROTOCOLS + 1]
+    };
     refuse(&many, ErrorCode::InconsistentGroupProtocol);
     refuse(&|it| it.member = "carol-1".into(), ErrorCode::UnknownMemberId);
     let unknown = |it: &mut Join| (it.instance, it.member) = (Some("c".into()), "carol-1".into());

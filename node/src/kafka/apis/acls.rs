@@ -19,7 +19,7 @@ use proto_kafka::messages::{
 };
 use proto_kafka::protocol::StrBytes;
 
-use super::wire::string;
+use super::wire::{invalid, string};
 use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
 
 /// In a filter: every value.
@@ -36,10 +36,6 @@ fn authorize(call: &Call, operation: Operation) -> Result<Granted<WholeCluster>,
             Err(Refusal::new(ErrorCode::SecurityDisabled, message))
         }
     }
-}
-
-fn invalid(message: String) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, message)
 }
 
 /// One of the numbers of a request.

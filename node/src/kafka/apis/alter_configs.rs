@@ -3,7 +3,6 @@
 
 use std::collections::HashSet;
 
-use kraft_model::ErrorCode;
 use kraft_model::metadata::config::{check_broker_change, check_group, is_foreign, without_effect};
 use kraft_model::metadata::{ConfigChange, ConfigOp, Refusal, ResourceKind};
 use proto_kafka::messages::{
@@ -11,9 +10,9 @@ use proto_kafka::messages::{
     IncrementalAlterConfigsResponse, alter_configs_response, incremental_alter_configs_response,
 };
 
-use super::configs::{BROKER, LOGGERS, authorize, check_own, invalid, kind, warn_without_effect};
+use super::configs::{BROKER, LOGGERS, authorize, check_own, kind, warn_without_effect};
 use super::repeats::repeated;
-use super::wire::{check_topic_name, outcome};
+use super::wire::{check_topic_name, invalid, outcome};
 use super::{Api, Call, Granted, Operation, Versions, loggers};
 use crate::config::{HIDDEN, is_secret};
 use crate::kafka::call::no_result;
@@ -158,9 +157,7 @@ fn check(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refusal> {
     let resource = change.resource.as_str();
     match change.kind {
         ResourceKind::Broker => check_broker(call, change),
-        _ if resource.is_empty() => {
-            Err(Refusal::new(ErrorCode::InvalidRequest, "the name must not be empty"))
-        }
+        _ if resource.is_empty() => Err(invalid("the name must not be empty")),
         ResourceKind::Topic => check_topic_name(resource),
         ResourceKind::ClientMetrics => Ok(()),
         ResourceKind::Group => {

@@ -18,7 +18,7 @@ use proto_kafka::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 
 use super::described_keys::{self, Described, Wanted};
 use super::repeats::{ECHOED, limit_repeats};
-use super::wire::{check_topic_name, refused, string};
+use super::wire::{check_topic_name, invalid, refused, string};
 use super::{Api, Call, Granted, Operation, Versions, loggers};
 use crate::kafka::effective::Source;
 
@@ -151,10 +151,6 @@ fn entry(request: &DescribeConfigsRequest, key: Described) -> DescribeConfigsRes
         .with_synonyms(synonyms.collect())
         .with_config_type(key.kind.map_or(0, wire_type))
         .with_documentation(request.include_documentation.then(doc))
-}
-
-pub fn invalid(message: impl Into<String>) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, message)
 }
 
 /// The kind of a resource whose configuration is in the metadata.

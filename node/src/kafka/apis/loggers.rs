@@ -4,8 +4,8 @@ use kraft_model::ErrorCode;
 use kraft_model::metadata::config::Kind;
 use kraft_model::metadata::{ConfigOp, Refusal};
 
-use super::configs::invalid;
 use super::described_keys::{Described, LOGGER_SOURCE, Wanted};
+use super::wire::invalid;
 use super::{Call, Granted};
 use crate::loggers::{LEVELS, ROOT};
 

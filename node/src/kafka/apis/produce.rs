@@ -20,7 +20,7 @@ use super::wire::{
 };
 use super::{Api, Call, Granted, Operation, Reply, Versions};
 use crate::kafka::backend::{ProduceItem, ProduceOrder, Produced};
-use crate::kafka::batches::{Rejected, TopicRules, admit};
+use crate::kafka::batches::{Checker, Rejected, TopicRules, admit};
 use crate::kafka::call::Cluster;
 use crate::limits::{BUDGET_SMALL, RECORD_ERROR_BYTES, RECORD_ERRORS, WAITING_ITEM_BYTES};
 use kraft_records::{Fault, RecordBatch};
@@ -189,7 +189,10 @@ async fn check(
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
     let (memory, size) = (&call.context.memory, batch.len());
-    let batch = admit(batch, &rules, room, call).await?;
+    let (cluster_ms, decompressed_bytes) = (call.now_ms(), call.config().max_decompressed_bytes);
+    let checker =
+        Checker { version: call.version, cluster_ms, decompressed_bytes, turns: &memory.turns };
+    let batch = admit(batch, &rules, room, checker).await?;
     // The request's memory covers only the batch as it was sent.
     if batch.len() > size && !call.try_more_room(&memory.answers, batch.len() - size) {
         let message =

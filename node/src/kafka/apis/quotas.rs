@@ -13,7 +13,7 @@ use proto_kafka::messages::{
     alter_client_quotas_response as altered, describe_client_quotas_response as described,
 };
 
-use super::wire::{outcome, refused, string};
+use super::wire::{invalid, outcome, refused, string};
 use super::{Api, Call, Operation, Versions};
 use crate::kafka::call::no_result;
 
@@ -154,8 +154,4 @@ fn address(text: &str) -> Result<Name, Refusal> {
             Err(invalid(format!("'{text}' is not an IP address; host names are not resolved")))
         }
     }
-}
-
-fn invalid(why: impl Into<String>) -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, why)
 }

@@ -118,8 +118,12 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
+pub fn invalid(message: impl Into<String>) -> Refusal {
+    Refusal::new(ErrorCode::InvalidRequest, message)
+}
+
 pub fn named_twice() -> Refusal {
-    Refusal::new(ErrorCode::InvalidRequest, "the request names this topic twice")
+    invalid("the request names this topic twice")
 }
 
 pub fn is_internal(name: &str) -> bool {

@@ -4,7 +4,6 @@ use futures_util::FutureExt;
 use kraft_records::{BatchBuilder, Identity};
 
 use super::*;
-use crate::kafka::turns::Turns;
 
 #[test]
 fn a_batch_that_is_compressed_for_a_client_that_left_still_counts() {
@@ -41,7 +40,9 @@ async fn a_large_batch_of_one_user_delays_only_the_large_batches_of_others() {
             builder.seal(Codec::Zstd, Identity::NONE).expect("memory takes every write").bytes;
         let batch = RecordBatch::read(&bytes).expect("a batch");
         let rules = RecordRules { needs_keys: false, times: (0, 0), max_bytes: 1 << 20 };
-        inspect(batch, &bytes, rules, 0, &Turns::default()).await.expect("it is valid");
+        let checker =
+            Checker { version: 9, cluster_ms: 0, decompressed_bytes: 0, turns: &Turns::default() };
+        inspect(batch, &bytes, rules, 0, checker).await.expect("it is valid");
     };
     let other_user = LARGE_BATCH.with(Arc::clone).lock_owned().await;
     check(USUAL_INFLATED / 2).await;
