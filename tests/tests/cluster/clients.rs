@@ -77,8 +77,8 @@ fn a_fetch_with_a_small_limit_still_gets_one_batch() {
 /// The directory of its first partition would have the same name as the metadata log.
 #[test]
 fn a_topic_with_the_name_of_the_metadata_log_cannot_be_created() {
-    /// INVALID_TOPIC_EXCEPTION
-    const INVALID: i16 = 17;
+    /// INVALID_REQUEST
+    const INVALID: i16 = 42;
     let (mut cluster, broker) = start();
     let name = "__cluster_metadata";
     assert_eq!(wire::create_topic(broker, name, 1, 1, &[]).expect("an answer"), INVALID);

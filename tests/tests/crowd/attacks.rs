@@ -82,7 +82,8 @@ pub fn administer(broker: SocketAddr) {
         DescribeConfigsResource::default().with_resource_type(4).with_resource_name("1".into());
     let describe = DescribeConfigsRequest::default().with_resources(vec![node; 20_000]);
     let results = connection.call(3, &describe).expect("a response").results;
-    assert_eq!(results.iter().map(|it| it.error_code).collect::<Vec<_>>(), [CLUSTER_DENIED]);
+    // Only 16 repeats are answered.
+    assert_eq!(results.iter().map(|it| it.error_code).collect::<Vec<_>>(), [CLUSTER_DENIED; 17]);
 
     let unregister = UnregisterBrokerRequest::default().with_broker_id(BrokerId(2));
     assert_eq!(connection.call(0, &unregister).expect("a response").error_code, CLUSTER_DENIED);

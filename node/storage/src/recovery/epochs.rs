@@ -30,6 +30,10 @@ impl EpochReader {
 
     pub fn note(&mut self, epochs: &mut EpochCache, batch: &RecordBatch) {
         let (epoch, mut start) = (batch.leader_epoch.0, batch.base);
+        // The epoch of a hole is a guess, perhaps from an old checkpoint. It is no evidence against a batch.
+        if batch.is_hole() && epochs.last().is_some_and(|last| epoch < last) {
+            return;
+        }
         if let Some((&(last, at), earlier)) = epochs.entries().split_last()
             && self.previous == Some(at)
             && (earlier.last().map_or(0, |it| it.0)..last).contains(&epoch)
@@ -112,5 +116,29 @@ impl Opening<'_> {
         }
         let covers_start = log.epochs.epoch_at(log.start).is_some();
         Ok(covers_start && epoch_of(Offset(end.0 - 1))? == log.epochs.last())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::LeaderEpoch;
+
+    use super::*;
+
+    fn epochs_of(batches: &[RecordBatch]) -> Vec<(i32, Offset)> {
+        let (mut reader, mut epochs) = (EpochReader::new(None), EpochCache::default());
+        batches.iter().for_each(|batch| reader.note(&mut epochs, batch));
+        epochs.entries().to_vec()
+    }
+
+    #[test]
+    fn a_hole_with_an_older_epoch_does_not_make_the_batch_before_it_suspect() {
+        let batch = |at, epoch| RecordBatch::gap(Offset(at), Offset(at + 1), LeaderEpoch(epoch));
+        let hole = RecordBatch::hole(Offset(2), Offset(3), LeaderEpoch(0));
+        assert_eq!(
+            epochs_of(&[batch(0, 0), batch(1, 3), hole, batch(3, 4)]),
+            [(0, Offset(0)), (3, Offset(1)), (4, Offset(3))]
+        );
+        assert_eq!(epochs_of(&[batch(0, 0), batch(1, 3), hole, batch(3, 0)]), [(0, Offset(0))]);
     }
 }
