@@ -130,3 +130,15 @@ pub fn is_other_subscription(case: &Case<'_>) -> Option<bool> {
         |it: &Result<(), ErrorCode>| matches!(it, Ok(()) | Err(ErrorCode::GroupSubscribedToTopic));
     Some(kraft.iter().chain(kafka).all(is_possible))
 }
+
+pub fn is_remainder(case: &Case<'_>) -> Option<bool> {
+    let Difference::Record { kraft: Some(Record::Group { metadata, .. }), kafka: None } =
+        case.difference
+    else {
+        return None;
+    };
+    let Action::Request { request: Request::DeleteOffsets { .. }, .. } = &case.step.action else {
+        return None;
+    };
+    metadata.as_ref().map(|it| it.generation == 0 && it.members.is_empty())
+}

@@ -63,6 +63,12 @@ pub const DIFFERENCES: &[Deliberate] = &[
         is: groups::is_nothing,
     },
     Deliberate {
+        reason: "O10: a group that has only offsets gets a record when one is deleted, so that it \
+                 outlives them. Kafka remembers it without a record.",
+        ends_sequence: false,
+        is: groups::is_remainder,
+    },
+    Deliberate {
         reason: "A group with members can be described. In Kafka it is hidden until its next \
                  record, if a commit was refused before the group existed.",
         ends_sequence: false,
