@@ -85,7 +85,14 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     listeners.check_hosts(reader, &voters, &bootstrap_servers);
     let access = access::read(reader);
     let has_peer_tls = listeners.peer_tls.is_some();
-    tls::check_peers(reader, &listeners.bound, has_peer_tls, access.is_some());
+    let needs_certificates =
+        listeners.tls.values().any(|it| it.settings.needs_client_certificate());
+    tls::check_peers(
+        reader,
+        &listeners.bound,
+        has_peer_tls,
+        access.is_some() || needs_certificates,
+    );
     check_pairs(reader);
     check_role(reader, roles);
     NodeConfig {

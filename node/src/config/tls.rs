@@ -58,12 +58,12 @@ pub(super) fn check_peers(
     reader: &mut Reader,
     bound: &[Endpoint],
     has_peer_tls: bool,
-    has_acls: bool,
+    limits_clients: bool,
 ) {
     let has_login = |at: &Endpoint| {
         matches!(at.protocol, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
     };
-    if !has_peer_tls && (has_acls || bound.iter().any(has_login)) {
+    if !has_peer_tls && (limits_clients || bound.iter().any(has_login)) {
         let message = "without peer.tls.* every listener also accepts the protocol between nodes, which \
                        goes round logins and ACLs";
         reader.warn("peer.tls.ca", message);

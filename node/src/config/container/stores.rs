@@ -6,11 +6,21 @@ use super::settings::Settings;
 
 const SECRETS: &str = "/etc/kafka/secrets";
 pub(super) const JAAS_FILE: &str = "java.security.auth.login.config";
+/// Variables with options for the JVM. Earlier ones override later ones.
+const JVM_OPTIONS: [&str; 7] = [
+    "EXTRA_ARGS",
+    "KAFKA_OPTS",
+    "KAFKA_JMX_OPTS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_HEAP_OPTS",
+    "JDK_JAVA_OPTIONS",
+    "JAVA_TOOL_OPTIONS",
+];
 
 /// The JAAS file among the options for the JVM. As there, the last one counts.
 pub(super) fn add_jaas_file(settings: &mut Settings) {
     let option = format!("-D{JAAS_FILE}=");
-    for name in ["EXTRA_ARGS", "KAFKA_OPTS"] {
+    for name in JVM_OPTIONS {
         let options = settings.variable(name).unwrap_or_default().replace(['"', '\''], "");
         let mut paths = options.split_whitespace().filter_map(|word| word.strip_prefix(&option));
         if let Some(path) = paths.next_back() {

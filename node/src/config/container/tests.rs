@@ -166,6 +166,7 @@ fn one_of_several_brokers_is_refused_with_the_line_that_joins_them() {
         "CFG_DEFAULT_REPLICATION_FACTOR=2",
         "CREATE_TOPICS=orders:1:2",
         "ADVERTISED_HOST_NAME=kafka2",
+        "BROKER_ID=200 ADVERTISED_HOST_NAME=kafka-2",
         "BROKER_ID=1 ADVERTISED_LISTENERS=PLAINTEXT://kafka1:9092",
     ] {
         let refusal = of(&format!("{ZOOKEEPER} {sign}"), &[]).expect_err(sign).to_string();
@@ -173,6 +174,17 @@ fn one_of_several_brokers_is_refused_with_the_line_that_joins_them() {
     }
     let (_, warnings) = of(&format!("{ZOOKEEPER} BROKER_ID=1001"), &[]).expect("it may be alone");
     assert!(warnings[0].message.contains("a cluster of one"), "{warnings:?}");
+}
+
+#[test]
+fn any_variable_with_options_for_the_jvm_names_the_jaas_file() {
+    const KEY: &str = "java.security.auth.login.config";
+    let (first, second) = (format!("-D{KEY}=/first"), format!("-Xmx1g -D{KEY}=/second"));
+    for name in ["JAVA_TOOL_OPTIONS", "KAFKA_JMX_OPTS"] {
+        let file = |variables: &[_]| started(variables).expect("valid").0.given[KEY].clone();
+        assert_eq!(file(&[(name, first.as_str())]), "/first");
+        assert_eq!(file(&[(name, first.as_str()), ("KAFKA_OPTS", second.as_str())]), "/second");
+    }
 }
 
 #[test]

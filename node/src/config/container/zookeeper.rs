@@ -82,7 +82,8 @@ fn sign_of_others(
         (replicas > 1).then(|| format!("{key} is {replicas}"))
     });
     let of_topic = seed.topics.iter().find(|topic| topic.replication_factor > Some(1));
-    let of_host = numbered.filter(|(_, number)| id.is_none() && number % 10 > 1);
+    // Beside an id, a longer number in a name is rather a version or a port.
+    let of_host = numbered.filter(|(_, number)| (id.is_none() || *number < 10) && number % 10 > 1);
     of_key
         .or_else(|| of_topic.map(|topic| format!("topic '{}' has several replicas", topic.name)))
         .or_else(|| id.filter(|id| id % 10 > 1).map(|id| format!("its id is {id}")))
