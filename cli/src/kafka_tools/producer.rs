@@ -73,6 +73,7 @@ struct Sending<'a> {
     config: ProducerConfig,
     /// `max.request.size`.
     largest: usize,
+    is_round_robin: bool,
     /// Opened for the first record, so that an empty input creates no topic.
     producer: Option<Producer>,
     sent: u64,
@@ -96,6 +97,7 @@ impl Args {
             client: Client::new(options),
             config: self.config(&properties)?,
             largest: properties.number("max.request.size")?.unwrap_or(1024 * 1024),
+            is_round_robin: is_round_robin(&properties)?,
             producer: None,
             sent: 0,
         };
@@ -180,7 +182,10 @@ impl Sending<'_> {
         }
         let producer = match &mut self.producer {
             Some(producer) => producer,
-            none => none.insert(open(&self.client, &self.args.topic, self.config.clone()).await?),
+            none => {
+                let opened = open(&self.client, &self.args.topic, self.config.clone()).await?;
+                none.insert(if self.is_round_robin { opened.round_robin() } else { opened })
+            }
         };
         producer.send_record(record).await?;
         self.sent += 1;
@@ -211,6 +216,16 @@ impl Sending<'_> {
         }
         failure.exit();
         Ok(())
+    }
+}
+
+fn is_round_robin(properties: &Properties) -> Result<bool, Failure> {
+    let class = properties.get("partitioner.class").unwrap_or_default().trim();
+    match class.strip_prefix("org.apache.kafka.clients.producer.").unwrap_or(class) {
+        // Until Kafka 4 the default had a name.
+        "" | "internals.DefaultPartitioner" => Ok(false),
+        "RoundRobinPartitioner" => Ok(true),
+        _ => Err(Failure::usage(format!("cannot load {class}")).because("kraft has no JVM")),
     }
 }
 

@@ -27,6 +27,8 @@ pub struct State {
     pub queues: Vec<PartitionQueue>,
     /// The partition of records without a key, until its batch is full.
     sticky: usize,
+    /// Each record goes to the next partition, whatever its key.
+    pub rotates: bool,
     pub buffered: usize,
     pub acknowledged: u64,
     pub flushing: bool,
@@ -70,14 +72,14 @@ impl Buffer {
         }
         let index = match (config.partition, record.key) {
             (Some(partition), _) => partition as usize,
-            (None, Some(key)) => partition_of_key(key, state.queues.len()),
-            (None, None) => state.sticky,
+            (None, Some(key)) if !state.rotates => partition_of_key(key, state.queues.len()),
+            (None, _) => state.sticky,
         };
         let queue = &mut state.queues[index];
         let appended = queue.append(stamp, record, config.batch_bytes);
         state.buffered += appended.bytes;
         // Records without a key fill one batch after the other, not all of them a little.
-        if appended.filled && config.partition.is_none() && record.key.is_none() {
+        if state.rotates || appended.filled && config.partition.is_none() && record.key.is_none() {
             state.sticky = (index + 1) % state.queues.len();
         }
         let wakes = appended.filled || appended.opened;

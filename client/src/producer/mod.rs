@@ -55,6 +55,13 @@ impl Producer {
         Ok(Producer { sender: tokio::spawn(run), buffer })
     }
 
+    /// Sends each record to the next partition, whatever its key, as Kafka's `RoundRobinPartitioner` does.
+    #[must_use]
+    pub fn round_robin(self) -> Producer {
+        self.buffer.lock().rotates = true;
+        self
+    }
+
     /// Buffers one record. Waits only while the buffer is full. An error means that an earlier record
     /// failed permanently.
     pub async fn send(

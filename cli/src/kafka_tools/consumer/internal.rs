@@ -6,6 +6,8 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use self::Type::{Bytes, Id, Integer, List, Struct, Text};
 use self::When::{Only, Since, Tag};
 
+use crate::visible::printable;
+
 /// A type of record.
 pub struct Schema {
     /// The number with which its key begins.
@@ -172,7 +174,8 @@ impl<'a> Input<'a> {
                 Some(format!("[{}]", items.join(",")))
             }
             (Text, Some(length)) => {
-                serde_json::to_string(&String::from_utf8_lossy(self.take(length)?)).ok()
+                let text = String::from_utf8_lossy(self.take(length)?);
+                Some(printable(&serde_json::to_string(&text).ok()?))
             }
             (_, Some(length)) => Some(format!("\"{}\"", STANDARD.encode(self.take(length)?))),
         }

@@ -14,9 +14,11 @@ use self::formatter::Formatter;
 use self::source::{Source, Topics, Wanted};
 use super::connect::Connect;
 use super::fault::Fault;
+use super::java::duration_ms;
 use super::pattern::Pattern;
 use super::properties::Properties;
 use super::signals::Signals;
+use crate::cluster::now_ms;
 use crate::commands::block_on;
 use crate::output::{notice, stdout_failed};
 use crate::report::Failure;
@@ -141,9 +143,13 @@ impl Args {
                 )));
             }
             (Some(other), false) => {
-                return Err(Failure::usage(format!(
-                    "auto.offset.reset cannot be '{other}'; expected earliest or latest"
-                )));
+                let ago = other.strip_prefix("by_duration:").and_then(|it| duration_ms(it).ok());
+                let Some(ago) = ago.filter(|ago| *ago >= 0) else {
+                    return Err(Failure::usage(format!(
+                        "auto.offset.reset cannot be '{other}'; expected earliest, latest or by_duration:PT1H"
+                    )));
+                };
+                Start::Time((now_ms() as i64 - ago).max(0))
             }
         };
         let committed_only = match self

@@ -9,7 +9,7 @@ use super::{describe, print_error, topic_and_partitions};
 use crate::cluster::now_ms;
 use crate::kafka_tools::fault::{Fault, said};
 use crate::kafka_tools::java::Width::{AtLeast, Fixed};
-use crate::kafka_tools::java::{hash, joined, sort_by_hash, table};
+use crate::kafka_tools::java::{duration_ms, hash, joined, sort_by_hash, table};
 use crate::moment;
 use crate::output::{line, notice};
 use crate::report::{Context, Failure};
@@ -60,29 +60,6 @@ fn datetime_ms(text: &str) -> Result<i64, &'static str> {
         moment::parse(&text[..at], 0)?.checked_sub(ahead_ms)
     };
     parsed().ok_or("expected a time like 2026-12-24T01:55:00.000")
-}
-
-/// ISO 8601, from days to seconds.
-fn duration_ms(text: &str) -> Result<i64, &'static str> {
-    let parsed = || {
-        let text = text.to_ascii_uppercase();
-        let text = text.strip_prefix('P').filter(|it| it.ends_with(['D', 'H', 'M', 'S']))?;
-        let (days, time) = text.split_once('T').unwrap_or((text, ""));
-        let mut seconds = if days.is_empty() {
-            0.0
-        } else {
-            days.strip_suffix('D')?.parse::<f64>().ok()? * 86_400.0
-        };
-        let mut rest = time;
-        for (unit, length) in [('H', 3_600.0), ('M', 60.0), ('S', 1.0)] {
-            if let Some((number, after)) = rest.split_once(unit) {
-                seconds += number.parse::<f64>().ok()? * length;
-                rest = after;
-            }
-        }
-        rest.is_empty().then_some((seconds * 1_000.0) as i64)
-    };
-    parsed().ok_or("expected a duration like PT30M or P1DT12H")
 }
 
 impl Reset {
