@@ -84,7 +84,7 @@ def make_files():
     ]:
         run(*command.split())
     # Whether OpenSSL makes a certificate of version 1 depends on its release, so this one is stored.
-    old = pathlib.Path(programs.HERE, "../../tls/tests/stores")
+    old = pathlib.Path(programs.HERE, "../../node/tls/tests/stores")
     run("openssl", "pkcs12", "-export", "-in", old / "version-1.pem", "-passout", "pass:changeit", "-out", "old.p12")
     pathlib.Path("old.jks").write_bytes((old / "trust.jks").read_bytes())
 

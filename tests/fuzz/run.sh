@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Coverage-guided fuzzing on stable Rust: fuzz/run.sh [SECONDS] [TARGET]..., or fuzz/run.sh --build.
+# Coverage-guided fuzzing on stable Rust: tests/fuzz/run.sh [SECONDS] [TARGET]..., or tests/fuzz/run.sh --build.
 # The instrumentation is LLVM's own and needs no nightly and no sanitizer; a target's memory is bounded
-# by its own allocator. Corpora grow in fuzz/corpus, findings land in fuzz/artifacts. Each processor runs one target at a time.
+# by its own allocator. Corpora grow in tests/fuzz/corpus, findings land in tests/fuzz/artifacts. Each processor runs one target at a time.
 set -euo pipefail
 cd "$(dirname "$0")"
 export seconds=${1:-20}
@@ -12,7 +12,7 @@ targets=("$@")
 # tests.
 export RUSTC_WORKSPACE_WRAPPER=$PWD/rustc.sh
 cargo build --quiet --workspace --features kraft-fuzz/targets "${targets[@]/#/--bin=}"
-export binaries=../target/debug
+export binaries=../../target/debug
 [ "$seconds" != --build ] || exit 0
 
 fuzz() {
