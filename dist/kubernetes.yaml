@@ -1,5 +1,5 @@
 # Three nodes, each controller and broker: kubectl apply --filename dist/kubernetes.yaml
-# Clients in the same namespace use kraft:9092. docs/hosts.md explains the choices. This file has not been run on Kubernetes.
+# Clients in the same namespace use kraft:9092. docs/operating.md explains the choices. This file has not been run on Kubernetes.
 apiVersion: v1
 kind: Service
 metadata:

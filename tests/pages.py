@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PAGES = ["README.md", "docs/*.md", "kits/*/README.md"]
+PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md"]
 
 # The examples that do not run here, and why: a command as a pattern, or a section of a page.
 NOT_RUN = {
@@ -32,11 +32,13 @@ NOT_RUN = {
     "kraft sim *": "minutes; tests/tests/releases/sim.rs runs it with fewer clusters",
     "tests/releases/*": "builds a release; .ci/long does it",
     "tests/interop/*": "steps of .ci/run",
-    "docs/hosts.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
+    "docs/security.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
     "docs/upgrading.md#upgrade-each-node": "two releases; tests/releases/upgrade.py runs these commands",
-    "docs/operating.md#encryption": "tests/interop/secure.py does the same",
-    "docs/operating.md#logins-with-passwords": "tests/interop/secure.py does the same",
-    "docs/operating.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",
+    "docs/security.md#tls-for-clients": "tests/interop/secure.py does the same",
+    "docs/security.md#tls-between-nodes": "tests/interop/secure.py does the same",
+    "docs/security.md#sasl-with-passwords": "tests/interop/secure.py does the same",
+    "docs/recovery.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",
+    "docs/operating.md#moving-partitions-and-removing-brokers": "needs a JVM; tests/applications/tools.txt does the same",
     "docs/operating.md#growing-and-shrinking-the-quorum": "several machines; tests/tests/cluster/voters.rs does the same",
     "docs/recovery.md#a-controllers-disk-is-dead": "a dead disk; tests/tests/cluster/voters.rs does the same",
     "docs/recovery.md#most-controllers-are-lost-restoring-metadata-from-a-backup": "dead disks; tests/tests/cluster/restore.rs does the same",

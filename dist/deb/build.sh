@@ -20,6 +20,7 @@ install -D -m 644 1.properties "$root/etc/kraft/1.properties"
 install -D -m 644 copyright "$doc/copyright"
 gzip -9n < ../../docs/operating.md > "$doc/operating.md.gz"
 gzip -9n < ../../docs/recovery.md > "$doc/recovery.md.gz"
+gzip -9n < ../../docs/security.md > "$doc/security.md.gz"
 gzip -9n < ../../CHANGELOG.md > "$doc/changelog.gz"
 gzip -9n > "$doc/changelog.Debian.gz" << END
 kraft-kafka ($version) unstable; urgency=medium

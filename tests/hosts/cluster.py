@@ -1,4 +1,4 @@
-"""A node on each host, configured as docs/hosts.md describes."""
+"""A node on each host, configured as docs/operating.md describes."""
 
 import http.client
 import json

@@ -100,7 +100,7 @@ def faults(network, cluster):
 
 
 def securing(_, cluster):
-    """The steps of 'Switching security on' in docs/hosts.md."""
+    """The steps of 'Securing a running cluster' in docs/security.md."""
     plaintext = {"allow.plaintext": "true"}
     lenient = plaintext | {"allow.everyone.if.no.acl.found": "true"}
     cluster.configure(["PLAINTEXT"], plaintext)

@@ -35,7 +35,7 @@ def free_port():
 
 
 class Cluster:
-    """Three nodes with certificates for each other, made as in docs/operating.md, and ACLs."""
+    """Three nodes with certificates for each other, made as in docs/security.md, and ACLs."""
 
     def __init__(self, directory):
         self.dir = directory
@@ -71,7 +71,7 @@ class Cluster:
             sys.stderr.write(f"---- {log}\n" + log.read_text(errors="replace")[-2000:])
 
     def make_certificates(self):
-        """As in docs/operating.md."""
+        """As in docs/security.md."""
         self.openssl("req", "-x509", *KEY, "-subj", "/CN=nodes", "-keyout", "nodes-ca.key", "-out", "nodes-ca.pem")
         for node in NODES:
             (self.dir / "names").write_text(f"subjectAltName=URI:kraft://{self.id}/node/{node}\n")

@@ -12,7 +12,7 @@ import time
 from common import CACHE, ROOT, run
 
 HERE = pathlib.Path(__file__).parent
-PAGE = ROOT / "docs/clients.md"
+PAGE = ROOT / "docs/compatibility.md"
 STEPS = ["create topic", "produce", "subscribe", "rebalance", "resume", "describe group", "transactions",
          "delete group", "delete topic"]
 # A client takes a few seconds. One that takes longer waits for an answer that does not come.
@@ -89,7 +89,7 @@ CLIENTS = {
 
 
 def program(client, bootstrap, protocol):
-    """Runs one client, and returns its row for docs/clients.md."""
+    """Runs one client, and returns its row for docs/compatibility.md."""
     language, build, _ = CLIENTS[client]
     version, command = build(client)
     name = f"{client}-{protocol}-{time.time_ns()}"
@@ -116,7 +116,7 @@ def program(client, bootstrap, protocol):
 
 
 def record(rows):
-    """Writes the table of docs/clients.md."""
+    """Writes the table of docs/compatibility.md."""
     header = ["client", "version", "language", "group protocol", "produces", "steps that run"]
     table = "\n".join("| " + " | ".join(cells) + " |" for cells in [header, ["---"] * len(header), *rows])
     begin, end = "<!-- clients -->", "<!-- end of clients -->"

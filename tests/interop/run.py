@@ -3,7 +3,7 @@
 
     tests/interop/run.py [kcat] [confluent] [java]        # large texts, compared byte for byte
     tests/interop/run.py franz-go sarama ...              # the programs in tests/interop/clients
-    tests/interop/run.py --record                         # everything, and writes the table in docs/clients.md
+    tests/interop/run.py --record                         # everything, and writes the table in docs/compatibility.md
     tests/interop/run.py --install kcat sarama ...        # only installs them
 
 Installs what it needs (kcat by apt, clients by pip, npm, Go and Maven), starts a cluster with `kraft up --detach` for
@@ -275,7 +275,7 @@ def main():
     parser.add_argument("clients", nargs="*", metavar="client", help=", ".join([*texts, *programs.CLIENTS]))
     parser.add_argument("--bootstrap", metavar="ADDRESS", help="a cluster for the programs, instead of a new one")
     parser.add_argument("--protocol", choices=["classic", "consumer"], default="classic", help="of the groups")
-    parser.add_argument("--record", action="store_true", help="write docs/clients.md")
+    parser.add_argument("--record", action="store_true", help="write docs/compatibility.md")
     parser.add_argument("--install", action="store_true", help="install the clients, and run nothing")
     arguments = parser.parse_args()
     any_cluster = [name for name, (_, _, protocols) in programs.CLIENTS.items() if arguments.protocol in protocols]

@@ -66,7 +66,8 @@ fn every_source_file_that_the_documents_name_exists() {
 
 #[test]
 fn every_promise_of_the_threat_model_names_tests_that_exist() {
-    let page = fs::read_to_string(root().join("SECURITY.md")).expect("it exists");
+    let page = root().join("docs/internals/security-promises.md");
+    let page = fs::read_to_string(page).expect("it exists");
     let table = page.lines().skip_while(|line| !line.ends_with("| promise | test |")).skip(2);
     let rows: Vec<&str> = table.take_while(|line| line.starts_with('|')).collect();
     assert!(rows.len() > 10, "the table has {} rows", rows.len());
