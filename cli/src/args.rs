@@ -7,15 +7,15 @@ mod pages;
 use std::ffi::OsString;
 
 use clap::{FromArgMatches, Subcommand};
-
-use crate::commands::{
+use kraft_admin::output::line;
+use kraft_admin::report::Failure;
+use kraft_commands::{
     acls, bench, brokers, check, completion, configs, consume, control, down, faults, features,
     groups, log_dump, logs, produce, quorum, quotas, roll, run, sim, status, storage, topics,
     trace, transactions, ui, up, users, wait,
 };
+
 use crate::node::{self, NodeArgs};
-use crate::output::line;
-use crate::report::Failure;
 
 #[derive(Debug, Subcommand)]
 pub enum Command {

@@ -1,15 +1,15 @@
 //! `kraft node`: this process as one node. The only place where the command line meets the node's
-//! entry point and its configuration loader.
+//! entry point.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use kraft_node::config::{
-    ConfigErrors, Directories, NodeConfig, Sources, Warning, is_secret, variable_of_key,
-};
+use kraft_admin::report::Failure;
+use kraft_local::configuration::loaded;
+use kraft_local::container;
+use kraft_node::config::{Sources, is_secret, variable_of_key};
 use kraft_node::storage;
 
-use crate::report::Failure;
-use crate::{container, log, parent, ready};
+use crate::{log, parent, ready};
 
 /// Run one node in this process until it gets SIGTERM
 #[derive(Clone, Debug, clap::Args)]
@@ -78,32 +78,4 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
             None => report,
         }
     })
-}
-
-/// The whole configuration that [`run`] would start a node with.
-pub fn configuration(file: &Path, set: &[String]) -> Result<NodeConfig, Failure> {
-    loaded(&sources(file, set.to_owned())).map(|(config, _)| config)
-}
-
-fn sources(file: &Path, set: Vec<String>) -> Sources {
-    match container::is_written_by_images(file) {
-        true => {
-            let mounted = container::mounted_configuration();
-            Sources { in_container: true, ..Sources::of_process(mounted, set) }
-        }
-        false => Sources::of_process(Some(file.to_owned()), set),
-    }
-}
-
-fn loaded(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Failure> {
-    NodeConfig::load(sources).map_err(cannot_be_used)
-}
-
-/// The directories of a configuration. The rest of it may be invalid.
-pub fn directories(file: &Path) -> Result<Directories, Failure> {
-    Directories::load(&sources(file, Vec::new())).map_err(cannot_be_used)
-}
-
-fn cannot_be_used(errors: ConfigErrors) -> Failure {
-    Failure::new("the configuration cannot be used").because(errors)
 }

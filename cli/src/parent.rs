@@ -2,9 +2,8 @@
 
 use std::io;
 
+use kraft_admin::report::Failure;
 use rustix::process::{Signal, getppid};
-
-use crate::report::Failure;
 
 /// This process gets SIGTERM when its parent, `supervisor`, ends.
 pub fn end_with(supervisor: i32) -> Result<(), Failure> {

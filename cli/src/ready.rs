@@ -3,12 +3,13 @@
 
 use std::ffi::OsStr;
 use std::io;
+
 #[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-use crate::output;
+use kraft_admin::output;
 
 /// The lines of Kafka's log for which tests and scripts wait, Testcontainers among them.
 const KAFKAS_LINES: &str = "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.\n\

@@ -20,7 +20,7 @@ VERSION = re.search(r'^version = "(.+)"', (HERE.parents[1] / "Cargo.toml").read_
 # Modules of Testcontainers compare the tag with releases of Confluent's images. Kafka 4.3 is in their 8.3.
 TAGS = ["latest", VERSION, "8.3.0"]
 # Kafka's tools that kraft answers to.
-TOOLS = re.findall(r'\("(kafka-[a-z-]+)", Tool::', (HERE.parents[1] / "cli/src/kafka_tools/mod.rs").read_text())
+TOOLS = re.findall(r'\("(kafka-[a-z-]+)", Tool::', (HERE.parents[1] / "cli/tools/src/lib.rs").read_text())
 ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 USER = 1000
 OF_USER = ["etc/confluent/docker", "etc/kafka", "etc/kafka/docker", "home/appuser", "mnt/shared/config", "opt/kafka",

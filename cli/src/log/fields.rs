@@ -2,11 +2,10 @@
 
 use std::fmt;
 
+use kraft_admin::visible::visible;
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::fmt::FormatFields;
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};
-
-use crate::visible::visible;
 
 /// Writes them without control characters: a name can neither change a terminal nor begin a line.
 pub struct VisibleFields;

@@ -67,7 +67,7 @@ pub fn discovered(source: &Path) -> Items {
 
 /// Aliases, hidden commands and options, and Kafka's tools.
 fn unlisted_names(source: &Path) -> Items {
-    let text = sources(&source.join("cli/src"), "rs");
+    let text = sources(&source.join("cli"), "rs");
     let mut names = Items::new();
     for (line, next) in text.lines().zip(text.lines().skip(1)) {
         if let Some((_, aliases)) = line.split_once("alias").filter(|_| line.contains(" = ")) {

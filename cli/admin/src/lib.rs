@@ -1,0 +1,34 @@
+//! Administration of any cluster, and what all commands have in common.
+//!
+//! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
+//! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
+
+pub mod access;
+pub mod delay;
+pub mod ids;
+pub mod moment;
+pub mod output;
+pub mod quorum;
+pub mod report;
+pub mod requests;
+pub mod visible;
+
+use std::future::Future;
+
+use crate::report::{Context, Failure};
+
+/// Runs `work` on this thread.
+pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.doing(|| "cannot start the runtime".to_owned())?.block_on(work)
+}
+
+/// `key=value` of an argument.
+pub fn key_value(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.trim().is_empty() => {
+            Ok((key.trim().to_owned(), value.to_owned()))
+        }
+        _ => Err(format!("'{text}' is not KEY=VALUE")),
+    }
+}

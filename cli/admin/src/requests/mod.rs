@@ -1,0 +1,17 @@
+//! Describes and changes a cluster.
+//!
+//! Each function returns a struct whose JSON is the answer of `--output json`. The commands print the same
+//! struct as a table.
+
+pub mod acls;
+pub mod brokers;
+pub mod configs;
+pub mod features;
+pub mod groups;
+pub mod hanging;
+pub mod quorum;
+pub mod quotas;
+pub mod topics;
+pub mod transactions;
+pub mod users;
+pub mod voters;

@@ -1,0 +1,231 @@
+//! `kraft acls`.
+
+use kraft_admin::block_on;
+use kraft_admin::output::{OutputArgs, table};
+use kraft_admin::report::Failure;
+use kraft_admin::requests::acls::{self, Row};
+use kraft_local::target::Target;
+use kraft_model::access::{
+    ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
+    Permission, Principal, ResourceType,
+};
+
+/// Show and change what users may do
+///
+/// The brokers and controllers need authorizer.class.name in their configuration.
+///
+/// JSON: a list of {permission, principal, host, operation, resource, name, pattern}.
+#[derive(Debug, clap::Args)]
+pub struct AclsArgs {
+    #[command(subcommand)]
+    command: AclsCommand,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum AclsCommand {
+    /// List the ACLs
+    List(Selection),
+    /// Allow a user some operations: kraft acls allow ann read --topic orders --group readers
+    Allow(New),
+    /// Deny a user some operations, whatever else allows them
+    Deny(New),
+    /// Remove the selected ACLs
+    Remove {
+        #[command(flatten)]
+        selection: Selection,
+        /// Those for names that begin with the given one, instead of those for the name itself
+        #[arg(long)]
+        prefixed: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct New {
+    /// The user's name, or * for every user
+    user: String,
+    /// read, write, create, describe ... or all
+    #[arg(required = true, value_parser = operation)]
+    operations: Vec<Operation>,
+    /// Only from this IP address
+    #[arg(long, default_value = ANY)]
+    host: String,
+    /// The names are prefixes of many names
+    #[arg(long)]
+    prefixed: bool,
+    #[command(flatten)]
+    resources: Resources,
+}
+
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = true)]
+struct Resources {
+    /// * means all topics
+    #[arg(long, value_name = "NAME")]
+    topic: Vec<String>,
+    #[arg(long, value_name = "NAME")]
+    group: Vec<String>,
+    #[arg(long, value_name = "ID")]
+    transactional_id: Vec<String>,
+    /// The cluster as a whole
+    #[arg(long)]
+    whole_cluster: bool,
+}
+
+#[derive(Debug, clap::Args)]
+struct Selection {
+    #[arg(long)]
+    user: Option<String>,
+    /// A topic: 'list' shows all ACLs that apply to it
+    #[arg(long, value_name = "NAME")]
+    topic: Option<String>,
+    /// A group, likewise
+    #[arg(long, value_name = "NAME", conflicts_with = "topic")]
+    group: Option<String>,
+    #[arg(long, value_parser = operation)]
+    operation: Option<Operation>,
+}
+
+fn operation(text: &str) -> Result<Operation, String> {
+    let name = text.replace('-', "_").to_ascii_uppercase();
+    let found = Operation::ALL.iter().copied().find(|it| it.name() == name);
+    found.ok_or_else(|| {
+        let names =
+            Operation::ALL.iter().map(|it| it.name().to_ascii_lowercase().replace('_', "-"));
+        format!("expected one of {}", names.collect::<Vec<_>>().join(", "))
+    })
+}
+
+/// Kafka's tools expect `User:ann` for the user `ann`.
+fn principal(user: &str) -> Principal {
+    Principal::user(user.strip_prefix("User:").unwrap_or(user))
+}
+
+pub fn run(args: &AclsArgs) -> Result<(), Failure> {
+    let client = args.target.client()?;
+    block_on(async {
+        let add = async |new: &New, permission| acls::add(&client, &new.acls(permission)).await;
+        let (rows, what) = match &args.command {
+            AclsCommand::List(selection) => {
+                (acls::list(&client, &selection.filter(PatternFilter::Match)).await?, None)
+            }
+            AclsCommand::Remove { selection, .. } if selection.is_empty() => {
+                return Err(Failure::usage("this would remove every ACL")
+                    .next("pass --user, --topic, --group or --operation"));
+            }
+            AclsCommand::Remove { selection, prefixed } => {
+                (acls::remove(&client, &selection.removed(*prefixed)).await?, Some("removed"))
+            }
+            AclsCommand::Allow(new) => (add(new, Permission::Allow).await?, Some("added")),
+            AclsCommand::Deny(new) => (add(new, Permission::Deny).await?, Some("added")),
+        };
+        args.output.answer(&rows, |rows| text(rows, what))
+    })
+}
+
+fn text(rows: &[Row], what: Option<&str>) -> String {
+    let cells = rows.iter().map(|row| {
+        let name =
+            if row.pattern == "PREFIXED" { format!("{}...", row.name) } else { row.name.clone() };
+        let (permission, operation) = (row.permission.to_owned(), row.operation.to_owned());
+        let resource = row.resource.to_owned();
+        vec![permission, row.principal.clone(), operation, resource, name, row.host.clone()]
+    });
+    let header = ["permission", "principal", "operation", "resource", "name", "host"];
+    match what {
+        _ if rows.is_empty() => "no ACL matches".to_owned(),
+        Some(what) => format!("{}\n{} {what}", table(&header, cells), rows.len()),
+        None => table(&header, cells),
+    }
+}
+
+impl Selection {
+    fn is_empty(&self) -> bool {
+        self.user.is_none()
+            && self.topic.is_none()
+            && self.group.is_none()
+            && self.operation.is_none()
+    }
+
+    /// Without ACLs for other names, although some of them apply to the selected topic or group, too.
+    fn removed(&self, prefixed: bool) -> AclFilter {
+        let has_name = self.topic.is_some() || self.group.is_some();
+        self.filter(match prefixed {
+            true => PatternFilter::Only(PatternType::Prefixed),
+            false if has_name => PatternFilter::Only(PatternType::Literal),
+            false => PatternFilter::Any,
+        })
+    }
+
+    fn filter(&self, pattern: PatternFilter) -> AclFilter {
+        let resource = match (&self.topic, &self.group) {
+            (Some(_), _) => Some(ResourceType::Topic),
+            (_, Some(_)) => Some(ResourceType::Group),
+            _ => None,
+        };
+        AclFilter {
+            resource,
+            pattern,
+            name: self.topic.clone().or_else(|| self.group.clone()),
+            principal: self.user.as_deref().map(|user| principal(user).to_string()),
+            host: None,
+            operation: self.operation,
+            permission: None,
+        }
+    }
+}
+
+impl New {
+    /// Each operation on each resource.
+    fn acls(&self, permission: Permission) -> Vec<Acl> {
+        let Resources { topic, group, transactional_id, whole_cluster } = &self.resources;
+        let cluster: &[String] = if *whole_cluster { &[CLUSTER.to_owned()] } else { &[] };
+        let named = [
+            (ResourceType::Topic, &topic[..]),
+            (ResourceType::Group, group),
+            (ResourceType::TransactionalId, transactional_id),
+            (ResourceType::Cluster, cluster),
+        ];
+        let named =
+            named.iter().flat_map(|(resource, names)| names.iter().map(|it| (*resource, it)));
+        let acls = named.flat_map(|(resource, name)| {
+            let is_prefix = self.prefixed && resource != ResourceType::Cluster;
+            let pattern = if is_prefix { PatternType::Prefixed } else { PatternType::Literal };
+            let on = Pattern { resource, pattern, name: name.clone() };
+            self.operations.iter().map(move |&operation| {
+                let (principal, host) = (principal(&self.user), self.host.clone());
+                Acl { on: on.clone(), entry: Entry { principal, host, operation, permission } }
+            })
+        });
+        acls.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn acls_for_other_names_are_not_removed() {
+        let (user, topic) = (Some("User:ann".to_owned()), Some("orders".to_owned()));
+        let selection = Selection { user, topic, group: None, operation: None };
+        let acl = |pattern, name: &str| {
+            let (principal, host) = (principal("ann"), ANY.to_owned());
+            let (operation, permission) = (Operation::Read, Permission::Allow);
+            Acl {
+                on: Pattern { resource: ResourceType::Topic, pattern, name: name.to_owned() },
+                entry: Entry { principal, host, operation, permission },
+            }
+        };
+        use PatternType::{Literal, Prefixed};
+        let all = [(Literal, "orders"), (Literal, "*"), (Prefixed, "ord"), (Prefixed, "orders")];
+        let all = all.map(|(pattern, name)| acl(pattern, name));
+        let selected = |filter: AclFilter| all.each_ref().map(|acl| filter.selects(acl));
+        assert_eq!(selected(selection.filter(PatternFilter::Match)), [true; 4]);
+        assert_eq!(selected(selection.removed(false)), [true, false, false, false]);
+        assert_eq!(selected(selection.removed(true)), [false, false, false, true]);
+    }
+}

@@ -1,0 +1,94 @@
+//! `kraft bench produce`: how many records a second one producer gets acknowledged.
+
+use std::time::Instant;
+
+use kraft_admin::moment::now_ms;
+use kraft_admin::report::{Context, Failure};
+use kraft_client::{Producer, ProducerConfig};
+use kraft_local::target::Target;
+use serde::Serialize;
+
+use super::latencies::{Latencies, Percentiles};
+use super::{ensure_topic, payload, rounded};
+use crate::produce::ProducerArgs;
+use crate::progress::Progress;
+
+/// After this number of records the clock is read and the progress is shown.
+const STRIDE: u64 = 256;
+
+/// Produce as fast as the cluster takes it
+///
+/// JSON: {records, bytes, seconds, records_per_second, megabytes_per_second, latency_ms: {mean,
+/// p50, p90, p95, p99, p999, max}}; latency is from 'send' to the acknowledgement, time in the
+/// producer's buffer included; bytes are those of the values.
+#[derive(Debug, clap::Args)]
+pub struct ProduceArgs {
+    topic: String,
+    #[arg(long, default_value_t = 1_000_000)]
+    records: u64,
+    /// Bytes of each value
+    #[arg(long, default_value_t = 100)]
+    size: usize,
+    /// The topic's partitions, if it must be created
+    #[arg(long)]
+    partitions: Option<i32>,
+    #[arg(long)]
+    replication_factor: Option<i16>,
+    #[command(flatten)]
+    options: ProducerArgs,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Serialize)]
+pub struct Measured {
+    records: u64,
+    bytes: u64,
+    seconds: f64,
+    records_per_second: f64,
+    megabytes_per_second: f64,
+    latency_ms: Percentiles,
+}
+
+pub async fn measure(args: &ProduceArgs) -> Result<Measured, Failure> {
+    let client = args.target.client()?;
+    ensure_topic(&client, &args.topic, args.partitions, args.replication_factor).await?;
+    let failed = || format!("cannot produce to '{}'", args.topic);
+    let (reports, mut received) = tokio::sync::mpsc::unbounded_channel();
+    let config = ProducerConfig { reports: Some(reports), ..args.options.config() };
+    let producer = Producer::open(&client, &args.topic, config).await.doing(failed)?;
+    let value = payload(args.size);
+    let mut latencies = Latencies::default();
+    let mut collect = |histogram: &mut Latencies| {
+        while let Ok(report) = received.try_recv() {
+            let report: kraft_client::BatchReport = report;
+            for appended in report.appended {
+                histogram.record(report.acknowledged - appended);
+            }
+        }
+    };
+    let mut progress = Progress::counting("producing", Some(args.records));
+    let began = Instant::now();
+    let mut timestamp_ms = now_ms() as i64;
+    for record in 0..args.records {
+        if record % STRIDE == 0 {
+            timestamp_ms = now_ms() as i64;
+            collect(&mut latencies);
+            progress.set(record);
+        }
+        producer.send(timestamp_ms, None, Some(&value)).await.doing(failed)?;
+    }
+    let records = producer.close().await.doing(failed)?;
+    let seconds = began.elapsed().as_secs_f64();
+    progress.finish();
+    collect(&mut latencies);
+    let bytes = records * args.size as u64;
+    Ok(Measured {
+        records,
+        bytes,
+        seconds: rounded(seconds),
+        records_per_second: (records as f64 / seconds).round(),
+        megabytes_per_second: rounded(bytes as f64 / seconds / 1e6),
+        latency_ms: latencies.percentiles(),
+    })
+}

@@ -1,0 +1,189 @@
+//! `kraft kill`, `pause`, `resume`, `restart`: faults and repairs of nodes.
+
+use std::time::{Duration, Instant};
+
+use kraft_admin::output::line;
+use kraft_admin::report::Failure;
+use kraft_local::cluster::{
+    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState,
+};
+use kraft_local::target::Dir;
+
+use super::select::{Select, node};
+
+const KILL_LIMIT: Duration = Duration::from_secs(5);
+/// The time for a clean stop, in which a broker's leaderships move to others.
+const RESTART_LIMIT: Duration = Duration::from_secs(40);
+
+/// Kill nodes (SIGKILL); the supervisor starts them again
+///
+/// kraft kill 4 5; kraft kill --leader orders/0; kraft kill --controller; kraft kill --coordinator
+/// GROUP
+#[derive(Debug, clap::Args)]
+pub struct KillArgs {
+    #[command(flatten)]
+    select: Select,
+    /// Do not restart them until 'kraft restart'
+    #[arg(long)]
+    stay_down: bool,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// Pause the processes of nodes (SIGSTOP): they keep their connections and do not respond
+#[derive(Debug, clap::Args)]
+pub struct PauseArgs {
+    #[command(flatten)]
+    select: Select,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// Resume paused nodes (SIGCONT)
+#[derive(Debug, clap::Args)]
+pub struct ResumeArgs {
+    /// Their ids [default: all]
+    #[arg(value_parser = node)]
+    nodes: Vec<i32>,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// Stop nodes cleanly and start them again, or start those that are down
+#[derive(Debug, clap::Args)]
+pub struct RestartArgs {
+    #[command(flatten)]
+    select: Select,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+pub fn kill(args: &KillArgs) -> Result<(), Failure> {
+    let ids = args.select.find(&args.dir)?;
+    let mut killed = Vec::new();
+    for &id in &ids {
+        killed.push((id, Target::find(&args.dir, id)?.running()?));
+    }
+    if args.stay_down {
+        let cluster = Cluster::load(&args.dir.dir)?;
+        for &id in &ids {
+            NodeOrder::StayDown.leave(&args.dir.dir, cluster.node(id)?)?;
+        }
+    }
+    // All at once, as in a power failure.
+    for (_, process) in &killed {
+        process.signal(Signal::KILL);
+    }
+    for (id, process) in killed {
+        wait_until_noted(&args.dir, id, process)?;
+        line(&format!("node {id} (pid {}) is killed", process.pid))?;
+    }
+    Ok(())
+}
+
+/// Waits until the process has ended and the supervisor knows it, so that the next command sees it.
+fn wait_until_noted(dir: &Dir, id: i32, process: ProcessId) -> Result<(), Failure> {
+    let deadline = Instant::now() + KILL_LIMIT;
+    process.wait_until_gone(deadline);
+    while Instant::now() < deadline {
+        let state = SupervisorState::load(&dir.dir)?;
+        let is_noted = state.node(id).is_none_or(|node| node.process != Some(process));
+        if is_noted || state.running().is_none() {
+            break;
+        }
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    Ok(())
+}
+
+pub fn pause(args: &PauseArgs) -> Result<(), Failure> {
+    signal(&args.dir, args.select.find(&args.dir)?, Signal::STOP, "paused")
+}
+
+pub fn resume(args: &ResumeArgs) -> Result<(), Failure> {
+    let mut nodes = args.nodes.clone();
+    if nodes.is_empty() {
+        let state = SupervisorState::load(&args.dir.dir)?;
+        let running = state.nodes.iter().filter(|node| node.running().is_some());
+        nodes.extend(running.map(|node| node.id));
+    }
+    signal(&args.dir, nodes, Signal::CONT, "resumed")
+}
+
+fn signal(
+    dir: &Dir,
+    ids: impl IntoIterator<Item = i32>,
+    signal: Signal,
+    done: &str,
+) -> Result<(), Failure> {
+    for id in ids {
+        let process = Target::find(dir, id)?.running()?;
+        process.signal(signal);
+        line(&format!("node {id} (pid {}) is {done}", process.pid))?;
+    }
+    Ok(())
+}
+
+pub fn restart(args: &RestartArgs) -> Result<(), Failure> {
+    for id in args.select.find(&args.dir)? {
+        let process = restart_node(&args.dir, id)?;
+        line(&format!("node {id} runs again, pid {}", process.pid))?;
+    }
+    Ok(())
+}
+
+pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
+    let target = Target::find(dir, id)?;
+    if target.state.running().is_none() {
+        return Err(Failure::new(format!("cannot restart node {id}"))
+            .because("the cluster's supervisor is not running")
+            .next("start the cluster with 'kraft up'"));
+    }
+    let before = target.process();
+    // Before the signal: the supervisor then restarts the node at once.
+    NodeOrder::Start.leave(&dir.dir, &target.node)?;
+    if let Some(process) = before {
+        process.signal(Signal::TERM);
+        process.signal(Signal::CONT);
+        if !process.wait_until_gone(Instant::now() + RESTART_LIMIT) {
+            process.signal(Signal::KILL);
+        }
+    }
+    wait_for_another(dir, id, before)
+}
+
+fn wait_for_another(dir: &Dir, id: i32, before: Option<ProcessId>) -> Result<ProcessId, Failure> {
+    let deadline = Instant::now() + KILL_LIMIT;
+    while Instant::now() < deadline {
+        let process = Target::find(dir, id)?.process();
+        if let Some(process) = process.filter(|process| Some(*process) != before) {
+            return Ok(process);
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    Err(Failure::new(format!("node {id} did not start again"))
+        .next("see 'kraft status' and 'kraft logs'"))
+}
+
+struct Target {
+    node: Node,
+    state: SupervisorState,
+}
+
+impl Target {
+    fn find(dir: &Dir, id: i32) -> Result<Target, Failure> {
+        let node = Cluster::load(&dir.dir)?.node(id)?.clone();
+        Ok(Target { node, state: SupervisorState::load(&dir.dir)? })
+    }
+
+    fn process(&self) -> Option<ProcessId> {
+        self.state.node(self.node.id).and_then(NodeState::running)
+    }
+
+    fn running(&self) -> Result<ProcessId, Failure> {
+        self.process().ok_or_else(|| {
+            Failure::new(format!("node {} is not running", self.node.id))
+                .next("see 'kraft status'; 'kraft restart' starts a node that is down")
+        })
+    }
+}

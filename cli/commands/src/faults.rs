@@ -1,0 +1,161 @@
+//! `kraft cut`, `slow`, `answer`, `heal`: faults inside the nodes, without root and iptables.
+
+use kraft_admin::block_on;
+use kraft_admin::moment::duration_ms;
+use kraft_admin::output::line;
+use kraft_admin::report::{Context, Failure};
+use kraft_client::Client;
+use kraft_local::cluster;
+use kraft_local::cluster::{cut_off, order};
+use kraft_local::target::Dir;
+use kraft_model::ErrorCode;
+use kraft_node::faults::{Answer, FaultyApi};
+
+use super::select::Select;
+
+/// Cut all links of a node, or those between two: kraft cut 4; kraft cut 4 5
+///
+/// Nothing is delivered any more, and no connection is reset, as in a network that is silent. Clients
+/// still reach the node. 'kraft heal' ends it.
+#[derive(Debug, clap::Args)]
+pub struct CutArgs {
+    #[command(flatten)]
+    select: Select,
+    /// Cut the node off from clients, too
+    #[arg(long)]
+    clients: bool,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// Slow nodes down: everything arrives there later, from nodes and clients: kraft slow 4 200ms
+#[derive(Debug, clap::Args)]
+#[command(allow_missing_positional = true)]
+pub struct SlowArgs {
+    #[command(flatten)]
+    select: Select,
+    /// 200ms, 2s ...
+    #[arg(required = true, value_parser = delay)]
+    delay: u64,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// Answer requests of clients with an error: kraft answer produce orders/0 NOT_LEADER_OR_FOLLOWER
+///
+/// The request has no other effect. APIs: produce, fetch and list-offsets for a TOPIC[/PARTITION];
+/// join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP.
+#[derive(Debug, clap::Args)]
+pub struct AnswerArgs {
+    api: FaultyApi,
+    /// TOPIC, TOPIC/PARTITION or GROUP
+    of: String,
+    /// Kafka's name for it
+    #[arg(value_parser = error_code)]
+    error: ErrorCode,
+    /// How many requests get this answer
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    times: u32,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+/// End all faults of 'kraft cut', 'slow' and 'answer', and resume paused nodes
+#[derive(Debug, clap::Args)]
+pub struct HealArgs {
+    #[command(flatten)]
+    dir: Dir,
+}
+
+fn delay(text: &str) -> Result<u64, String> {
+    let ms = duration_ms(text).and_then(|ms| ms.try_into().ok());
+    ms.ok_or_else(|| "a time such as 200ms or 2s is expected".to_owned())
+}
+
+fn error_code(name: &str) -> Result<ErrorCode, String> {
+    let known = (-1..i16::MAX).filter_map(ErrorCode::from_code);
+    let found = known.into_iter().find(|code| code.name().eq_ignore_ascii_case(name));
+    found.ok_or_else(|| format!("'{name}' is no error of Kafka, such as NOT_LEADER_OR_FOLLOWER"))
+}
+
+pub fn cut(args: &CutArgs) -> Result<(), Failure> {
+    let found: Vec<i32> = args.select.find(&args.dir)?.into_iter().collect();
+    let cluster = args.dir.running()?;
+    found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
+    match found[..] {
+        [node] => {
+            order(&args.dir.dir, &cluster, |orders| {
+                cut_off(orders, &cluster, node, args.clients);
+            })?;
+            let whom = if args.clients { "all nodes and clients" } else { "all other nodes" };
+            line(&format!("node {node} is cut off from {whom}; 'kraft heal' ends it"))
+        }
+        [one, other] if !args.clients => {
+            // The lower id comes first in both.
+            order(&args.dir.dir, &cluster, |orders| _ = orders.cuts.insert((one, other)))?;
+            line(&format!(
+                "nodes {one} and {other} are cut off from each other; 'kraft heal' ends it"
+            ))
+        }
+        _ => Err(Failure::usage("one node or two are cut off at a time, and --clients needs one")
+            .next("repeat the command for more")),
+    }
+}
+
+pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
+    let SlowArgs { select, delay, dir } = args;
+    let found = select.find(dir)?;
+    let cluster = dir.running()?;
+    found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
+    order(&dir.dir, &cluster, |orders| {
+        orders.delays.extend(found.iter().map(|node| (*node, *delay)));
+        orders.delays.retain(|_, delay| *delay > 0);
+    })?;
+    for node in found {
+        line(&format!("everything arrives {delay} ms later at node {node}; 'kraft heal' ends it"))?;
+    }
+    Ok(())
+}
+
+pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
+    let (api, error, times) = (args.api, args.error, args.times);
+    let (name, partition) = match args.of.rsplit_once('/') {
+        Some((topic, index)) if !api.is_of_group() => {
+            let index = index.parse().map_err(|_| {
+                Failure::usage(format!("'{}' is not TOPIC or TOPIC/PARTITION", args.of))
+            })?;
+            (topic.to_owned(), Some(index))
+        }
+        _ => (args.of.clone(), None),
+    };
+    let cluster = args.dir.running()?;
+    if !api.is_of_group() {
+        block_on(check_topic(&args.dir.client()?, &name, partition))?;
+    }
+    let mut text = String::new();
+    order(&args.dir.dir, &cluster, |orders| {
+        let answer = Answer { id: orders.generation, api, name, partition, error, times };
+        text = answer.to_string();
+        orders.answers.push(answer);
+    })?;
+    line(&text)
+}
+
+/// An answer for a topic that does not exist would wait in silence.
+async fn check_topic(client: &Client, name: &str, partition: Option<i32>) -> Result<(), Failure> {
+    let failed = || format!("cannot answer requests for '{name}'");
+    let known = client.existing_topic(name).await.doing(failed)?.partitions;
+    match partition.filter(|index| known.iter().all(|it| it.index != *index)) {
+        Some(index) => Err(Failure::new(failed())
+            .because(format!("it has no partition {index}, but {} partitions", known.len()))),
+        None => Ok(()),
+    }
+}
+
+pub fn heal(args: &HealArgs) -> Result<(), Failure> {
+    let cluster = args.dir.running()?;
+    for (id, process) in cluster::heal(&args.dir.dir, &cluster)? {
+        line(&format!("node {id} (pid {}) is resumed", process.pid))?;
+    }
+    line("there are no ordered faults any more")
+}

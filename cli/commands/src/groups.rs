@@ -1,0 +1,205 @@
+//! `kraft groups`.
+
+use kraft_admin::block_on;
+use kraft_admin::output::{OutputArgs, or_dash, table};
+use kraft_admin::report::Failure;
+use kraft_admin::requests::groups::{self, Group, GroupDescription, Position, Reset};
+use kraft_admin::visible::visible;
+use kraft_local::target::Target;
+
+/// List, describe and delete consumer groups, and reset their offsets
+///
+/// JSON: list: [{group, state, kind, protocol_type}]; describe: [{group, state, coordinator, protocol,
+/// members: [{id, instance, client_id, host, awaited, partitions}], partitions: [{topic,
+/// partition, offset, end, lag, member}]}]; delete: {group, done}; reset-offsets: [{topic,
+/// partition, before, offset}].
+#[derive(Debug, clap::Args)]
+pub struct GroupsArgs {
+    #[command(subcommand)]
+    command: GroupsCommand,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum GroupsCommand {
+    /// List all groups
+    List,
+    /// Show the offsets, lag and members of groups
+    Describe {
+        /// [default: all]
+        groups: Vec<String>,
+    },
+    /// Delete groups without members, with their offsets
+    Delete {
+        #[arg(required = true)]
+        groups: Vec<String>,
+    },
+    /// Change the committed offsets of a group without members
+    ResetOffsets {
+        group: String,
+        /// Only this topic. Can be repeated [default: all topics that the group has read]
+        #[arg(long)]
+        topic: Vec<String>,
+        #[command(flatten)]
+        to: To,
+        /// Only show the new offsets
+        #[arg(long)]
+        dry_run: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+struct To {
+    #[arg(long)]
+    to_earliest: bool,
+    #[arg(long)]
+    to_latest: bool,
+    #[arg(long, value_name = "N")]
+    to_offset: Option<i64>,
+    /// Shift the offsets by this number of records. It can be negative
+    #[arg(long, value_name = "N", allow_negative_numbers = true)]
+    shift_by: Option<i64>,
+}
+
+impl To {
+    fn position(self) -> Position {
+        match (self.to_offset, self.shift_by) {
+            (Some(offset), _) => Position::Offset(offset),
+            (_, Some(distance)) => Position::ShiftBy(distance),
+            _ if self.to_latest => Position::Latest,
+            _ => Position::Earliest,
+        }
+    }
+}
+
+pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
+    let client = args.target.client()?;
+    block_on(async {
+        match &args.command {
+            GroupsCommand::List => {
+                let listed = groups::list(&client).await?;
+                args.output.answer(&listed, |listed| list_table(listed))
+            }
+            GroupsCommand::Describe { groups } => {
+                let described = groups::describe(&client, groups).await?;
+                args.output.answer(&described, |all| {
+                    all.iter().map(describe_table).collect::<Vec<_>>().join("\n")
+                })
+            }
+            GroupsCommand::Delete { groups } => {
+                for group in groups {
+                    let deleted = groups::delete(&client, group).await?;
+                    args.output.answer(&deleted, |it| {
+                        format!("group '{}': {}", visible(&it.group), it.done)
+                    })?;
+                }
+                Ok(())
+            }
+            GroupsCommand::ResetOffsets { group, topic, to, dry_run } => {
+                let resets = groups::reset(&client, group, topic, to.position(), *dry_run).await?;
+                args.output.answer(&resets, |resets| reset_table(resets))
+            }
+        }
+    })
+}
+
+fn list_table(groups: &[Group]) -> String {
+    if groups.is_empty() {
+        return "no groups".to_owned();
+    }
+    let rows = groups.iter().map(|it| {
+        vec![it.group.clone(), it.state.clone(), it.kind.clone(), it.protocol_type.clone()]
+    });
+    table(&["group", "state", "protocol", "type"], rows)
+}
+
+fn describe_table(group: &GroupDescription) -> String {
+    let protocol = match &*group.protocol {
+        "" => String::new(),
+        protocol => format!(", assigned by {}", visible(protocol)),
+    };
+    let mut text = format!(
+        "group {}: {}, coordinator {}{protocol}\n",
+        visible(&group.group),
+        group.state,
+        group.coordinator
+    );
+    let awaited = group.members.iter().filter(|member| member.awaited);
+    for member in awaited {
+        text += &format!("waits for {} at {} to join again\n", visible(&member.id), member.host);
+    }
+    if !group.partitions.is_empty() {
+        let rows = group.partitions.iter().map(|it| {
+            vec![
+                it.topic.clone(),
+                it.partition.to_string(),
+                or_dash(it.offset),
+                or_dash(it.end),
+                or_dash(it.lag),
+                or_dash(it.member.as_ref()),
+            ]
+        });
+        text += &table(&["topic", "partition", "offset", "end", "lag", "member"], rows);
+    }
+    if !group.members.is_empty() {
+        let rows = group.members.iter().map(|it| {
+            vec![
+                it.id.clone(),
+                or_dash(it.instance.as_ref()),
+                it.client_id.clone(),
+                it.host.clone(),
+                it.partitions.to_string(),
+            ]
+        });
+        text += &table(&["member", "instance", "client", "host", "partitions"], rows);
+    }
+    text
+}
+
+fn reset_table(resets: &[Reset]) -> String {
+    let rows = resets.iter().map(|it| {
+        vec![it.topic.clone(), it.partition.to_string(), or_dash(it.before), it.offset.to_string()]
+    });
+    table(&["topic", "partition", "before", "now"], rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraft_admin::requests::groups::{Member, Partition};
+
+    #[test]
+    fn a_group_is_described_with_its_lag_and_missing_members() {
+        let member = |id: &str, awaited| Member {
+            id: id.to_owned(),
+            instance: None,
+            client_id: "app".to_owned(),
+            host: "10.0.0.7".to_owned(),
+            awaited,
+            partitions: 1,
+        };
+        let text = describe_table(&GroupDescription {
+            group: "readers".to_owned(),
+            state: "PreparingRebalance".to_owned(),
+            coordinator: 4,
+            protocol: String::new(),
+            members: vec![member("m-1", false), member("m-2", true)],
+            partitions: vec![Partition {
+                topic: "orders".to_owned(),
+                partition: 2,
+                offset: Some(40),
+                end: Some(42),
+                lag: Some(2),
+                member: None,
+            }],
+        });
+        assert!(text.starts_with("group readers: PreparingRebalance, coordinator 4\n"));
+        assert!(text.contains("\nwaits for m-2 at 10.0.0.7 to join again\n"));
+        assert!(!text.contains("waits for m-1"));
+        assert!(text.contains("\norders  2          40      42   2    -\n"), "{text}");
+    }
+}

@@ -1,0 +1,38 @@
+//! The commands of `kraft`, one module for each family: its arguments, and the output of its result. The work is
+//! done by `kraft-admin`, `kraft-local`, `kraft-page` and `kraft-check`.
+
+pub mod acls;
+pub mod bench;
+pub mod brokers;
+pub mod check;
+pub mod completion;
+pub mod configs;
+pub mod consume;
+pub mod control;
+mod decision;
+mod display;
+pub mod down;
+pub mod faults;
+pub mod features;
+pub mod groups;
+pub mod log_dump;
+pub mod logs;
+mod new_cluster;
+pub mod produce;
+mod progress;
+pub mod quorum;
+pub mod quotas;
+pub mod roll;
+pub mod run;
+mod select;
+pub mod sim;
+pub mod status;
+pub mod storage;
+pub mod topics;
+pub mod trace;
+pub mod transactions;
+pub mod ui;
+pub mod up;
+pub mod users;
+pub mod wait;
+mod whole;

@@ -1,0 +1,95 @@
+//! The arguments of `kraft up` and `kraft run` for a new cluster.
+
+use std::path::Path;
+
+use kraft_admin::key_value;
+use kraft_admin::output::notice;
+use kraft_admin::report::Failure;
+use kraft_admin::requests::topics;
+use kraft_client::{Client, NewTopic};
+use kraft_local::cluster::{Cluster, Shape, add_first_users};
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct NewClusterArgs {
+    /// Nodes of the metadata quorum
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7))]
+    controllers: Option<u8>,
+    /// Nodes that serve clients. 0: only a quorum
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=100))]
+    brokers: Option<u8>,
+    /// Use nodes that are both controller and broker
+    #[arg(
+        long,
+        value_name = "N",
+        conflicts_with_all = ["controllers", "brokers"],
+        value_parser = clap::value_parser!(u8).range(1..=7)
+    )]
+    combined: Option<u8>,
+    /// Encrypt all connections, and accept only clients with a certificate or a password. Their
+    /// properties are in DIR/secure
+    #[arg(long)]
+    pub secure: bool,
+    /// A key of every node's configuration; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+    pub set: Vec<(String, String)>,
+    /// Create this topic, if it does not exist; may be repeated
+    #[arg(long, value_name = "NAME[:PARTITIONS]", value_parser = topic)]
+    topic: Vec<NewTopic>,
+}
+
+impl NewClusterArgs {
+    /// The nodes that the arguments ask for, if they do.
+    pub fn shape(&self) -> Option<Shape> {
+        let count = |given: Option<u8>| usize::from(given.unwrap_or(3));
+        match (self.combined, self.controllers.or(self.brokers)) {
+            (Some(nodes), _) => Some(Shape::Combined(usize::from(nodes))),
+            (None, None) => None,
+            (None, Some(_)) => Some(Shape::Separate {
+                controllers: count(self.controllers),
+                brokers: count(self.brokers),
+            }),
+        }
+    }
+
+    /// Adds the first users and the topics to a cluster that is ready.
+    pub async fn populate(&self, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+        // --set may have replaced the authorizer or the super users. The cluster works without these users.
+        if let Err(failure) = add_first_users(dir, cluster).await {
+            notice(&failure.to_string());
+        }
+        if self.topic.is_empty() {
+            return Ok(());
+        }
+        let client = Client::new(cluster.client_options());
+        for topic in &self.topic {
+            topics::create(&client, topic, true, false).await?;
+        }
+        Ok(())
+    }
+}
+
+/// `orders` or `orders:3`.
+fn topic(text: &str) -> Result<NewTopic, String> {
+    let (name, partitions) = match text.split_once(':') {
+        Some((name, count)) => match count.parse::<i32>() {
+            Ok(count) if count > 0 => (name, Some(count)),
+            _ => return Err(format!("'{count}' is not a number of partitions")),
+        },
+        None => (text, None),
+    };
+    let (name, configs) = (name.to_owned(), Vec::new());
+    Ok(NewTopic { name, partitions, replication_factor: None, configs })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_has_a_name_and_maybe_partitions() {
+        let parts = |text| topic(text).map(|topic| (topic.name, topic.partitions));
+        assert_eq!(parts("orders"), Ok(("orders".to_owned(), None)));
+        assert_eq!(parts("orders:3"), Ok(("orders".to_owned(), Some(3))));
+        assert!(parts("orders:").is_err() && parts("orders:0").is_err());
+    }
+}

@@ -1,0 +1,161 @@
+//! `kraft quorum`: describes and changes the controller quorum, through a broker or a controller.
+
+use std::time::Duration;
+
+use kraft_admin::access::Access;
+use kraft_admin::block_on;
+use kraft_admin::moment::now_ms;
+use kraft_admin::output::{OutputArgs, duration, list, or_dash, table};
+use kraft_admin::quorum::Replica;
+use kraft_admin::report::Failure;
+use kraft_admin::requests::quorum::{QuorumAccess, Status, status};
+use kraft_admin::requests::voters::{self, Voter, VoterAction, VotersChanged};
+use kraft_local::cluster::Cluster;
+use kraft_local::target::{Target, host_and_port};
+
+/// Show the metadata quorum, and add or remove voters
+///
+/// JSON: status: {leader, leader_epoch, high_watermark, max_follower_lag, voters, observers};
+/// replicas: [{id, directory_id, log_end_offset, lag, last_fetch_ms, last_caught_up_ms, status,
+/// endpoint}]; add-voter and remove-voter: {id, directory_id, voters: [id]}.
+/// 'leader' is null while there is none; times are milliseconds since the Unix epoch, -1 unknown.
+#[derive(Debug, clap::Args)]
+pub struct QuorumArgs {
+    #[command(subcommand)]
+    command: QuorumCommand,
+    /// Send the request to controllers instead of a broker, HOST:PORT[,HOST:PORT]...
+    #[arg(
+        long,
+        global = true,
+        value_name = "HOST:PORT",
+        value_delimiter = ',',
+        value_parser = host_and_port,
+        conflicts_with_all = ["bootstrap_server", "cluster"]
+    )]
+    bootstrap_controller: Vec<String>,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum QuorumCommand {
+    /// Leader, epoch, high watermark, voters and observers
+    Status,
+    /// Every voter's and observer's log end and lag
+    Replicas,
+    /// Make an observer of the quorum a voter
+    ///
+    /// Format it with 'kraft storage format --no-initial-controllers', with
+    /// controller.quorum.bootstrap.servers in its configuration, and start it first.
+    AddVoter(VoterArgs),
+    /// Remove a voter, even if its node is permanently lost
+    ///
+    /// If the node runs, it continues as an observer. The leader can be removed too. It resigns
+    /// when its removal is committed.
+    RemoveVoter(VoterArgs),
+}
+
+/// Which controller.
+#[derive(Clone, Debug, clap::Args)]
+struct VoterArgs {
+    /// The controller's node.id
+    id: i32,
+    /// Its directory.id, if the quorum knows several [default: the present one]
+    #[arg(long)]
+    directory_id: Option<kraft_model::DirectoryId>,
+    /// Its address for other controllers, HOST:PORT [default: the one that it registered]
+    #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
+    endpoint: Option<String>,
+}
+
+pub fn run(args: &QuorumArgs) -> Result<(), Failure> {
+    let (controllers, default) = controllers_to_ask(args)?;
+    let access = if controllers.is_empty() {
+        QuorumAccess::Broker(args.target.client()?)
+    } else {
+        QuorumAccess::Controllers(controllers, args.target.access_or(default)?)
+    };
+    let timeout = args.target.timeout();
+    let change = |voter: &VoterArgs, action| {
+        let changed = block_on(voters::change(&access, &voter.into(), action, timeout))?;
+        args.output.answer(&changed, changed_line)
+    };
+    match &args.command {
+        QuorumCommand::Status => {
+            let status = status(&block_on(access.describe())?);
+            args.output.answer(&status, status_table)
+        }
+        QuorumCommand::Replicas => {
+            let replicas = block_on(access.describe())?.replicas;
+            args.output.answer(&replicas, |replicas| replica_table(replicas))
+        }
+        QuorumCommand::AddVoter(voter) => change(voter, VoterAction::Add),
+        QuorumCommand::RemoveVoter(voter) => change(voter, VoterAction::Remove),
+    }
+}
+
+impl From<&VoterArgs> for Voter {
+    fn from(args: &VoterArgs) -> Voter {
+        let VoterArgs { id, directory_id, endpoint } = args.clone();
+        Voter { id, directory_id, endpoint }
+    }
+}
+
+/// The controllers from the command line, or those of a local cluster without brokers, and how to reach
+/// them without `--command-config`.
+fn controllers_to_ask(args: &QuorumArgs) -> Result<(Vec<String>, Access), Failure> {
+    if !args.bootstrap_controller.is_empty() || !args.target.named_brokers()?.is_empty() {
+        return Ok((args.bootstrap_controller.clone(), Access::default()));
+    }
+    let cluster = Cluster::load_if_any(&args.target.dir.dir)?;
+    let without_brokers = cluster.filter(|cluster| cluster.brokers().next().is_none());
+    Ok(without_brokers.map(|cluster| (cluster.controllers(), cluster.access)).unwrap_or_default())
+}
+
+fn status_table(status: &Status) -> String {
+    let rows = [
+        ("leader", or_dash(status.leader)),
+        ("leader epoch", status.leader_epoch.to_string()),
+        ("high watermark", status.high_watermark.to_string()),
+        ("max follower lag", or_dash(status.max_follower_lag)),
+        ("voters", list(&status.voters)),
+        ("observers", list(&status.observers)),
+    ];
+    rows.iter().map(|(name, value)| format!("{name:<18}{value}\n")).collect()
+}
+
+fn replica_table(replicas: &[Replica]) -> String {
+    let rows = replicas.iter().map(|replica| {
+        vec![
+            replica.id.to_string(),
+            replica.directory_id.clone(),
+            replica.log_end_offset.to_string(),
+            or_dash(replica.lag),
+            ago(replica.last_fetch_ms),
+            ago(replica.last_caught_up_ms),
+            replica.status.to_owned(),
+            or_dash(replica.endpoint.as_ref()),
+        ]
+    });
+    let header =
+        ["id", "directory", "log end", "lag", "last fetch", "last caught up", "status", "endpoint"];
+    table(&header, rows)
+}
+
+/// `12 ms ago`, or a dash if the time is unknown.
+fn ago(ms: i64) -> String {
+    let passed =
+        |ms: u64| format!("{} ago", duration(Duration::from_millis(now_ms().saturating_sub(ms))));
+    or_dash(u64::try_from(ms).ok().map(passed))
+}
+
+fn changed_line(changed: &VotersChanged) -> String {
+    let VotersChanged { id, directory_id, voters, action } = changed;
+    let now = match action {
+        VoterAction::Add => "is a voter now",
+        VoterAction::Remove => "is not a voter any more",
+    };
+    format!("node {id} (directory {directory_id}) {now}; voters: {}", list(voters))
+}

@@ -1,0 +1,155 @@
+//! `kraft run`: a cluster for the life of one command.
+
+use std::ffi::OsString;
+use std::io::{self, IsTerminal};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{Command, ExitStatus};
+
+use kraft_admin::block_on;
+use kraft_admin::output::notice;
+use kraft_admin::report::{Context, Failure};
+use kraft_local::cluster::{Ephemeral, ProcessId, Shape, Signal, SupervisorState};
+use kraft_local::docker::StandIn;
+use kraft_local::target::REMOTE_VARIABLES;
+use kraft_local::verify::{ClusterRef, verify};
+use kraft_node::storage::Depth;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::LocalSet;
+
+use super::new_cluster::NewClusterArgs;
+use super::up::this_binary;
+use super::whole;
+
+/// The exit code for a command that does not exist, as in a shell.
+const NOT_FOUND: u8 = 127;
+
+/// The names under which frameworks look for the address of their Kafka.
+const VARIABLES: [&str; 4] = [
+    "KAFKA_BOOTSTRAP_SERVERS",
+    "SPRING_KAFKA_BOOTSTRAP_SERVERS",
+    "BOOTSTRAP_SERVERS",
+    "KAFKA_BROKERS",
+];
+
+/// Run a command with a new cluster, which ends with it: kraft run -- pytest
+///
+/// The cluster has three combined nodes, if nothing else is asked for. The command finds the
+/// brokers in KAFKA_BOOTSTRAP_SERVERS, SPRING_KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS and
+/// KAFKA_BROKERS. KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
+/// code is that of the command. Nothing is left of the cluster, even after kill -9.
+#[derive(Debug, clap::Args)]
+pub struct RunArgs {
+    #[command(flatten)]
+    new: NewClusterArgs,
+    /// Afterwards check that no acknowledged record is lost, as 'kraft status --verify' does. The
+    /// exit code is 3 if one is
+    #[arg(long)]
+    verify: bool,
+    /// Keep the cluster's directory, with its logs and data
+    #[arg(long)]
+    keep: bool,
+    /// Experimental: start no cluster, but take the place of Docker for the command, whose Testcontainers
+    /// then run Kafka without containers
+    #[arg(long, conflicts_with_all = [
+        "controllers", "brokers", "combined", "secure", "set", "topic", "verify", "keep"
+    ])]
+    docker_api: bool,
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+pub fn run(args: &RunArgs) -> Result<(), Failure> {
+    let program = this_binary()?;
+    if args.docker_api {
+        return block_on(LocalSet::new().run_until(async {
+            let docker = StandIn::start(&program)?;
+            let mut command = to_run(&args.command)?;
+            passed_on(execute(command.envs(docker.variables())).await?)
+        }));
+    }
+    block_on(async {
+        let shape = args.new.shape().unwrap_or(Shape::Combined(3));
+        let cluster =
+            Ephemeral::start(&program, shape, &args.new.set, args.new.secure, args.keep).await?;
+        args.new.populate(&cluster.dir, &cluster.cluster).await?;
+        let bootstrap = cluster.cluster.bootstrap().join(",");
+        let mut command = to_run(&args.command)?;
+        REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
+        command.env("KRAFT_DIR", &cluster.dir);
+        let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await?;
+        if !ended.success() {
+            let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
+            exits.unwrap_or_default().iter().for_each(|exit| notice(exit));
+        }
+        let verified = if args.verify { judge(&cluster).await } else { Ok(()) };
+        if args.keep {
+            let dir = cluster.dir.display();
+            notice(&format!("the cluster is in {dir}: 'kraft up --dir {dir}' starts it again"));
+        }
+        passed_on(ended).and(verified).and(cluster.end())
+    })
+}
+
+fn to_run(command: &[OsString]) -> Result<Command, Failure> {
+    let [program, arguments @ ..] = command else {
+        return Err(Failure::usage("there is no command to run"));
+    };
+    let mut command = Command::new(program);
+    command.args(arguments);
+    Ok(command)
+}
+
+/// Runs the command to its end. A Ctrl-C at the terminal reaches the command as well, which may take
+/// its time to stop.
+async fn execute(command: &mut Command) -> Result<ExitStatus, Failure> {
+    let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
+    let mut interrupt = listen(SignalKind::interrupt())?;
+    let mut terminate = listen(SignalKind::terminate())?;
+    let program = command.get_program().to_owned();
+    let failed = || format!("cannot run '{}'", program.display());
+    let mut child = match command.spawn() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            notice(&Failure::new(failed()).because(error).to_string());
+            return Err(Failure::Command(NOT_FOUND));
+        }
+        child => child.doing(failed)?,
+    };
+    let process = ProcessId::of(child.id());
+    let ended = tokio::task::spawn_blocking(move || child.wait());
+    tokio::pin!(ended);
+    let at_terminal = io::stdin().is_terminal();
+    loop {
+        tokio::select! {
+            ended = &mut ended => return ended.map_err(io::Error::other).flatten().doing(failed),
+            _ = interrupt.recv() => if !at_terminal {
+                process.signal(Signal::INT);
+            },
+            _ = terminate.recv() => {
+                process.signal(Signal::TERM);
+            }
+        }
+    }
+}
+
+async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
+    // Logs of nodes that were just killed cannot be checked yet.
+    if !whole::restore(&cluster.dir, &cluster.cluster).await? {
+        return Err(Failure::new("the cluster cannot be checked, because not all nodes run"));
+    }
+    let local = ClusterRef { dir: &cluster.dir, cluster: &cluster.cluster };
+    let report = verify(local, Depth::Headers).await?;
+    if !report.is_violated() {
+        return Ok(());
+    }
+    notice(&report.text());
+    Err(Failure::Violation)
+}
+
+/// The command's exit code. After a signal it is 128 and the signal's number, as in a shell.
+fn passed_on(ended: ExitStatus) -> Result<(), Failure> {
+    let code = ended.code().or(ended.signal().map(|signal| 128 + signal)).unwrap_or(1);
+    match u8::try_from(code).unwrap_or(1) {
+        0 => Ok(()),
+        code => Err(Failure::Command(code)),
+    }
+}

@@ -1,0 +1,96 @@
+//! The nodes for a command: named by their ids, or by what they do at this moment.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kraft_admin::block_on;
+use kraft_admin::quorum;
+use kraft_admin::report::{Context, Failure};
+use kraft_client::Client;
+use kraft_local::cluster::SupervisorState;
+use kraft_local::target::Dir;
+
+const POLL: Duration = Duration::from_millis(10);
+
+#[derive(Clone, Debug, clap::Args)]
+#[group(id = "which", required = true, multiple = true)]
+pub struct Select {
+    /// Their ids, such as 4 or broker-4
+    #[arg(group = "which", value_name = "NODE", value_parser = node)]
+    nodes: Vec<i32>,
+    /// The leader of a partition
+    #[arg(long, group = "which", value_name = "TOPIC[/PARTITION]", value_parser = partition)]
+    leader: Vec<(String, usize)>,
+    /// The active controller
+    #[arg(long, group = "which")]
+    controller: bool,
+    /// The broker that coordinates a consumer group
+    #[arg(long, group = "which", value_name = "GROUP")]
+    coordinator: Vec<String>,
+}
+
+impl Select {
+    pub fn find(&self, dir: &Dir) -> Result<BTreeSet<i32>, Failure> {
+        let mut found: BTreeSet<i32> = self.nodes.iter().copied().collect();
+        if self.leader.is_empty() && self.coordinator.is_empty() && !self.controller {
+            return Ok(found);
+        }
+        let cluster = dir.running()?;
+        block_on(async {
+            // Otherwise a node that has just been killed could be found again.
+            while SupervisorState::load(&dir.dir)?.has_just_lost_a_node() {
+                tokio::time::sleep(POLL).await;
+            }
+            if self.controller {
+                let leader = quorum::ask(&cluster.controllers(), &cluster.access).await?.leader;
+                found.insert(leader.ok_or_else(|| {
+                    Failure::new("there is no active controller").next("see 'kraft quorum status'")
+                })?);
+            }
+            let client = dir.client()?;
+            for (topic, index) in &self.leader {
+                found.insert(leader(&client, topic, *index).await?);
+            }
+            for group in &self.coordinator {
+                let described = client.describe_group(group).await;
+                found.insert(described.doing(|| cannot_find("coordinator", group))?.coordinator);
+            }
+            Ok(found)
+        })
+    }
+}
+
+async fn leader(client: &Client, topic: &str, index: usize) -> Result<i32, Failure> {
+    let failed = || cannot_find("leader", &format!("{topic}/{index}"));
+    let described = client.existing_topic(topic).await.doing(failed)?;
+    let partition = described.partitions.get(index);
+    partition.and_then(|partition| partition.leader).ok_or_else(|| {
+        let why = match partition {
+            Some(_) => "the partition has no leader".to_owned(),
+            None => format!("the topic has {} partitions", described.partitions.len()),
+        };
+        Failure::new(failed()).because(why).next(format!("see 'kraft topics describe {topic}'"))
+    })
+}
+
+fn cannot_find(role: &str, of: &str) -> String {
+    format!("cannot find the {role} of '{of}'")
+}
+
+/// The id of a node, maybe behind its role: `4`, `broker-4`.
+pub fn node(text: &str) -> Result<i32, String> {
+    let id = match text.split_once('-') {
+        Some(("node" | "broker" | "controller", id)) => id,
+        _ => text,
+    };
+    id.parse().map_err(|_| "the id of a node, such as 4, is expected".to_owned())
+}
+
+/// `orders` or `orders/0`.
+fn partition(text: &str) -> Result<(String, usize), String> {
+    let Some((topic, index)) = text.rsplit_once('/') else { return Ok((text.to_owned(), 0)) };
+    match index.parse() {
+        Ok(index) if !topic.is_empty() => Ok((topic.to_owned(), index)),
+        _ => Err(format!("'{text}' is not TOPIC or TOPIC/PARTITION")),
+    }
+}

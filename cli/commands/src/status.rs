@@ -1,0 +1,117 @@
+//! `kraft status`.
+
+use std::time::Duration;
+
+use kraft_admin::block_on;
+use kraft_admin::output::{OutputArgs, duration, or_dash, table};
+use kraft_admin::report::Failure;
+use kraft_local::cluster::{Cluster, LastExit};
+use kraft_local::status::{ClusterStatus, Partitions};
+use kraft_local::target::Dir;
+use kraft_local::verify::{ClusterRef, verify};
+use kraft_node::storage::Depth;
+
+/// Show the nodes of the cluster in --dir: their state, their uptime, and the reason if one is down
+///
+/// The active controller has a star.
+///
+/// JSON: {cluster_id, bootstrap: [HOST:PORT], page, supervisor_pid, active_controller, partitions:
+/// {count, waiting: [TEXT]}, faults: [TEXT], nodes: [{id, roles: [ROLE], pid,
+/// state, network, uptime_ms, listeners: [LISTENER], restarts, last_exit: {at_ms, code, signal, log}}],
+/// verify}. 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
+/// 'network' is null, or says what 'kraft cut' and 'slow' have done.
+/// With --verify, 'verify' is {high_watermark, invariants: [{about, invariant, checked, of, verdict,
+/// violations, more}], not_checked: [{why, what}]}; 'verdict' is holds, violated or
+/// nothing-to-check.
+#[derive(Debug, clap::Args)]
+pub struct StatusArgs {
+    /// Check the invariants of 'kraft check' on the nodes' logs. The exit code is 3 if one is
+    /// violated
+    ///
+    /// Reads the directories of all nodes, and requests the high watermarks from those that run.
+    /// Changes nothing. Checks the whole metadata log, and the header of every batch below the high
+    /// watermark on all electable replicas of each partition. The table has the number of checks
+    /// for each invariant, followed by everything that could not be checked, with the reason.
+    #[arg(long)]
+    verify: bool,
+    /// As --verify, and also check the checksum of every record batch
+    #[arg(long)]
+    verify_checksums: bool,
+    #[command(flatten)]
+    dir: Dir,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+pub fn run(args: &StatusArgs) -> Result<(), Failure> {
+    let cluster = Cluster::load(&args.dir.dir)?;
+    let mut status = ClusterStatus::of(&args.dir.dir, &cluster)?;
+    if status.supervisor_pid.is_some() {
+        block_on(async {
+            status.ask(&cluster).await;
+            Ok(())
+        })?;
+    }
+    if args.verify || args.verify_checksums {
+        let local = ClusterRef { dir: &args.dir.dir, cluster: &cluster };
+        let depth = if args.verify_checksums { Depth::Checksums } else { Depth::Headers };
+        status.verify = Some(block_on(verify(local, depth))?);
+    }
+    args.output.answer(&status, status_text)?;
+    match status.verify {
+        Some(report) if report.is_violated() => Err(Failure::Violation),
+        _ => Ok(()),
+    }
+}
+
+fn status_text(status: &ClusterStatus) -> String {
+    let supervisor = match status.supervisor_pid {
+        Some(pid) => format!("supervisor pid {pid}"),
+        None => "not running ('kraft up' starts it)".to_owned(),
+    };
+    let place = match status.bootstrap.join(",") {
+        none if none.is_empty() => "of controllers only".to_owned(),
+        bootstrap => format!("at {bootstrap}"),
+    };
+    let table = node_table(status);
+    let verified = status.verify.as_ref().map(|report| format!("\n{}", report.text()));
+    let verified = verified.unwrap_or_default();
+    let page = status.page.as_ref().map(|page| format!("\nlive page: {page}")).unwrap_or_default();
+    let health = partitions_text(status).map(|text| format!("\n{text}\n")).unwrap_or_default();
+    let head = format!("cluster {} {place}, {supervisor}{page}", status.cluster_id);
+    let faults: String = status.faults.iter().map(|fault| format!("\n{fault}")).collect();
+    let faults =
+        if faults.is_empty() { faults } else { format!("{faults} ('kraft heal' ends it)\n") };
+    format!("{head}\n\n{table}{faults}{health}{verified}")
+}
+
+/// One line about the cluster as a whole.
+fn partitions_text(status: &ClusterStatus) -> Option<String> {
+    status.supervisor_pid?;
+    Some(match &status.partitions {
+        _ if status.bootstrap.is_empty() => return None,
+        None => "no broker responds at this moment".to_owned(),
+        Some(Partitions { count: 0, .. }) => "there are no topics yet".to_owned(),
+        Some(Partitions { count, waiting }) if waiting.is_empty() => {
+            format!("all {count} partitions are in sync")
+        }
+        Some(Partitions { waiting, .. }) => waiting.join("\n"),
+    })
+}
+
+pub fn node_table(status: &ClusterStatus) -> String {
+    let rows = status.nodes.iter().map(|node| {
+        vec![
+            node.id.to_string(),
+            node.roles.join(",") + if Some(node.id) == status.active_controller { "*" } else { "" },
+            or_dash(node.pid),
+            node.state.to_owned(),
+            or_dash(node.uptime_ms.map(|uptime| duration(Duration::from_millis(uptime)))),
+            node.restarts.to_string(),
+            node.listeners.join(","),
+            or_dash(node.last_exit.as_ref().map(LastExit::describe)),
+        ]
+    });
+    let header = ["node", "roles", "pid", "state", "uptime", "restarts", "listeners", "last exit"];
+    table(&header, rows)
+}

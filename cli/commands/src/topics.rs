@@ -1,0 +1,206 @@
+//! `kraft topics`.
+
+use kraft_admin::output::{OutputArgs, list, or_dash, table};
+use kraft_admin::report::Failure;
+use kraft_admin::requests::configs::changes;
+use kraft_admin::requests::topics::{self, Done, Topic, TopicDescription};
+use kraft_admin::visible::visible;
+use kraft_admin::{block_on, key_value};
+use kraft_client::{ConfigEntry, NewTopic};
+use kraft_local::target::Target;
+
+/// Create, list, describe, alter and delete topics
+///
+/// JSON: list: [{name, id, partitions, replication_factor, internal}]; describe: [{name, id,
+/// internal, partitions: [{partition, leader, leader_epoch, replicas, isr, offline}], configs:
+/// [{name, value, source, read_only, sensitive}]}]; create, alter, delete: {topic, done}.
+#[derive(Debug, clap::Args)]
+pub struct TopicsArgs {
+    #[command(subcommand)]
+    command: TopicsCommand,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum TopicsCommand {
+    /// Create a topic
+    Create {
+        topic: String,
+        /// [default: the brokers' num.partitions]
+        #[arg(long, short)]
+        partitions: Option<i32>,
+        /// [default: the brokers' default.replication.factor]
+        #[arg(long, short)]
+        replication_factor: Option<i16>,
+        /// A topic configuration; may be repeated
+        #[arg(long, short, value_name = "KEY=VALUE", value_parser = key_value)]
+        config: Vec<(String, String)>,
+        /// Succeed if the topic already exists
+        #[arg(long)]
+        if_not_exists: bool,
+        /// Only check whether it could be created
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// List all topics
+    List {
+        /// Include internal topics
+        #[arg(long)]
+        internal: bool,
+    },
+    /// Show partitions, leaders, replicas, ISR and configuration that is not default
+    Describe {
+        /// [default: all]
+        topics: Vec<String>,
+        /// Only partitions whose ISR is smaller than their replica set
+        #[arg(long)]
+        under_replicated: bool,
+    },
+    /// Raise the partition count or change configuration
+    Alter {
+        topic: String,
+        /// The new number of partitions. It can only increase
+        #[arg(long, short)]
+        partitions: Option<i32>,
+        #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+        set: Vec<(String, String)>,
+        /// Reset this key to its default
+        #[arg(long, value_name = "KEY")]
+        delete: Vec<String>,
+    },
+    /// Delete topics and all their records
+    Delete {
+        #[arg(required = true)]
+        topics: Vec<String>,
+        /// Succeed if a topic does not exist
+        #[arg(long)]
+        if_exists: bool,
+    },
+}
+
+pub fn run(args: &TopicsArgs) -> Result<(), Failure> {
+    let client = args.target.client()?;
+    let done = |done: &Done| args.output.answer(done, done_line);
+    block_on(async {
+        match &args.command {
+            TopicsCommand::Create {
+                topic,
+                partitions,
+                replication_factor,
+                config,
+                if_not_exists,
+                dry_run,
+            } => {
+                let wanted = NewTopic {
+                    name: topic.clone(),
+                    partitions: *partitions,
+                    replication_factor: *replication_factor,
+                    configs: config.clone(),
+                };
+                done(&topics::create(&client, &wanted, *if_not_exists, *dry_run).await?)
+            }
+            TopicsCommand::List { internal } => {
+                let listed = topics::list(&client, *internal).await?;
+                args.output.answer(&listed, |listed| list_table(listed))
+            }
+            TopicsCommand::Describe { topics, under_replicated } => {
+                let described = topics::describe(&client, topics, *under_replicated).await?;
+                args.output.answer(&described, |all| all.iter().map(describe_table).collect())
+            }
+            TopicsCommand::Alter { topic, partitions, set, delete } => {
+                let changes = changes(set, delete);
+                if partitions.is_none() && changes.is_empty() {
+                    return Err(Failure::usage(format!("nothing to change in topic '{topic}'"))
+                        .next("pass --partitions, --set KEY=VALUE or --delete KEY"));
+                }
+                done(&topics::alter(&client, topic, *partitions, &changes).await?)
+            }
+            TopicsCommand::Delete { topics, if_exists } => {
+                for topic in topics {
+                    done(&topics::delete(&client, topic, *if_exists).await?)?;
+                }
+                Ok(())
+            }
+        }
+    })
+}
+
+fn done_line(done: &Done) -> String {
+    format!("topic '{}': {}", visible(&done.topic), done.done)
+}
+
+fn list_table(topics: &[Topic]) -> String {
+    if topics.is_empty() {
+        return "no topics".to_owned();
+    }
+    let rows = topics.iter().map(|topic| {
+        vec![
+            topic.name.clone(),
+            topic.partitions.to_string(),
+            topic.replication_factor.to_string(),
+            topic.id.clone(),
+        ]
+    });
+    table(&["name", "partitions", "replicas", "id"], rows)
+}
+
+fn describe_table(topic: &TopicDescription) -> String {
+    let configs = match &topic.configs {
+        Some(configs) => {
+            let configs = configs.iter().map(|config| &config.entry);
+            let text =
+                |entry: &ConfigEntry| format!("{}={}", entry.name, or_dash(entry.value.as_ref()));
+            list(&configs.map(text).collect::<Vec<_>>())
+        }
+        None => "not shown (it needs the permission DESCRIBE_CONFIGS)".to_owned(),
+    };
+    let rows = topic.partitions.iter().map(|partition| {
+        vec![
+            partition.partition.to_string(),
+            or_dash(partition.leader),
+            partition.leader_epoch.to_string(),
+            list(&partition.replicas),
+            list(&partition.isr),
+            list(&partition.offline),
+        ]
+    });
+    let header = ["partition", "leader", "epoch", "replicas", "isr", "offline"];
+    format!(
+        "topic {} ({}), configuration: {}\n{}\n",
+        topic.name,
+        topic.id,
+        visible(&configs),
+        table(&header, rows)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraft_admin::requests::topics::Partition;
+
+    #[test]
+    fn a_topic_is_described_with_a_row_per_partition() {
+        let partition = |partition, leader| Partition {
+            partition,
+            leader,
+            leader_epoch: 3,
+            replicas: vec![4, 5],
+            isr: vec![4],
+            offline: vec![],
+        };
+        let text = describe_table(&TopicDescription {
+            name: "orders".to_owned(),
+            id: "x".to_owned(),
+            internal: false,
+            partitions: vec![partition(0, Some(4)), partition(1, None)],
+            configs: Some(vec![]),
+        });
+        assert!(text.starts_with("topic orders (x), configuration: -\n"));
+        assert!(text.contains("\n0          4       3      4,5       4    -\n"));
+        assert!(text.contains("\n1          -       3"));
+    }
+}

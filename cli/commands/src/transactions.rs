@@ -1,0 +1,189 @@
+//! `kraft transactions`.
+
+use std::time::Duration;
+
+use kraft_admin::block_on;
+use kraft_admin::moment::{duration_ms, iso};
+use kraft_admin::output::{OutputArgs, duration, or_dash, table};
+use kraft_admin::report::Failure;
+use kraft_admin::requests::hanging::{self, Hanging, Place};
+use kraft_admin::requests::transactions::{self, DescribedTransaction, Transaction};
+use kraft_admin::visible::visible;
+use kraft_local::target::Target;
+
+/// Find the transaction that holds consumers back, and end hanging ones
+///
+/// Consumers with isolation.level=read_committed do not read past an open transaction. The coordinator aborts it after
+/// its timeout (transaction.timeout.ms of the producer). A hanging transaction has no coordinator that would do so.
+///
+/// JSON: list: [{transactional_id, state, started_ms, open_ms, timeout_ms, producer_id, producer_epoch, coordinator,
+/// partitions}]; describe: the same with written: [{topic, partition, start_offset, held_back}]; find-hanging: [{topic,
+/// partition, producer_id, producer_epoch, coordinator_epoch, start_offset, last_timestamp, idle_ms}]; abort: one of
+/// these.
+#[derive(Debug, clap::Args)]
+pub struct TransactionsArgs {
+    #[command(subcommand)]
+    command: TransactionsCommand,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum TransactionsCommand {
+    /// List transactions that have not ended, the oldest first
+    List {
+        /// Also list transactional ids without a transaction
+        #[arg(long)]
+        all: bool,
+    },
+    /// Show where a transaction begins in each partition, and how many records consumers cannot read
+    Describe {
+        #[arg(required = true, value_name = "TRANSACTIONAL_ID")]
+        ids: Vec<String>,
+    },
+    /// Find transactions that no coordinator will end
+    FindHanging {
+        /// [default: all topics]
+        #[arg(value_name = "TOPIC[/PARTITION]", value_parser = place)]
+        places: Vec<Place>,
+        /// Only transactions without a write in this time. It must be longer than any producer's transaction.timeout.ms
+        #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = time)]
+        max_transaction_timeout: Duration,
+    },
+    /// End a hanging transaction in one partition, as 'find-hanging' shows it
+    Abort {
+        #[arg(value_name = "TOPIC/PARTITION", value_parser = partition)]
+        partition: (String, i32),
+        /// The offset of its first record
+        #[arg(long, value_name = "OFFSET")]
+        start_offset: i64,
+    },
+}
+
+pub fn run(args: &TransactionsArgs) -> Result<(), Failure> {
+    let client = args.target.client()?;
+    block_on(async {
+        match &args.command {
+            TransactionsCommand::List { all } => {
+                let listed = transactions::list(&client, *all).await?;
+                args.output.answer(&listed, |listed| list_table(listed))
+            }
+            TransactionsCommand::Describe { ids } => {
+                let described = transactions::describe(&client, ids).await?;
+                args.output.answer(&described, |all| {
+                    all.iter().map(describe_table).collect::<Vec<_>>().join("\n")
+                })
+            }
+            TransactionsCommand::FindHanging { places, max_transaction_timeout } => {
+                let found = hanging::find(&client, places, None, *max_transaction_timeout).await?;
+                args.output.answer(&found, |found| hanging_table(found))
+            }
+            TransactionsCommand::Abort { partition: (topic, index), start_offset } => {
+                let aborted = hanging::abort(&client, (topic, *index), *start_offset).await?;
+                args.output.answer(&aborted, |it| {
+                    format!(
+                        "aborted the transaction of producer {} in {topic}/{index}",
+                        it.producer_id
+                    )
+                })
+            }
+        }
+    })
+}
+
+fn place(text: &str) -> Result<Place, String> {
+    match text.split_once('/') {
+        Some(_) => {
+            partition(text).map(|(topic, partition)| Place { topic, partition: Some(partition) })
+        }
+        None => Ok(Place { topic: text.to_owned(), partition: None }),
+    }
+}
+
+fn partition(text: &str) -> Result<(String, i32), String> {
+    let parts = text.split_once('/').and_then(|(topic, index)| Some((topic, index.parse().ok()?)));
+    match parts {
+        Some((topic, index)) if !topic.is_empty() && index >= 0 => Ok((topic.to_owned(), index)),
+        _ => Err(format!("'{text}' is not TOPIC/PARTITION")),
+    }
+}
+
+fn time(text: &str) -> Result<Duration, String> {
+    let ms = duration_ms(text).and_then(|ms| u64::try_from(ms).ok());
+    ms.map(Duration::from_millis).ok_or_else(|| format!("'{text}' is not a time such as 15m"))
+}
+
+fn ms(ms: i64) -> String {
+    duration(Duration::from_millis(ms.unsigned_abs()))
+}
+
+fn list_table(transactions: &[Transaction]) -> String {
+    if transactions.is_empty() {
+        return "no transactions".to_owned();
+    }
+    let rows = transactions.iter().map(|it| {
+        vec![
+            it.transactional_id.clone(),
+            it.state.clone(),
+            or_dash(it.open_ms.map(ms)),
+            ms(it.timeout_ms.into()),
+            format!("{} epoch {}", it.producer_id, it.producer_epoch),
+            it.coordinator.to_string(),
+            it.partitions.join(" "),
+        ]
+    });
+    let columns = [
+        "transactional id",
+        "state",
+        "open for",
+        "timeout",
+        "producer",
+        "coordinator",
+        "partitions",
+    ];
+    table(&columns, rows)
+}
+
+fn describe_table(described: &DescribedTransaction) -> String {
+    let it = &described.transaction;
+    let open = it.open_ms.map(|open| format!(", open for {}", ms(open))).unwrap_or_default();
+    let mut text = format!(
+        "transactional id {}: {}{open}, timeout {}, producer {} epoch {}, coordinator {}\n",
+        visible(&it.transactional_id),
+        it.state,
+        ms(it.timeout_ms.into()),
+        it.producer_id,
+        it.producer_epoch,
+        it.coordinator,
+    );
+    if !described.written.is_empty() {
+        let rows = described.written.iter().map(|it| {
+            vec![
+                it.topic.clone(),
+                it.partition.to_string(),
+                or_dash(it.start_offset),
+                it.held_back.to_string(),
+            ]
+        });
+        text += &table(&["topic", "partition", "start offset", "held back"], rows);
+    }
+    text
+}
+
+fn hanging_table(hanging: &[Hanging]) -> String {
+    if hanging.is_empty() {
+        return "no hanging transactions".to_owned();
+    }
+    let rows = hanging.iter().map(|it| {
+        vec![
+            format!("{}/{}", it.topic, it.partition),
+            it.start_offset.to_string(),
+            format!("{} epoch {}", it.producer_id, it.producer_epoch),
+            iso(it.last_timestamp),
+            ms(it.idle_ms),
+        ]
+    });
+    table(&["partition", "start offset", "producer", "last write", "idle for"], rows)
+}

@@ -1,0 +1,390 @@
+//! `kraft up`, and the hidden `kraft supervise` that `--detach` leaves behind.
+
+use std::cell::RefCell;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use kraft_admin::block_on;
+use kraft_admin::output::{self, OutputArgs, duration, line};
+use kraft_admin::report::{Context, Failure};
+use kraft_local::cluster::{
+    self, Background, Cluster, Ephemeral, Lifetime, NewCluster, NodeState, Notice, READY_LIMIT,
+    Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory, page_address,
+    wait_until_ready,
+};
+use kraft_local::configuration::configuration;
+use kraft_local::target::Dir;
+use kraft_page::{self as ui, Site, Ui};
+use serde::Serialize;
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::display::Display;
+use super::new_cluster::NewClusterArgs;
+use super::whole;
+
+const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
+
+/// Start a cluster on this machine, with one process for each node
+///
+/// The first start formats an empty directory, for three controllers and three brokers if nothing
+/// else is asked for. Later starts continue the cluster in it, with its ids and ports. Nodes that
+/// end are restarted. Ctrl-C stops the cluster cleanly (brokers first), a second Ctrl-C kills it.
+///
+/// JSON, with --detach or --ephemeral, in one line: {dir, cluster_id, page, bootstrap: [HOST:PORT],
+/// controllers: [HOST:PORT], nodes: [{id, roles}]}, host_bootstrap: [HOST:PORT] with --host, and
+/// login_bootstrap: [HOST:PORT] with --secure.
+#[derive(Debug, clap::Args)]
+pub struct UpArgs {
+    #[command(flatten)]
+    new: NewClusterArgs,
+    #[command(flatten)]
+    dir: Dir,
+    /// The first broker's port. The others follow, and controllers use ports 10000 higher. 0: any
+    /// free ports
+    #[arg(long)]
+    port: Option<u16>,
+    /// Let clients in containers connect, too: each broker gets a second port, on all interfaces, where
+    /// it is known by this name of the machine. With Docker it is host.docker.internal
+    #[arg(long, value_name = "NAME")]
+    host: Option<String>,
+    /// Run it in the background ('kraft down' stops it)
+    #[arg(long, short)]
+    detach: bool,
+    /// Run it in a temporary directory until this command's standard input closes, then delete it.
+    /// For test kits: the cluster ends with the process that has started it
+    #[arg(long, conflicts_with_all = ["detach", "port", "host", "no_restart"])]
+    ephemeral: bool,
+    /// Do not restart nodes that end
+    #[arg(long)]
+    no_restart: bool,
+    /// The port of the live page. If it is in use, another one is chosen
+    #[arg(long, value_name = "PORT", default_value_t = ui::DEFAULT_PORT, conflicts_with = "ephemeral")]
+    ui_port: u16,
+    /// Serve no live page. A secure cluster never has one: use 'kraft ui'
+    #[arg(long, conflicts_with = "ui_port")]
+    no_ui: bool,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// Run the nodes of a cluster ('up --detach' starts this)
+#[derive(Debug, clap::Args)]
+pub struct SuperviseArgs {
+    #[command(flatten)]
+    dir: Dir,
+    #[arg(long)]
+    no_restart: bool,
+    /// End the cluster when standard input closes, and delete its directory
+    #[arg(long)]
+    ephemeral: bool,
+    /// Do not delete the directory
+    #[arg(long, requires = "ephemeral")]
+    keep: bool,
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
+    #[arg(long)]
+    ui_port: Option<u16>,
+}
+
+/// The answer to `--output json`.
+#[derive(Serialize)]
+struct Started {
+    dir: PathBuf,
+    cluster_id: String,
+    page: Option<String>,
+    bootstrap: Vec<String>,
+    /// For clients in containers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    host_bootstrap: Vec<String>,
+    /// For clients with passwords.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    login_bootstrap: Vec<String>,
+    controllers: Vec<String>,
+    nodes: Vec<StartedNode>,
+}
+
+#[derive(Serialize)]
+struct StartedNode {
+    id: i32,
+    roles: Vec<&'static str>,
+}
+
+impl Started {
+    fn of(dir: &Path, cluster: &Cluster) -> Started {
+        let node = |node: &cluster::Node| StartedNode {
+            id: node.id,
+            roles: node.roles().split(',').collect(),
+        };
+        Started {
+            dir: dir.to_owned(),
+            cluster_id: cluster.cluster_id.clone(),
+            page: SupervisorState::load(dir).ok().and_then(|state| state.page()),
+            bootstrap: cluster.bootstrap(),
+            host_bootstrap: cluster.host_bootstrap(),
+            login_bootstrap: cluster.login_bootstrap(),
+            controllers: cluster.controllers(),
+            nodes: cluster.nodes.iter().map(node).collect(),
+        }
+    }
+}
+
+pub fn run(args: &UpArgs) -> Result<(), Failure> {
+    let began = Instant::now();
+    if args.ephemeral {
+        return block_on(ephemeral(args, began));
+    }
+    let (cluster, set) = prepare(args)?;
+    let dir = std::fs::canonicalize(&args.dir.dir)
+        .doing(|| format!("cannot use '{}'", args.dir.dir.display()))?;
+    let before = SupervisorState::load(&dir)?;
+    if before.running().is_some() {
+        return block_on(runs_already(args, &dir, &cluster));
+    }
+    // A supervisor that was killed has left its nodes behind, if they were paused. They lock their directories.
+    let left: Vec<_> = before.nodes.iter().filter_map(NodeState::running).collect();
+    cluster::end(&left, false)?;
+    cluster::check_ports(&dir, &cluster)?;
+    cluster::keep_out_of_git(&dir);
+    // Other users of the machine could use the page of a secure cluster as its super user.
+    let page = (!args.no_ui && !cluster.secure).then_some(args.ui_port);
+    if cluster.secure && args.ui_port != ui::DEFAULT_PORT {
+        output::notice("a secure cluster serves no live page: use 'kraft ui --port'");
+    }
+    let (program, restart) = (this_binary()?, !args.no_restart);
+    let options = SupervisorOptions { dir, program, restart, set, page };
+    if args.detach {
+        block_on(detach(args, &cluster, &options, began))
+    } else {
+        block_on(foreground(args, &cluster, &options, began))
+    }
+}
+
+/// A script may start its cluster twice.
+async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let text = format!("the cluster in '{}' is running already", dir.display());
+    let next = "see it with 'kraft status', end it with 'kraft down'";
+    if !args.detach {
+        return Err(Failure::new(text).next(next));
+    }
+    if !whole::restore(dir, cluster).await? {
+        return Err(Failure::new(text).because("but it is not ready").next(next));
+    }
+    if !cluster::has_settings(dir, cluster, &args.new.set) {
+        output::notice(
+            "its nodes keep the settings with which they were started: 'kraft down' comes before --set",
+        );
+    }
+    args.new.populate(dir, cluster).await?;
+    args.output.first_line(&Started::of(dir, cluster), |started| {
+        format!("{text}: bootstrap server {}", started.bootstrap.join(","))
+    })
+}
+
+pub fn this_binary() -> Result<PathBuf, Failure> {
+    std::env::current_exe().doing(|| "cannot find the kraft binary".to_owned())
+}
+
+/// The cluster in `--dir`, created if there is none, and the settings that are not in its files.
+fn prepare(args: &UpArgs) -> Result<(Cluster, Vec<String>), Failure> {
+    let (dir, wanted) = (&args.dir.dir, args.new.shape());
+    // Two commands at once create one cluster.
+    let is_new = !dir.exists();
+    let _lock = lock_directory(dir)?;
+    let Some(cluster) = Cluster::load_if_any(dir)? else {
+        let shape = wanted.unwrap_or(DEFAULT_SHAPE);
+        let host = args.host.as_deref();
+        let new = NewCluster {
+            shape,
+            port: args.port,
+            host,
+            secure: args.new.secure,
+            settings: &args.new.set,
+        };
+        let cluster = create(dir, new).inspect_err(|_| {
+            if is_new {
+                // Only if it is empty. The reason of the failure matters more.
+                drop(std::fs::remove_dir(dir));
+            }
+        })?;
+        announce_ports(args, &cluster);
+        return Ok((cluster, Vec::new()));
+    };
+    let has_nodes = wanted.is_none_or(|shape| shape == cluster.shape());
+    let has_port = args.port.is_none_or(|port| port == 0 || cluster.begins_at(port));
+    let has_host = args.host.is_none() || args.host == cluster.host;
+    if args.new.secure && !cluster.secure {
+        let dir = dir.display();
+        return Err(Failure::usage(format!("the cluster in '{dir}' does not encrypt"))
+            .next("leave --secure out, or name another --dir for a new cluster"));
+    }
+    if !has_nodes || !has_port || !has_host {
+        let dir = dir.display();
+        return Err(Failure::usage(format!("the cluster in '{dir}' has other nodes or ports")).next(
+            "leave --controllers, --brokers, --combined, --port and --host out to start it as it \
+             is, or name another --dir",
+        ));
+    }
+    let set: Vec<_> = args.new.set.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    // Otherwise every node would end with this error, again and again.
+    for node in &cluster.nodes {
+        configuration(&node.config(dir), &set)?;
+    }
+    Ok((cluster, set))
+}
+
+/// Prints the ports that are used instead of occupied ones.
+fn announce_ports(args: &UpArgs, cluster: &Cluster) {
+    let first = args.port.unwrap_or(cluster::DEFAULT_BROKER_PORT);
+    if first != 0 {
+        for (wanted, chosen) in cluster.moved_ports(first) {
+            output::notice(&format!("port {wanted} is in use; {chosen} was chosen instead"));
+        }
+    }
+}
+
+async fn foreground(
+    args: &UpArgs,
+    cluster: &Cluster,
+    options: &SupervisorOptions,
+    began: Instant,
+) -> Result<(), Failure> {
+    let (options, page) = serve_page(cluster, options);
+    let display = RefCell::new(Display::new(cluster, &options.dir));
+    let mut watcher = |state: &SupervisorState, notice: Notice| {
+        page.iter().for_each(Ui::wake);
+        display.borrow_mut().show(state, &notice);
+    };
+    let supervised = cluster::supervise(cluster, &options, &mut watcher);
+    let shown = async {
+        if wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
+            cluster::raise_level(&options.dir, cluster).await;
+            args.new.populate(&options.dir, cluster).await?;
+            display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
+        } else {
+            output::notice(
+                "the cluster is not ready after a minute: see 'kraft status' and 'kraft logs'",
+            );
+        }
+        loop {
+            tokio::time::sleep(REFRESH).await;
+            display.borrow_mut().refresh();
+        }
+    };
+    tokio::select! {
+        result = supervised => result,
+        result = shown => result,
+    }
+}
+
+/// Starts the page, if it is wanted. The options then have its real port. A cluster works without it.
+fn serve_page(cluster: &Cluster, options: &SupervisorOptions) -> (SupervisorOptions, Option<Ui>) {
+    let site = |port| Ui::start(Site::local(options.dir.clone(), cluster.clone()), port);
+    let page = options.page.map(site).transpose().unwrap_or_else(|failure| {
+        output::notice(&failure.to_string());
+        None
+    });
+    let port = page.as_ref().map(|page| page.port);
+    (SupervisorOptions { page: port, ..options.clone() }, page)
+}
+
+fn ready_message(dir: &Path, cluster: &Cluster, began: Instant, page: Option<u16>) -> String {
+    let (what, addresses) = match cluster.bootstrap() {
+        brokers if brokers.is_empty() => ("controllers", cluster.controllers()),
+        brokers => ("bootstrap server", brokers),
+    };
+    let page = page.map(|port| format!("\nsee it and break it: {}", page_address(port)));
+    let in_containers = match cluster.host_bootstrap() {
+        none if none.is_empty() => String::new(),
+        hosts => format!("\nin containers: {what} {}", hosts.join(",")),
+    };
+    let ready = duration(began.elapsed());
+    let (page, files) = (page.unwrap_or_default(), cluster::how_to_connect(dir, cluster));
+    format!("ready after {ready}: {what} {}{in_containers}{files}{page}", addresses.join(","))
+}
+
+async fn detach(
+    args: &UpArgs,
+    cluster: &Cluster,
+    options: &SupervisorOptions,
+    began: Instant,
+) -> Result<(), Failure> {
+    let mut supervisor = Background::start(options, Lifetime::Unlimited)?;
+    let ready = whole::watch(&options.dir, cluster, supervisor.ready(cluster)).await;
+    ready.map_err(|failure| {
+        failure.next("it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'")
+    })?;
+    cluster::raise_level(&options.dir, cluster).await;
+    args.new.populate(&options.dir, cluster).await?;
+    let page = SupervisorState::load(&options.dir)?.page;
+    args.output.first_line(&Started::of(&options.dir, cluster), |_| {
+        format!(
+            "{}\nit runs in the background; 'kraft down' ends it",
+            ready_message(&options.dir, cluster, began, page)
+        )
+    })
+}
+
+/// Waits until standard input closes, or for SIGTERM. A program that has started this command may
+/// handle Ctrl-C itself and continue, so that ends the cluster only at a terminal.
+async fn end_of_input() -> Result<(), Failure> {
+    let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
+    let mut interrupt = listen(SignalKind::interrupt())?;
+    let mut terminate = listen(SignalKind::terminate())?;
+    let is_terminal = std::io::stdin().is_terminal();
+    let closed = input_closed();
+    tokio::pin!(closed);
+    loop {
+        tokio::select! {
+            () = &mut closed => return Ok(()),
+            _ = terminate.recv() => return Ok(()),
+            _ = interrupt.recv() => if is_terminal { return Ok(()) },
+        }
+    }
+}
+
+/// Runs a new cluster until standard input closes.
+async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
+    let shape = args.new.shape().unwrap_or(DEFAULT_SHAPE);
+    let running =
+        Ephemeral::start(&this_binary()?, shape, &args.new.set, args.new.secure, false).await?;
+    args.new.populate(&running.dir, &running.cluster).await?;
+    let started = Started::of(&running.dir, &running.cluster);
+    args.output.first_line(&started, |_| {
+        format!(
+            "{}\nit ends with this command's input (Ctrl-D)",
+            ready_message(&running.dir, &running.cluster, began, None)
+        )
+    })?;
+    end_of_input().await?;
+    running.end()
+}
+
+pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
+    rustix::process::setsid()
+        .map_err(|error| Failure::new("cannot begin a session").because(error))?;
+    let cluster = Cluster::load(&args.dir.dir)?;
+    let options = SupervisorOptions {
+        dir: args.dir.dir.clone(),
+        program: this_binary()?,
+        restart: !args.no_restart,
+        set: args.set.clone(),
+        page: args.ui_port,
+    };
+    let (options, page) = serve_page(&cluster, &options);
+    block_on(async {
+        let mut watcher = |_: &SupervisorState, notice: Notice| {
+            page.iter().for_each(Ui::wake);
+            // The supervisor's log.
+            drop(line(&notice.to_string()));
+        };
+        if args.ephemeral {
+            cluster::supervise_until_closed(&cluster, &options, args.keep, &mut watcher).await
+        } else {
+            cluster::supervise(&cluster, &options, &mut watcher).await
+        }
+    })
+}
+
+/// How often the table is updated without an event.
+const REFRESH: Duration = Duration::from_secs(1);

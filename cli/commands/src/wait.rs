@@ -1,0 +1,63 @@
+//! `kraft wait`: for scripts and tests, which then need no sleep.
+
+use std::time::{Duration, Instant};
+
+use kraft_admin::block_on;
+use kraft_admin::output::notice;
+use kraft_admin::report::Failure;
+use kraft_admin::requests::topics::{self, Waiting};
+use kraft_local::cluster::SupervisorState;
+use kraft_local::target::Target;
+
+const POLL: Duration = Duration::from_millis(20);
+/// After this time the command says what it waits for.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Wait until every partition has a leader and all its replicas in sync
+///
+/// After a 'kraft kill' this waits until the node is back.
+#[derive(Debug, clap::Args)]
+pub struct WaitArgs {
+    /// [default: all topics]
+    topics: Vec<String>,
+    /// Wait only for leaders
+    #[arg(long)]
+    led: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+pub fn run(args: &WaitArgs) -> Result<(), Failure> {
+    block_on(settle(args))
+}
+
+async fn settle(args: &WaitArgs) -> Result<(), Failure> {
+    let client = args.target.client()?;
+    let is_local = args.target.named_brokers()?.is_empty();
+    let began = Instant::now();
+    let mut is_silent = true;
+    loop {
+        let local = match is_local {
+            true => SupervisorState::load(&args.target.dir.dir)?,
+            false => SupervisorState::default(),
+        };
+        let down = local.nodes.iter().filter(|node| node.running().is_none()).map(|node| node.id);
+        let down = down.collect();
+        let waiting = topics::waiting(&client, &args.topics, args.led, &down).await?;
+        let may_change = local.has_just_lost_a_node();
+        if waiting.is_empty() && !may_change {
+            return Ok(());
+        }
+        let text = || waiting.iter().map(Waiting::to_string).collect::<Vec<_>>().join("; ");
+        if began.elapsed() >= args.target.timeout() {
+            return Err(Failure::new("the partitions are not in sync")
+                .because(text())
+                .next("see 'kraft status' for nodes that are down, and 'kraft topics describe'"));
+        }
+        if is_silent && began.elapsed() >= PATIENCE {
+            notice(&format!("waiting: {}", text()));
+            is_silent = false;
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}

@@ -1,0 +1,61 @@
+//! Waits until all nodes of a local cluster run, and says for which ones.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use kraft_admin::output::notice;
+use kraft_admin::report::Failure;
+use kraft_local::cluster::{
+    Cluster, NodeOrder, READY_LIMIT, Signal, SupervisorState, end_all, wait_until_ready,
+};
+use kraft_local::status::ClusterStatus;
+
+/// After this time a person wants to know the reason.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Starts the nodes that are held down, resumes those that are paused, ends all ordered faults, and waits until the cluster
+/// is whole. False if it takes too long.
+pub async fn restore(dir: &Path, cluster: &Cluster) -> Result<bool, Failure> {
+    let state = SupervisorState::load(dir)?;
+    for node in ClusterStatus::from_state(dir, cluster, &state).nodes {
+        match node.state {
+            "held" => {
+                NodeOrder::Start.leave(dir, cluster.node(node.id)?)?;
+                notice(&format!("node {} was held down, and starts again", node.id));
+            }
+            "paused" => {
+                let process = state.node(node.id).and_then(|node| node.process);
+                if let Some(process) = process {
+                    process.signal(Signal::CONT);
+                }
+                notice(&format!("node {} was paused, and is resumed", node.id));
+            }
+            _ => {}
+        }
+    }
+    end_all(dir, cluster)?;
+    let ready = wait_until_ready(cluster, Instant::now() + READY_LIMIT);
+    Ok(watch(dir, cluster, ready).await)
+}
+
+/// Runs `work`, which waits for the nodes. After a second it says which ones are missing.
+pub async fn watch<T>(dir: &Path, cluster: &Cluster, work: impl Future<Output = T>) -> T {
+    tokio::pin!(work);
+    match tokio::time::timeout(PATIENCE, &mut work).await {
+        Ok(done) => done,
+        Err(_) => {
+            notice(&format!("waiting: {}", missing(dir, cluster)));
+            work.await
+        }
+    }
+}
+
+fn missing(dir: &Path, cluster: &Cluster) -> String {
+    let status = ClusterStatus::of(dir, cluster).map(|status| status.nodes).unwrap_or_default();
+    let down = status.iter().filter(|node| node.state != "running");
+    let down: Vec<_> = down.map(|node| format!("node {} is {}", node.id, node.state)).collect();
+    match down.is_empty() {
+        true => "all nodes run, but they have not all found each other yet".to_owned(),
+        false => format!("{} ('kraft status' says why)", down.join(", ")),
+    }
+}

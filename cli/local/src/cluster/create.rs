@@ -1,0 +1,326 @@
+//! Making a cluster: ids, ports, one directory per node.
+
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use kraft_admin::ids::random_id;
+use kraft_admin::report::{Context, Failure};
+use rustix::fs::{FlockOperation, flock};
+
+use super::layout::{Cluster, Node, Shape};
+use super::ports::{self, Ports};
+use super::{logins, secure};
+use crate::configuration::configuration;
+use crate::storage;
+
+/// The settings of a new cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct NewCluster<'a> {
+    pub shape: Shape,
+    /// The first broker's port. `None` means the default, or whatever is free; 0 means whatever is
+    /// free.
+    pub port: Option<u16>,
+    /// The name of this machine for clients elsewhere, such as in containers. They have a listener of
+    /// their own.
+    pub host: Option<&'a str>,
+    /// Encrypt all connections, with certificates of the cluster's own.
+    pub secure: bool,
+    /// Keys of every node's configuration.
+    pub settings: &'a [(String, String)],
+}
+
+/// Formats `dir`, which must be empty or absent.
+pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
+    let dir = prepare(dir)?;
+    let NewCluster { shape, port, host, secure, settings } = new;
+    let (controllers, brokers) = match shape {
+        Shape::Separate { controllers, brokers } => (controllers, brokers),
+        Shape::Combined(nodes) => (nodes, nodes),
+    };
+    let mut ports = Ports::default();
+    let (broker_ports, controller_ports) = choose_ports(&mut ports, port, brokers, controllers)?;
+    let nodes = match shape {
+        Shape::Combined(_) => {
+            let pairs = controller_ports.into_iter().zip(broker_ports);
+            numbered(pairs.map(|(controller, broker)| (Some(controller), Some(broker))))
+        }
+        Shape::Separate { .. } => {
+            let controllers = controller_ports.into_iter().map(|port| (Some(port), None));
+            numbered(controllers.chain(broker_ports.into_iter().map(|port| (None, Some(port)))))
+        }
+    };
+    let mut cluster = Cluster::new(random_id(), nodes);
+    if let Some(host) = host {
+        let first = port.filter(|port| *port != 0).unwrap_or(ports::DEFAULT_BROKER);
+        let ports = ports.take(ports::host_base(first), brokers, false)?;
+        cluster.open_to(host, &ports);
+    }
+    cluster.secure = secure;
+    for node in cluster.nodes.iter_mut().filter(|_| secure) {
+        if let Some(port) = node.broker_port {
+            node.login_port = ports.take(ports::login_base(port), 1, false)?.pop();
+        }
+    }
+    let make = |node| make_node(&dir, &cluster, node, settings);
+    let certificates = if secure { make_credentials(&dir, &cluster) } else { Ok(()) };
+    let made = certificates.and_then(|()| cluster.nodes.iter().try_for_each(make));
+    if let Err(failure) = made {
+        // The directory was empty. The next attempt must find it so.
+        let nodes = cluster.nodes.iter().map(|node| node.dir(&dir));
+        let nodes = nodes.chain([secure::dir(&dir)]);
+        nodes.for_each(|dir| drop(std::fs::remove_dir_all(dir)));
+        return Err(failure);
+    }
+    // Last: a directory without this file, such as one that was made in part, is not a cluster.
+    cluster.save(&dir)?;
+    if secure {
+        cluster.access = secure::access(&dir)?;
+    }
+    Ok(cluster)
+}
+
+/// Passwords, and certificates for the names by which clients reach this machine.
+fn make_credentials(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let nodes: Vec<i32> = cluster.nodes.iter().map(|node| node.id).collect();
+    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let mut hosts = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
+    hosts.extend(cluster.host.clone());
+    hosts.extend(Some(machine).filter(|name| !name.is_empty() && !hosts.contains(name)));
+    secure::create(dir, &cluster.cluster_id, &nodes, &hosts, &cluster.bootstrap().join(","))?;
+    logins::save_profiles(dir, cluster)
+}
+
+fn numbered(ports: impl Iterator<Item = (Option<u16>, Option<u16>)>) -> Vec<Node> {
+    let node = |(id, (controller_port, broker_port))| Node {
+        id,
+        directory_id: random_id(),
+        controller_port,
+        broker_port,
+        host_port: None,
+        login_port: None,
+    };
+    (1..).zip(ports).map(node).collect()
+}
+
+fn choose_ports(
+    ports: &mut Ports,
+    port: Option<u16>,
+    brokers: usize,
+    controllers: usize,
+) -> Result<(Vec<u16>, Vec<u16>), Failure> {
+    if port == Some(0) {
+        return Ok((ports.take_any(brokers)?, ports.take_any(controllers)?));
+    }
+    let first = port.unwrap_or(ports::DEFAULT_BROKER);
+    let brokers = ports.take(first, brokers, port.is_some())?;
+    // The user chose no ports for controllers: any will do.
+    let controllers = ports.take(ports::controller_base(first), controllers, false)?;
+    Ok((brokers, controllers))
+}
+
+/// Makes the directory, if there is none, and locks it until the file is dropped.
+pub fn lock_directory(dir: &Path) -> Result<File, Failure> {
+    let failed = || format!("cannot use '{}'", dir.display());
+    std::fs::create_dir_all(dir).doing(failed)?;
+    let directory = File::open(dir).doing(failed)?;
+    flock(&directory, FlockOperation::LockExclusive).map_err(io::Error::from).doing(failed)?;
+    Ok(directory)
+}
+
+/// Refuses a directory that is not empty: it may hold the user's data.
+fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
+    let failed = || format!("cannot make a cluster in '{}'", dir.display());
+    match std::fs::read_dir(dir) {
+        Ok(mut entries) => {
+            if entries.next().is_some() {
+                return Err(Failure::new(failed())
+                    .because("the directory is not empty and holds no cluster of kraft")
+                    .next("empty it yourself if nothing in it is needed, or name another --dir"));
+            }
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            std::fs::create_dir_all(dir).doing(failed)?;
+        }
+        Err(error) => return Err(error).doing(failed),
+    }
+    std::fs::canonicalize(dir).doing(failed)
+}
+
+fn make_node(
+    dir: &Path,
+    cluster: &Cluster,
+    node: &Node,
+    settings: &[(String, String)],
+) -> Result<(), Failure> {
+    let data = node.data(dir);
+    std::fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
+    let identity = storage::Identity {
+        cluster_id: cluster.cluster_id.clone(),
+        node_id: node.id,
+        directory_id: node.directory_id.clone(),
+    };
+    let voters = if node.controller_port.is_some() { cluster.voters()? } else { Vec::new() };
+    storage::format(&data, &identity, &voters, None)?;
+    let path = node.config(dir);
+    let properties = properties(dir, cluster, node, settings);
+    // The settings may contain passwords.
+    secure::save(&path, properties.as_bytes())?;
+    // Otherwise the node would refuse an invalid setting at its start, and at each later one.
+    configuration(&path, &[]).map(drop)
+}
+
+/// A node's configuration in Kafka's own words.
+fn properties(dir: &Path, cluster: &Cluster, node: &Node, settings: &[(String, String)]) -> String {
+    let brokers = cluster.brokers().count();
+    let (replication, protocol) = (brokers.clamp(1, 3), cluster.protocol());
+    let mut keys: Vec<(String, String)> = [
+        ("process.roles", node.roles().to_owned()),
+        ("node.id", node.id.to_string()),
+        ("controller.quorum.bootstrap.servers", cluster.controllers().join(",")),
+        ("controller.listener.names", "CONTROLLER".to_owned()),
+        ("listeners", cluster.listeners(node)),
+        ("listener.security.protocol.map", cluster.protocols(node)),
+        ("log.dirs", node.data(dir).display().to_string()),
+        ("default.replication.factor", replication.to_string()),
+        ("offsets.topic.replication.factor", replication.to_string()),
+        ("transaction.state.log.replication.factor", replication.to_string()),
+        ("transaction.state.log.min.isr", replication.saturating_sub(1).max(1).to_string()),
+        // Two of three: a record that was acknowledged outlives any one broker.
+        ("min.insync.replicas", replication.saturating_sub(1).max(1).to_string()),
+    ]
+    .map(|(key, value)| (key.to_owned(), value))
+    .into();
+    if node.broker_port.is_some() {
+        keys.push(("inter.broker.listener.name".to_owned(), protocol.to_owned()));
+    }
+    if let Some(advertised) = cluster.advertised(node) {
+        keys.push(("advertised.listeners".to_owned(), advertised));
+        if !cluster.secure {
+            // The listener accepts connections from other machines, which --host asks for.
+            keys.push(("allow.plaintext".to_owned(), "true".to_owned()));
+        }
+    }
+    if cluster.secure {
+        let set = secure::settings(dir, node.id, node.broker_port.is_some());
+        keys.extend(set.into_iter().map(|(key, value)| (key.to_owned(), value)));
+    }
+    for (key, value) in settings {
+        keys.retain(|(known, _)| known != key);
+        keys.push((key.clone(), value.clone()));
+    }
+    keys.iter().fold(String::new(), |mut text, (key, value)| {
+        // Writing to a String cannot fail. A backslash would be an escape.
+        let _ = writeln!(text, "{key}={}", value.replace('\\', "\\\\"));
+        text
+    })
+}
+
+/// Whether the cluster was made with these settings.
+pub fn has_settings(dir: &Path, cluster: &Cluster, settings: &[(String, String)]) -> bool {
+    let has = |node: &Node| {
+        let keys = kraft_admin::access::properties(&node.config(dir)).unwrap_or_default();
+        // In the file, spaces before a value are no part of it.
+        let is_set = |(key, value): &(String, String)| {
+            keys.iter().any(|(known, set)| known == key && set.trim_start() == value.trim_start())
+        };
+        settings.iter().all(is_set)
+    };
+    cluster.nodes.iter().all(has)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_setting_leaves_nothing_behind() {
+        let dir = tempfile::tempdir().expect("a directory for the test");
+        let wrong = [("min.insync.replica".to_owned(), "2".to_owned())];
+        assert!(create(dir.path(), new(Shape::Combined(1), &wrong)).is_err());
+        assert_eq!(std::fs::read_dir(dir.path()).expect("it is there").count(), 0);
+        make(dir.path(), Shape::Combined(1)).expect("the next attempt succeeds");
+    }
+
+    #[test]
+    fn a_cluster_has_the_settings_that_it_was_made_with() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let users = |value: &str| [("super.users".to_owned(), value.to_owned())];
+        let made = users(r"User:CN=a\,b");
+        let cluster = create(dir.path(), new(Shape::Combined(1), &made)).expect("it is valid");
+        assert!(has_settings(dir.path(), &cluster, &made));
+        assert!(!has_settings(dir.path(), &cluster, &users("User:other")));
+    }
+
+    fn make(dir: &Path, shape: Shape) -> Result<Cluster, Failure> {
+        create(dir, new(shape, &[("log.flush".to_owned(), "before-ack".to_owned())]))
+    }
+
+    fn new(shape: Shape, settings: &[(String, String)]) -> NewCluster<'_> {
+        NewCluster { shape, port: Some(0), host: None, secure: false, settings }
+    }
+
+    #[test]
+    fn clients_in_containers_have_a_listener_of_their_own() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let wanted = NewCluster { host: Some("docker"), ..new(Shape::Combined(1), &[]) };
+        let cluster = create(dir.path(), wanted).expect("the configuration is valid");
+        let port = cluster.nodes[0].host_port.expect("it has a port");
+        assert_eq!(cluster.host_bootstrap(), [format!("docker:{port}")]);
+    }
+
+    #[test]
+    fn controllers_come_first_and_every_node_gets_its_own_files() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let cluster = make(dir.path(), Shape::Separate { controllers: 3, brokers: 2 });
+        let cluster = cluster.expect("the directory is empty");
+        let roles: Vec<_> = cluster.nodes.iter().map(|node| (node.id, node.roles())).collect();
+        let expected =
+            [(1, "controller"), (2, "controller"), (3, "controller"), (4, "broker"), (5, "broker")];
+        assert_eq!(roles, expected);
+        assert_eq!(Cluster::load(dir.path()).expect("it was saved"), cluster);
+        let config = std::fs::read_to_string(cluster.nodes[3].config(dir.path()));
+        let config = config.expect("every node has a configuration");
+        assert!(config.contains("log.flush=before-ack\n"));
+        let controllers = cluster.controllers().join(",");
+        assert!(config.contains(&format!("controller.quorum.bootstrap.servers={controllers}\n")));
+        let bootstrap = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
+        let knows_voters = |node: &Node| node.data(dir.path()).join(bootstrap).exists();
+        let knowing: Vec<_> = cluster.nodes.iter().map(knows_voters).collect();
+        assert_eq!(knowing, [true, true, true, false, false], "controllers begin with the voters");
+        assert!(cluster.nodes[3].data(dir.path()).join("meta.properties").exists());
+    }
+
+    #[test]
+    fn a_key_may_be_for_a_listener_that_only_some_nodes_have() {
+        let make = |listener: &str| {
+            let dir = tempfile::tempdir().expect("a temporary directory can be made");
+            let set = [(format!("listener.name.{listener}.ssl.client.auth"), "none".to_owned())];
+            let shape = Shape::Separate { controllers: 1, brokers: 1 };
+            create(dir.path(), NewCluster { secure: true, ..new(shape, &set) })
+        };
+        make("sasl_ssl").expect("the broker has it");
+        make("controller").expect("the controller has it");
+        let failure = make("sasl").expect_err("no node has it").to_string();
+        assert!(failure.contains("there is no listener 'sasl'"), "{failure}");
+    }
+
+    #[test]
+    fn a_combined_node_is_both() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let cluster = make(dir.path(), Shape::Combined(1)).expect("the directory is empty");
+        assert_eq!(cluster.nodes.len(), 1);
+        assert_eq!(cluster.nodes[0].roles(), "broker,controller");
+    }
+
+    #[test]
+    fn a_directory_that_holds_anything_is_not_touched() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        std::fs::write(dir.path().join("mine"), "data").expect("the directory is writable");
+        let failure = make(dir.path(), Shape::Combined(1)).expect_err("it is not empty");
+        assert!(failure.to_string().contains("not empty"));
+        let left = std::fs::read_dir(dir.path()).expect("it is still there").count();
+        assert_eq!(left, 1);
+    }
+}

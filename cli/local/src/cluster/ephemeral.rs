@@ -1,0 +1,101 @@
+//! A cluster that ends together with the process that has started it.
+//!
+//! ```text
+//!   kraft run ── pipe ──▶ kraft supervise --ephemeral ──▶ nodes
+//! ```
+//!
+//! When `kraft run` ends, even by SIGKILL, the pipe closes. Then the supervisor kills the nodes and
+//! deletes the directory.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use kraft_admin::ids::random_id;
+use kraft_admin::report::{Context, Failure};
+use tokio::sync::oneshot;
+
+use super::background::{Background, Lifetime};
+use super::create::{NewCluster, create};
+use super::layout::{Cluster, Shape};
+use super::process;
+use super::spawn::Options;
+use super::state::{NodeState, SupervisorState};
+use super::supervisor::{Notice, supervise};
+
+/// Dropping it ends the cluster, as [`Ephemeral::end`] does, but without waiting for the end.
+#[derive(Debug)]
+pub struct Ephemeral {
+    pub dir: PathBuf,
+    pub cluster: Cluster,
+    supervisor: Background,
+}
+
+impl Ephemeral {
+    /// A ready cluster in a new temporary directory, on free ports.
+    pub async fn start(
+        program: &Path,
+        shape: Shape,
+        settings: &[(String, String)],
+        secure: bool,
+        keep: bool,
+    ) -> Result<Ephemeral, Failure> {
+        loop {
+            let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
+            let program = program.to_owned();
+            let (dir_of_it, set) = (dir.clone(), Vec::new());
+            let options = Options { dir: dir_of_it, program, restart: true, set, page: None };
+            let new = NewCluster { shape, port: Some(0), host: None, secure, settings };
+            let started = create(&dir, new).and_then(|cluster| {
+                let supervisor = Background::start(&options, Lifetime::Ephemeral { keep })?;
+                Ok((cluster, supervisor))
+            });
+            let (cluster, mut supervisor) = started.inspect_err(|_| {
+                // The reason matters more than what is left in the directory, if it cannot be deleted.
+                drop(std::fs::remove_dir_all(&dir));
+            })?;
+            match supervisor.ready(&cluster).await {
+                Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor }),
+                // Another process has taken a port in between.
+                Err(_) if supervisor.lacks_a_port() => supervisor.end()?,
+                Err(failure) => return supervisor.end().and(Err(failure)),
+            }
+        }
+    }
+
+    /// Kills the nodes. Afterwards nothing is left, unless the directory is to be kept.
+    pub fn end(self) -> Result<(), Failure> {
+        self.supervisor.end()
+    }
+}
+
+/// The supervisor's side: runs the cluster until standard input closes.
+pub async fn supervise_until_closed(
+    cluster: &Cluster,
+    options: &Options,
+    keep: bool,
+    watcher: &mut dyn FnMut(&SupervisorState, Notice),
+) -> Result<(), Failure> {
+    let supervised = tokio::select! {
+        supervised = supervise(cluster, options, watcher) => supervised,
+        () = input_closed() => Ok(()),
+    };
+    let state = SupervisorState::load(&options.dir)?;
+    let left: Vec<_> = state.nodes.iter().filter_map(NodeState::running).collect();
+    process::end(&left, true)?;
+    if !keep {
+        let dir = options.dir.display();
+        std::fs::remove_dir_all(&options.dir).doing(|| format!("cannot delete '{dir}'"))?;
+    }
+    supervised
+}
+
+/// Waits until standard input ends. A thread reads it, because a read blocks.
+pub async fn input_closed() {
+    let (closed, is_closed) = oneshot::channel();
+    std::thread::spawn(move || {
+        // After an error nothing more can arrive either.
+        let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
+        let _ = closed.send(());
+    });
+    let _ = is_closed.await;
+}

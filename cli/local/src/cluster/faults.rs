@@ -1,0 +1,134 @@
+//! The faults that nodes read as orders: of `kraft cut`, `slow` and `answer`, and of the live page.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use kraft_admin::report::{Context, Failure};
+use kraft_node::faults::{Orders, not_yet_seen};
+
+use super::create::lock_directory;
+use super::layout::Cluster;
+use super::process::{ProcessId, Signal, Stat};
+use super::spawn::faults_dir;
+use super::state::{NodeState, SupervisorState};
+
+/// A node reads its orders within milliseconds.
+const LIMIT: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_millis(2);
+
+fn failed() -> String {
+    "cannot order a fault".to_owned()
+}
+
+/// Changes the orders, and waits until they are in force on all nodes that can read them.
+pub fn order(
+    dir: &Path,
+    cluster: &Cluster,
+    change: impl FnOnce(&mut Orders),
+) -> Result<(), Failure> {
+    let place = faults_dir(dir);
+    let _lock = lock_directory(dir)?;
+    let mut orders = Orders::load(&place).doing(failed)?;
+    orders.generation += 1;
+    change(&mut orders);
+    orders.save(&place).doing(failed)?;
+    let deadline = Instant::now() + LIMIT;
+    loop {
+        let state = SupervisorState::load(dir)?;
+        let ids: BTreeSet<i32> = cluster.nodes.iter().map(|node| node.id).collect();
+        let late = not_yet_seen(&place, &ids, orders.generation);
+        // Others read the orders when they start, or when they are resumed.
+        let runs = |id: &i32| state.node(*id).and_then(NodeState::running);
+        let late: Vec<ProcessId> = late.iter().filter_map(runs).collect();
+        let late = late.iter().filter(|process| process.stat() == Some(Stat::Running));
+        let late: Vec<_> = late.collect();
+        if late.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            return Err(Failure::new(failed()).because("not all nodes read it").next(
+                "if an older kraft has started them, restart them: 'kraft down', 'kraft up'",
+            ));
+        }
+        late.iter().for_each(|process| _ = process.signal(Signal::WINCH));
+        std::thread::sleep(POLL);
+    }
+}
+
+/// Cuts all links of a node, and maybe those of its clients.
+pub fn cut_off(orders: &mut Orders, cluster: &Cluster, node: i32, clients: bool) {
+    let others = cluster.nodes.iter().map(|it| it.id).filter(|id| *id != node);
+    orders.cuts.extend(others.map(|other| (node.min(other), node.max(other))));
+    orders.unreachable.extend(clients.then_some(node));
+}
+
+/// Ends all ordered faults.
+pub fn end_all(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    if !Orders::load(&faults_dir(dir)).doing(failed)?.has_any() {
+        return Ok(());
+    }
+    order(dir, cluster, |orders| {
+        *orders = Orders { generation: orders.generation, ..Orders::default() };
+    })
+}
+
+/// Resumes all paused nodes, and ends all ordered faults. Returns the nodes that were paused.
+pub fn heal(dir: &Path, cluster: &Cluster) -> Result<Vec<(i32, ProcessId)>, Failure> {
+    let mut resumed = Vec::new();
+    for node in &SupervisorState::load(dir)?.nodes {
+        if let Some(process) = node.running().filter(|it| it.stat() == Some(Stat::Paused)) {
+            process.signal(Signal::CONT);
+            resumed.push((node.id, process));
+        }
+    }
+    end_all(dir, cluster)?;
+    Ok(resumed)
+}
+
+/// The network fault of a node, as the end of a sentence: it "is ...".
+pub fn network(orders: &Orders, cluster: &Cluster, node: i32) -> Option<String> {
+    let others = |of: i32| cluster.nodes.iter().map(|it| it.id).filter(move |id| *id != of);
+    let is_alone = |id: i32| others(id).all(|other| orders.cuts(id, other));
+    let mut wrong = Vec::new();
+    let cut: Vec<i32> = others(node).filter(|other| orders.cuts(node, *other)).collect();
+    if !cut.is_empty() && is_alone(node) {
+        wrong.push("cut off".to_owned());
+    } else {
+        // A node that is cut off from all is the one to name.
+        let cut: Vec<i32> = cut.into_iter().filter(|other| !is_alone(*other)).collect();
+        wrong.extend(
+            (!cut.is_empty()).then(|| format!("cut off from {}", kraft_admin::output::list(&cut))),
+        );
+    }
+    wrong.extend(orders.unreachable.contains(&node).then(|| "silent to clients".to_owned()));
+    wrong.extend(orders.delays.get(&node).map(|delay| format!("{delay} ms slower")));
+    (!wrong.is_empty()).then(|| wrong.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::Node;
+
+    #[test]
+    fn a_node_that_is_cut_off_is_named_and_the_others_are_not() {
+        let node = |id| Node {
+            id,
+            directory_id: String::new(),
+            controller_port: None,
+            broker_port: Some(1),
+            host_port: None,
+            login_port: None,
+        };
+        let cluster = Cluster::new(String::new(), (1..=4).map(node).collect());
+        let mut orders = Orders::default();
+        cut_off(&mut orders, &cluster, 2, true);
+        orders.cuts.insert((1, 3));
+        orders.delays.insert(4, 200);
+        let of = |id| network(&orders, &cluster, id).unwrap_or_default();
+        let expected =
+            ["cut off from 3", "cut off, silent to clients", "cut off from 1", "200 ms slower"];
+        assert_eq!([1, 2, 3, 4].map(of), expected);
+    }
+}

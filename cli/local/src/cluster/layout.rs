@@ -1,0 +1,286 @@
+//! `cluster.json` and the paths beside it.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use kraft_admin::access::Access;
+use kraft_admin::report::{Context, Failure};
+use kraft_client::ClientOptions;
+use kraft_model::{NodeId, ReplicaKey};
+use kraft_node::storage::{VoterEndpoint, VoterNode};
+use serde::{Deserialize, Serialize};
+
+use super::files::CLUSTER;
+use super::place::{NodeFiles, settle};
+use super::ports::controller_base;
+use super::secure;
+
+const VERSION: u32 = 1;
+
+/// The number of nodes of each role.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Shape {
+    /// Ids 1 to C are controllers, the ids after them brokers.
+    Separate { controllers: usize, brokers: usize },
+    /// Every node is both.
+    Combined(usize),
+}
+
+/// The nodes of a cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Cluster {
+    pub version: u32,
+    pub cluster_id: String,
+    /// The name of this machine for clients in containers, if they have a listener.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<String>,
+    /// Connections are encrypted, with the certificates in `secure`.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub secure: bool,
+    /// Controllers first.
+    pub nodes: Vec<Node>,
+    /// How kraft's own commands connect.
+    #[serde(skip)]
+    pub access: Access,
+}
+
+fn is_false(value: &bool) -> bool {
+    !value
+}
+
+/// A node: a controller, a broker, or both.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Node {
+    pub id: i32,
+    pub directory_id: String,
+    pub controller_port: Option<u16>,
+    pub broker_port: Option<u16>,
+    /// For clients in containers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_port: Option<u16>,
+    /// For clients with passwords, in a cluster that encrypts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login_port: Option<u16>,
+}
+
+impl Cluster {
+    pub fn new(cluster_id: String, nodes: Vec<Node>) -> Cluster {
+        let (host, secure, access) = (None, false, Access::default());
+        Cluster { version: VERSION, cluster_id, host, secure, nodes, access }
+    }
+
+    /// `None` if there is no cluster in `dir`. If it was moved or copied there, its files are changed to say so.
+    pub fn load_if_any(dir: &Path) -> Result<Option<Cluster>, Failure> {
+        let path = dir.join(CLUSTER);
+        let text = match std::fs::read_to_string(&path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => {
+                return Err(error).doing(|| format!("cannot read {}", path.display()));
+            }
+        };
+        let mut cluster: Cluster = serde_json::from_str(&text).map_err(|error| {
+            Failure::new(format!("cannot read {}", path.display())).because(error)
+        })?;
+        if cluster.version != VERSION {
+            return Err(Failure::new(format!("cannot use {}", path.display()))
+                .because(format!(
+                    "its version is {}, this kraft supports {VERSION}",
+                    cluster.version
+                ))
+                .next("use the version of kraft that created it"));
+        }
+        let top = Path::new("");
+        let files = |node: &Node| NodeFiles { config: node.config(top), data: node.data(top) };
+        settle(dir, cluster.nodes.iter().map(files))?;
+        if cluster.secure {
+            cluster.access = secure::access(dir)?;
+        }
+        Ok(Some(cluster))
+    }
+
+    pub fn load(dir: &Path) -> Result<Cluster, Failure> {
+        Cluster::load_if_any(dir)?.ok_or_else(|| {
+            Failure::new(format!("there is no cluster in '{}'", dir.display()))
+                .next("start one with 'kraft up', or name its directory with --dir")
+        })
+    }
+
+    pub fn save(&self, dir: &Path) -> Result<(), Failure> {
+        write_json(&dir.join(CLUSTER), self)
+    }
+
+    pub fn node(&self, id: i32) -> Result<&Node, Failure> {
+        self.nodes.iter().find(|node| node.id == id).ok_or_else(|| {
+            let ids: Vec<_> = self.nodes.iter().map(|node| node.id).collect();
+            Failure::usage(format!("the cluster has no node {id}"))
+                .next(format!("its nodes are {}", kraft_admin::output::list(&ids)))
+        })
+    }
+
+    pub fn brokers(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| node.broker_port.is_some())
+    }
+
+    pub fn shape(&self) -> Shape {
+        let brokers = self.brokers().count();
+        let controllers = self.nodes.iter().filter(|node| node.controller_port.is_some()).count();
+        if brokers == self.nodes.len() && controllers == brokers {
+            Shape::Combined(brokers)
+        } else {
+            Shape::Separate { controllers, brokers }
+        }
+    }
+
+    /// Whether the first broker listens at `port`. Without brokers: whether the controllers have the ports that
+    /// go with it.
+    pub fn begins_at(&self, port: u16) -> bool {
+        match self.brokers().next() {
+            Some(first) => first.broker_port == Some(port),
+            None => self.moved_ports(port).is_empty(),
+        }
+    }
+
+    /// The ports that differ from those of a cluster whose first broker listens at `first`: the usual port
+    /// and the one here.
+    pub fn moved_ports(&self, first: u16) -> Vec<(u16, u16)> {
+        let brokers = self.brokers().filter_map(|node| node.broker_port);
+        let controllers = self.nodes.iter().filter_map(|node| node.controller_port);
+        let wanted_and_found =
+            (first..).zip(brokers).chain((controller_base(first)..).zip(controllers));
+        wanted_and_found.filter(|(wanted, found)| wanted != found).collect()
+    }
+
+    /// Every broker's address.
+    pub fn bootstrap(&self) -> Vec<String> {
+        let ports = self.brokers().filter_map(|node| node.broker_port);
+        ports.map(|port| format!("127.0.0.1:{port}")).collect()
+    }
+
+    /// Every broker's address for clients with passwords.
+    pub fn login_bootstrap(&self) -> Vec<String> {
+        let ports = self.nodes.iter().filter_map(|node| node.login_port);
+        ports.map(|port| format!("127.0.0.1:{port}")).collect()
+    }
+
+    /// The options of a client with its own properties, for the listeners that fit them.
+    pub fn options_with(&self, access: &Access) -> ClientOptions {
+        let logins = access.login().map(|_| self.login_bootstrap()).filter(|all| !all.is_empty());
+        access.options(logins.unwrap_or_else(|| self.bootstrap()))
+    }
+
+    /// The options of a client for all brokers.
+    pub fn client_options(&self) -> ClientOptions {
+        self.access.options(self.bootstrap())
+    }
+
+    /// Gives each broker a port for clients in containers, which know this machine as `host`.
+    pub fn open_to(&mut self, host: &str, ports: &[u16]) {
+        self.host = Some(host.to_owned());
+        let brokers = self.nodes.iter_mut().filter(|node| node.broker_port.is_some());
+        brokers.zip(ports).for_each(|(node, port)| node.host_port = Some(*port));
+    }
+
+    /// Every broker's address for clients in containers.
+    pub fn host_bootstrap(&self) -> Vec<String> {
+        let ports = self.nodes.iter().filter_map(|node| node.host_port);
+        ports.zip(self.host.iter().cycle()).map(|(port, host)| format!("{host}:{port}")).collect()
+    }
+
+    /// `advertised.listeners` of a broker with a port for clients in containers.
+    pub fn advertised(&self, node: &Node) -> Option<String> {
+        let (host, port, own) = (self.host.as_ref()?, node.host_port?, node.broker_port?);
+        let protocol = self.protocol();
+        let logins = node.login_listener().map(|it| format!(",{it}")).unwrap_or_default();
+        Some(format!("{protocol}://127.0.0.1:{own},HOST://{host}:{port}{logins}"))
+    }
+
+    /// The protocol of all listeners without logins, and the name of those for this machine.
+    pub fn protocol(&self) -> &'static str {
+        if self.secure { "SSL" } else { "PLAINTEXT" }
+    }
+
+    /// `listeners` of a node.
+    pub fn listeners(&self, node: &Node) -> String {
+        let protocol = self.protocol();
+        let broker = node.broker_port.map(|port| format!("{protocol}://127.0.0.1:{port}"));
+        let controller = node.controller_port.map(|port| format!("CONTROLLER://127.0.0.1:{port}"));
+        let host = node.host_port.map(|port| format!("HOST://0.0.0.0:{port}"));
+        [broker, host, node.login_listener(), controller]
+            .into_iter()
+            .flatten()
+            .collect::<Vec<_>>()
+            .join(",")
+    }
+
+    /// `listener.security.protocol.map` of a node.
+    pub fn protocols(&self, node: &Node) -> String {
+        let protocol = self.protocol();
+        let host = node.host_port.map(|_| format!(",HOST:{protocol}")).unwrap_or_default();
+        let logins = node.login_port.map_or("", |_| ",SASL_SSL:SASL_SSL");
+        format!("CONTROLLER:{protocol},{protocol}:{protocol}{host}{logins}")
+    }
+
+    /// Every controller's address.
+    pub fn controllers(&self) -> Vec<String> {
+        let ports = self.nodes.iter().filter_map(|node| node.controller_port);
+        ports.map(|port| format!("127.0.0.1:{port}")).collect()
+    }
+
+    /// The voters with which the quorum is formatted. Later changes are in the quorum's own log.
+    pub fn voters(&self) -> Result<Vec<VoterNode>, Failure> {
+        let voter = |node: &Node| {
+            let port = node.controller_port?;
+            let (name, host) = ("CONTROLLER".to_owned(), "127.0.0.1".to_owned());
+            let directory = node.directory_id.parse().map_err(|error| {
+                Failure::new("the cluster's description cannot be used").because(error)
+            });
+            Some(directory.map(|directory| VoterNode {
+                key: ReplicaKey { id: NodeId(node.id), directory },
+                endpoints: vec![VoterEndpoint { name, host, port }],
+            }))
+        };
+        self.nodes.iter().filter_map(voter).collect()
+    }
+}
+
+impl Node {
+    /// `process.roles`.
+    pub fn roles(&self) -> &'static str {
+        match (self.controller_port, self.broker_port) {
+            (Some(_), Some(_)) => "broker,controller",
+            (Some(_), None) => "controller",
+            _ => "broker",
+        }
+    }
+
+    fn login_listener(&self) -> Option<String> {
+        self.login_port.map(|port| format!("SASL_SSL://127.0.0.1:{port}"))
+    }
+
+    pub fn dir(&self, cluster: &Path) -> PathBuf {
+        cluster.join(format!("node-{}", self.id))
+    }
+
+    pub fn config(&self, cluster: &Path) -> PathBuf {
+        self.dir(cluster).join("node.properties")
+    }
+
+    pub fn log(&self, cluster: &Path) -> PathBuf {
+        self.dir(cluster).join("node.log")
+    }
+
+    pub fn data(&self, cluster: &Path) -> PathBuf {
+        self.dir(cluster).join("data")
+    }
+}
+
+/// Replaces a file as a whole: a reader sees the old one or the new one.
+pub fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), Failure> {
+    let failed = || format!("cannot write {}", path.display());
+    let text = serde_json::to_string_pretty(value)
+        .map_err(|error| Failure::new(failed()).because(error))?;
+    let new = path.with_extension(format!("{}.new", std::process::id()));
+    std::fs::write(&new, text + "\n").doing(failed)?;
+    std::fs::rename(&new, path).doing(failed)
+}

@@ -1,0 +1,45 @@
+//! Raises the format level of a local cluster, all of whose nodes run this release.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use kraft_admin::output::notice;
+use kraft_client::Client;
+use kraft_model::ErrorCode;
+use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
+use kraft_node::storage::read_level;
+
+use super::layout::Cluster;
+
+/// The brokers can be ready while a controller still starts.
+const PATIENCE: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_millis(20);
+
+/// The cluster must be ready. It also works at its old level, so a failure is only reported. A cluster without brokers
+/// keeps its level: its brokers are the user's, of any release.
+pub async fn raise_level(dir: &Path, cluster: &Cluster) {
+    let newest = FormatLevel::NEWEST;
+    let is_raised =
+        |node: &super::Node| read_level(&node.data(dir), newest).is_ok_and(|it| it == newest);
+    if cluster.brokers().all(is_raised) {
+        return;
+    }
+    let client = Client::new(cluster.client_options());
+    let update =
+        [FeatureUpdate { name: FORMAT_FEATURE.to_owned(), level: newest.0, is_downgrade: false }];
+    let end = Instant::now() + PATIENCE;
+    while let Err(error) = client.update_features(&update, false).await {
+        if error.code() != Some(ErrorCode::InvalidUpdateVersion.code()) || Instant::now() > end {
+            return notice(&format!(
+                "the format level was not raised; try 'kraft features upgrade' later: {error}"
+            ));
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    while !cluster.nodes.iter().all(is_raised) && Instant::now() < end {
+        tokio::time::sleep(POLL).await;
+    }
+    notice(&format!(
+        "the format level was raised to {newest}: older releases cannot run this cluster"
+    ));
+}

@@ -1,0 +1,50 @@
+//! A cluster on this machine: its directory, its processes, and the supervisor that keeps them.
+//!
+//! ```text
+//! .kraft/
+//!   .gitignore        keeps all of this out of git
+//!   cluster.json      ids, roles and ports of the nodes; written once, when the cluster is made
+//!   supervisor.json   pids with their start times, restarts, last exits
+//!   supervisor.log    output of a detached supervisor
+//!   secure/           certificates and properties for clients, with `kraft up --secure`
+//!   faults/           what `kraft cut`, `slow` and `answer` have ordered
+//!   node-1/           node.properties, node.log, data/
+//!   ...
+//! ```
+
+mod background;
+mod clients;
+mod create;
+mod ephemeral;
+mod faults;
+mod files;
+mod layout;
+mod level;
+mod logins;
+mod place;
+mod port_owner;
+mod ports;
+mod process;
+mod ps;
+mod readiness;
+mod restart;
+mod secure;
+mod spawn;
+mod state;
+mod supervisor;
+
+pub use background::{Background, Lifetime};
+pub use clients::{NewClient, add_client};
+pub use create::{NewCluster, create, has_settings, lock_directory};
+pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
+pub use faults::{cut_off, end_all, heal, network, order};
+pub use layout::{Cluster, Node, Shape};
+pub use level::raise_level;
+pub use logins::{add_first_users, how_to_connect};
+pub use place::keep_out_of_git;
+pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports};
+pub use process::{ProcessId, Signal, Stat, end};
+pub use readiness::{READY_LIMIT, wait_until_ready};
+pub use spawn::{Options as SupervisorOptions, check_ports, faults_dir};
+pub use state::{LastExit, NodeOrder, NodeState, SupervisorState, page_address};
+pub use supervisor::{Notice, supervise};

@@ -1,0 +1,148 @@
+//! The ports of a cluster.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::time::Duration;
+
+use kraft_admin::report::Failure;
+
+use super::port_owner::port_owner;
+
+pub const DEFAULT_BROKER: u16 = 9_092;
+/// The distance between the ports of brokers and controllers.
+const CONTROLLER_ABOVE: u16 = 10_000;
+/// The distance between the ports for this machine and for containers.
+const HOST_ABOVE: u16 = 20_000;
+/// The distance between the ports for clients with certificates and with passwords.
+const LOGIN_ABOVE: u16 = 100;
+/// The range for `--port 0`. It is below the ephemeral ranges of Linux and macOS, because an outgoing
+/// connection could take a port from there before the node binds it.
+const SEARCH: std::ops::Range<u16> = 10_000..32_000;
+
+/// Chooses free ports, each once.
+#[derive(Debug, Default)]
+pub struct Ports {
+    taken: BTreeSet<u16>,
+}
+
+impl Ports {
+    /// `count` ports, beginning with `first`. If one of them is in use, others are chosen, unless
+    /// `insist` is set.
+    pub fn take(&mut self, first: u16, count: usize, insist: bool) -> Result<Vec<u16>, Failure> {
+        let mut ports = Vec::new();
+        for index in 0..count {
+            let wanted = u16::try_from(index).ok().and_then(|index| first.checked_add(index));
+            let free = wanted.filter(|port| self.is_free(*port));
+            let port = match (free, insist) {
+                (Some(port), _) => port,
+                (None, false) => self.search(wanted.unwrap_or(SEARCH.start))?,
+                (None, true) => return Err(in_use(wanted.unwrap_or(first))),
+            };
+            self.taken.insert(port);
+            ports.push(port);
+        }
+        Ok(ports)
+    }
+
+    /// `count` free ports, at a random place: clusters that are created at the same time could see
+    /// the same port free.
+    pub fn take_any(&mut self, count: usize) -> Result<Vec<u16>, Failure> {
+        let span = u64::from(SEARCH.end - SEARCH.start);
+        let random = RandomState::new().hash_one(std::process::id()) % span;
+        self.take(SEARCH.start + random as u16, count, false)
+    }
+
+    /// The next free port above `from`.
+    fn search(&self, from: u16) -> Result<u16, Failure> {
+        let above = (from.saturating_add(1)..SEARCH.end).chain(SEARCH);
+        let mut free = above.filter(|port| self.is_free(*port));
+        free.next().ok_or_else(|| {
+            Failure::new("no port is free")
+                .because(format!("all ports from {} to {} are in use", SEARCH.start, SEARCH.end))
+        })
+    }
+
+    pub(super) fn is_free(&self, port: u16) -> bool {
+        let can_bind =
+            !self.taken.contains(&port) && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+        can_bind && (cfg!(target_os = "linux") || !is_served(port))
+    }
+}
+
+/// On macOS, 127.0.0.1 can be bound while another program listens on all addresses at that port. A node
+/// would then take that program's clients.
+fn is_served(port: u16) -> bool {
+    let address = (Ipv4Addr::LOCALHOST, port).into();
+    TcpStream::connect_timeout(&address, Duration::from_millis(200)).is_ok()
+}
+
+/// The first port for clients in containers, beside brokers from `broker` on.
+pub fn host_base(broker: u16) -> u16 {
+    broker.checked_add(HOST_ABOVE).unwrap_or(SEARCH.start)
+}
+
+/// The first port for clients with passwords, beside brokers from `broker` on.
+pub fn login_base(broker: u16) -> u16 {
+    broker.checked_add(LOGIN_ABOVE).unwrap_or(SEARCH.start)
+}
+
+/// The first controller's port beside brokers from `broker` on.
+pub fn controller_base(broker: u16) -> u16 {
+    broker.checked_add(CONTROLLER_ABOVE).unwrap_or(SEARCH.start)
+}
+
+pub(super) fn in_use_by(port: u16) -> String {
+    let owner = port_owner(port).unwrap_or_else(|| "another process".to_owned());
+    format!("port {port} is in use by {owner}")
+}
+
+fn in_use(port: u16) -> Failure {
+    Failure::new(in_use_by(port))
+        .next("stop that process, choose another --port, or omit --port for a free one")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn occupied() -> (TcpListener, u16) {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("some port is free");
+        let port = listener.local_addr().expect("a bound socket has an address").port();
+        (listener, port)
+    }
+
+    #[test]
+    fn a_port_in_use_is_replaced_by_a_free_one() {
+        let (_listener, port) = occupied();
+        let chosen = Ports::default().take(port, 2, false).expect("others are free");
+        assert!(!chosen.contains(&port));
+        assert_ne!(chosen[0], chosen[1]);
+    }
+
+    #[test]
+    fn a_port_that_was_asked_for_is_not_replaced() {
+        let (_listener, port) = occupied();
+        let failure = Ports::default().take(port, 1, true).expect_err("it is in use");
+        let this = format!("port {port} is in use by '");
+        assert!(failure.to_string().contains(&this), "{failure}");
+        assert!(failure.to_string().contains(&std::process::id().to_string()), "{failure}");
+    }
+
+    #[test]
+    fn a_listener_on_all_addresses_is_noticed_without_binding() {
+        let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).expect("some port is free");
+        assert!(!is_served(socket.local_addr().expect("it is bound").port()));
+        let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).expect("some port is free");
+        assert!(is_served(listener.local_addr().expect("it is bound").port()));
+    }
+
+    #[test]
+    fn no_port_is_chosen_twice() {
+        let mut ports = Ports::default();
+        let first = ports.take_any(5).expect("many are free");
+        let second = ports.take(first[0], 5, false).expect("many are free");
+        assert!(first.iter().all(|port| !second.contains(port)));
+    }
+}

@@ -1,0 +1,151 @@
+//! `secure/` in a cluster's directory: the certificates of its nodes and clients, and files with which clients
+//! connect.
+//!
+//! ```text
+//! clients-ca.pem ──issues──▶ node-N.pem (listeners), client.pem ◀── client.properties, librdkafka.conf
+//!                           └▶ NAME.pem ◀── NAME.properties, NAME.conf: clients that need permissions
+//! nodes-ca.pem   ──issues──▶ node-N-peer.pem (links between nodes), tool.pem ◀── kraft.properties
+//! admin.properties, admin.conf, app.properties, app.conf: users with passwords (`logins.rs`)
+//! ```
+
+use std::fs::{DirBuilder, OpenOptions};
+use std::io::Write as _;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use kraft_admin::access::Access;
+use kraft_admin::report::{Context, Failure};
+use kraft_tls::issue::{Authority, Issued};
+
+const DIR: &str = "secure";
+/// The name in the certificate of the authority for clients.
+const FOR_CLIENTS: &str = "kraft clients";
+/// The super user who logs in with a password.
+pub(super) const ADMIN: &str = "admin";
+/// The user for applications.
+pub(super) const APP: &str = "app";
+
+pub fn dir(cluster: &Path) -> PathBuf {
+    cluster.join(DIR)
+}
+
+/// For Java's clients.
+pub fn client_properties(cluster: &Path) -> PathBuf {
+    cluster.join(DIR).join("client.properties")
+}
+
+pub fn librdkafka_conf(cluster: &Path) -> PathBuf {
+    cluster.join(DIR).join("librdkafka.conf")
+}
+
+/// How kraft's own commands reach the cluster in this directory.
+pub fn access(cluster: &Path) -> Result<Access, Failure> {
+    Access::read(&cluster.join(DIR).join("kraft.properties"))
+}
+
+/// Makes all certificates. `hosts` are the names by which clients reach this machine.
+pub fn create(
+    cluster: &Path,
+    cluster_id: &str,
+    nodes: &[i32],
+    hosts: &[String],
+    bootstrap: &str,
+) -> Result<(), Failure> {
+    let dir = cluster.join(DIR);
+    let failed = || format!("cannot make certificates in {}", dir.display());
+    DirBuilder::new().mode(0o700).create(&dir).doing(failed)?;
+    let made = |made: Result<Issued, _>| {
+        made.map_err(|error: kraft_tls::issue::Error| Failure::new(failed()).because(error))
+    };
+    let authority =
+        |name: &str| Authority::new(name).map_err(|error| Failure::new(failed()).because(error));
+    let save = |name: &str, text: &[u8]| save(&dir.join(name), text);
+
+    let (for_clients, for_nodes) = (authority(FOR_CLIENTS)?, authority("kraft nodes")?);
+    for (name, authority) in [("clients-ca", &for_clients), ("nodes-ca", &for_nodes)] {
+        save(&format!("{name}.pem"), authority.certificate.as_bytes())?;
+        save(&format!("{name}.key"), authority.key().expose())?;
+    }
+    for id in nodes {
+        let issued = made(for_clients.issue(&format!("node-{id}"), hosts))?;
+        save(&format!("node-{id}.pem"), &whole(&issued))?;
+        let uri = format!("kraft://{cluster_id}/node/{id}");
+        let issued = made(for_nodes.issue(&format!("node-{id}"), &[uri]))?;
+        save(&format!("node-{id}-peer.pem"), issued.certificate.as_bytes())?;
+        save(&format!("node-{id}-peer.key"), issued.key.expose())?;
+    }
+    let tool = made(for_nodes.issue("admin", &[format!("kraft://{cluster_id}/tool/admin")]))?;
+    save("tool.pem", tool.certificate.as_bytes())?;
+    save("tool.key", tool.key.expose())?;
+
+    let files = ["client.pem", "client.properties", "librdkafka.conf"].map(|name| dir.join(name));
+    let admin = made(for_clients.issue("admin", &[]))?;
+    let javas = save_client(&dir, &files, &admin, bootstrap)?;
+    let at = |name: &str| dir.join(name).display().to_string();
+    let peers = [("ca", "nodes-ca.pem"), ("certificate", "tool.pem"), ("key", "tool.key")];
+    let peers = peers.map(|(key, name)| escaped(&format!("peer.tls.{key}={}\n", at(name))));
+    save("kraft.properties", format!("{javas}{}", peers.concat()).as_bytes())
+}
+
+/// Writes a client's certificate, and its configurations for Java and for librdkafka. Returns how Java's clients encrypt.
+pub(super) fn save_client(
+    dir: &Path,
+    [certificate, properties, conf]: &[PathBuf; 3],
+    issued: &Issued,
+    bootstrap: &str,
+) -> Result<String, Failure> {
+    save(certificate, &whole(issued))?;
+    let (ca, own) = (dir.join("clients-ca.pem"), certificate.display());
+    let ca = ca.display();
+    let javas = escaped(&format!(
+        "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={ca}\n\
+         ssl.keystore.type=PEM\nssl.keystore.location={own}\n"
+    ));
+    save(properties, format!("bootstrap.servers={bootstrap}\n{javas}").as_bytes())?;
+    let librdkafkas = format!(
+        "bootstrap.servers={bootstrap}\nsecurity.protocol=ssl\nssl.ca.location={ca}\n\
+         ssl.certificate.location={own}\nssl.key.location={own}\n"
+    );
+    save(conf, librdkafkas.as_bytes())?;
+    Ok(javas)
+}
+
+/// The configuration of a node with these certificates. Controllers have no clients.
+pub fn settings(cluster: &Path, node: i32, has_clients: bool) -> Vec<(&'static str, String)> {
+    let at = |name: String| cluster.join(DIR).join(name).display().to_string();
+    let of_clients = [
+        ("ssl.keystore.location", at(format!("node-{node}.pem"))),
+        ("ssl.truststore.location", at("clients-ca.pem".to_owned())),
+        ("ssl.client.auth", "required".to_owned()),
+        ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN".to_owned()),
+    ];
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let of_all = [
+        ("authorizer.class.name", authorizer.to_owned()),
+        ("super.users", format!("User:CN=admin;User:{ADMIN}")),
+    ];
+    let of_nodes = [
+        ("peer.tls.ca", at("nodes-ca.pem".to_owned())),
+        ("peer.tls.certificate", at(format!("node-{node}-peer.pem"))),
+        ("peer.tls.key", at(format!("node-{node}-peer.key"))),
+    ];
+    of_clients.into_iter().filter(|_| has_clients).chain(of_all).chain(of_nodes).collect()
+}
+
+/// Key and certificate in one file, as Java wants them.
+fn whole(issued: &Issued) -> Vec<u8> {
+    [issued.key.expose(), issued.certificate.as_bytes()].concat()
+}
+
+/// In Java's properties a backslash begins an escape.
+pub(super) fn escaped(properties: &str) -> String {
+    properties.replace('\\', "\\\\")
+}
+
+/// Only this user may read the file.
+pub(super) fn save(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    let mut options = OpenOptions::new();
+    let file = options.write(true).create_new(true).mode(0o600).open(path);
+    let written = file.and_then(|mut file| file.write_all(bytes));
+    written.doing(|| format!("cannot write {}", path.display()))
+}

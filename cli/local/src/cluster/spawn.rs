@@ -1,0 +1,115 @@
+//! Nodes as processes.
+
+use std::fs::{File, OpenOptions};
+use std::io::{Read, Seek, SeekFrom};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use kraft_admin::report::{Context, Failure};
+use kraft_node::config::{is_secret, variable_of_key};
+
+use super::files::is_supervised;
+use super::layout::{Cluster, Node};
+use super::ports::{Ports, in_use_by};
+
+const LAST_LINES: usize = 5;
+const TAIL_BYTES: u64 = 4 * 1024;
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    pub dir: PathBuf,
+    /// Runs as `program node --config FILE`: this binary.
+    pub program: PathBuf,
+    /// Restart nodes that ended.
+    pub restart: bool,
+    /// `key=value` for every node of this run.
+    pub set: Vec<String>,
+    /// The port of the live page.
+    pub page: Option<u16>,
+}
+
+impl Options {
+    /// Secrets go into the environment, because every user of the machine can read a command line.
+    pub(super) fn pass_settings(&self, command: &mut Command) {
+        for setting in &self.set {
+            match setting.split_once('=').map(|(key, value)| (key.trim(), value)) {
+                Some((key, value)) if is_secret(key) => command.env(variable_of_key(key), value),
+                _ => command.arg("--set").arg(setting),
+            };
+        }
+    }
+}
+
+/// Where the nodes look for the faults of `kraft cut` and its like.
+pub fn faults_dir(cluster: &Path) -> PathBuf {
+    cluster.join("faults")
+}
+
+/// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
+/// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
+pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let all = cluster
+        .nodes
+        .iter()
+        .flat_map(|node| [node.broker_port, node.controller_port, node.host_port, node.login_port]);
+    let is_taken = |port: &u16| !Ports::default().is_free(*port);
+    // Another command may have started this cluster a moment ago.
+    let Some(port) = all.flatten().find(is_taken).filter(|_| !is_supervised(dir)) else {
+        return Ok(());
+    };
+    Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))
+        .because(in_use_by(port))
+        .next(
+            "stop that process. A cluster keeps its ports, also in a copy of its directory: run \
+             'kraft down' in the other one, or start a new cluster with another --dir",
+        ))
+}
+
+/// Starts a node in a process group of its own: Ctrl-C at the terminal reaches the supervisor only.
+pub fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
+    let failed = || format!("cannot start node {}", node.id);
+    let path = node.log(&options.dir);
+    let log = OpenOptions::new().create(true).append(true).open(&path).doing(failed)?;
+    let errors = log.try_clone().doing(failed)?;
+    let mut command = Command::new(&options.program);
+    command.arg("node").arg("--config").arg(node.config(&options.dir));
+    command.arg("--supervisor").arg(std::process::id().to_string());
+    command.arg("--log").arg(&path).arg("--faults").arg(faults_dir(&options.dir));
+    options.pass_settings(&mut command);
+    command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
+    command.spawn().doing(failed)
+}
+
+/// The last lines of a node's log.
+pub fn last_lines(path: &Path) -> Vec<String> {
+    let tail = (|| {
+        let mut file = File::open(path)?;
+        let length = file.metadata()?.len();
+        file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+        let mut bytes = Vec::new();
+        file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+        std::io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
+    })()
+    .unwrap_or_default();
+    let lines: Vec<_> = tail.lines().filter(|line| !line.trim().is_empty()).collect();
+    let first = lines.len().saturating_sub(LAST_LINES);
+    lines[first..].iter().map(|line| (*line).to_owned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_lines_of_a_log_are_its_last_non_empty_ones() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let path = dir.path().join("node.log");
+        let text: String = (0..2_000).map(|n| format!("line {n}\n\n")).collect();
+        std::fs::write(&path, text).expect("the directory is writable");
+        let lines = last_lines(&path);
+        assert_eq!(lines.len(), LAST_LINES);
+        assert_eq!(lines.last().map(String::as_str), Some("line 1999"));
+        assert!(last_lines(&dir.path().join("absent")).is_empty());
+    }
+}

@@ -1,0 +1,216 @@
+//! `supervisor.json`: the running processes, written by the supervisor at every change; and the orders that
+//! other commands leave for it in a node's directory.
+
+use std::io;
+use std::path::Path;
+
+use kraft_admin::moment::now_ms;
+use kraft_admin::report::{Context, Failure};
+use serde::{Deserialize, Serialize};
+
+use super::files::{STATE, is_supervised};
+use super::layout::{Cluster, Node, write_json};
+use super::process::ProcessId;
+
+const ORDER: &str = "order";
+/// The controllers notice within this time that a process has ended.
+const NOTICED_MS: u64 = 300;
+
+/// The processes of the cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct SupervisorState {
+    /// `None` after an orderly end.
+    pub supervisor: Option<ProcessId>,
+    /// The port of the live page.
+    #[serde(default)]
+    pub page: Option<u16>,
+    pub nodes: Vec<NodeState>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct NodeState {
+    pub id: i32,
+    pub process: Option<ProcessId>,
+    /// Milliseconds since the Unix epoch.
+    pub started_ms: Option<u64>,
+    /// How often it was restarted.
+    pub restarts: u32,
+    /// Milliseconds from `last_exit` to the next start; `None`: it is not restarted.
+    pub back_off_ms: Option<u64>,
+    pub last_exit: Option<LastExit>,
+}
+
+/// How a node's last process ended.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct LastExit {
+    /// Milliseconds since the Unix epoch.
+    pub at_ms: u64,
+    pub code: Option<i32>,
+    pub signal: Option<i32>,
+    /// The last lines of its log.
+    pub log: Vec<String>,
+}
+
+impl LastExit {
+    /// `killed by signal 9`, `exit code 1: error: <what it reported last>`.
+    pub fn describe(&self) -> String {
+        let how = match (self.signal, self.code) {
+            (Some(signal), _) => format!("killed by signal {signal}"),
+            (None, Some(code)) => format!("exit code {code}"),
+            (None, None) => "not started".to_owned(),
+        };
+        // A report begins with the line that says what failed.
+        let report = self.log.iter().rfind(|line| line.starts_with("error: "));
+        match report.or(self.log.last()) {
+            // A clean exit or a signal needs no explanation.
+            Some(line) if self.signal.is_none() && self.code != Some(0) => format!("{how}: {line}"),
+            _ => how,
+        }
+    }
+}
+
+impl SupervisorState {
+    pub fn new(supervisor: ProcessId, cluster: &Cluster) -> SupervisorState {
+        let node = |node: &Node| NodeState {
+            id: node.id,
+            process: None,
+            started_ms: None,
+            restarts: 0,
+            back_off_ms: None,
+            last_exit: None,
+        };
+        SupervisorState {
+            supervisor: Some(supervisor),
+            page: None,
+            nodes: cluster.nodes.iter().map(node).collect(),
+        }
+    }
+
+    /// Empty if nothing was ever supervised in `dir`, or if the file is a copy from a cluster that runs.
+    pub fn load(dir: &Path) -> Result<SupervisorState, Failure> {
+        let state = SupervisorState::read(dir)?;
+        let other = state.running().filter(|it| u32::try_from(it.pid) != Ok(std::process::id()));
+        // A supervisor that ends at this moment also has no lock.
+        let is_copy = other.is_some_and(|other| !is_supervised(dir) && other.is_alive());
+        Ok(if is_copy { SupervisorState::default() } else { state })
+    }
+
+    fn read(dir: &Path) -> Result<SupervisorState, Failure> {
+        let path = dir.join(STATE);
+        let failed = || format!("cannot read {}", path.display());
+        match std::fs::read_to_string(&path) {
+            Ok(text) => {
+                serde_json::from_str(&text).map_err(|error| Failure::new(failed()).because(error))
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(SupervisorState::default()),
+            Err(error) => Err(error).doing(failed),
+        }
+    }
+
+    pub fn save(&self, dir: &Path) -> Result<(), Failure> {
+        write_json(&dir.join(STATE), self)
+    }
+
+    /// The supervisor, if it runs.
+    pub fn running(&self) -> Option<ProcessId> {
+        self.supervisor.filter(|supervisor| supervisor.is_alive())
+    }
+
+    /// The address of the live page, if it is served.
+    pub fn page(&self) -> Option<String> {
+        self.running().and(self.page).map(page_address)
+    }
+
+    /// Whether a node ended so recently that the controllers may not know it. Until then a cluster
+    /// looks as it did before.
+    pub fn has_just_lost_a_node(&self) -> bool {
+        let last = self.nodes.iter().filter_map(|node| Some(node.last_exit.as_ref()?.at_ms)).max();
+        last.is_some_and(|at_ms| now_ms() < at_ms + NOTICED_MS)
+    }
+
+    /// How each node ended that is down or was restarted.
+    pub fn exits(&self) -> Vec<String> {
+        let exit = |node: &NodeState| {
+            Some(format!("node {}: {}", node.id, node.last_exit.as_ref()?.describe()))
+        };
+        self.nodes.iter().filter_map(exit).collect()
+    }
+
+    pub fn node(&self, id: i32) -> Option<&NodeState> {
+        self.nodes.iter().find(|node| node.id == id)
+    }
+}
+
+impl NodeState {
+    /// Its process, if it runs.
+    pub fn running(&self) -> Option<ProcessId> {
+        self.process.filter(|process| process.is_alive())
+    }
+}
+
+/// An order of another command to the supervisor about a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NodeOrder {
+    /// Leave it down.
+    StayDown,
+    /// Start it at once.
+    Start,
+}
+
+impl NodeOrder {
+    fn text(self) -> &'static str {
+        match self {
+            NodeOrder::StayDown => "stay-down",
+            NodeOrder::Start => "start",
+        }
+    }
+
+    pub fn leave(self, dir: &Path, node: &Node) -> Result<(), Failure> {
+        let path = node.dir(dir).join(ORDER);
+        std::fs::write(&path, self.text()).doing(|| format!("cannot write {}", path.display()))
+    }
+
+    pub fn read(dir: &Path, node: &Node) -> Option<NodeOrder> {
+        let text = std::fs::read_to_string(node.dir(dir).join(ORDER)).ok()?;
+        [NodeOrder::StayDown, NodeOrder::Start]
+            .into_iter()
+            .find(|order| order.text() == text.trim())
+    }
+
+    pub fn clear(dir: &Path, node: &Node) {
+        // If the file remains, the order is read again, which has no effect.
+        let _ = std::fs::remove_file(node.dir(dir).join(ORDER));
+    }
+}
+
+pub fn page_address(port: u16) -> String {
+    format!("http://127.0.0.1:{port}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_exit_says_why_in_one_line() {
+        let exit = |code, signal| LastExit {
+            at_ms: 0,
+            code,
+            signal,
+            log: ["starting", "error: no space left", "  next: make room"]
+                .map(str::to_owned)
+                .into(),
+        };
+        assert_eq!(exit(None, Some(9)).describe(), "killed by signal 9");
+        assert_eq!(exit(Some(1), None).describe(), "exit code 1: error: no space left");
+        assert_eq!(exit(Some(0), None).describe(), "exit code 0");
+    }
+
+    #[test]
+    fn state_that_was_never_written_is_empty() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be made");
+        let state = SupervisorState::load(dir.path()).expect("absence is fine");
+        assert_eq!(state, SupervisorState::default());
+        assert!(state.running().is_none());
+    }
+}

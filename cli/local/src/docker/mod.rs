@@ -1,0 +1,83 @@
+//! A stand-in for Docker, for `kraft run --docker-api`: Testcontainers' modules for Kafka find it by
+//! `DOCKER_HOST`, and each of their containers is a process of `kraft node`. Experimental.
+//!
+//! ```text
+//!   the tests ──▶ Docker's API at a socket (`api`) ──▶ `engine` ──▶ `container` ──▶ kraft node --from-environment
+//!                                                                   its ports: `addresses`, its output: `log`
+//! ```
+//!
+//! There are no images, networks or file systems: the nodes listen on free ports of this machine.
+
+mod addresses;
+mod api;
+mod container;
+mod engine;
+mod log;
+mod query;
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
+use kraft_admin::ids::random_id;
+use kraft_admin::report::{Context, Failure};
+use tokio::net::UnixListener;
+use tokio::task::spawn_local;
+
+use self::engine::Engine;
+
+/// Dropping it ends the nodes and deletes their data.
+pub struct StandIn {
+    dir: PathBuf,
+    engine: Rc<RefCell<Engine>>,
+}
+
+impl StandIn {
+    /// Serves the API until the [`tokio::task::LocalSet`] of this task ends.
+    pub fn start(program: &Path) -> Result<StandIn, Failure> {
+        let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
+        let failed = || format!("cannot serve Docker's API in '{}'", dir.display());
+        std::fs::create_dir(&dir).doing(failed)?;
+        let engine = Rc::new(RefCell::new(Engine::new(program, &dir)));
+        let stand_in = StandIn { dir: dir.clone(), engine: Rc::clone(&engine) };
+        let listener = UnixListener::bind(stand_in.socket()).doing(failed)?;
+        spawn_local(serve(listener, engine));
+        Ok(stand_in)
+    }
+
+    fn socket(&self) -> PathBuf {
+        self.dir.join("docker.sock")
+    }
+
+    /// The variables with which Testcontainers uses it, without containers of its own for cleaning up.
+    pub fn variables(&self) -> [(&'static str, String); 3] {
+        [
+            ("DOCKER_HOST", format!("unix://{}", self.socket().display())),
+            ("TESTCONTAINERS_RYUK_DISABLED", "true".to_owned()),
+            ("TESTCONTAINERS_CHECKS_DISABLE", "true".to_owned()),
+        ]
+    }
+}
+
+impl Drop for StandIn {
+    fn drop(&mut self) {
+        self.engine.borrow_mut().remove_all();
+        // Files that cannot be deleted are left to the system's own cleaning of temporary files.
+        let _ = std::fs::remove_dir_all(&self.dir);
+    }
+}
+
+async fn serve(listener: UnixListener, engine: Rc<RefCell<Engine>>) {
+    while let Ok((stream, _)) = listener.accept().await {
+        let engine = Rc::clone(&engine);
+        let service = service_fn(move |request| api::answer(Rc::clone(&engine), request));
+        let http = hyper::server::conn::http1::Builder::new();
+        let connection = http.serve_connection(TokioIo::new(stream), service).with_upgrades();
+        spawn_local(async move {
+            // A client may close its connection at any time.
+            let _ = connection.await;
+        });
+    }
+}

@@ -1,0 +1,22 @@
+//! Nodes and clusters on this machine: their directories and their processes.
+//!
+//! * [`cluster`] creates and supervises a local cluster, [`status`] describes it, and [`verify`] checks its logs.
+//! * [`target`] finds the cluster that a command means: a local one, or one with an address or a name.
+//! * [`configuration`], [`storage`], [`format`](mod@format), [`joining`] and [`container`] prepare a single node.
+//! * [`docker`] stands in for Docker, with a process for each container.
+//!
+//! A node is always another process, `kraft node`. This crate does not link its code.
+
+pub mod cluster;
+pub mod configuration;
+pub mod container;
+pub mod docker;
+mod first_voters;
+pub mod format;
+pub mod joining;
+pub mod named_clusters;
+pub mod percent;
+pub mod status;
+pub mod storage;
+pub mod target;
+pub mod verify;

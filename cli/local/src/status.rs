@@ -1,0 +1,160 @@
+//! The nodes of a cluster on this machine.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use kraft_admin::moment::now_ms;
+use kraft_admin::quorum;
+use kraft_admin::report::Failure;
+use kraft_admin::requests::topics;
+use kraft_client::{Client, ClientOptions};
+use kraft_node::faults::Orders;
+use serde::Serialize;
+
+use crate::cluster::{
+    Cluster, LastExit, Node, NodeOrder, NodeState, Stat, SupervisorState, faults_dir, network,
+};
+use crate::verify::{Report, with_first_names};
+
+/// The longest time for one request: a status must come at once.
+const QUESTION: Duration = Duration::from_millis(300);
+/// A node that `kraft slow` has made slow gets this many of its delays more: one for each step of TLS and a login.
+const DELAYS: u32 = 8;
+/// A longer delay counts as this one.
+const LONGEST_DELAY: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Serialize)]
+pub struct ClusterStatus {
+    pub cluster_id: String,
+    pub bootstrap: Vec<String>,
+    /// The address of the live page.
+    pub page: Option<String>,
+    pub supervisor_pid: Option<i32>,
+    /// `None` if no controller has responded yet, or nobody asked.
+    pub active_controller: Option<i32>,
+    pub partitions: Option<Partitions>,
+    /// The faults that `kraft cut` and similar commands have ordered, a text for each.
+    pub faults: Vec<String>,
+    pub nodes: Vec<NodeStatus>,
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
+    pub verify: Option<Report>,
+    /// The longest delay that is ordered for a node.
+    #[serde(skip)]
+    delay: Duration,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Partitions {
+    pub count: usize,
+    /// The current problems, such as "3 partitions of 'orders' have no leader".
+    pub waiting: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct NodeStatus {
+    pub id: i32,
+    pub roles: Vec<&'static str>,
+    pub pid: Option<i32>,
+    pub state: &'static str,
+    /// The network fault that `kraft cut` or `slow` has ordered for it.
+    pub network: Option<String>,
+    pub uptime_ms: Option<u64>,
+    pub listeners: Vec<String>,
+    pub restarts: u32,
+    pub last_exit: Option<LastExit>,
+}
+
+impl ClusterStatus {
+    /// Reads the cluster's files and its processes.
+    pub fn of(dir: &Path, cluster: &Cluster) -> Result<ClusterStatus, Failure> {
+        Ok(ClusterStatus::from_state(dir, cluster, &SupervisorState::load(dir)?))
+    }
+
+    /// The status for a supervisor's state.
+    pub fn from_state(dir: &Path, cluster: &Cluster, state: &SupervisorState) -> ClusterStatus {
+        let supervisor = state.running();
+        let orders = Orders::load(&faults_dir(dir)).unwrap_or_default();
+        let node = |node: &Node| {
+            let mut status = node_status(cluster, node, state.node(node.id), supervisor.is_some());
+            if status.pid.is_none() && NodeOrder::read(dir, node) == Some(NodeOrder::StayDown) {
+                status.state = "held";
+            }
+            status.network = network(&orders, cluster, node.id);
+            status
+        };
+        ClusterStatus {
+            cluster_id: cluster.cluster_id.clone(),
+            bootstrap: cluster.bootstrap(),
+            page: state.page(),
+            supervisor_pid: supervisor.map(|supervisor| supervisor.pid),
+            active_controller: None,
+            partitions: None,
+            faults: orders.describe(),
+            nodes: cluster.nodes.iter().map(node).collect(),
+            verify: None,
+            delay: Duration::from_millis(orders.delays.values().copied().max().unwrap_or(0)),
+        }
+    }
+}
+
+impl ClusterStatus {
+    /// Asks the running nodes for the active controller and the partitions. Both stay unknown unless a node
+    /// responds at once, apart from its ordered delay.
+    pub async fn ask(&mut self, cluster: &Cluster) {
+        let patience = QUESTION + DELAYS * self.delay.min(LONGEST_DELAY);
+        let options = ClientOptions {
+            connect_timeout: patience,
+            request_timeout: patience,
+            ..cluster.client_options()
+        };
+        let client = Client::new(options);
+        let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client));
+        let controllers = cluster.controllers();
+        let (views, partitions) =
+            tokio::join!(quorum::views(&controllers, &cluster.access, patience), partitions);
+        let newest = views.values().max_by_key(|view| (view.epoch, view.leader));
+        self.active_controller = newest.and_then(|view| view.leader).map(|leader| leader.0);
+        self.partitions = partitions.ok().and_then(Result::ok);
+    }
+}
+
+impl Partitions {
+    async fn ask(client: &Client) -> Result<Partitions, Failure> {
+        let waiting = topics::waiting(client, &[], false, &BTreeSet::new()).await?;
+        let topics = topics::list(client, true).await?;
+        Ok(Partitions {
+            count: topics.iter().map(|topic| topic.partitions).sum(),
+            waiting: waiting.iter().map(ToString::to_string).collect(),
+        })
+    }
+}
+
+fn node_status(
+    cluster: &Cluster,
+    node: &Node,
+    state: Option<&NodeState>,
+    supervised: bool,
+) -> NodeStatus {
+    let process = state.and_then(NodeState::running);
+    let stat = process.and_then(|process| process.stat());
+    let restarts_soon = supervised && state.is_some_and(|state| state.back_off_ms.is_some());
+    NodeStatus {
+        id: node.id,
+        roles: node.roles().split(',').collect(),
+        pid: process.map(|process| process.pid),
+        state: match stat {
+            Some(Stat::Running) => "running",
+            Some(Stat::Paused) => "paused",
+            None if restarts_soon => "restarting",
+            None => "down",
+        },
+        network: None,
+        uptime_ms: process
+            .and(state.and_then(|state| state.started_ms))
+            .map(|started| now_ms().saturating_sub(started)),
+        listeners: cluster.listeners(node).split(',').map(str::to_owned).collect(),
+        restarts: state.map_or(0, |state| state.restarts),
+        last_exit: state.and_then(|state| state.last_exit.clone()),
+    }
+}

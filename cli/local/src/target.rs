@@ -1,0 +1,235 @@
+//! The cluster for a command: `--bootstrap-server` or `--cluster`, their variables, or a local one.
+
+use std::env;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Arg, ArgMatches, Command};
+use kraft_admin::access::Access;
+use kraft_admin::delay;
+use kraft_admin::report::Failure;
+use kraft_client::{Client, ClientOptions, Delays};
+
+use crate::cluster::{Cluster, SupervisorState};
+use crate::named_clusters;
+
+const DEFAULT_DIR: &str = ".kraft";
+const DIR_VARIABLE: &str = "KRAFT_DIR";
+const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
+const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
+/// The variables that lead commands to another cluster than the one in `--dir`.
+pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
+
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+/// A broker that refuses connections for so long is probably not there.
+const REFUSAL: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct Target {
+    /// Some brokers of the cluster, HOST:PORT[,HOST:PORT]... [env: KRAFT_BOOTSTRAP_SERVER] [default:
+    /// the cluster in --dir]
+    #[arg(
+        long,
+        alias = "bootstrap",
+        global = true,
+        value_name = "HOST:PORT",
+        value_delimiter = ',',
+        value_parser = broker_address
+    )]
+    pub bootstrap_server: Vec<String>,
+    /// The cluster with this name in ~/.config/kraft/clusters.properties, which has lines like
+    /// 'staging=HOST:PORT,HOST:PORT' [env: KRAFT_CLUSTER]
+    #[arg(long, global = true, value_name = "NAME", conflicts_with = "bootstrap_server")]
+    cluster: Option<String>,
+    /// A file with the properties of Kafka's clients, such as security.protocol=SSL and
+    /// ssl.truststore.location
+    #[arg(long, aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    pub dir: Dir,
+    /// The time after which the command fails, in milliseconds [default: 30000]
+    #[arg(long, global = true, value_name = "MS")]
+    timeout_ms: Option<u64>,
+}
+
+/// `--dir`, for all commands that can use a local cluster.
+#[derive(Clone, Debug)]
+pub struct Dir {
+    pub dir: PathBuf,
+    /// Whether the command line has `--dir`, which is more specific than a variable.
+    is_named: bool,
+}
+
+impl Target {
+    pub fn timeout(&self) -> Duration {
+        self.timeout_ms.map_or(DEFAULT_TIMEOUT, Duration::from_millis)
+    }
+
+    /// The brokers that the command line or the environment names; none: the local cluster.
+    pub fn named_brokers(&self) -> Result<Vec<String>, Failure> {
+        let named = |name: &str| addresses(&named_clusters::brokers(name)?, &format!("'{name}'"));
+        if let Some(name) = &self.cluster {
+            return named(name);
+        }
+        if !self.bootstrap_server.is_empty() || self.dir.is_named {
+            return Ok(self.bootstrap_server.clone());
+        }
+        let given = |name| env::var(name).ok().filter(|value| !value.trim().is_empty());
+        match (given(SERVER_VARIABLE), given(NAME_VARIABLE)) {
+            (Some(brokers), _) => addresses(&brokers, SERVER_VARIABLE),
+            (None, Some(name)) => named(&name),
+            (None, None) => Ok(Vec::new()),
+        }
+    }
+
+    /// The settings from `--command-config`.
+    pub fn access(&self) -> Result<Access, Failure> {
+        self.access_or(Access::default())
+    }
+
+    /// The settings from `--command-config`, or `default` without that option.
+    pub fn access_or(&self, default: Access) -> Result<Access, Failure> {
+        self.command_config.as_deref().map_or(Ok(default), Access::read)
+    }
+
+    pub fn client(&self) -> Result<Client, Failure> {
+        let access = self.command_config.as_deref().map(Access::read).transpose()?;
+        self.options(access).map(Client::new)
+    }
+
+    /// Without `access`: none for named brokers, and its own for a local cluster.
+    pub fn options(&self, access: Option<Access>) -> Result<ClientOptions, Failure> {
+        let named = self.named_brokers()?;
+        let (options, refusal) = match named.is_empty() {
+            // Its supervisor starts nodes again that have ended.
+            true => {
+                let cluster = self.dir.cluster_with_brokers()?;
+                let options = match &access {
+                    Some(access) => cluster.options_with(access),
+                    None => cluster.client_options(),
+                };
+                (options, DEFAULT_TIMEOUT)
+            }
+            false => (access.unwrap_or_default().options(named), REFUSAL),
+        };
+        let total = self.timeout();
+        Ok(ClientOptions {
+            connect_timeout: options.connect_timeout.min(total),
+            request_timeout: options.request_timeout.min(total),
+            total_timeout: total,
+            refusal_timeout: self.timeout_ms.map_or(refusal, Duration::from_millis),
+            delays: Delays::reported_by(delay::report),
+            ..options
+        })
+    }
+
+    /// For Kafka's tools, which have options of their own.
+    pub fn of(brokers: Vec<String>, cluster: Option<String>, dir: Dir, timeout_ms: u64) -> Target {
+        let timeout_ms = Some(timeout_ms);
+        Target { bootstrap_server: brokers, cluster, command_config: None, dir, timeout_ms }
+    }
+}
+
+impl Dir {
+    /// The cluster, if it runs.
+    pub fn running(&self) -> Result<Cluster, Failure> {
+        let cluster = Cluster::load(&self.dir)?;
+        self.check_that_it_runs()?;
+        Ok(cluster)
+    }
+
+    /// A client of the cluster, for commands that work only on local ones.
+    pub fn client(&self) -> Result<Client, Failure> {
+        let options = self.running()?.client_options();
+        Ok(Client::new(ClientOptions { delays: Delays::reported_by(delay::report), ..options }))
+    }
+
+    fn check_that_it_runs(&self) -> Result<(), Failure> {
+        let state = SupervisorState::load(&self.dir)?;
+        if state.running().is_some() || state.nodes.iter().any(|node| node.running().is_some()) {
+            return Ok(());
+        }
+        let up = match self.dir.as_os_str() == DEFAULT_DIR {
+            true => "kraft up".to_owned(),
+            false => format!("kraft up --dir {}", self.dir.display()),
+        };
+        Err(Failure::new(format!("the cluster in '{}' is down", self.dir.display()))
+            .next(format!("start it with '{up}'")))
+    }
+
+    fn cluster_with_brokers(&self) -> Result<Cluster, Failure> {
+        let dir = self.dir.display();
+        let cluster = Cluster::load_if_any(&self.dir)?.ok_or_else(|| {
+            Failure::usage("which cluster?")
+                .because(format!(
+                    "there is no cluster in '{dir}', and --bootstrap-server is not set"
+                ))
+                .next("start one with 'kraft up', or pass --bootstrap-server HOST:PORT")
+        })?;
+        if cluster.bootstrap().is_empty() {
+            return Err(Failure::usage("which brokers?")
+                .because(format!("the cluster in '{dir}' has only controllers"))
+                .next("pass --bootstrap-server HOST:PORT; 'kraft quorum' works without brokers"));
+        }
+        self.check_that_it_runs()?;
+        Ok(cluster)
+    }
+}
+
+/// By hand, because a derived one does not know whether `--dir` is on the command line.
+impl clap::FromArgMatches for Dir {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Dir, clap::Error> {
+        let named = matches.get_one::<PathBuf>("dir").cloned();
+        let is_named = named.is_some();
+        let given = || env::var_os(DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from);
+        let dir = named.or_else(given).unwrap_or_else(|| DEFAULT_DIR.into());
+        Ok(Dir { dir, is_named })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Dir::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl clap::Args for Dir {
+    fn augment_args(command: Command) -> Command {
+        let dir = Arg::new("dir").long("dir").global(true).value_name("DIR");
+        let dir = dir.value_parser(clap::value_parser!(PathBuf)).help(format!(
+            "The directory of a local cluster [env: {DIR_VARIABLE}] [default: {DEFAULT_DIR}]"
+        ));
+        command.arg(dir)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Dir::augment_args(command)
+    }
+}
+
+/// `host:port,host:port`, which `place` has.
+fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
+    let brokers: Result<_, _> = text.split(',').map(broker_address).collect();
+    brokers.map_err(|why| Failure::usage(format!("cannot use {place}")).because(why))
+}
+
+/// `host:port` from the forms that Java's clients take: `PLAINTEXT://host:port`, and `:port` for this computer.
+pub fn broker_address(text: &str) -> Result<String, String> {
+    let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
+    match address.rsplit_once(':') {
+        Some(("", port)) => host_and_port(&format!("localhost:{port}")),
+        _ => host_and_port(address),
+    }
+}
+
+/// `host:port` of an argument, `[::1]:9092` included; the host is looked up later.
+pub fn host_and_port(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    match text.rsplit_once(':') {
+        Some((host, port))
+            if !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0) =>
+        {
+            Ok(text.to_owned())
+        }
+        _ => Err(format!("'{text}' is not HOST:PORT")),
+    }
+}

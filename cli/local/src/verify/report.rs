@@ -1,0 +1,213 @@
+//! The results of all checks, as `kraft status --verify` prints them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_admin::output::{grouped, table};
+use serde::Serialize;
+
+/// The number of violations that are described for each invariant. Further ones are only counted.
+const MAX_VIOLATIONS: usize = 5;
+/// The number of names that are printed for each reason why something was not checked.
+const NAMES: usize = 8;
+
+/// An invariant, and the unit in which its checks are counted.
+pub type Row = (&'static str, &'static str);
+
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    /// The high watermark of the metadata log. `null` if it is unknown.
+    pub high_watermark: Option<i64>,
+    pub invariants: Vec<Invariant>,
+    pub not_checked: Vec<NotChecked>,
+}
+
+/// The result for one invariant.
+#[derive(Debug, Serialize)]
+pub struct Invariant {
+    pub about: &'static str,
+    pub invariant: &'static str,
+    pub checked: u64,
+    pub of: &'static str,
+    pub verdict: Verdict,
+    /// The violations: node, offset, and what each node has there.
+    pub violations: Vec<String>,
+    /// Further violations.
+    pub more: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    Holds,
+    Violated,
+    NothingToCheck,
+}
+
+#[derive(Debug, Serialize)]
+pub struct NotChecked {
+    pub why: String,
+    pub what: Vec<String>,
+}
+
+impl Report {
+    /// A report without results yet.
+    pub fn about(rooms: &[(&'static str, Vec<Row>)]) -> Report {
+        let rows = |(about, rows): &(&'static str, Vec<Row>)| {
+            let about = *about;
+            let rows: Vec<Invariant> = rows.iter().map(|row| Invariant::new(about, *row)).collect();
+            rows
+        };
+        Report { invariants: rooms.iter().flat_map(rows).collect(), ..Report::default() }
+    }
+
+    /// Adds the number of checked `subjects`, and the violations.
+    pub fn check(
+        &mut self,
+        invariant: &str,
+        subjects: u64,
+        violated: impl IntoIterator<Item = String>,
+    ) {
+        let row = self.invariants.iter_mut().find(|row| row.invariant == invariant);
+        debug_assert!(row.is_some(), "unknown invariant: {invariant}");
+        let Some(row) = row else { return };
+        row.checked += subjects;
+        for violation in violated {
+            row.verdict = Verdict::Violated;
+            if row.violations.len() < MAX_VIOLATIONS {
+                row.violations.push(violation);
+            } else {
+                row.more += 1;
+            }
+        }
+        if row.verdict == Verdict::NothingToCheck && row.checked > 0 {
+            row.verdict = Verdict::Holds;
+        }
+    }
+
+    pub fn cannot_check(&mut self, what: impl Into<String>, why: impl Into<String>) {
+        let (what, why) = (what.into(), why.into());
+        match self.not_checked.iter_mut().find(|one| one.why == why) {
+            Some(one) if one.what.contains(&what) => {}
+            Some(one) => one.what.push(what),
+            None => self.not_checked.push(NotChecked { why, what: vec![what] }),
+        }
+    }
+
+    pub fn is_violated(&self) -> bool {
+        self.invariants.iter().any(|row| row.verdict == Verdict::Violated)
+    }
+
+    /// The table of invariants, then the violations, then everything that was not checked.
+    pub fn text(&self) -> String {
+        let rows = self.invariants.iter().map(|row| {
+            let (about, invariant) = (row.about.to_owned(), row.invariant.to_owned());
+            let verdict = row.verdict.text().to_owned();
+            vec![about, invariant, grouped(row.checked), row.of.to_owned(), verdict]
+        });
+        let mut text = table(&["about", "invariant", "checked", "of", "verdict"], rows);
+        for row in self.invariants.iter().filter(|row| row.verdict == Verdict::Violated) {
+            text += &format!("\nviolated: {}\n", row.invariant);
+            row.violations.iter().for_each(|violation| text += &format!("  {violation}\n"));
+            if row.more > 0 {
+                text += &format!("  and {} more\n", grouped(row.more));
+            }
+        }
+        for NotChecked { why, what } in &self.not_checked {
+            let shown = what.iter().take(NAMES).cloned().collect::<Vec<_>>().join(", ");
+            let more = match what.len().saturating_sub(NAMES) {
+                0 => String::new(),
+                more => format!(" and {more} more"),
+            };
+            text += &format!("\nnot checked: {shown}{more}\n  {why}\n");
+        }
+        text
+    }
+}
+
+impl Invariant {
+    fn new(about: &'static str, (invariant, of): Row) -> Invariant {
+        let (checked, verdict, violations, more) = (0, Verdict::NothingToCheck, Vec::new(), 0);
+        Invariant { about, invariant, checked, of, verdict, violations, more }
+    }
+}
+
+impl Verdict {
+    fn text(self) -> &'static str {
+        match self {
+            Verdict::Holds => "holds",
+            Verdict::Violated => "VIOLATED",
+            Verdict::NothingToCheck => "nothing to check",
+        }
+    }
+}
+
+/// Lists nodes with the same content together: `nodes 1, 2: that; node 3: this`.
+pub fn by_content(contents: impl IntoIterator<Item = (i32, String)>) -> String {
+    let mut holders: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
+    for (node, content) in contents {
+        holders.entry(content).or_default().insert(node);
+    }
+    let mut groups: Vec<_> = holders.into_iter().map(|(content, nodes)| (nodes, content)).collect();
+    groups.sort_unstable();
+    let group = |(nodes, content): &(BTreeSet<i32>, String)| {
+        let ids = nodes.iter().map(i32::to_string).collect::<Vec<_>>().join(", ");
+        let who = if nodes.len() == 1 { "node" } else { "nodes" };
+        format!("{who} {ids}: {content}")
+    };
+    groups.iter().map(group).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn report() -> Report {
+        Report::about(&[
+            ("quorum", vec![("logs match", "pairs")]),
+            ("data", vec![("no record is missing", "records")]),
+        ])
+    }
+
+    fn verdicts(report: &Report) -> Vec<Verdict> {
+        report.invariants.iter().map(|row| row.verdict).collect()
+    }
+
+    #[test]
+    fn an_invariant_without_subjects_does_not_hold() {
+        let mut report = report();
+        report.check("logs match", 3, None);
+        report.check("no record is missing", 0, None);
+        assert_eq!(verdicts(&report), [Verdict::Holds, Verdict::NothingToCheck]);
+        assert!(report.text().contains("nothing to check") && !report.is_violated());
+    }
+
+    #[test]
+    fn a_violated_invariant_describes_the_first_violations() {
+        let mut report = report();
+        for number in 0..8 {
+            report.check("logs match", 1, Some(format!("violation {number}")));
+        }
+        report.check("logs match", 5, None);
+        assert_eq!(verdicts(&report)[0], Verdict::Violated);
+        let text = report.text();
+        assert!(text.contains("violation 4") && text.contains("and 3 more"), "{text}");
+        assert!(report.is_violated());
+    }
+
+    #[test]
+    fn each_reason_lists_a_name_once() {
+        let mut report = report();
+        for number in [1, 1, 2, 3, 4, 5, 6, 7, 8, 9] {
+            report.cannot_check(format!("t-{number}"), "it has changed");
+        }
+        assert_eq!(report.not_checked[0].what.len(), 9);
+        assert!(report.text().contains("t-8 and 1 more\n  it has changed"), "{}", report.text());
+    }
+
+    #[test]
+    fn nodes_with_the_same_content_are_listed_together() {
+        let contents = [(1, "this"), (2, "that"), (3, "this")];
+        let text = by_content(contents.map(|(node, content)| (node, content.to_owned())));
+        assert_eq!(text, "nodes 1, 3: this; node 2: that");
+    }
+}

@@ -1,0 +1,226 @@
+//! The messages of a topic: some at a place in the log, or new ones as they arrive; and how to write one.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+use hyper::body::Bytes;
+use kraft_admin::moment::now_ms;
+use kraft_client::{
+    Client, ClientError, Consumer, ConsumerConfig, Fetched, Producer, ProducerConfig,
+};
+use kraft_records::{NewRecord, Record};
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
+
+use super::feed::{event, json};
+use super::limits::{MESSAGES, READING, VALUE_BYTES};
+
+/// How often a page gets new messages.
+const FRAME: Duration = Duration::from_millis(200);
+
+/// Where to begin in each partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Place {
+    /// The last messages.
+    Newest,
+    Offset(i64),
+    /// The first message that is not older, in milliseconds since the Unix epoch.
+    Time(i64),
+}
+
+#[derive(Debug, Serialize)]
+pub struct Message {
+    partition: i32,
+    offset: i64,
+    at_ms: i64,
+    key: Option<Data>,
+    value: Option<Data>,
+    headers: Vec<(String, Option<Data>)>,
+}
+
+/// Text, or else hexadecimal digits; no more than the first [`VALUE_BYTES`].
+#[derive(Debug, Serialize)]
+struct Data {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hex: Option<String>,
+    /// Of the whole.
+    bytes: usize,
+}
+
+/// A message to write.
+#[derive(Debug, Deserialize)]
+pub struct NewMessage {
+    key: Option<String>,
+    /// `null` deletes the key from a compacted topic.
+    value: Option<String>,
+    partition: Option<i32>,
+    #[serde(default)]
+    headers: Vec<(String, String)>,
+}
+
+/// At most [`MESSAGES`], the newest first.
+pub async fn read(
+    client: &Client,
+    topic: &str,
+    partition: Option<i32>,
+    place: Place,
+) -> Result<Vec<Message>, ClientError> {
+    let partitions = partitions(client, topic, partition).await?;
+    let first = client.earliest_offsets(topic, &partitions).await?;
+    let ends = client.latest_offsets(topic, &partitions).await?;
+    let at_time = match place {
+        Place::Time(at_ms) => client.offsets_at(topic, &partitions, at_ms).await?,
+        _ => BTreeMap::new(),
+    };
+    let start = |(&partition, &end): (&i32, &i64)| {
+        let wanted = match place {
+            Place::Newest => end - MESSAGES as i64,
+            Place::Offset(offset) => offset,
+            Place::Time(_) => at_time.get(&partition).copied().unwrap_or(end),
+        };
+        let first = first.get(&partition).copied().unwrap_or_default();
+        (partition, wanted.clamp(first, end.max(first)))
+    };
+    let starts: BTreeMap<i32, i64> =
+        ends.iter().map(start).filter(|(at, from)| ends[at] > *from).collect();
+    if starts.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut consumer = Consumer::at(client, topic, starts, config());
+    let mut found: Vec<Message> = Vec::new();
+    let deadline = Instant::now() + READING;
+    let is_full =
+        |found: &[Message]| place != Place::Newest && found.len() >= MESSAGES * partitions.len();
+    while !consumer.has_reached(&ends) && !is_full(&found) {
+        let Some(fetched) = consumer.next_before(deadline).await? else { break };
+        for_each(&fetched, |record| found.push(message(fetched.partition, record)));
+        if found.len() > MESSAGES * 2 && place == Place::Newest {
+            cut(&mut found, place);
+        }
+    }
+    cut(&mut found, place);
+    found.reverse();
+    Ok(found)
+}
+
+/// Sorts the messages, and keeps those that the page shows.
+fn cut(found: &mut Vec<Message>, place: Place) {
+    found.sort_by_key(|message| (message.at_ms, message.offset));
+    match place {
+        Place::Newest => drop(found.drain(..found.len().saturating_sub(MESSAGES))),
+        _ => found.truncate(MESSAGES),
+    }
+}
+
+fn config() -> ConsumerConfig {
+    ConsumerConfig { partition_max_bytes: 256 * 1024, max_bytes: 1024 * 1024, ..Default::default() }
+}
+
+async fn partitions(
+    client: &Client,
+    topic: &str,
+    partition: Option<i32>,
+) -> Result<Vec<i32>, ClientError> {
+    let known = client.existing_topic(topic).await?.partitions;
+    let known = known.iter().filter(|it| it.leader.is_some()).map(|it| it.index);
+    Ok(known.filter(|index| partition.is_none_or(|wanted| wanted == *index)).collect())
+}
+
+/// Sends new messages until the page is closed. If there are many, it gets the newest and the number of
+/// the others.
+pub async fn follow(
+    client: Client,
+    topic: String,
+    partition: Option<i32>,
+    page: &mpsc::Sender<Bytes>,
+) -> Result<(), ClientError> {
+    let partitions = partitions(&client, &topic, partition).await?;
+    let ends = client.latest_offsets(&topic, &partitions).await?;
+    let mut consumer = Consumer::at(&client, &topic, ends, config());
+    // The page reads the older ones now.
+    let mut is_open = page.send(event("begin", "null")).await.is_ok();
+    while is_open {
+        let (mut newest, mut count) = (VecDeque::new(), 0);
+        let deadline = Instant::now() + FRAME;
+        while let Some(fetched) = tokio::select! {
+            fetched = consumer.next_before(deadline) => fetched?,
+            () = page.closed() => return Ok(()),
+        } {
+            for_each(&fetched, |record| {
+                count += 1;
+                newest.push_front(message(fetched.partition, record));
+                newest.truncate(MESSAGES);
+            });
+        }
+        if count > 0 {
+            is_open = page.send(event("messages", &json(&(count, newest)))).await.is_ok();
+        }
+    }
+    Ok(())
+}
+
+pub async fn write(client: &Client, topic: &str, message: &NewMessage) -> Result<(), ClientError> {
+    let config = ProducerConfig {
+        linger: Duration::ZERO,
+        partition: message.partition,
+        ..Default::default()
+    };
+    let producer = Producer::open(client, topic, config).await?;
+    let headers = message.headers.iter();
+    let headers: Vec<_> =
+        headers.map(|(name, value)| (name.as_bytes(), Some(value.as_bytes()))).collect();
+    let record = NewRecord {
+        timestamp_ms: now_ms().cast_signed(),
+        key: message.key.as_ref().map(String::as_bytes),
+        value: message.value.as_ref().map(String::as_bytes),
+        headers: &headers,
+    };
+    producer.send_record(&record).await?;
+    producer.close().await.map(drop)
+}
+
+fn for_each(fetched: &Fetched, mut see: impl FnMut(&Record<'_>)) {
+    let mut scratch = Vec::new();
+    for batch in &fetched.batches {
+        // The readable records of a damaged batch are shown.
+        let _ = batch.for_each_record(&mut scratch, |record| {
+            if record.offset.0 >= fetched.from {
+                see(&record);
+            }
+        });
+    }
+}
+
+fn message(partition: i32, record: &Record<'_>) -> Message {
+    let header = |(key, value): (&[u8], Option<&[u8]>)| {
+        (String::from_utf8_lossy(key).into_owned(), value.map(data))
+    };
+    Message {
+        partition,
+        offset: record.offset.0,
+        at_ms: record.timestamp_ms,
+        key: record.key.map(data),
+        value: record.value.map(data),
+        headers: record.headers().map(header).collect(),
+    }
+}
+
+fn data(bytes: &[u8]) -> Data {
+    let shown = &bytes[..bytes.len().min(VALUE_BYTES)];
+    let text = match std::str::from_utf8(shown) {
+        Ok(text) => Some(text),
+        // The cut may be within a character.
+        Err(error) if error.error_len().is_none() && shown.len() < bytes.len() => {
+            std::str::from_utf8(&shown[..error.valid_up_to()]).ok()
+        }
+        Err(_) => None,
+    };
+    let hex = || shown.iter().map(|byte| format!("{byte:02x}")).collect();
+    let (text, hex) = match text {
+        Some(text) => (Some(text.to_owned()), None),
+        None => (None, Some(hex())),
+    };
+    Data { text, hex, bytes: bytes.len() }
+}

@@ -1,0 +1,165 @@
+//! The addresses of the page's server.
+//!
+//! ```text
+//!   GET  /                      the page
+//!   GET  /events                what its first view shows, as it changes
+//!   GET  /topics/NAME           partitions with their sizes, and the configuration
+//!   GET  /topics/NAME/messages  the newest, or those from ?offset= or ?time= on, maybe of one ?partition=
+//!   GET  /topics/NAME/live      new messages as they arrive
+//!   POST /topics/NAME/messages  writes one
+//!   GET  /groups, /groups/NAME  consumer groups, or one with its members and lags
+//!   GET  /history               the decisions of the controllers, each with what it changes
+//!   POST /nodes/ID/FAULT        kill, hold, pause, resume, restart
+//!   POST /nodes/ID/network/HOW  works, cut, silent (for clients, too), or the milliseconds by which it is slower
+//!   POST /heal                  ends all faults
+//!   POST /load/start            and /load/stop
+//! ```
+
+use std::time::Instant;
+
+use http_body_util::{BodyExt, Limited};
+use hyper::body::Incoming;
+use hyper::{Method, Request, StatusCode};
+use kraft_admin::report::{Context, Failure};
+use kraft_admin::requests::groups;
+use kraft_local::percent::decode;
+use tokio::task::{spawn_blocking, spawn_local};
+
+use super::content::{Content, Refusal};
+use super::feed::{event, json};
+use super::history;
+use super::limits::BODY_BYTES;
+use super::messages::{self, Place};
+use super::page::document;
+use super::site::{Fault, Local, Network};
+use super::stage::Stage;
+use super::topics;
+
+type Answer = Result<Content, Refusal>;
+
+pub async fn route(stage: &Stage, path: &str, request: Request<Incoming>) -> Answer {
+    let path: Vec<String> = path.split('/').skip(1).map(decode).collect();
+    let path: Vec<&str> = path.iter().map(String::as_str).collect();
+    match (request.method(), &path[..]) {
+        (&Method::GET, [""]) => Ok(Content::html(document(&stage.token))),
+        (&Method::GET, ["events"]) => Ok(Content::Events(stage.feed.open(&stage.hello()))),
+        (&Method::GET, ["topics", topic, what @ ("messages" | "live")]) => {
+            let query = request.uri().query().unwrap_or_default();
+            read(stage, topic, query, *what == "live").await
+        }
+        (&Method::GET, other) => describe(stage, other).await,
+        (_, ["topics", topic, "messages"]) => write(stage, topic, request).await,
+        (_, ["nodes", id, fault]) => inflict(stage, id, fault),
+        (_, ["nodes", id, "network", how]) => set_network(stage, id, how).await,
+        (_, ["heal"]) => change(stage, Local::heal).await,
+        (_, ["load", wanted @ ("start" | "stop")]) if stage.site.local.is_some() => {
+            stage.load.send_replace(*wanted == "start");
+            Ok(Content::json(&true))
+        }
+        _ => Err(nothing_here()),
+    }
+}
+
+fn nothing_here() -> Refusal {
+    (StatusCode::NOT_FOUND, "there is nothing at this address".to_owned())
+}
+
+fn failed(failure: Failure) -> Refusal {
+    (StatusCode::CONFLICT, failure.to_string())
+}
+
+async fn describe(stage: &Stage, path: &[&str]) -> Answer {
+    let client = stage.site.asking();
+    Ok(match path {
+        ["topics", name] => Content::json(&topics::topic(&client, name).await.map_err(failed)?),
+        ["groups"] => Content::json(&groups::list(&client).await.map_err(failed)?),
+        ["groups", name] => {
+            let described = groups::describe(&client, &[(*name).to_owned()]).await;
+            Content::json(&described.map_err(failed)?.first())
+        }
+        ["history"] => {
+            let local = stage.site.local.as_ref().ok_or_else(nothing_here)?;
+            Content::json(&history::steps(local).await.map_err(failed)?)
+        }
+        _ => return Err(nothing_here()),
+    })
+}
+
+async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer {
+    let number = |wanted| {
+        let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
+        pairs.find(|(key, _)| *key == wanted)?.1.parse::<i64>().ok()
+    };
+    let partition = number("partition").and_then(|partition| partition.try_into().ok());
+    let client = stage.site.asking();
+    if is_live {
+        let (page, stream) = stage.feed.stream();
+        let topic = topic.to_owned();
+        spawn_local(async move {
+            if let Err(error) = messages::follow(client, topic, partition, &page).await {
+                // The page may be closed.
+                let _ = page.send(event("problem", &json(&error.to_string()))).await;
+            }
+        });
+        return Ok(Content::Events(stream));
+    }
+    let place = match (number("offset"), number("time")) {
+        (Some(offset), _) => Place::Offset(offset),
+        (None, Some(at_ms)) => Place::Time(at_ms),
+        (None, None) => Place::Newest,
+    };
+    let found = messages::read(&client, topic, partition, place).await;
+    let found = found.doing(|| format!("cannot read '{topic}'")).map_err(failed)?;
+    Ok(Content::json(&found))
+}
+
+async fn write(stage: &Stage, topic: &str, request: Request<Incoming>) -> Answer {
+    let wrong = |why: String| (StatusCode::BAD_REQUEST, why);
+    let body = Limited::new(request.into_body(), BODY_BYTES).collect().await;
+    let body = body.map_err(|error| wrong(error.to_string()))?.to_bytes();
+    let message = serde_json::from_slice(&body).map_err(|error| wrong(error.to_string()))?;
+    let written = messages::write(&stage.site.asking(), topic, &message).await;
+    written.doing(|| format!("cannot write to '{topic}'")).map_err(failed)?;
+    Ok(Content::json(&true))
+}
+
+fn inflict(stage: &Stage, id: &str, fault: &str) -> Answer {
+    let local = stage.site.local.as_ref().ok_or_else(nothing_here)?;
+    let id = id.parse().map_err(|_| nothing_here())?;
+    let fault = match fault {
+        "kill" => Fault::Kill,
+        "hold" => Fault::Hold,
+        "pause" => Fault::Pause,
+        "resume" => Fault::Resume,
+        "restart" => Fault::Restart,
+        _ => return Err(nothing_here()),
+    };
+    stage.incidents.note(id, Instant::now());
+    local.inflict(fault, id).map_err(failed)?;
+    Ok(Content::json(&true))
+}
+
+async fn set_network(stage: &Stage, id: &str, how: &str) -> Answer {
+    let id = id.parse().map_err(|_| nothing_here())?;
+    let network = match how {
+        "works" => Network::Works,
+        "cut" => Network::Cut { clients: false },
+        "silent" => Network::Cut { clients: true },
+        delay => Network::Slow(delay.parse().map_err(|_| nothing_here())?),
+    };
+    if let Network::Cut { .. } = network {
+        stage.incidents.note(id, Instant::now());
+    }
+    change(stage, move |local| local.set_network(id, network)).await
+}
+
+/// Changes the local cluster on another thread, because that waits for its nodes.
+async fn change(
+    stage: &Stage,
+    change: impl FnOnce(&Local) -> Result<(), Failure> + Send + 'static,
+) -> Answer {
+    let local = stage.site.local.clone().ok_or_else(nothing_here)?;
+    let changed = spawn_blocking(move || change(&local)).await;
+    changed.unwrap_or_else(|error| Err(Failure::new(error.to_string()))).map_err(failed)?;
+    Ok(Content::json(&true))
+}

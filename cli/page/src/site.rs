@@ -1,0 +1,137 @@
+//! The cluster of a page. The nodes of a cluster on this machine can be killed, paused and restarted.
+
+use std::path::PathBuf;
+
+use kraft_admin::access::Access;
+use kraft_admin::report::Failure;
+use kraft_client::{Client, ClientOptions};
+use kraft_local::cluster::{
+    Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, order,
+};
+use kraft_local::status::ClusterStatus;
+
+use super::limits::{LOCAL_PATIENCE, PATIENCE};
+
+#[derive(Clone, Debug)]
+pub struct Site {
+    pub bootstrap: Vec<String>,
+    pub access: Access,
+    pub local: Option<Local>,
+}
+
+/// A cluster on this machine, as its directory describes it.
+#[derive(Clone, Debug)]
+pub struct Local {
+    pub dir: PathBuf,
+    pub cluster: Cluster,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fault {
+    Kill,
+    /// Kill it, and leave it down.
+    Hold,
+    Pause,
+    Resume,
+    /// Stop it in order, and start it again.
+    Restart,
+}
+
+/// The network of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Network {
+    Works,
+    /// Nothing arrives from other nodes, and maybe not from clients.
+    Cut {
+        clients: bool,
+    },
+    /// Everything arrives later, by this number of milliseconds.
+    Slow(u64),
+}
+
+impl Site {
+    pub fn local(dir: PathBuf, cluster: Cluster) -> Site {
+        let (bootstrap, access) = (cluster.bootstrap(), cluster.access.clone());
+        Site { bootstrap, access, local: Some(Local { dir, cluster }) }
+    }
+
+    pub fn options(&self) -> ClientOptions {
+        self.access.options(self.bootstrap.clone())
+    }
+
+    /// A client without retries, for questions that the page repeats anyway.
+    pub fn looking(&self) -> Client {
+        let patience = if self.local.is_some() { LOCAL_PATIENCE } else { PATIENCE };
+        Client::new(ClientOptions {
+            connect_timeout: patience,
+            request_timeout: patience,
+            total_timeout: patience,
+            ..self.options()
+        })
+    }
+
+    /// A client for a question of a person, who does not wait longer.
+    pub fn asking(&self) -> Client {
+        Client::new(ClientOptions {
+            request_timeout: PATIENCE,
+            total_timeout: PATIENCE,
+            ..self.options()
+        })
+    }
+}
+
+impl Local {
+    pub fn status(&self) -> Result<ClusterStatus, Failure> {
+        ClusterStatus::of(&self.dir, &self.cluster)
+    }
+
+    /// Waits until the nodes know it.
+    pub fn set_network(&self, id: i32, network: Network) -> Result<(), Failure> {
+        self.cluster.node(id)?;
+        order(&self.dir, &self.cluster, |orders| {
+            orders.cuts.retain(|(one, other)| ![*one, *other].contains(&id));
+            orders.unreachable.remove(&id);
+            orders.delays.remove(&id);
+            match network {
+                Network::Works => {}
+                Network::Cut { clients } => cut_off(orders, &self.cluster, id, clients),
+                Network::Slow(delay) => _ = orders.delays.insert(id, delay),
+            }
+        })
+    }
+
+    /// Ends all faults but those of nodes that are down.
+    pub fn heal(&self) -> Result<(), Failure> {
+        heal(&self.dir, &self.cluster).map(drop)
+    }
+
+    pub fn inflict(&self, fault: Fault, id: i32) -> Result<(), Failure> {
+        let node = self.cluster.node(id)?;
+        let state = SupervisorState::load(&self.dir)?;
+        let process = state.node(id).and_then(NodeState::running);
+        match fault {
+            Fault::Hold => NodeOrder::StayDown.leave(&self.dir, node)?,
+            // Before the signal: the supervisor then restarts the node at once.
+            Fault::Restart => NodeOrder::Start.leave(&self.dir, node)?,
+            _ => {}
+        }
+        let Some(process) = process else {
+            return match fault {
+                Fault::Restart => Ok(()),
+                _ => Err(Failure::new(format!("node {id} is not running"))),
+            };
+        };
+        let signal = match fault {
+            Fault::Kill | Fault::Hold => Signal::KILL,
+            Fault::Pause => Signal::STOP,
+            Fault::Resume => Signal::CONT,
+            Fault::Restart => Signal::TERM,
+        };
+        process.signal(signal);
+        if fault == Fault::Restart {
+            // A paused process handles SIGTERM only once it is resumed.
+            process.signal(Signal::CONT);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,270 @@
+//! `kafka-console-consumer`.
+
+mod formatter;
+mod internal;
+mod source;
+
+use std::io::{self, BufWriter, Write};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use kraft_admin::block_on;
+use kraft_admin::moment::now_ms;
+use kraft_admin::output::{notice, stdout_failed};
+use kraft_admin::report::Failure;
+use kraft_client::{Client, ClientError, ConsumerConfig, Fetched, Start};
+
+use self::formatter::Formatter;
+use self::source::{Source, Topics, Wanted};
+use super::connect::Connect;
+use super::fault::Fault;
+use super::java::duration_ms;
+use super::pattern::Pattern;
+use super::properties::Properties;
+use super::signals::Signals;
+
+/// Kafka's kafka-console-consumer, by kraft
+#[derive(Debug, clap::Parser)]
+#[command(name = "kafka-console-consumer")]
+#[group(id = "topics", required = true, multiple = false)]
+pub struct Args {
+    #[arg(long, group = "topics")]
+    topic: Option<String>,
+    /// The topics whose names match
+    #[arg(long, alias = "whitelist", group = "topics", value_name = "REGEX")]
+    include: Option<String>,
+    #[arg(long, conflicts_with = "offset")]
+    from_beginning: bool,
+    #[arg(long)]
+    max_messages: Option<i64>,
+    /// End if no record arrives for so long
+    #[arg(long, value_name = "MS")]
+    timeout_ms: Option<i64>,
+    #[arg(long)]
+    group: Option<String>,
+    #[arg(long, conflicts_with = "include")]
+    partition: Option<i32>,
+    /// earliest, latest or an offset
+    #[arg(long, requires = "partition", value_parser = start)]
+    offset: Option<Start>,
+    /// read_committed or read_uncommitted
+    #[arg(long)]
+    isolation_level: Option<String>,
+    /// Overrides --command-config: group.id, auto.offset.reset, security.protocol ...
+    #[arg(long, alias = "consumer-property", value_name = "KEY=VALUE")]
+    command_property: Vec<String>,
+    /// One of Kafka's classes, such as org.apache.kafka.tools.consumer.OffsetsMessageFormatter
+    #[arg(long, value_name = "CLASS", default_value = "DefaultMessageFormatter")]
+    formatter: String,
+    /// print.key, print.value, print.timestamp, print.partition, print.offset, print.headers,
+    /// key.separator, line.separator, headers.separator, null.literal, value.deserializer ...
+    #[arg(long, alias = "property", value_name = "KEY=VALUE")]
+    formatter_property: Vec<String>,
+    /// A file with these properties
+    #[arg(long, value_name = "FILE")]
+    formatter_config: Option<PathBuf>,
+    /// One of Kafka's classes, such as org.apache.kafka.common.serialization.LongDeserializer
+    #[arg(long, value_name = "CLASS")]
+    key_deserializer: Option<String>,
+    #[arg(long, value_name = "CLASS")]
+    value_deserializer: Option<String>,
+    /// Go on after a record that cannot be formatted
+    #[arg(long)]
+    skip_message_on_error: bool,
+    /// Options without effect
+    #[arg(long, alias = "enable-systest-events", hide = true)]
+    new_consumer: bool,
+    #[command(flatten)]
+    connect: Connect,
+}
+
+fn start(text: &str) -> Result<Start, &'static str> {
+    match (text.to_ascii_lowercase().as_str(), text.parse()) {
+        ("earliest" | "start", _) => Ok(Start::Earliest),
+        ("latest" | "end", _) => Ok(Start::Latest),
+        (_, Ok(offset @ 0..)) => Ok(Start::Offset(offset)),
+        _ => Err("expected earliest, latest or an offset"),
+    }
+}
+
+struct Printer<'a> {
+    args: &'a Args,
+    formatter: Formatter,
+    out: BufWriter<io::StdoutLock<'static>>,
+    count: i64,
+}
+
+impl Args {
+    pub fn run(&self) -> Result<(), Failure> {
+        let properties = self.connect.properties(&self.command_property)?;
+        let mut options = self.connect.options(&properties, None, None)?;
+        options.client_id = properties.text("client.id", "console-consumer");
+        let mut source = Source::new(Client::new(options), self.wanted(&properties)?);
+        let out = BufWriter::with_capacity(256 * 1024, io::stdout().lock());
+        let mut printer = Printer { args: self, formatter: self.formatter()?, out, count: 0 };
+        let result = block_on(async {
+            let mut signals = Signals::catch()?;
+            let read = tokio::select! {
+                read = printer.print_all(&mut source) => read,
+                signal = signals.next() => Err(signal.into()),
+            };
+            let closed = tokio::select! {
+                closed = source.close() => closed,
+                signal = signals.next() => return Err(signal),
+            };
+            match read.and(closed.map_err(Fault::from)) {
+                // Kafka's tool ends with 0 whatever keeps it from receiving.
+                Err(Fault::Client(error)) => {
+                    Failure::from(Fault::Client(error)).exit();
+                    Ok(())
+                }
+                result => Ok(result?),
+            }
+        });
+        notice(&format!("Processed a total of {} messages", printer.count));
+        result
+    }
+
+    fn wanted(&self, properties: &Properties) -> Result<Wanted, Failure> {
+        let group = self.group.as_deref().or(properties.get("group.id"));
+        if properties.get("group.id").is_some_and(|other| Some(other) != group) {
+            return Err(Failure::usage("--group and the property group.id name two groups"));
+        }
+        if group.is_some() && self.partition.is_some() {
+            return Err(Failure::usage("a member of a group cannot choose its --partition"));
+        }
+        let reset = match (properties.get("auto.offset.reset").map(str::trim), self.from_beginning)
+        {
+            (Some("earliest"), _) | (None, true) => Start::Earliest,
+            (Some("latest") | None, false) => Start::Latest,
+            (Some(other), true) => {
+                return Err(Failure::usage(format!(
+                    "--from-beginning contradicts auto.offset.reset={other}"
+                )));
+            }
+            (Some(other), false) => {
+                let ago = other.strip_prefix("by_duration:").and_then(|it| duration_ms(it).ok());
+                let Some(ago) = ago.filter(|ago| *ago >= 0) else {
+                    return Err(Failure::usage(format!(
+                        "auto.offset.reset cannot be '{other}'; expected earliest, latest or by_duration:PT1H"
+                    )));
+                };
+                Start::Time((now_ms() as i64 - ago).max(0))
+            }
+        };
+        let committed_only = match self
+            .isolation_level
+            .as_deref()
+            .or(properties.get("isolation.level"))
+            .map(str::trim)
+        {
+            None | Some("read_uncommitted") => false,
+            Some("read_committed") => true,
+            Some(_) => {
+                return Err(Failure::usage(
+                    "the isolation level is read_committed or read_uncommitted",
+                ));
+            }
+        };
+        let topics = match &self.include {
+            Some(text) => Topics::Matching {
+                pattern: Pattern::new(text)
+                    .map_err(|why| Failure::usage("cannot use --include").because(why))?,
+                with_internal: !properties.flag("exclude.internal.topics", true),
+            },
+            None => Topics::Named {
+                name: self.topic.clone().unwrap_or_default(),
+                may_create: properties.flag("allow.auto.create.topics", true),
+            },
+        };
+        let begin = if self.from_beginning { Start::Earliest } else { Start::Latest };
+        Ok(Wanted {
+            topics,
+            partition: self.partition.map(|index| (index, self.offset.unwrap_or(begin))),
+            group: group.map(str::to_owned),
+            commits: properties.flag("enable.auto.commit", true),
+            reset,
+            config: ConsumerConfig {
+                committed_only,
+                retry_timeout: Duration::MAX,
+                ..ConsumerConfig::default()
+            },
+        })
+    }
+
+    fn formatter(&self) -> Result<Formatter, Failure> {
+        let classes = [("key", &self.key_deserializer), ("value", &self.value_deserializer)];
+        let classes = classes
+            .iter()
+            .filter_map(|(of, class)| Some(format!("{of}.deserializer={}", class.as_ref()?)));
+        let given: Vec<_> = classes.chain(self.formatter_property.iter().cloned()).collect();
+        Formatter::new(&self.formatter, &Properties::of(self.formatter_config.as_deref(), &given)?)
+    }
+}
+
+impl Printer<'_> {
+    fn is_full(&self) -> bool {
+        self.args.max_messages.is_some_and(|most| most != -1 && self.count >= most)
+    }
+
+    async fn print_all(&mut self, source: &mut Source) -> Result<(), Fault> {
+        let timeout =
+            self.args.timeout_ms.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
+        let mut last = Instant::now();
+        while !self.is_full() {
+            let deadline = timeout.and_then(|timeout| last.checked_add(timeout));
+            let Some((topic, fetched)) = source.next(deadline).await? else {
+                notice(
+                    "org.apache.kafka.common.errors.TimeoutException: no record has arrived in --timeout-ms",
+                );
+                break;
+            };
+            let mut next = fetched.from;
+            let printed = self.print(&topic, &fetched, &mut next);
+            self.out.flush().map_err(stdout_failed)?;
+            source.advance(topic, fetched.partition, next);
+            printed?;
+            last = Instant::now();
+        }
+        Ok(())
+    }
+
+    /// Moves `next` behind each record that is done.
+    fn print(&mut self, topic: &str, fetched: &Fetched, next: &mut i64) -> Result<(), Fault> {
+        let (partition, mut scratch, mut text) = (fetched.partition, Vec::new(), Vec::new());
+        for batch in &fetched.batches {
+            let mut result = Ok(());
+            let read = batch.for_each_record(&mut scratch, |record| {
+                if record.offset.0 < fetched.from || self.is_full() || result.is_err() {
+                    return;
+                }
+                (self.count, *next) = (self.count + 1, record.offset.0 + 1);
+                text.clear();
+                result = match self.formatter.write(&mut text, partition, &batch.header, &record) {
+                    Ok(()) => self.out.write_all(&text).map_err(stdout_failed),
+                    Err(why) => {
+                        let what = format!(
+                            "cannot format offset {} of {topic}-{partition}",
+                            record.offset.0
+                        );
+                        let failure = Failure::new(what).because(why);
+                        match self.args.skip_message_on_error {
+                            true => {
+                                failure.exit();
+                                Ok(())
+                            }
+                            false => Err(failure.next("pass --skip-message-on-error")),
+                        }
+                    }
+                };
+            });
+            result?;
+            read.map_err(|error| ClientError::Records {
+                topic: topic.to_owned(),
+                partition,
+                error,
+            })?;
+        }
+        Ok(())
+    }
+}

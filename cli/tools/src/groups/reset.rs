@@ -1,0 +1,273 @@
+//! `kafka-consumer-groups --reset-offsets`.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use kraft_admin::moment;
+use kraft_admin::moment::now_ms;
+use kraft_admin::output::{line, notice};
+use kraft_admin::report::{Context, Failure};
+use kraft_admin::visible::visible;
+use kraft_client::{Client, CommitOffset, Offsets};
+
+use super::{describe, print_error, topic_and_partitions};
+use crate::fault::{Fault, said};
+use crate::java::Width::{AtLeast, Fixed};
+use crate::java::{duration_ms, hash, joined, sort_by_hash, table};
+
+#[derive(Debug, clap::Args)]
+pub struct Reset {
+    /// The partitions for which the group has offsets
+    #[arg(long)]
+    all_topics: bool,
+    #[arg(long, group = "to")]
+    to_earliest: bool,
+    #[arg(long, group = "to")]
+    to_latest: bool,
+    #[arg(long, group = "to")]
+    to_current: bool,
+    #[arg(long, group = "to")]
+    to_offset: Option<i64>,
+    #[arg(long, group = "to")]
+    shift_by: Option<i64>,
+    /// 2026-12-24T01:55:00.000, in UTC unless +01:00 or the like follows
+    #[arg(long, group = "to", value_parser = datetime_ms)]
+    to_datetime: Option<i64>,
+    /// So long ago: P1DT2H3M4S
+    #[arg(long, group = "to", value_parser = duration_ms)]
+    by_duration: Option<i64>,
+    /// The offsets that --export has printed
+    #[arg(long, group = "to", value_name = "FILE")]
+    from_file: Option<PathBuf>,
+    /// Reset the offsets. Without it they are only shown
+    #[arg(long)]
+    execute: bool,
+    #[arg(long, conflicts_with = "execute")]
+    dry_run: bool,
+    /// Print the offsets as CSV
+    #[arg(long)]
+    export: bool,
+}
+
+fn datetime_ms(text: &str) -> Result<i64, &'static str> {
+    let parsed = || {
+        let time_begins = text.find('T')?;
+        let Some(at) = text.rfind(['+', '-']).filter(|at| *at > time_begins) else {
+            return moment::parse(text, 0);
+        };
+        let zone: i64 = format!("{:0<5}", text[at..].replace(':', "")).parse().ok()?;
+        let ahead_ms = (zone / 100 * 60 + zone % 100).checked_mul(60_000)?;
+        moment::parse(&text[..at], 0)?.checked_sub(ahead_ms)
+    };
+    parsed().ok_or("expected a time like 2026-12-24T01:55:00.000")
+}
+
+impl Reset {
+    /// `is_single`: one `--group` was given, so that lines of CSV do not name it.
+    pub async fn run(
+        &self,
+        client: &Client,
+        groups: &[String],
+        topics: &[String],
+        is_single: bool,
+    ) -> Result<(), Fault> {
+        if !self.execute && !self.dry_run {
+            notice("WARN: No action will be performed as the --execute option is missing.");
+        }
+        let mut rows = Vec::new();
+        for group in groups {
+            if let Some(active) =
+                describe::group(client, group).await?.filter(|it| it.state != "Empty")
+            {
+                let state = active.state;
+                print_error(&format!(
+                    "Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}."
+                ))?;
+                continue;
+            }
+            let mut offsets = self.offsets(client, group, topics).await?;
+            if self.execute && !offsets.is_empty() {
+                client.commit_offsets(group, None, &offsets).await?;
+            }
+            // `TopicPartition.hashCode`.
+            let number =
+                |it: &CommitOffset| it.partition.unsigned_abs().wrapping_add(31).wrapping_mul(31);
+            sort_by_hash(&mut offsets, 16, |it| number(it).wrapping_add(hash(&it.topic)));
+            let row = |it: CommitOffset| {
+                vec![group.clone(), it.topic, it.partition.to_string(), it.offset.to_string()]
+            };
+            rows.extend(offsets.into_iter().map(row));
+        }
+        if self.export {
+            let csv = |row: &Vec<String>| {
+                let cells: Vec<_> =
+                    row[usize::from(is_single)..].iter().map(|cell| quoted(cell)).collect();
+                cells.join(",") + "\n"
+            };
+            return Ok(line(&rows.iter().map(csv).collect::<String>())?);
+        }
+        let columns = [
+            ("GROUP", AtLeast(15)),
+            ("TOPIC", AtLeast(15)),
+            ("PARTITION", Fixed(10)),
+            ("NEW-OFFSET", Fixed(0)),
+        ];
+        Ok(line(&if groups.is_empty() {
+            String::new()
+        } else {
+            format!("\n{}", table(&columns, &rows))
+        })?)
+    }
+
+    async fn offsets(
+        &self,
+        client: &Client,
+        group: &str,
+        topics: &[String],
+    ) -> Result<Vec<CommitOffset>, Fault> {
+        let mut current = Offsets::new();
+        for it in client.committed_offsets(group).await? {
+            current.entry(it.topic).or_default().insert(it.partition, it.offset);
+        }
+        if let Some(file) = &self.from_file {
+            current = plan(file, group)?;
+            if current.is_empty() {
+                print_error(&format!("No reset plan for group {group} found"))?;
+            }
+        }
+        let wanted: Vec<(&str, Option<Vec<i32>>)> = match topics {
+            _ if self.all_topics || self.from_file.is_some() => current
+                .iter()
+                .map(|(topic, all)| (topic.as_str(), Some(all.keys().copied().collect())))
+                .collect(),
+            [] => {
+                return Err(Failure::usage("which topics?")
+                    .next("pass --topic NAME or --all-topics")
+                    .into());
+            }
+            _ => topics.iter().map(|text| topic_and_partitions(text)).collect::<Result<_, _>>()?,
+        };
+        let (mut new, none) = (BTreeMap::new(), BTreeMap::new());
+        for (topic, partitions) in wanted {
+            let partitions = existing(client, topic, partitions).await?;
+            let offsets = self
+                .of_topic(client, topic, &partitions, current.get(topic).unwrap_or(&none))
+                .await?;
+            new.extend(offsets.into_iter().map(|(index, offset)| ((topic, index), offset)));
+        }
+        let offset = |((topic, partition), offset): ((&str, i32), i64)| CommitOffset {
+            topic: topic.to_owned(),
+            partition,
+            offset,
+        };
+        Ok(new.into_iter().map(offset).collect())
+    }
+
+    /// `current`: the committed offsets, or those of the file.
+    async fn of_topic(
+        &self,
+        client: &Client,
+        topic: &str,
+        partitions: &[i32],
+        current: &BTreeMap<i32, i64>,
+    ) -> Result<Vec<(i32, i64)>, Fault> {
+        let firsts = client.earliest_offsets(topic, partitions).await?;
+        let ends = client.latest_offsets(topic, partitions).await?;
+        let time =
+            self.to_datetime.or(self.by_duration.map(|ago| (now_ms() as i64).saturating_sub(ago)));
+        let at_time = match time {
+            Some(time) => client.offsets_for(topic, partitions, time.max(0)).await?,
+            None => BTreeMap::new(),
+        };
+        let mut offsets = Vec::new();
+        for (&index, &end) in &ends {
+            let (first, current) =
+                (firsts.get(&index).copied().unwrap_or(0), current.get(&index).copied());
+            let within = |offset: i64| {
+                let nearest = offset.min(end).max(first);
+                if nearest != offset {
+                    notice(&format!(
+                        "WARN: offset {offset} is not in the log of {topic}-{index}; {nearest} is taken"
+                    ));
+                }
+                nearest
+            };
+            let shifted = self.shift_by.or(self.from_file.as_ref().map(|_| 0));
+            let offset = match (self.to_offset, shifted, at_time.get(&index)) {
+                (Some(offset), ..) => within(offset),
+                (_, Some(distance), _) => within(distance.saturating_add(current.ok_or_else(|| {
+                    Failure::usage(format!("cannot shift the offset of {topic}-{index}, for which none is committed"))
+                })?)),
+                (.., Some(offset @ 0..)) => *offset,
+                (.., Some(_)) => {
+                    line(&format!(
+                        "\nWarn: Partition {index} from topic {topic} is empty. Falling back to latest known offset."
+                    ))?;
+                    end
+                }
+                _ if self.to_earliest => first,
+                _ if self.to_latest => end,
+                _ if self.to_current => current.unwrap_or(end),
+                _ => return Err(Failure::usage("where to?").next("pass --to-earliest, --to-offset N or the like").into()),
+            };
+            offsets.push((index, offset));
+        }
+        Ok(offsets)
+    }
+}
+
+/// The wanted partitions, or all, if they exist and have leaders.
+async fn existing(
+    client: &Client,
+    topic: &str,
+    wanted: Option<Vec<i32>>,
+) -> Result<Vec<i32>, Fault> {
+    let known = client.existing_topic(topic).await?.partitions;
+    let wanted = wanted.unwrap_or_else(|| known.iter().map(|it| it.index).collect());
+    for (needs_leader, what) in [(false, "do not exist"), (true, "have no leader")] {
+        let mut missing = wanted.clone();
+        missing.retain(|index| {
+            !known.iter().any(|it| it.index == *index && (it.leader.is_some() || !needs_leader))
+        });
+        if !missing.is_empty() {
+            let names = joined(&missing).replace(',', &format!(",{topic}-"));
+            return said(format!("The partitions \"{topic}-{names}\" {what}"));
+        }
+    }
+    Ok(wanted)
+}
+
+/// A cell of CSV.
+fn quoted(cell: &str) -> String {
+    let cell = visible(cell);
+    if cell.contains([',', '"', ' ']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell }
+}
+
+/// The group's offsets in lines of `TOPIC,PARTITION,OFFSET`, which may begin with a group.
+fn plan(file: &Path, group: &str) -> Result<Offsets, Failure> {
+    let failed = || format!("cannot use {}", file.display());
+    let mut offsets = Offsets::new();
+    for (text, number) in std::fs::read_to_string(file).doing(failed)?.lines().zip(1..) {
+        let mut cells = text.trim().rsplitn(4, ',');
+        let mut parse =
+            || Some((cells.next()?.parse().ok()?, cells.next()?.parse().ok()?, cells.next()?));
+        let (offset, partition, topic) = match parse() {
+            Some(parsed) => parsed,
+            None if text.trim().is_empty() => continue,
+            None => {
+                return Err(Failure::usage(failed())
+                    .because(format!("line {number} is not TOPIC,PARTITION,OFFSET")));
+            }
+        };
+        if cells
+            .next()
+            .is_none_or(|named| named == quoted(group) || named.trim_matches('"') == group)
+        {
+            offsets
+                .entry(topic.trim_matches('"').to_owned())
+                .or_default()
+                .insert(partition, offset);
+        }
+    }
+    Ok(offsets)
+}

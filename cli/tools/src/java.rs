@@ -1,0 +1,88 @@
+//! How Java parses, orders and formats what the tools read and print.
+
+use std::fmt::{Display, LowerExp};
+
+use kraft_admin::visible::visible;
+
+/// `Duration.parse`: ISO 8601, from days to seconds.
+pub fn duration_ms(text: &str) -> Result<i64, &'static str> {
+    let parsed = || {
+        let text = text.to_ascii_uppercase();
+        let text = text.strip_prefix('P').filter(|it| it.ends_with(['D', 'H', 'M', 'S']))?;
+        let (days, time) = text.split_once('T').unwrap_or((text, ""));
+        let mut seconds = if days.is_empty() {
+            0.0
+        } else {
+            days.strip_suffix('D')?.parse::<f64>().ok()? * 86_400.0
+        };
+        let mut rest = time;
+        for (unit, length) in [('H', 3_600.0), ('M', 60.0), ('S', 1.0)] {
+            if let Some((number, after)) = rest.split_once(unit) {
+                seconds += number.parse::<f64>().ok()? * length;
+                rest = after;
+            }
+        }
+        rest.is_empty().then_some((seconds * 1_000.0) as i64)
+    };
+    parsed().ok_or("expected a duration like PT30M or P1DT12H")
+}
+
+/// `String.hashCode`.
+pub fn hash(text: &str) -> u32 {
+    text.encode_utf16().fold(0, |hash: u32, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
+}
+
+/// Sorts as a `HashMap` iterates. `capacity`: its first one, by default 16.
+pub fn sort_by_hash<T>(items: &mut [T], capacity: usize, hash: impl Fn(&T) -> u32) {
+    let buckets = capacity.max((items.len() * 4).div_ceil(3)).next_power_of_two();
+    items.sort_by_cached_key(|item| {
+        let hash = hash(item);
+        (hash ^ (hash >> 16)) as usize % buckets
+    });
+}
+
+/// `Double.toString` and `Float.toString`.
+pub fn floating<T: Display + LowerExp + Into<f64> + Copy>(number: T) -> String {
+    let size = number.into().abs();
+    let with_point =
+        |text: &str| if text.contains('.') { text.to_owned() } else { format!("{text}.0") };
+    match format!("{number:e}").split_once('e') {
+        None => number.to_string().replace("inf", "Infinity"),
+        Some(_) if size == 0.0 || (1e-3..1e7).contains(&size) => with_point(&number.to_string()),
+        Some((digits, exponent)) => format!("{}E{exponent}", with_point(digits)),
+    }
+}
+
+/// `1,2,3`.
+pub fn joined(numbers: &[i32]) -> String {
+    numbers.iter().map(i32::to_string).collect::<Vec<_>>().join(",")
+}
+
+/// The width of a column that is as wide as its widest cell.
+#[derive(Clone, Copy)]
+pub enum Width {
+    AtLeast(usize),
+    /// A longer cell moves the rest of its row.
+    Fixed(usize),
+}
+
+/// Columns of `%-15s` with a space between them, the titles first. No line end follows the last row.
+pub fn table(columns: &[(&str, Width)], rows: &[Vec<String>]) -> String {
+    let rows: Vec<Vec<String>> =
+        rows.iter().map(|row| row.iter().map(|cell| visible(cell)).collect()).collect();
+    let width = |(index, (_, width)): (usize, &(&str, Width))| match *width {
+        Width::Fixed(width) => width,
+        Width::AtLeast(least) => {
+            rows.iter().map(|row| row[index].chars().count()).fold(least, usize::max)
+        }
+    };
+    let widths: Vec<usize> = columns.iter().enumerate().map(width).collect();
+    let titles: Vec<String> = columns.iter().map(|(title, _)| (*title).to_owned()).collect();
+    let text = |row: &Vec<String>| {
+        let padded = |(cell, width): (&String, &usize)| {
+            cell.clone() + &" ".repeat(width.saturating_sub(cell.chars().count()))
+        };
+        row.iter().zip(&widths).map(padded).collect::<Vec<_>>().join(" ")
+    };
+    std::iter::once(&titles).chain(&rows).map(text).collect::<Vec<_>>().join("\n")
+}

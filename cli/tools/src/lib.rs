@@ -1,0 +1,152 @@
+//! Kafka's own tools by their names, for the health checks, compose files and scripts that call
+//! them: `kafka-topics.sh --list` if the binary is linked under this name, or `kraft kafka-topics
+//! --list`. Options, output, streams and exit codes are those of Kafka 4.3.1, because scripts
+//! depend on them. `tests/tools` compares the two.
+
+mod acls;
+mod cluster;
+mod configs;
+mod connect;
+mod consumer;
+mod fault;
+mod groups;
+mod java;
+mod offsets;
+mod pattern;
+mod producer;
+mod properties;
+mod reader;
+mod signals;
+mod storage;
+mod topics;
+mod transactions;
+mod versions;
+mod words;
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use kraft_admin::output::line;
+use kraft_admin::report::Failure;
+
+use self::words::parse;
+
+/// The release of Kafka whose tools these follow. Scripts choose their options by `--version`.
+const KAFKA_VERSION: &str = "4.3.1";
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Tool {
+    Topics,
+    Producer,
+    Consumer,
+    Groups,
+    Configs,
+    Acls,
+    Offsets,
+    Cluster,
+    Storage,
+    Transactions,
+    Versions,
+    RunClass,
+}
+
+/// The image has a link for each of these names.
+const TOOLS: [(&str, Tool); 12] = [
+    ("kafka-topics", Tool::Topics),
+    ("kafka-console-producer", Tool::Producer),
+    ("kafka-console-consumer", Tool::Consumer),
+    ("kafka-consumer-groups", Tool::Groups),
+    ("kafka-configs", Tool::Configs),
+    ("kafka-acls", Tool::Acls),
+    ("kafka-get-offsets", Tool::Offsets),
+    ("kafka-cluster", Tool::Cluster),
+    ("kafka-storage", Tool::Storage),
+    ("kafka-transactions", Tool::Transactions),
+    ("kafka-broker-api-versions", Tool::Versions),
+    ("kafka-run-class", Tool::RunClass),
+];
+
+/// For `kafka-run-class`, without their packages, which differ between Kafka's releases.
+const CLASSES: [(&str, Tool); 11] = [
+    ("TopicCommand", Tool::Topics),
+    ("ConsoleProducer", Tool::Producer),
+    ("ConsoleConsumer", Tool::Consumer),
+    ("ConsumerGroupCommand", Tool::Groups),
+    ("ConfigCommand", Tool::Configs),
+    ("AclCommand", Tool::Acls),
+    ("GetOffsetShell", Tool::Offsets),
+    ("ClusterTool", Tool::Cluster),
+    ("StorageTool", Tool::Storage),
+    ("TransactionsCommand", Tool::Transactions),
+    ("BrokerApiVersionsCommand", Tool::Versions),
+];
+
+/// Runs the tool that the command line names, if it names one.
+pub fn run(words: &[OsString]) -> Option<Result<(), Failure>> {
+    // The program's own name comes first.
+    let at = (0..words.len().min(2)).find(|at| named(&words[*at]).is_some())?;
+    // Kafka's tools have one exit code for all failures, also for wrong usage.
+    Some(named(&words[at])?.run(&words[at..]).map_err(|failure| match failure {
+        Failure::Reported(_) => {
+            failure.exit();
+            Failure::Command(1)
+        }
+        failure => failure,
+    }))
+}
+
+impl Tool {
+    fn run(self, words: &[OsString]) -> Result<(), Failure> {
+        if words.iter().any(|word| word == "--version") {
+            return line(KAFKA_VERSION);
+        }
+        match self {
+            Tool::Topics => parse::<topics::Args>(words)?.run(),
+            Tool::Producer => parse::<producer::Args>(words)?.run(),
+            Tool::Consumer => parse::<consumer::Args>(words)?.run(),
+            Tool::Groups => parse::<groups::Args>(words)?.run(),
+            Tool::Configs => configs::run(words),
+            Tool::Acls => parse::<acls::Args>(words)?.run(),
+            Tool::Offsets => parse::<offsets::Args>(words)?.run(),
+            Tool::Cluster => parse::<cluster::Args>(words)?.run(),
+            Tool::Storage => parse::<storage::Args>(words)?.run(),
+            Tool::Transactions => parse::<transactions::Args>(words)?.run(),
+            Tool::Versions => parse::<versions::Args>(words)?.run(),
+            Tool::RunClass => run_class(&words[1..]),
+        }
+    }
+}
+
+fn run_class(words: &[OsString]) -> Result<(), Failure> {
+    let class = words.first().map(|word| word.to_string_lossy()).unwrap_or_default();
+    let name = class.rsplit('.').next().unwrap_or_default();
+    match CLASSES.into_iter().find(|(known, _)| *known == name) {
+        Some((_, tool)) => tool.run(words),
+        None => {
+            let known = CLASSES.map(|(name, _)| name).join(", ");
+            Err(Failure::usage(format!("cannot run the class '{class}'"))
+                .because(format!("kraft has no JVM, and stands in only for {known}"))
+                .next("run it with Kafka's own distribution, which works with kraft's brokers"))
+        }
+    }
+}
+
+/// `/opt/kafka/bin/kafka-topics.sh` or `kafka-topics`.
+fn named(word: &OsString) -> Option<Tool> {
+    let name = Path::new(word).file_name()?.to_str()?;
+    let name = name.strip_suffix(".sh").unwrap_or(name);
+    TOOLS.into_iter().find(|(known, _)| *known == name).map(|(_, tool)| tool)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tool_is_known_by_the_programs_name_or_the_first_word() {
+        assert_eq!(named(&"/opt/kafka/bin/kafka-topics.sh".into()), Some(Tool::Topics));
+        assert_eq!(named(&"kafka-configs".into()), Some(Tool::Configs));
+        assert_eq!(named(&"topics".into()), None);
+        assert!(run(&["kraft".into(), "topics".into()]).is_none());
+    }
+}
