@@ -16,7 +16,9 @@
 pub mod access;
 pub mod broker;
 pub mod cleaner;
+mod codec;
 pub mod coordinator;
+mod digest;
 pub mod epochs;
 pub mod error;
 pub mod group;
@@ -27,6 +29,7 @@ pub mod limits;
 pub mod log;
 pub mod machine;
 pub mod metadata;
+mod producer;
 pub mod quota;
 pub mod raft;
 pub mod replica;
@@ -36,6 +39,7 @@ pub mod shared_map;
 pub mod shell;
 pub mod time;
 pub mod trace;
+mod traced;
 pub mod transaction;
 
 pub use error::ErrorCode;

@@ -79,7 +79,7 @@ pub mod exposed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::Digest;
+    use crate::digest::Digest;
 
     #[test]
     fn a_secret_is_neither_printed_nor_part_of_a_digest() {

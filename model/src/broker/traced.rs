@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Broker, Effect, Effects, Event, PreviousEpoch};
 use crate::NodeId;
+use crate::digest::Digest;
 use crate::machine::Machine;
-use crate::trace::{Digest, ExtentLog, Replayable, Traced};
+use crate::traced::{ExtentLog, Replayable, Traced};
 
 /// The arguments with which the machine is created.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -24,6 +24,7 @@
 mod checked;
 mod fold;
 mod machine;
+mod place;
 mod service;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -31,4 +32,5 @@ mod traced;
 
 pub use fold::Fold;
 pub use machine::Coordinator;
+pub use place::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
 pub use service::{Effect, Event, RecordOf, RequestId, Service, Step, Unfinished, fit};

@@ -1,7 +1,8 @@
 //! How a trace records any coordinator.
 
 use crate::Rules;
-use crate::trace::{Digest, Traced};
+use crate::digest::Digest;
+use crate::traced::Traced;
 
 use super::{Coordinator, Effect, Event, Fold, Service};
 

@@ -1,9 +1,9 @@
 //! The protocols of classic members, and the bytes by which consumers tell each other their topics
 //! and partitions. The coordinator reads them when a group changes to the consumer protocol (N21).
 
-use serde::{Deserialize, Serialize};
+use crate::codec::{Malformed, Reader, Writer};
 
-use super::codec::{Malformed, Reader, Writer};
+use serde::{Deserialize, Serialize};
 
 /// A protocol that a member supports, with metadata such as the topics to which it subscribes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

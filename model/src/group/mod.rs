@@ -39,7 +39,6 @@ mod migration;
 mod offsets;
 mod open_transactions;
 mod operations;
-mod place;
 mod protocols;
 mod readers;
 mod rebalance;
@@ -55,6 +54,7 @@ mod tests;
 mod traced;
 mod transactions;
 
+pub use crate::coordinator::{OFFSETS_TOPIC, partition_of};
 #[cfg(feature = "check")]
 pub use checked::member_suffix;
 #[cfg(feature = "check")]
@@ -72,7 +72,6 @@ pub use embedded::Protocol;
 #[cfg(feature = "check")]
 pub use embedded::{read_assignment, write_assignment};
 pub use event::{Effect, Event, Notice, Report, Timer, TimerKey};
-pub use place::{OFFSETS_TOPIC, partition_of};
 pub use record::{GroupMetadata, Record, StoredMember, StoredOffset};
 pub use request::*;
 pub use service::{GroupCoordinator, GroupService};

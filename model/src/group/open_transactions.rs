@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::replica::{BatchHeader, BatchKind, Marker, ProducerBatch, Producers};
-use crate::transaction::Producer;
+use crate::producer::{BatchHeader, BatchKind, Marker, Producer, ProducerBatch, Producers};
 use crate::{LeaderEpoch, Offset, ProducerId};
 
 use super::record::StoredOffset;

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::TopicId;
-use crate::replica::Marker;
-use crate::transaction::Producer;
+use crate::producer::{Marker, Producer};
 
 use super::consumer::ConsumerRecord;
 use super::request::Committed;

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::replica::{Marker, Origin};
-use crate::transaction::{Producer, TransactionVersion};
+use crate::producer::{Marker, Producer, TransactionVersion};
+use crate::replica::Origin;
 use crate::{ErrorCode, LeaderEpoch, Offset, TopicId};
 
 use super::consumer::{Beat, ConsumerHeartbeat};

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Rules;
 use crate::coordinator::Coordinator;
-use crate::trace::{ExtentLog, Replayable};
+use crate::traced::{ExtentLog, Replayable};
 
 use super::config::{GroupConfig, OwnTimes};
 use super::consumer::Topics;

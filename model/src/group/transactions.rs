@@ -1,7 +1,7 @@
 //! Offsets that consumers commit as a part of a producer's transaction.
 
-use crate::replica::{Marker, Origin};
-use crate::transaction::Producer;
+use crate::producer::{Marker, Producer};
+use crate::replica::Origin;
 use crate::{ErrorCode, Rules};
 
 use super::active::Active;

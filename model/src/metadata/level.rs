@@ -7,8 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Image, Record, Refusal, Request, ResourceKind, Response};
-use crate::group::OFFSETS_TOPIC;
-use crate::transaction::TRANSACTIONS_TOPIC;
+use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 /// The name of the feature whose level is the metadata.version.
 pub const METADATA_VERSION_FEATURE: &str = "metadata.version";

@@ -1,12 +1,11 @@
 //! Looking up parts of an image.
 
-use crate::replica::View;
 use crate::{BrokerEpoch, Bug, NodeId, Rules, TopicId, TopicPartition};
 
 use super::config::{self, MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use super::partition::{Brokers, LogEnd, Policy};
 use super::record::Endpoint;
-use super::{Broker, FormatLevel, Image, Partition, ResourceKind, Topic};
+use super::{Broker, FormatLevel, Image, Partition, ResourceKind, Topic, View};
 
 impl Image {
     pub fn topic(&self, id: TopicId) -> Option<&Topic> {

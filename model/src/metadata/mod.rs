@@ -27,6 +27,7 @@ mod request;
 mod restore;
 mod snapshot;
 mod users;
+mod view;
 
 /// The metadata log's name in responses to clients. No topic can have it, because the directory of
 /// the metadata log has this name.
@@ -55,3 +56,4 @@ pub use request::{
     TopicCreated, TopicDeleted, TopicRef,
 };
 pub use users::{ScramCredential, ScramMechanism, UserChange};
+pub use view::View;

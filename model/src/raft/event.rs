@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::message::{Message, SnapshotId};
+use super::message::Message;
 use super::{VoterChange, VoterChangeError};
+use crate::log::SnapshotId;
 use crate::{Epoch, NodeId, Offset, ReplicaKey};
 
 /// Something that happened. `B` is the log's batch.

@@ -5,8 +5,9 @@
 
 use super::quorum::{Io, Quorum};
 use super::role::{Contact, Follower, Leader, Role, Tally};
-use super::voters::{VoterSet, Voters, position};
+use super::voters::{VoterSet, position};
 use super::{Effect, ElectionDelay, RaftLog, Timer};
+use crate::log::Voters;
 use crate::{Bug, NodeId, Offset, Rules};
 
 impl<R: Rules> Quorum<R> {

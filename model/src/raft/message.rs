@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::inline::InlineVec;
 use crate::limits::MAX_VOTERS;
+use crate::log::SnapshotId;
 use crate::{Epoch, EpochEnd, ErrorCode, NodeId, Offset, ReplicaKey};
 
 /// A message between two nodes. `B` is the log's batch ([`crate::log::Log::Batch`]); the node sends
@@ -168,15 +169,6 @@ pub enum FetchOutcome<B> {
     Snapshot(SnapshotId),
     /// FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER.
     Refused(ErrorCode),
-}
-
-/// A snapshot is named by its exclusive end, and by the epoch of the last record below it (Q11).
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
-)]
-pub struct SnapshotId {
-    pub end: Offset,
-    pub epoch: Epoch,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]

@@ -18,7 +18,6 @@ mod election;
 mod event;
 mod follower;
 mod leader;
-mod log;
 mod membership;
 mod message;
 #[cfg(feature = "check")]
@@ -33,15 +32,14 @@ mod view;
 mod voter_change;
 mod voters;
 
+pub use crate::log::{RaftLog, SnapshotId, Voters, VotersRecord};
 pub use event::{Effect, Effects, ElectionDelay, Event, Gate, StoredState, Timer};
-pub use log::RaftLog;
 pub use message::{
     BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchOutcome, FetchResponse, FetchSnapshot,
-    FetchSnapshotResponse, Message, SnapshotId, Vote, VoteResponse,
+    FetchSnapshotResponse, Message, Vote, VoteResponse,
 };
 #[cfg(feature = "check")]
 pub use packed::PackedQuorum;
 pub use quorum::Quorum;
 pub use traced::Start;
 pub use voter_change::{VoterChange, VoterChangeError};
-pub use voters::{Voters, VotersRecord};

@@ -2,12 +2,12 @@
 
 use std::hash::{Hash, Hasher};
 
-use super::log::is_covered;
 use super::role::{Contact, FetchState, Follower, Leader, Role};
-use super::voters::{VoterSet, Voters, position, same_voter};
+use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
 use crate::inline::InlineVec;
 use crate::limits::MAX_VOTERS;
+use crate::log::{Voters, is_covered};
 use crate::{Bug, Epoch, NodeId, Offset, ReplicaKey, Rules};
 
 /// One node of the controller quorum, voter or observer.

@@ -11,8 +11,9 @@
 
 use super::quorum::{Io, Quorum};
 use super::role::{Pending, Role, Stage};
-use super::voters::{Voters, position};
+use super::voters::position;
 use super::{Effect, RaftLog, Timer, VoterChange, VoterChangeError};
+use crate::log::Voters;
 use crate::{Bug, Offset, ReplicaKey, Rules};
 
 impl<R: Rules> Quorum<R> {

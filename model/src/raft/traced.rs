@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Effects, Event, Message, Quorum, RaftLog, StoredState, Voters, VotersRecord};
+use crate::digest::Digest;
 use crate::machine::Machine;
-use crate::trace::{Answer, BatchSummary, Digest, ExtentLog, RecordedLog, Replayable, Traced};
+use crate::traced::{Answer, BatchSummary, ExtentLog, RecordedLog, Replayable, Traced};
 use crate::{ReplicaKey, Rules};
 
 /// The arguments with which the machine is created.

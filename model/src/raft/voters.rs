@@ -1,29 +1,10 @@
-//! The voters of a quorum, and sets of voters as bits by position.
+//! Sets of voters, as bits by position.
 
 use std::ops::BitOr;
 
-use serde::{Deserialize, Serialize};
-
-use crate::inline::InlineVec;
 use crate::limits::MAX_VOTERS;
-use crate::{NodeId, Offset, ReplicaKey};
-
-/// The voters, in the order in which they joined.
-pub type Voters = InlineVec<ReplicaKey, MAX_VOTERS>;
-
-/// A Voters record of the log (Q12).
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct VotersRecord {
-    /// Its offset in the log. [`VotersRecord::BOOTSTRAP`] if the log was formatted with these
-    /// voters; below the log's start if they are from a snapshot.
-    pub offset: Offset,
-    pub voters: Voters,
-}
-
-impl VotersRecord {
-    /// The offset that represents the voters with which the log was formatted: before all records.
-    pub const BOOTSTRAP: Offset = Offset(-1);
-}
+use crate::log::Voters;
+use crate::{NodeId, ReplicaKey};
 
 /// A set of voters, as bits by position. Node ids go up to 2^31-1, too far for bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

@@ -2,10 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::inline::InlineVec;
-use crate::limits::MAX_REPLICAS;
-use crate::metadata::{IsrProposal, LogReport, Partition};
-use crate::transaction::TransactionVersion;
+use crate::metadata::{IsrProposal, LogReport, View};
+use crate::producer::TransactionVersion;
 use crate::{
     BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
 };
@@ -271,18 +269,4 @@ pub enum Timer {
     FetchRetry,
     /// Repeat the report about the log.
     Report,
-}
-
-/// The part of the metadata that a replica knows: its partition, and the brokers that hold it.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct View {
-    pub partition: Partition,
-    /// `min.insync.replicas` as configured. Controller and brokers both calculate the value in
-    /// force with [`crate::metadata::effective_min_isr`].
-    pub min_isr: i32,
-    /// The registered brokers among `partition.replicas`, in the same order: their broker epochs,
-    /// and whether they are active (B5).
-    pub brokers: InlineVec<(NodeId, BrokerEpoch, bool), MAX_REPLICAS>,
-    /// Only flushed records are acknowledged and committed (`log.flush`).
-    pub flush_before_ack: bool,
 }

@@ -10,7 +10,6 @@
 //! Read on: [`Event`], [`Effect`], then [`View`], the part of the metadata that a replica knows,
 //! and [`Replica`], which has one file for each role.
 
-mod batch_header;
 #[cfg(feature = "check")]
 mod checked;
 mod event;
@@ -18,11 +17,9 @@ mod first_batches;
 mod follower;
 mod isr;
 mod leader;
-mod log;
 mod machine;
 mod message;
 mod producer_checks;
-mod producers;
 mod progress;
 #[cfg(feature = "check")]
 mod projected;
@@ -37,12 +34,15 @@ mod traced;
 mod transactions;
 mod waiting;
 
-pub use batch_header::{BatchHeader, BatchKind, Marker, ProducerBatch};
-pub use event::{Acks, Appended, Effect, Effects, Event, Origin, RequestId, Timer, View};
-pub use log::DataLog;
+pub use crate::log::DataLog;
+pub use crate::metadata::View;
+pub use crate::producer::{
+    BatchHeader, BatchKind, EndedTransaction, Marker, ProducedBatch, ProducerBatch, ProducerEntry,
+    ProducerStanding, Producers,
+};
+pub use event::{Acks, Appended, Effect, Effects, Event, Origin, RequestId, Timer};
 pub use machine::{Replica, initial_high_watermark};
 pub use message::{Fetch, FetchOutcome, FetchPosition, Fetched, Objection, ShorterLog};
-pub use producers::{EndedTransaction, ProducedBatch, ProducerEntry, ProducerStanding, Producers};
 #[cfg(feature = "check")]
 pub use projected::{FollowerState, LeaderState};
 pub use query::Readable;

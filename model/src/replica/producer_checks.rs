@@ -1,10 +1,9 @@
 //! Whether the leader appends a producer's batch: I3 and I4, and T23 to T26 for transactions.
 
 use crate::limits::MAX_OPEN_TRANSACTIONS;
-use crate::transaction::TransactionVersion;
+use crate::producer::{ProducedBatch, ProducerEntry, Producers, TransactionVersion};
 use crate::{Bug, ErrorCode, Offset, ProducerEpoch, ProducerId, Rules};
 
-use super::producers::{ProducedBatch, ProducerEntry, Producers};
 use super::{BatchKind, Marker, Origin, ProducerBatch};
 
 /// The last epoch of a producer id. Only a transaction coordinator uses it, to fence the producer.
@@ -222,10 +221,10 @@ fn expected_sequence(known: &ProducerEntry, epoch: ProducerEpoch) -> i32 {
 
 #[cfg(test)]
 mod tests {
-    use super::super::producers::tests::{after, batch};
     use super::*;
     use crate::Shipped;
-    use crate::transaction::TransactionVersion::{One, Two};
+    use crate::producer::TransactionVersion::{One, Two};
+    use crate::producer::{after, batch};
 
     #[test]
     fn sequences_begin_anywhere_for_an_unknown_producer_and_then_have_no_gap() {

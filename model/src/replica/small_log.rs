@@ -4,9 +4,8 @@ use std::hash::{Hash, Hasher};
 
 use crate::epochs::EpochCache;
 use crate::inline::InlineVec;
-use crate::log::{Extent, Log};
-use crate::raft::SnapshotId;
-use crate::trace::{BatchSummary, RecordedLog};
+use crate::log::{Extent, Log, SnapshotId};
+use crate::traced::{BatchSummary, RecordedLog};
 use crate::{EpochEnd, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use super::{BatchHeader, BatchKind, DataLog, Marker, ProducerBatch, Producers};

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Replica};
+use crate::digest::Digest;
 use crate::machine::Machine;
-use crate::trace::{BatchSummary, Digest, ExtentLog, RecordedLog, Replayable, Traced};
+use crate::traced::{BatchSummary, ExtentLog, RecordedLog, Replayable, Traced};
 use crate::{NodeId, Offset, Rules, TopicPartition};
 
 /// The arguments with which the machine is created.

@@ -4,8 +4,8 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
-use super::traced::digest_state;
 use super::{Answer, BatchSummary, ExtentLog, LogState, Mark, Replayable, Traced};
+use crate::traced::digest_state;
 use crate::*;
 
 /// Each machine with its start values, events and effects, as a trace contains them.

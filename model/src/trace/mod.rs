@@ -22,35 +22,27 @@
 //! state after it ([`AnyMachine`]). [`Merged`] does this for several recordings.
 
 mod codec;
-mod digest;
 mod entry;
 mod frame;
-mod log;
-mod log_state;
 mod machines;
 mod merge;
 mod record;
-mod recording_log;
 #[cfg(test)]
 mod round_trip;
 mod run;
-mod summary;
 #[cfg(test)]
 mod tests;
-mod traced;
 
+pub use crate::digest::Digest;
+pub use crate::traced::{
+    Answer, BatchSummary, ExtentLog, LogState, Mark, OptionalLog, RecordedLog, Replayable, Traced,
+};
 pub use codec::{DecodeError, EncodeError};
-pub use digest::Digest;
 pub use entry::{Entry, Header, Outcome};
 pub use frame::{FORMAT, ReadError, TraceFile, begin_file};
-pub use log::ExtentLog;
-pub use log_state::{Answer, LogState, Mark};
 pub use machines::{AnyMachine, Input, Output, Start, WithLog};
 pub use merge::Merged;
 pub use record::{Recordable, Recording, StepRecorder, Track};
-pub use recording_log::{OptionalLog, RecordedLog};
 #[cfg(test)]
 pub(crate) use round_trip::assert_replays;
 pub use run::{Divergence, DivergenceKind, Recorded, Replay, Replayed, ReplayedEntry, RunError};
-pub use summary::BatchSummary;
-pub use traced::{Replayable, Traced};

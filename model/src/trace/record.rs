@@ -5,10 +5,9 @@
 
 use super::codec::{EncodeError, encode};
 use super::frame::frame;
-use super::recording_log::RecordingLog;
-use super::traced::digest_state;
 use super::{Answer, Entry, Input, Mark, OptionalLog, Outcome, Start, Traced};
 use crate::machine::Machine;
+use crate::traced::{RecordingLog, digest_state};
 
 /// A state with more producers, waiting requests, topics or partitions than this is large. Hashing
 /// all of it would take longer than the step.

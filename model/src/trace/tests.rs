@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::hash::Hasher;
 
 use super::codec::{decode, encode};
-use super::log::ExtentLog;
 use super::{Digest, Entry, Input, Outcome, RecordedLog};
 use crate::inline::{InlineVec, Nodes};
 use crate::metadata::{self, Controller, Event, Partition, Record, Request};
 use crate::raft::{self, Quorum, StoredState};
 use crate::replica::small_log::{SmallBatch, SmallLog};
 use crate::replica::{self, Acks, Origin, Producers, Replica, RequestId, View};
+use crate::traced::ExtentLog;
 use crate::{
     ClusterId, DirectoryId, Epoch, LeaderEpoch, NodeId, Offset, ReplicaKey, Shipped, TopicId,
     TopicPartition,

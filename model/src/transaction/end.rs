@@ -1,11 +1,12 @@
 //! EndTxn: the producer commits or aborts its transaction.
 
 use crate::coordinator::RequestId;
+use crate::producer::{Producer, TransactionVersion};
 use crate::{Bug, ErrorCode, Rules};
 
 use super::active::Active;
 use super::join::known;
-use super::record::{Outcome, Phase, Producer, Transaction, TransactionVersion};
+use super::record::{Outcome, Phase, Transaction};
 use super::request::{End, Request, Response};
 use super::service::{Step, TransactionService};
 

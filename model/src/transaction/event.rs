@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::producer::{Producer, TransactionVersion};
 use crate::{Epoch, ErrorCode, Offset, coordinator};
 
-use super::record::{Outcome, Partitions, Producer, TransactionVersion};
+use super::record::{Outcome, Partitions};
 use super::service::TransactionService;
 
 /// An event for the coordinator, active or not.

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::producer::{Producer, TransactionVersion};
 use crate::{Bug, ErrorCode, ProducerId, Rules};
 
-use super::record::{Outcome, Phase, Producer, Transaction, TransactionVersion};
+use super::record::{Outcome, Phase, Transaction};
 use super::request::Response;
 use super::state::TransactionState;
 

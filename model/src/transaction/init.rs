@@ -1,10 +1,11 @@
 //! InitProducerId: a process becomes the owner of a transactional id.
 
 use crate::coordinator::RequestId;
+use crate::producer::{Producer, TransactionVersion};
 use crate::{Bug, ErrorCode, Rules};
 
 use super::active::Active;
-use super::record::{Outcome, Partitions, Phase, Producer, Transaction, TransactionVersion};
+use super::record::{Outcome, Partitions, Phase, Transaction};
 use super::request::{Init, Request, Response};
 use super::service::{Step, TransactionService};
 

@@ -1,10 +1,11 @@
 //! AddPartitionsToTxn: partitions become part of a transaction.
 
 use crate::coordinator::{RequestId, fit};
+use crate::producer::Producer;
 use crate::{ErrorCode, Rules};
 
 use super::active::Active;
-use super::record::{Partitions, Phase, Producer, Record, Transaction};
+use super::record::{Partitions, Phase, Record, Transaction};
 use super::request::{Add, Request, Response};
 use super::service::{Step, TransactionService};
 use super::state::TransactionState;

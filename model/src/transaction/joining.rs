@@ -1,10 +1,11 @@
 //! How partitions join a transaction before they get its first batch (T9, T20).
 
 use crate::metadata::Image;
-use crate::replica::{Origin, ProducerStanding};
+use crate::producer::{Producer, ProducerStanding, TransactionVersion};
+use crate::replica::Origin;
 use crate::{Bug, ErrorCode, NodeId, Offset, Rules, TopicPartition};
 
-use super::record::{Partitions, Producer, TransactionVersion};
+use super::record::Partitions;
 use super::request::{Add, Request, Response};
 
 /// A partition and its leader in this image. `None` if there is no such partition: its topic was

@@ -44,12 +44,13 @@ mod state;
 mod tests;
 mod traced;
 
-pub use crate::group::partition_of;
+pub use crate::coordinator::{TRANSACTIONS_TOPIC, partition_of};
+pub use crate::producer::{Producer, TransactionVersion};
 pub use config::TransactionConfig;
 pub use event::{Action, Effect, Event, Marker, Notice, Timer};
 pub use joining::{Joining, check_partitions, destination, outside, question};
-pub use record::{Outcome, Partitions, Phase, Producer, Record, Transaction, TransactionVersion};
+pub use record::{Outcome, Partitions, Phase, Record, Transaction};
 pub use request::*;
-pub use service::{TRANSACTIONS_TOPIC, TransactionCoordinator, TransactionService};
+pub use service::{TransactionCoordinator, TransactionService};
 pub use state::TransactionState;
 pub use traced::Start;

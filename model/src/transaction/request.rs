@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::producer::{Producer, TransactionVersion};
 use crate::{ErrorCode, ProducerId};
 
-use super::record::{Outcome, Partitions, Producer, Transaction, TransactionVersion};
+use super::record::{Outcome, Partitions, Transaction};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {

@@ -5,10 +5,8 @@ use crate::{Rules, Shipped};
 
 use super::config::TransactionConfig;
 
-/// T1: the topic with the state of all transactional ids.
-pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
-
-/// A broker's coordinator for the transactional ids of one partition of [`TRANSACTIONS_TOPIC`].
+/// A broker's coordinator for the transactional ids of one partition of
+/// [`TRANSACTIONS_TOPIC`](super::TRANSACTIONS_TOPIC).
 pub type TransactionCoordinator<R = Shipped> = Coordinator<TransactionService, R>;
 
 /// One step of an active coordinator.

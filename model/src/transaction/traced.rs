@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Rules;
-use crate::trace::{ExtentLog, Replayable};
+use crate::traced::{ExtentLog, Replayable};
 
 use super::config::TransactionConfig;
 use super::service::{TransactionCoordinator, TransactionService};

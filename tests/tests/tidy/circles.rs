@@ -1,9 +1,11 @@
-//! No two source files import each other, directly or through others: every pair has a natural order.
+//! No two source files import each other, directly or through others: every pair has a natural order. Neither
+//! do two modules at the top of a crate, each with all its files.
 //!
 //! A module declares its children and re-exports their names. An import of such a name counts as an import of the file
-//! that defines it. Names that a containing module defines itself do not count.
+//! that defines it, and the re-export as no import. Names that a containing module defines itself do not count.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::{read, sources};
 
@@ -66,17 +68,29 @@ fn uses(text: &str) -> (Vec<Names>, Vec<Names>) {
     (imports, exports)
 }
 
-/// A source file, with the names that it imports and re-exports.
+/// The names of the items that a file defines at its top level.
+fn items(text: &str) -> BTreeSet<String> {
+    const KINDS: [&str; 7] = ["struct", "enum", "trait", "type", "const", "static", "fn"];
+    let name = |line: &str| {
+        let words = line.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        let mut words = words.skip_while(|word| !KINDS.contains(word));
+        words.find(|word| !KINDS.contains(word)).map(str::to_owned)
+    };
+    text.lines().filter(|line| line.starts_with("pub")).filter_map(name).collect()
+}
+
+/// A source file, with the names that it defines, imports and re-exports.
 struct Module {
     file: String,
+    items: BTreeSet<String>,
     imports: Vec<Names>,
     exports: Vec<Names>,
 }
 
-/// The modules of a crate.
-fn modules(folder: &str) -> BTreeMap<Names, Module> {
+/// The modules of a crate, whose source files are in `folder`.
+fn modules(folder: &str, sources: Vec<(PathBuf, String)>) -> BTreeMap<Names, Module> {
     let mut modules = BTreeMap::new();
-    for (path, text) in sources(folder) {
+    for (path, text) in sources {
         let within = path.strip_prefix(folder).expect("a file of the folder").with_extension("");
         let mut module: Names =
             within.iter().map(|name| name.to_string_lossy().into_owned()).collect();
@@ -86,75 +100,148 @@ fn modules(folder: &str) -> BTreeMap<Names, Module> {
         if !module.iter().any(|name| name == "tests") {
             let (imports, exports) = uses(&text);
             let file = path.to_string_lossy().into_owned();
-            modules.insert(module, Module { file, imports, exports });
+            modules.insert(module, Module { file, items: items(&text), imports, exports });
         }
     }
     modules
 }
 
-/// The module that `path` leads to from another one, if it is of the same crate.
-fn target(modules: &BTreeMap<Names, Module>, from: &Names, path: &Names) -> Option<Names> {
-    let mut at = if path[0] == "crate" { Names::new() } else { from.clone() };
-    let relative = path.iter().skip(usize::from(path[0] == "crate" || path[0] == "self"));
-    for (index, name) in relative.enumerate() {
-        if name == "super" {
-            at.pop();
-            continue;
-        }
-        at.push(name.clone());
-        if !modules.contains_key(&at) {
-            at.pop();
-            // `std::fs`, or a name in the module that the path has led to.
-            return (index > 0 || path[0] == "crate" || path[0] == "self").then_some(at);
+/// The module that `path` leads to from another one, if it is of the same crate, and the rest of the path.
+fn target<'a>(
+    modules: &BTreeMap<Names, Module>,
+    from: &Names,
+    path: &'a [String],
+) -> Option<(Names, &'a [String])> {
+    let mut at = from.clone();
+    for (index, name) in path.iter().enumerate() {
+        match name.as_str() {
+            "crate" => at.clear(),
+            "super" => drop(at.pop()),
+            "self" => {}
+            _ => {
+                at.push(name.clone());
+                if !modules.contains_key(&at) {
+                    at.pop();
+                    // `std::fs`, or a name in the module that the path has led to.
+                    return (index > 0).then_some((at, &path[index..]));
+                }
+            }
         }
     }
-    Some(at)
+    Some((at, &[]))
 }
 
-/// The module that defines the name at the end of `path`. [`target`] may only re-export it.
-fn origin(modules: &BTreeMap<Names, Module>, from: &Names, path: &Names) -> Option<Names> {
-    let target = target(modules, from, path)?;
-    let name = path.last().filter(|name| !["self", "*"].contains(&name.as_str()));
-    let mut exports = modules[&target].exports.iter();
-    match exports.find(|export| export.last() == name) {
-        Some(export) => origin(modules, &target, export),
-        None => Some(target),
+/// The module that defines what `path` names. [`target`] may only re-export it.
+fn origin(modules: &BTreeMap<Names, Module>, from: &Names, path: &[String]) -> Option<Names> {
+    let (target, rest) = target(modules, from, path)?;
+    let Some((name, rest)) = rest.split_first().filter(|(name, _)| *name != "*") else {
+        return Some(target);
+    };
+    let exports = &modules.get(&target)?.exports;
+    if let Some(export) = exports.iter().find(|export| export.last() == Some(name)) {
+        let onward = [export, rest].concat();
+        // An inline module may re-export a name of its own file.
+        let is_own = target == *from && onward == path;
+        return if is_own { Some(target) } else { origin(modules, &target, &onward) };
     }
+    let globs = exports.iter().filter(|export| export.last().is_some_and(|it| it == "*"));
+    let mut sources = globs.filter_map(|glob| origin(modules, &target, glob));
+    let defines = |module: &Names| modules.get(module).is_some_and(|it| it.items.contains(name));
+    sources.find(defines).or_else(|| Some(target.clone()))
 }
 
-/// All files that can be reached from one; itself only if there is a way back.
-fn reached<'a>(arrows: &BTreeMap<&'a str, BTreeSet<&'a str>>, from: &'a str) -> BTreeSet<&'a str> {
+/// What imports what, each with one import as an example.
+type Arrows = BTreeMap<String, BTreeMap<String, String>>;
+
+/// The imports between the parts of a crate. `part_of` gives the part to which a module belongs.
+fn arrows(modules: &BTreeMap<Names, Module>, part_of: impl Fn(&Names) -> String) -> Arrows {
+    let mut arrows = Arrows::new();
+    for (name, module) in modules {
+        for path in &module.imports {
+            let Some(origin) = origin(modules, name, path) else { continue };
+            if !name.starts_with(&origin) && part_of(name) != part_of(&origin) {
+                let example = format!("{} uses {}", module.file, path.join("::"));
+                arrows.entry(part_of(name)).or_default().insert(part_of(&origin), example);
+            }
+        }
+    }
+    arrows
+}
+
+/// All parts that can be reached from one; itself only if there is a way back.
+fn reached<'a>(arrows: &'a Arrows, from: &'a String) -> BTreeSet<&'a String> {
     let (mut found, mut next) = (BTreeSet::new(), vec![from]);
-    while let Some(file) = next.pop() {
-        next.extend(arrows[file].iter().filter(|file| found.insert(**file)));
+    while let Some(part) = next.pop() {
+        let imported = arrows.get(part).into_iter().flat_map(BTreeMap::keys);
+        next.extend(imported.filter(|part| found.insert(*part)));
     }
     found
 }
 
-/// Each import by which a file takes part in a circle.
-fn circular_imports(folder: &str) -> Vec<(String, String)> {
-    let modules = modules(folder);
-    let mut arrows: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (name, module) in &modules {
-        let origins = module.imports.iter().filter_map(|path| origin(&modules, name, path));
-        let others = origins.filter(|origin| !name.starts_with(origin));
-        arrows.insert(module.file.as_str(), others.map(|it| modules[&it].file.as_str()).collect());
-    }
-    let pairs = arrows.iter().flat_map(|(from, to)| to.iter().map(|to| (*from, *to)));
-    let circular = pairs.filter(|(from, to)| reached(&arrows, to).contains(from));
-    circular.map(|(from, to)| (from.to_owned(), to.to_owned())).collect()
+/// A line for each arrow that is in a circle.
+fn circular(arrows: &Arrows) -> String {
+    let all = arrows.iter().flat_map(|(from, to)| to.iter().map(move |to| (from, to)));
+    let circular = all.filter(|(from, (to, _))| reached(arrows, to).contains(from));
+    circular.map(|(from, (to, example))| format!("\n{from} imports {to} ({example})")).collect()
+}
+
+fn circles_of_files(modules: &BTreeMap<Names, Module>) -> String {
+    circular(&arrows(modules, |module| module.join("::")))
+}
+
+fn circles_of_top_modules(modules: &BTreeMap<Names, Module>) -> String {
+    circular(&arrows(modules, |module| module.first().cloned().unwrap_or_default()))
+}
+
+/// The modules of each crate of the workspace, and those of the test of crashes.
+fn crates() -> Vec<BTreeMap<Names, Module>> {
+    let manifest = read("Cargo.toml");
+    let (_, members) = manifest.split_once("\nmembers = [").expect("a workspace");
+    let (members, _) = members.split_once(']').expect("a list of crates");
+    let folders = members.split('"').skip(1).step_by(2).map(|member| format!("{member}/src"));
+    let folders = folders.chain(["node/simulation/tests/crash".to_owned()]);
+    let crates: Vec<_> = folders.map(|folder| modules(&folder, sources(&folder))).collect();
+    assert!(crates.len() > 10, "the workspace has {} crates", crates.len());
+    crates
 }
 
 #[test]
 fn no_two_files_import_each_other() {
-    let manifest = read("Cargo.toml");
-    let (_, members) = manifest.split_once("\nmembers = [").expect("a workspace");
-    let (members, _) = members.split_once(']').expect("a list of crates");
-    let crates = members.split(',').map(|name| format!("{}/src", name.trim().trim_matches('"')));
-    let crates = crates.chain(["node/simulation/tests/crash".to_owned()]);
-    let circular = crates.flat_map(|folder| circular_imports(&folder));
-    let found: String = circular.map(|(from, to)| format!("\n{from} imports {to}")).collect();
+    let found: String = crates().iter().map(circles_of_files).collect();
     assert!(found.is_empty(), "these files import each other, directly or through others:{found}");
+}
+
+#[test]
+fn no_two_modules_at_the_top_of_a_crate_import_each_other() {
+    let found: String = crates().iter().map(circles_of_top_modules).collect();
+    assert!(found.is_empty(), "move what these modules share into one below them:{found}");
+}
+
+#[test]
+fn a_circle_of_modules_is_found_although_their_files_form_none() {
+    let with = |import: &str| {
+        let files = [
+            ("lib.rs", "pub use a::*;\npub use b::Three;"),
+            ("a/mod.rs", "pub use one::*;\npub use crate::c::Moved;\npub struct Own;"),
+            ("a/one.rs", "pub struct One;"),
+            ("a/two.rs", "fn new() { crate::Three::new() }"),
+            ("b.rs", import),
+            ("c.rs", "pub struct Moved;"),
+        ];
+        let files = files.map(|(file, text)| (PathBuf::from("src").join(file), text.to_owned()));
+        modules("src", files.into())
+    };
+    for import in ["crate::a::one::One", "super::a::One", "crate::Own"] {
+        let modules = with(&format!("use {import};"));
+        assert_eq!(circles_of_files(&modules), "");
+        let back = format!("\nb imports a (src/b.rs uses {import})");
+        let expected = format!("\na imports b (src/a/two.rs uses crate::Three::new){back}");
+        assert_eq!(circles_of_top_modules(&modules), expected);
+    }
+    for harmless in ["use crate::a::Moved;", "pub use crate::a::One;"] {
+        assert_eq!(circles_of_top_modules(&with(harmless)), "", "{harmless}");
+    }
+    assert_ne!(circles_of_files(&with("use crate::a::two::new;")), "");
 }
 
 #[test]

@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use crate::codec::{Malformed, Reader, Writer};
 use crate::group::consumer::{
     AssignmentEpoch, ClassicMember, ConsumerRecord, Current, GroupEpoch, MemberPhase, Partitions,
     ResolvedPattern, Subscriber,
 };
 use crate::group::embedded::Protocol;
 use crate::{TopicId, TopicPartition};
-
-use super::read::{Malformed, Reader};
-use super::write::Writer;
 
 /// The types of keys.
 const EPOCH: i16 = 3;

@@ -5,29 +5,20 @@
 //! without a value is a tombstone.
 
 mod consumer;
-mod read;
 #[cfg(test)]
 mod tests;
 mod value;
-mod write;
+
+pub use crate::codec::{Encoded, Malformed};
+use crate::codec::{Reader, Writer};
 
 use super::record::Record;
-pub use read::Malformed;
-pub(crate) use read::Reader;
-pub(crate) use write::Writer;
 
 /// The types of keys. The first one has the same fields as the second. It is read, but never
 /// written.
 const OLD_OFFSET: i16 = 0;
 const OFFSET: i16 = 1;
 const GROUP: i16 = 2;
-
-/// A record's key and value.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Encoded {
-    pub key: Vec<u8>,
-    pub value: Option<Vec<u8>>,
-}
 
 /// Encodes a record. `None` for a record of another kind of group, which kraft does not write.
 pub fn encode(record: &Record) -> Option<Encoded> {

@@ -1,11 +1,9 @@
 //! The values of records, in all versions of Kafka.
 
+use crate::codec::{Malformed, Reader, Writer};
 use crate::group::record::{GroupMetadata, StoredMember, StoredOffset};
 use crate::group::request::Committed;
 use crate::{LeaderEpoch, Offset, TopicId};
-
-use super::read::{Malformed, Reader};
-use super::write::Writer;
 
 /// The last version before the flexible encoding. Every release of Kafka can read it.
 const GROUP_VERSION: i16 = 3;

@@ -5,8 +5,8 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use crate::TopicId;
+use crate::digest::Digest;
 use crate::shared_map::SharedMap;
-use crate::trace::Digest;
 
 /// All topics by name. The digest saves hashing all of them.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::group::CommitInTransaction;
-use crate::replica::{Marker, Origin};
-use crate::transaction::{Producer, TransactionVersion};
+use crate::producer::{Marker, Producer, TransactionVersion};
+use crate::replica::Origin;
 use crate::{ProducerEpoch, ProducerId};
 
 const PRODUCER: Producer = Producer { id: ProducerId(7), epoch: ProducerEpoch(0) };

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{ExtentLog, Replayable};
+use crate::traced::{ExtentLog, Replayable};
 use crate::{ClusterId, NodeId, Rules};
 
 use super::defaults::ControllerDefaults;

@@ -18,8 +18,9 @@ mod role;
 
 use super::quorum::Quorum;
 use super::role::Contact;
-use super::voters::{VoterSet, Voters};
+use super::voters::VoterSet;
 use crate::limits::MAX_VOTERS;
+use crate::log::Voters;
 use crate::{DirectoryId, Epoch, NodeId, Offset, ReplicaKey, Rules};
 
 use role::SmallRole;

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::limits::MAX_PRODUCERS;
+use crate::producer::TransactionVersion;
 use crate::replica::small_log::{SmallKind, SmallRecord};
-use crate::transaction::TransactionVersion;
 use crate::{ProducerEpoch, ProducerId};
 
 const ID: ProducerId = ProducerId(7);

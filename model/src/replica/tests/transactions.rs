@@ -1,8 +1,8 @@
 //! Transactions on one partition.
 
 use super::*;
+use crate::producer::TransactionVersion;
 use crate::replica::small_log::{SmallKind, SmallRecord};
-use crate::transaction::TransactionVersion;
 
 impl Bench {
     /// A batch of the producer 7 in its epoch 0, or the marker with which its epoch 1 begins.

@@ -6,7 +6,7 @@ use std::mem::discriminant;
 
 use super::shares::Shares;
 use crate::coordinator::{RequestId, Service};
-use crate::trace::Digest;
+use crate::digest::Digest;
 
 /// One kind of request for one owner. A flood of descriptions of a group does not affect its members.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

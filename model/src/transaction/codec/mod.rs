@@ -4,8 +4,8 @@
 mod tests;
 mod value;
 
-pub use crate::group::codec::{Encoded, Malformed};
-use crate::group::codec::{Reader, Writer};
+pub use crate::codec::{Encoded, Malformed};
+use crate::codec::{Reader, Writer};
 
 use super::record::Record;
 

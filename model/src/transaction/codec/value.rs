@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::group::codec::{Malformed, Reader, Writer};
-use crate::transaction::record::{
-    Outcome, Partitions, Phase, Producer, Transaction, TransactionVersion,
-};
+use crate::codec::{Malformed, Reader, Writer};
+use crate::producer::{Producer, TransactionVersion};
+use crate::transaction::record::{Outcome, Partitions, Phase, Transaction};
 use crate::{ProducerEpoch, ProducerId};
 
 /// The version in the flexible encoding: compact lengths, and tagged fields.

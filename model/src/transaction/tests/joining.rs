@@ -1,7 +1,8 @@
 //! Partitions that join a transaction before they get its first batch.
 
 use super::*;
-use crate::replica::{Origin, ProducerStanding};
+use crate::producer::ProducerStanding;
+use crate::replica::Origin;
 use crate::transaction::Joining;
 
 const NEW: ProducerStanding = ProducerStanding { opens: true, end: Offset(4) };

@@ -1,9 +1,9 @@
 //! A partition's log as a replica sees it: [`Log`], and what only a partition needs.
 
-use crate::log::{Extent, Log};
+use crate::producer::{BatchHeader, EndedTransaction, Producers};
 use crate::{LeaderEpoch, Offset};
 
-use super::{BatchHeader, EndedTransaction, Producers};
+use super::{Extent, Log};
 
 /// A partition's log. A `Batch` holds one or more record batches. A client's has exactly one,
 /// without offsets.

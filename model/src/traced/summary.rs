@@ -5,10 +5,10 @@ use std::hash::Hasher;
 
 use serde::{Deserialize, Serialize};
 
-use super::Digest;
 use crate::Offset;
+use crate::digest::Digest;
 use crate::log::Extent;
-use crate::replica::BatchHeader;
+use crate::producer::BatchHeader;
 
 /// One or more record batches, or a chunk of a snapshot, as a trace contains them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

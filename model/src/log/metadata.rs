@@ -1,8 +1,37 @@
 //! The metadata log as the quorum machine sees it: [`Log`], and what only a quorum needs.
 
-use super::{SnapshotId, Voters, VotersRecord};
-use crate::log::{Extent, Log};
-use crate::{Epoch, NodeId, Offset};
+use serde::{Deserialize, Serialize};
+
+use super::{Extent, Log};
+use crate::inline::InlineVec;
+use crate::limits::MAX_VOTERS;
+use crate::{Epoch, NodeId, Offset, ReplicaKey};
+
+/// A snapshot is named by its exclusive end, and by the epoch of the last record below it (Q11).
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+pub struct SnapshotId {
+    pub end: Offset,
+    pub epoch: Epoch,
+}
+
+/// The voters, in the order in which they joined.
+pub type Voters = InlineVec<ReplicaKey, MAX_VOTERS>;
+
+/// A Voters record of the log (Q12).
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct VotersRecord {
+    /// Its offset in the log. [`VotersRecord::BOOTSTRAP`] if the log was formatted with these
+    /// voters; below the log's start if they are from a snapshot.
+    pub offset: Offset,
+    pub voters: Voters,
+}
+
+impl VotersRecord {
+    /// The offset that represents the voters with which the log was formatted: before all records.
+    pub const BOOTSTRAP: Offset = Offset(-1);
+}
 
 /// The metadata log. [`Log::append`] is for batches from another leader,
 /// [`RaftLog::append_as_leader`] for this node's own.
@@ -48,6 +77,6 @@ pub trait RaftLog: Log<Batch: Extent> {
 }
 
 /// Whether a snapshot covers all records that the log no longer has (KAFKA-14240).
-pub(super) fn is_covered(log: &impl RaftLog) -> bool {
+pub(crate) fn is_covered(log: &impl RaftLog) -> bool {
     log.start() == Offset::ZERO || log.snapshot().is_some_and(|id| id.end >= log.start())
 }

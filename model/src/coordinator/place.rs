@@ -1,7 +1,11 @@
-//! Which partition of `__consumer_offsets`, and so which coordinator, a group belongs to.
+//! The topics of the coordinators, and which partition, and so which coordinator, a group or a
+//! transactional id belongs to.
 
 /// The topic with the state of all groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// T1: the topic with the state of all transactional ids.
+pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// The partition of [`OFFSETS_TOPIC`] with the group's records. Its leader is the group's
 /// coordinator.

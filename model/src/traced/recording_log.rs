@@ -4,9 +4,8 @@ use std::cell::RefCell;
 
 use super::{Answer, BatchSummary, LogState, Mark};
 use crate::epochs::EpochCache;
-use crate::log::{Extent, Log};
-use crate::raft::{RaftLog, SnapshotId, Voters, VotersRecord};
-use crate::replica::{BatchHeader, DataLog, EndedTransaction, Producers};
+use crate::log::{DataLog, Extent, Log, RaftLog, SnapshotId, Voters, VotersRecord};
+use crate::producer::{BatchHeader, EndedTransaction, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
 /// The methods that a recording needs from a log, in addition to its machine's interface.

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::BatchSummary;
 use crate::Offset;
 use crate::epochs::EpochCache;
-use crate::raft::{SnapshotId, VotersRecord};
-use crate::replica::Producers;
+use crate::log::{SnapshotId, VotersRecord};
+use crate::producer::Producers;
 
 /// The state of a log, from which all its offsets and epochs follow, but not the records.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]

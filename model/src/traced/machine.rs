@@ -2,7 +2,8 @@
 
 use std::hash::{Hash, Hasher};
 
-use super::{Digest, ExtentLog, OptionalLog};
+use super::{ExtentLog, OptionalLog};
+use crate::digest::Digest;
 use crate::machine::Machine;
 
 /// A machine whose steps can be recorded.
@@ -37,7 +38,7 @@ pub trait Replayable<R>: Traced<ExtentLog> {
 }
 
 /// The digest of a machine and of its log's position.
-pub(super) fn digest_state<L: OptionalLog>(
+pub(crate) fn digest_state<L: OptionalLog>(
     machine: &impl Traced<L>,
     log: &L,
     is_thorough: bool,

@@ -5,6 +5,13 @@
 //! remove. Appends and truncations are visible at once. They are *durable* only up to
 //! [`Log::flushed`]; the shell moves that offset and reports it as an event.
 
+mod data;
+mod metadata;
+
+pub use data::DataLog;
+pub(crate) use metadata::is_covered;
+pub use metadata::{RaftLog, SnapshotId, Voters, VotersRecord};
+
 use crate::{EpochEnd, Offset};
 
 /// A log as its machine sees it. Offsets count records. An epoch is a quorum epoch in the metadata

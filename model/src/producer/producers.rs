@@ -82,7 +82,7 @@ impl ProducerEntry {
         }
     }
 
-    pub(super) fn find(&self, batch: &ProducerBatch) -> Option<ProducedBatch> {
+    pub(crate) fn find(&self, batch: &ProducerBatch) -> Option<ProducedBatch> {
         let same = |known: &&ProducedBatch| {
             known.first_sequence == batch.first_sequence
                 && known.last_sequence == batch.last_sequence
@@ -140,7 +140,7 @@ impl Producers {
         self.open.first_key_value().map(|(&first, _)| first)
     }
 
-    pub(super) fn open_transactions(&self) -> usize {
+    pub(crate) fn open_transactions(&self) -> usize {
         self.open.len()
     }
 
@@ -207,7 +207,7 @@ impl Producers {
 
     /// Whether the state contains a batch that ends above `to`, and so must change if the log is
     /// truncated there.
-    pub(super) fn reach_beyond(&self, to: Offset) -> bool {
+    pub(crate) fn reach_beyond(&self, to: Offset) -> bool {
         self.by_id.values().any(|entry| entry.end > to)
     }
 
@@ -230,7 +230,7 @@ impl Producers {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::super::Marker;
     use super::*;
     use crate::LeaderEpoch;

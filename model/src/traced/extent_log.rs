@@ -5,9 +5,8 @@ use std::collections::VecDeque;
 
 use super::{Answer, BatchSummary, LogState, Mark, RecordedLog};
 use crate::epochs::EpochCache;
-use crate::log::{Log, flushed_after_restart};
-use crate::raft::{RaftLog, SnapshotId, Voters, VotersRecord};
-use crate::replica::{BatchHeader, DataLog, Producers};
+use crate::log::{DataLog, Log, RaftLog, SnapshotId, Voters, VotersRecord, flushed_after_restart};
+use crate::producer::{BatchHeader, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
 /// A log that changes its offsets and epochs as the recorded log did. Answers that do not follow from
