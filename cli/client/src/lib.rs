@@ -37,6 +37,7 @@ mod delays;
 mod error;
 #[cfg(test)]
 mod fake;
+mod fields;
 pub mod frame;
 mod group;
 mod login;
@@ -54,7 +55,7 @@ mod tests;
 mod versions;
 
 pub use admin::{
-    ActiveProducer, AlterOp, CommitOffset, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
+    ActiveProducer, AlterOp, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
     GroupDescription, GroupEpochs, GroupMember, ListedGroup, MemberEpoch, NewTopic, Reassignment,
     Synonym, TransactionDescription, UserDescription, VoterListener, is_unknown_topic,
 };
@@ -68,6 +69,7 @@ pub use kraft_model::metadata::{ResourceKind, ScramMechanism};
 pub use kraft_tls::Invalid;
 pub use login::Login;
 pub use metadata::{Broker, ClusterMetadata, PartitionMetadata, TopicMetadata};
+pub use offsets::CommitOffset;
 pub use options::ClientOptions;
 pub use producer::{Acks, BatchReport, Producer, ProducerConfig};
 pub use proto_kafka::messages::ApiKey;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use proto_kafka::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use proto_kafka::messages::{ApiKey, BrokerId, ListOffsetsRequest};
 
-use crate::admin::topic_name;
 use crate::error::ClientError;
+use crate::fields::topic_name;
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -16,6 +16,13 @@ const EARLIEST: i64 = -2;
 
 /// The isolation level that leaves out open transactions.
 const READ_COMMITTED: i8 = 1;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CommitOffset {
+    pub topic: String,
+    pub partition: i32,
+    pub offset: i64,
+}
 
 impl Client {
     pub async fn earliest_offsets(

@@ -10,6 +10,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::log_path::LogPath;
 use crate::fs::{File, Mode};
 
+/// The suffix of damaged segments until the damage was reported.
+pub(super) const DAMAGED: &str = ".log.damaged";
+/// Their suffix afterwards.
+pub(super) const REPORTED: &str = ".log.damaged.reported";
+
 /// A cache of open files, shared by all logs of a process. Files are reference counted: one that
 /// was evicted or deleted stays usable for its users.
 #[derive(Debug)]

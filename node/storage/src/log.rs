@@ -20,14 +20,14 @@ use kraft_model::epochs::EpochCache;
 use kraft_model::{EpochEnd, Offset};
 
 use super::aborted_checksums::AbortedIndex;
-use super::cleaner::Grant;
 use super::error::StorageError;
 use super::files::{FileKind, OpenFiles};
 use super::flush_limit::FlushLimits;
+use super::hole::Hole;
+use super::lease::Grant;
 use super::limits::MANY_SEGMENTS;
 use super::log_path::LogPath;
 use super::read::{Floor, ReadPlan};
-use super::repair::Hole;
 use super::segment::{ActiveSegment, LogFiles, Segment, roll_time};
 use super::truncation_notes::TruncationNote;
 use super::verify::{Expected, Verified};

@@ -6,8 +6,8 @@ use proto_kafka::messages::delete_acls_request::DeleteAclsFilter;
 use proto_kafka::messages::{ApiKey, CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 use proto_kafka::protocol::StrBytes;
 
-use super::{first, text};
 use crate::error::ClientError;
+use crate::fields::{first, text};
 use crate::retry::retrying;
 use crate::routing::Client;
 

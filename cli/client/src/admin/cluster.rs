@@ -10,8 +10,8 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 use uuid::Uuid;
 
-use super::text;
 use crate::error::ClientError;
+use crate::fields::text;
 use crate::retry::retrying;
 use crate::routing::Client;
 

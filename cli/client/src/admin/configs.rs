@@ -11,9 +11,9 @@ use proto_kafka::messages::{
     ApiKey, DescribeConfigsRequest, IncrementalAlterConfigsRequest, ListConfigResourcesRequest,
 };
 
-use super::{first, text};
 use crate::connection::Connection;
 use crate::error::{ClientError, check_lengths};
+use crate::fields::{first, text};
 use crate::retry::retrying;
 use crate::routing::Client;
 

@@ -6,8 +6,8 @@ use proto_kafka::messages::consumer_group_describe_response::{Assignment, Descri
 use proto_kafka::messages::{ApiKey, ConsumerGroupDescribeRequest, GroupId};
 
 use super::groups::{GroupDescription, GroupMember};
-use super::{first, text};
 use crate::error::ClientError;
+use crate::fields::{first, text};
 use crate::group::Partitions;
 use crate::routing::Client;
 

@@ -8,9 +8,9 @@ use kraft_model::metadata::FeatureUpdate;
 use proto_kafka::messages::update_features_request::FeatureUpdateKey;
 use proto_kafka::messages::{ApiKey, ApiVersionsResponse, UpdateFeaturesRequest};
 
-use super::text;
 use crate::connection::{Connection, api_versions_request};
 use crate::error::ClientError;
+use crate::fields::text;
 use crate::retry::retrying;
 use crate::routing::Client;
 

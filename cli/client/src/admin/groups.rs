@@ -17,9 +17,10 @@ use proto_kafka::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
 };
 
-use super::{first, text, topic_name};
 use crate::error::ClientError;
+use crate::fields::{first, text, topic_name};
 use crate::group::{Partitions, assigned};
+use crate::offsets::CommitOffset;
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -66,13 +67,6 @@ pub struct CommittedOffset {
     pub partition: i32,
     pub offset: i64,
     pub metadata: String,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CommitOffset {
-    pub topic: String,
-    pub partition: i32,
-    pub offset: i64,
 }
 
 impl Client {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use proto_kafka::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use proto_kafka::messages::{ApiKey, DescribeLogDirsRequest};
 
-use super::topic_name;
 use crate::error::ClientError;
+use crate::fields::topic_name;
 use crate::metadata::TopicMetadata;
 use crate::routing::Client;
 

@@ -4,8 +4,8 @@ use kraft_model::quota::{Entity, QuotaChange, QuotaKind, Quotas, Rate};
 use proto_kafka::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use proto_kafka::messages::{AlterClientQuotasRequest, ApiKey, DescribeClientQuotasRequest};
 
-use super::{first, text};
 use crate::error::ClientError;
+use crate::fields::{first, text};
 use crate::retry::retrying;
 use crate::routing::Client;
 

@@ -7,8 +7,8 @@ use proto_kafka::messages::{
     ApiKey, BrokerId, DescribeTopicPartitionsRequest, ListPartitionReassignmentsRequest,
 };
 
-use super::topic_name;
 use crate::error::ClientError;
+use crate::fields::topic_name;
 use crate::retry::retrying;
 use crate::routing::Client;
 

@@ -14,8 +14,8 @@ use proto_kafka::messages::{
     ApiKey, BrokerId, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
 };
 
-use super::{first, text, topic_name};
 use crate::error::{ClientError, check_lengths};
+use crate::fields::{first, text, topic_name};
 use crate::retry::retrying;
 use crate::routing::Client;
 

@@ -10,9 +10,9 @@ use proto_kafka::messages::{
     ListTransactionsRequest, ProducerId, TransactionalId, WriteTxnMarkersRequest,
 };
 
-use super::{first, text, topic_name};
 use crate::connection::Connection;
 use crate::error::ClientError;
+use crate::fields::{first, text, topic_name};
 use crate::retry::retrying;
 use crate::routing::Client;
 

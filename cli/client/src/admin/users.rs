@@ -13,8 +13,8 @@ use proto_kafka::messages::{
 };
 use uuid::Uuid;
 
-use super::{first, text};
 use crate::error::ClientError;
+use crate::fields::{first, text};
 use crate::retry::retrying;
 use crate::routing::Client;
 

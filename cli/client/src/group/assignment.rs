@@ -1,13 +1,13 @@
 //! The data that members exchange through their coordinator: their subscriptions and their assignments.
 
+use crate::fields::{text, topic_name};
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use proto_kafka::messages::consumer_protocol_assignment::TopicPartition;
 use proto_kafka::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use proto_kafka::protocol::{Decodable, Encodable};
-
-use crate::admin::{text, topic_name};
 
 /// Partitions by topic.
 pub type Partitions = BTreeMap<String, Vec<i32>>;

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use kraft_model::ErrorCode;
 
 use super::member::Member;
-use crate::admin::CommitOffset;
 use crate::consumer::{Consumer, ConsumerConfig, Fetched, Start};
 use crate::error::ClientError;
+use crate::offsets::CommitOffset;
 use crate::routing::Client;
 
 #[derive(Clone, Debug)]

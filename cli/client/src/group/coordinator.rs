@@ -2,9 +2,9 @@
 
 use proto_kafka::messages::{ApiKey, FindCoordinatorRequest};
 
-use crate::admin::{first, text};
 use crate::connection::Connection;
 use crate::error::{ClientError, check_lengths};
+use crate::fields::{first, text};
 use crate::metadata::Broker;
 use crate::retry::retrying;
 use crate::routing::Client;

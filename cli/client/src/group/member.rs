@@ -15,9 +15,9 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 
 use super::assignment::{Partitions, assigned, assignment, range, subscribed, subscription};
-use crate::admin::text;
 use crate::connection::Connection;
 use crate::error::ClientError;
+use crate::fields::text;
 use crate::retry::{Retry, jittered};
 use crate::routing::Client;
 

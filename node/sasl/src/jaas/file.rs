@@ -8,7 +8,7 @@
 
 use super::tokens::{Grammar, Token, Tokens};
 use super::{Jaas, JavaOptions};
-use crate::oauth::file_path;
+use crate::file_url::file_path;
 
 /// The sections of a file. A number or sign in place of a name gives a section without one.
 #[derive(Clone, Debug)]

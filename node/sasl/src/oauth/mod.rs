@@ -13,6 +13,7 @@ mod message;
 mod tests;
 pub mod unsigned;
 
+pub use crate::file_url::file_path;
 pub use claims::{Bearer, TokenRules};
 pub use keys::KeySet;
 pub use message::{ACKNOWLEDGEMENT, REJECTION, message};
@@ -80,9 +81,4 @@ fn checked(
         true => Ok(bearer),
         false => Err(TokenError::OtherUser),
     }
-}
-
-/// The path in `file:PATH` or `file://PATH`, as Kafka's keys name the files of keys and tokens.
-pub fn file_path(url: &str) -> Option<&str> {
-    url.strip_prefix("file://").or_else(|| url.strip_prefix("file:"))
 }

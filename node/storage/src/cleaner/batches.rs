@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::lease::Lease;
 use crate::fs::File;
+use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
 use crate::log_path::LogPath;
 use crate::read::not_a_batch;

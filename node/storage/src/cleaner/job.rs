@@ -10,7 +10,6 @@ use kraft_model::{Offset, ProducerId};
 
 use super::batches::{Input, Pace, visit};
 use super::keys::KeyMap;
-use super::lease::Lease;
 use super::output::Output;
 use super::points;
 use super::staging::{Staging, Swap};
@@ -18,6 +17,7 @@ use crate::aborted::AbortedRanges;
 use crate::aborted_checksums::Checksum;
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
+use crate::lease::Lease;
 use crate::producers::{SnapshotSource, last_batches};
 use crate::read::{Floor, locate};
 use crate::segment::{LogFiles, Segment};

@@ -11,12 +11,11 @@
 //! ```
 //!
 //! C10: a start deletes what is `.cleaned`, and puts in place what is `.swap`. A log that changes its
-//! segments itself, by a truncation or by retention, first revokes the job's [`lease`].
+//! segments itself, by a truncation or by retention, first revokes the job's [`Lease`](crate::lease::Lease).
 
 mod batches;
 mod job;
 mod keys;
-mod lease;
 mod output;
 mod points;
 mod staging;
@@ -24,7 +23,6 @@ mod swap;
 
 pub(super) use job::Group;
 pub use job::{CleanJob, Cleaned, CleaningOrder};
-pub(super) use lease::{Grant, Lease};
 pub(super) use output::Output;
 pub(super) use staging::{Staging, Swap, is_unfinished};
 pub(super) use swap::REPLACED;

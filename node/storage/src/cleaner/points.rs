@@ -5,7 +5,7 @@ use std::io;
 use kraft_model::Offset;
 use kraft_model::cleaner::CleanPoints;
 
-use super::lease::{Done, Lease};
+use crate::lease::{Done, Lease};
 use crate::log_path::LogPath;
 use crate::{checksummed, fs};
 

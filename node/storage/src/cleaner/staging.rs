@@ -5,8 +5,8 @@ use std::path::Path;
 
 use kraft_model::Offset;
 
-use super::lease::{Done, Lease};
 use crate::fs;
+use crate::lease::{Done, Lease};
 use crate::log_path::LogPath;
 use crate::segment::LogFiles;
 

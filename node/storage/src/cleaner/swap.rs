@@ -10,12 +10,12 @@ use kraft_model::cleaner::Dirt;
 
 use super::batches::{Input, Pace};
 use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
-use super::lease::Lease;
 use super::points;
 use super::staging::Swap;
 use crate::error::StorageError;
 use crate::files::FileKind;
 use crate::fs;
+use crate::lease::Lease;
 use crate::log::SegmentedLog;
 use crate::log_path::LogPath;
 use crate::producers::SnapshotSource;

@@ -5,7 +5,8 @@ use kraft_model::replica::Producers;
 
 use super::PartitionLog;
 use crate::error::{Context, StorageError};
-use crate::repair::{CheckJob, Checked, Findings, Hole, RepairJob, Repaired};
+use crate::hole::Hole;
+use crate::repair::{CheckJob, Checked, Findings, RepairJob, Repaired};
 
 impl PartitionLog {
     /// The cluster's format level has the files that repairs need, and that of the log's start.

@@ -13,7 +13,7 @@ use kraft_model::Offset;
 
 use crate::durable;
 use crate::error::{Context, StorageError};
-use crate::files::{FileKind, OpenFiles};
+use crate::files::{DAMAGED, FileKind, OpenFiles, REPORTED};
 use crate::fs::{self, File};
 use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
@@ -28,10 +28,6 @@ pub use found::{Damage, OpenState, Recovery, mark_as_reported};
 /// How much of a damaged segment's valid part is copied at once.
 const COPIED_AT_ONCE: u64 = 1 << 20;
 
-/// The suffix of damaged segments until the damage was reported.
-const DAMAGED: &str = ".log.damaged";
-/// Their suffix afterwards.
-pub(super) const REPORTED: &str = ".log.damaged.reported";
 pub(super) use names::segment_base;
 
 impl SegmentedLog {

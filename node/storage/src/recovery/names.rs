@@ -6,8 +6,8 @@ use kraft_model::Offset;
 
 use crate::cleaner::{REPLACED, Swap, is_unfinished};
 use crate::error::{Context, StorageError};
+use crate::hole::Hole;
 use crate::log::SegmentedLog;
-use crate::repair::Hole;
 use crate::truncate::{RESTARTING, restart_path};
 use crate::truncation_notes::TruncationNote;
 use crate::{fs, start_note};

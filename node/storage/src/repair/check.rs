@@ -8,13 +8,12 @@ use std::time::Duration;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{Offset, TopicId};
 
-use super::Hole;
 use super::survey::{Survey, between};
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
+use crate::files::{FileKind, REPORTED};
 use crate::fs;
+use crate::hole::Hole;
 use crate::log::SegmentedLog;
-use crate::recovery::REPORTED;
 use crate::segment::{ActiveSegment, LogFiles, MaxTimestamp, Segment};
 use crate::topic_file;
 

@@ -2,8 +2,8 @@
 
 use std::io;
 
-use super::Hole;
 use crate::fs;
+use crate::hole::Hole;
 use crate::log::SegmentedLog;
 
 impl SegmentedLog {

@@ -10,14 +10,12 @@
 //! ```
 //!
 //! The records behind a hole stay, because no other replica may have them. A start that finds damage runs the second
-//! job without any records: the segment gets a gap batch, and a file notes that the gap is a [`Hole`].
+//! job without any records: the segment gets a gap batch, and a file notes that the gap is a [`Hole`](crate::Hole).
 
 mod check;
-mod hole;
 mod holes;
 mod rewrite;
 mod survey;
 
 pub use check::{CheckJob, Checked, Findings, Flaw};
-pub use hole::Hole;
 pub use rewrite::{RepairJob, Repaired};

@@ -8,12 +8,13 @@ use kraft_model::epochs::EpochCache;
 use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{RecordBatch, Records};
 
-use super::Hole;
 use super::survey::{Run, Survey, between};
-use crate::cleaner::{Group, Lease, Output, Staging};
+use crate::cleaner::{Group, Output, Staging};
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
 use crate::fs::{self, File};
+use crate::hole::Hole;
+use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
 use crate::log::SegmentedLog;
 use crate::read::not_a_batch;
