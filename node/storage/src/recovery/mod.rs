@@ -13,7 +13,7 @@ use kraft_model::Offset;
 
 use crate::durable;
 use crate::error::{Context, StorageError};
-use crate::files::{DAMAGED, FileKind, OpenFiles, REPORTED};
+use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
 use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
