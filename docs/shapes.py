@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Writes node/src/kafka/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
-node/src/kafka/messages/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
+"""Writes node/kafka/src/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
+node/kafka/src/messages/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
 
     docs/shapes.py [JAR]
 
@@ -17,7 +17,7 @@ import tempfile
 import zipfile
 
 VERSION = "4.3.1"
-OUTPUT = pathlib.Path(__file__).resolve().parents[1] / "node/src/kafka/shapes.rs"
+OUTPUT = pathlib.Path(__file__).resolve().parents[1] / "node/kafka/src/shapes.rs"
 KINDS = {
     "bool": "BOOL", "int8": "INT8", "int16": "INT16", "uint16": "INT16", "int32": "INT32", "uint32": "INT32",
     "int64": "INT64", "float64": "INT64", "uuid": "UUID", "string": "TEXT", "bytes": "BYTES", "records": "BYTES",

@@ -1,39 +1,20 @@
-//! A kraft node as an OS process: actors, sockets and disks around the machines of `kraft-model`.
-//! This crate makes no protocol decisions: it collects events, steps a machine, and runs its
-//! effects.
+//! A kraft node as an OS process. This crate starts the parts, connects them, and stops the process when one of them ends.
 //!
-//! Start with `supervisor` (which part owns which), `actor` (the shells of the machines),
-//! `coordinator` (the coordinators of internal topics, such as that of consumer groups), `peer`
-//! (the protocol between nodes), `kafka` (the client listener), the crate `kraft-storage` (segments and recovery),
-//! `trace` (recordings of the machines), `faults` (those that an application developer orders).
+//! ```text
+//!            kraft-node                 supervisor, routing, monitoring
+//!   kraft-broker                        partitions, replication, coordinators
+//!   kraft-controller   kraft-protocol   the metadata quorum; beside it the clients' protocol
+//!   kraft-peer                          the protocol between nodes
+//!            kraft-config
+//!            kraft-base                 over kraft-storage, -platform, -records, -sasl and -tls
+//! ```
+//!
+//! Each crate uses only those below it. None decides a rule of the protocol: they collect events, step the machines of
+//! `kraft-model`, and run their effects. Start with [`supervisor`]. The other modules re-export the lower crates.
 
-pub mod actor;
-pub mod audit;
-pub mod cluster_clock;
-pub mod config;
-pub mod coordinator;
-pub mod date;
-mod disk_space;
-mod fair;
-pub mod fair_queue;
-pub mod faults;
-pub mod held_back;
-pub mod hosts;
-pub mod issuing;
-pub mod kafka;
-pub mod lag;
-pub mod limits;
-pub mod loggers;
-pub mod metrics;
-pub mod peer;
-pub mod quota;
-pub mod rarely;
-mod reload;
-pub mod restore;
-mod samples;
-pub mod secure;
+pub mod monitoring;
+mod reexports;
+mod routing;
 pub mod supervisor;
-pub mod trace;
 
-use kraft_storage::fs;
-pub use kraft_storage::{self as storage, clock, descriptors};
+pub use reexports::*;

@@ -8,7 +8,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::sync::Mutex;
 
-use kraft_node::loggers::Loggers;
+use kraft_node::loggers::{Loggers, with_reexports};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 
@@ -16,11 +16,11 @@ use self::fields::VisibleFields;
 use self::file::LogFile;
 use self::sparse::Sparse;
 
-/// Starts logging. `KRAFT_LOG` sets levels like `RUST_LOG` elsewhere (`info`, `debug`, `kraft_node::peer=trace`).
+/// Starts logging. `KRAFT_LOG` sets levels like `RUST_LOG` elsewhere (`info`, `debug`, `kraft_peer=trace`).
 /// `file`: the file behind standard error, which this process then keeps small.
 pub fn start(file: Option<&Path>, loggers: &Loggers) {
     let given = std::env::var("KRAFT_LOG").ok().filter(|text| EnvFilter::try_new(text).is_ok());
-    let given = given.unwrap_or_else(|| "info".to_owned());
+    let given = with_reexports(given.as_deref().unwrap_or("info"));
     let writer = match file.map(LogFile::of_process) {
         Some(Ok(file)) => BoxMakeWriter::new(Mutex::new(file)),
         Some(Err(_)) | None => BoxMakeWriter::new(std::io::stderr),

@@ -191,7 +191,7 @@ pub enum Gate {
     Stored,
 }
 
-/// The quorum's timers. The shell chooses their lengths: see `node/src/actor/quorum`.
+/// The quorum's timers. The shell chooses their lengths: see `node/controller/src/quorum`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Timer {
     /// Until the next vote or pre-vote, for a voter that knows no leader or is a candidate. The

@@ -4,23 +4,23 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use actix::{Actor, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message};
+use kraft_base::mailbox::post;
+use kraft_broker::lifecycle::{self, Lifecycle, Report};
+use kraft_broker::shard::{Durability, Partitions};
+use kraft_config::NodeConfig;
+use kraft_config::effective::Effective;
 use kraft_model::metadata::Image;
 use kraft_model::{BrokerEpoch, NodeId};
+use kraft_protocol::{Connections, RecentlyFenced};
 use tokio::sync::{mpsc, watch};
 use tracing::{error, info, warn};
 
 use super::Stop;
 use super::children::Children;
-use super::dependencies::StorageFailed;
+use super::failures::StorageFailed;
 use super::identity::Identity;
-use crate::actor::lifecycle::{self, Lifecycle, Report};
-use crate::actor::post;
-use crate::actor::shard::{Durability, Partitions};
-use crate::config::NodeConfig;
-use crate::hosts::racks;
-use crate::kafka::effective::Effective;
-use crate::kafka::{Connections, RecentlyFenced};
-use crate::metrics::Metrics;
+use crate::monitoring::hosts::racks;
+use crate::monitoring::metrics::Metrics;
 
 pub struct BrokerSupervisor {
     pub config: Arc<NodeConfig>,

@@ -4,16 +4,16 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use kraft_base::reload::Looks;
+use kraft_config::NodeConfig;
+use kraft_peer::issuing::{Issuer, IssuingError, Signer};
+use kraft_peer::{Credentials, Links, Renewal};
 use kraft_tls::{Facts, Server};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::children::Children;
-use crate::config::NodeConfig;
-use crate::issuing::{Issuer, IssuingError, Renewal, Signer};
-use crate::metrics::Metrics;
-use crate::peer::{Credentials, Links};
-use crate::reload::Looks;
+use crate::monitoring::metrics::Metrics;
 
 /// The rest of a certificate's life in which each day has a warning.
 const SOON: Duration = Duration::from_secs(14 * 24 * 60 * 60);
@@ -67,7 +67,7 @@ pub fn start_issuing(
 /// Runs as long as the node. `place` is the listener's name, or `peers`.
 pub async fn follow(place: String, holder: Holder, metrics: Arc<Metrics>) {
     let mut warned: Option<Instant> = None;
-    let (mut looks, mut reported) = (Looks::new(), None);
+    let (mut looks, mut reported) = (Looks::default(), None);
     loop {
         if let Some(facts) = holder.certificate() {
             metrics.certificate(&place, facts.ends);

@@ -3,6 +3,9 @@
 use std::sync::Arc;
 
 use actix::{Actor, Addr, Context, Handler, Message, ResponseFuture};
+use kraft_base::mailbox::post;
+use kraft_controller::quorum::{Input, QuorumActor};
+use kraft_peer::Links;
 use kraft_platform::Socket;
 use tokio::runtime::Handle;
 use tracing::{error, info, warn};
@@ -12,9 +15,6 @@ use super::children::Children;
 use super::listeners::Bound;
 use super::others::Others;
 use super::workers::Worker;
-use crate::actor::post;
-use crate::actor::quorum::{Input, QuorumActor};
-use crate::peer::Links;
 
 /// Owns the parts of the controller role. The quorum and controller machines run in the quorum actor.
 pub struct ControllerSupervisor {

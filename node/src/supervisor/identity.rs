@@ -2,15 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use kraft_base::trace::Origin;
+use kraft_config::NodeConfig;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
-
-use crate::config::NodeConfig;
-use crate::storage::fs::claims;
-use crate::storage::{
+use kraft_storage::fs::claims;
+use kraft_storage::{
     LogDirectory, METADATA_LOG, MetadataLog, StorageError, read_cluster_name, read_level,
 };
-use crate::trace::Origin;
 
 /// A node's directories, which are locked, and their metadata.
 #[derive(Debug)]
@@ -189,7 +188,7 @@ mod tests {
     use kraft_model::NodeId;
 
     use super::*;
-    use crate::storage::{format, is_intact};
+    use kraft_storage::{format, is_intact};
 
     fn node(home: &std::path::Path) -> Identity {
         let config = NodeConfig::on_loopback(NodeId(1), home, &[]).expect("it is right");

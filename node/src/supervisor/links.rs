@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use kraft_base::faults::Faults;
+use kraft_config::NodeConfig;
 use kraft_model::metadata::Endpoint;
+use kraft_peer::{Credentials, Hello, Links, LocalPeer, Timing};
+use kraft_storage::VoterEndpoint;
 
-use super::dispatcher::PeerDispatcher;
 use super::identity::Identity;
 use super::listeners::{self, Bound};
 use super::workers::Worker;
-use crate::config::NodeConfig;
-use crate::faults::Faults;
-use crate::peer::{Credentials, Hello, Links, LocalPeer, Timing};
-use crate::storage::VoterEndpoint;
+use crate::routing::peers::PeerDispatcher;
 
 pub fn start_links(
     config: &Arc<NodeConfig>,

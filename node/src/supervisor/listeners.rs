@@ -6,17 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use kraft_base::secure::sasl::Logins;
+use kraft_config::{ListenerTls, NodeConfig};
 use kraft_model::metadata::Endpoint;
+use kraft_peer::{Links, PREFACE, PROTOCOL, connect};
 use kraft_platform::Socket;
+use kraft_protocol::{Backend, ConnectionLimits, Connections, Encryption, Listener, PeerStream};
 use kraft_tls::Server;
 use tokio::time::timeout;
 use tracing::warn;
 
 use super::NodeError;
-use crate::config::{ListenerTls, NodeConfig};
-use crate::kafka::{Backend, ConnectionLimits, Connections, Encryption, Listener, PeerStream};
-use crate::peer::{Links, PREFACE, PROTOCOL, connect};
-use crate::secure::sasl::Logins;
 
 /// A bound listener and its address.
 pub struct Bound {

@@ -7,14 +7,13 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_config::NodeConfig;
+use kraft_controller::client::ControllerClient;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use kraft_model::metadata::{ConfigChange, ConfigOp, Image, Request, ResourceKind, Response};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
-
-use crate::actor::controller_client::ControllerClient;
-use crate::config::NodeConfig;
 
 /// The longest wait for the controller, or for its metadata. After that the node looks again.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -12,13 +12,11 @@
 //! failure, a panic (`panics`) or the end of a supervisor's child (`children`) the process stops
 //! with a message and exit code 1, and its service manager starts it again.
 
-mod backend;
 mod broker;
 mod certificates;
 mod children;
 mod controller;
-mod dependencies;
-mod dispatcher;
+mod failures;
 mod identity;
 mod links;
 mod listeners;
@@ -40,8 +38,9 @@ pub use run::live;
 pub use watchdog::Threads;
 pub use workers::{Worker, simulate};
 
-use crate::config::NodeConfig;
-use crate::metrics::OnReady;
+use kraft_config::NodeConfig;
+
+use crate::monitoring::metrics::OnReady;
 
 /// Why a node did not start, or stopped.
 #[derive(Debug, thiserror::Error)]
@@ -49,19 +48,19 @@ pub enum NodeError {
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error("the metadata log in {path} cannot be opened")]
-    MetadataLog { path: String, source: crate::storage::StorageError },
+    MetadataLog { path: String, source: kraft_storage::StorageError },
     #[error("listener {listener} cannot bind {host}:{port}: {source}{hint}")]
     Bind { listener: String, host: String, port: u16, source: std::io::Error, hint: &'static str },
     #[error("{place} cannot encrypt: {source}")]
     Tls { place: String, source: kraft_tls::Invalid },
     #[error(transparent)]
-    Issuing(#[from] crate::issuing::IssuingError),
+    Issuing(#[from] kraft_peer::issuing::IssuingError),
     #[error(transparent)]
-    TokenKeys(#[from] crate::secure::sasl::KeysError),
+    TokenKeys(#[from] kraft_base::secure::sasl::KeysError),
     #[error("the partitions cannot be opened")]
-    Partitions(#[source] crate::actor::shard::StartError),
+    Partitions(#[source] kraft_broker::shard::StartError),
     #[error("the node's machines cannot be recorded: {0}")]
-    Trace(#[from] crate::trace::TraceError),
+    Trace(#[from] kraft_base::trace::TraceError),
     #[error(
         "the audit log cannot be opened: set audit.log.dir to a directory that the node can write to"
     )]

@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
+use kraft_config::NodeConfig;
 use kraft_model::log::Log;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::StoredState;
 use kraft_model::{Epoch, Offset};
-use tracing::error;
-
-use crate::config::NodeConfig;
-use crate::metrics::Metrics;
-use crate::storage::{
+use kraft_storage::{
     LogConfig, MetadataLog, MetadataRecovery, StorageError, read_level, read_quorum_state,
     write_quorum_state,
 };
+use tracing::error;
+
+use crate::monitoring::metrics::Metrics;
 
 /// Opens the metadata log in `dir`, and reads the stored vote.
 ///

@@ -4,18 +4,19 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use actix::Addr;
+use kraft_base::mailbox::post;
+use kraft_broker::shard::ReplicationRouter;
+use kraft_controller::client::{ControllerEvent, ControllerRequests};
+use kraft_controller::quorum;
 use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{Epoch, NodeId, TopicId};
+use kraft_storage::{explain, raise_level};
 use tokio::sync::{mpsc, watch};
 use tracing::error;
 
 use super::Stop;
 use super::broker::{self, BrokerSupervisor};
-use crate::actor::controller_client::{ControllerEvent, ControllerRequests};
-use crate::actor::shard::ReplicationRouter;
-use crate::actor::{post, quorum};
-use crate::metrics::Metrics;
-use crate::storage::{explain, raise_level};
+use crate::monitoring::metrics::Metrics;
 
 /// Empty until the broker has opened its logs.
 pub type BrokerAddress = Arc<OnceLock<Addr<BrokerSupervisor>>>;

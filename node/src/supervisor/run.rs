@@ -6,6 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use actix::System;
+use kraft_base::mailbox::post;
+use kraft_base::reload;
+use kraft_config::NodeConfig;
+use kraft_storage::descriptors::Descriptors;
+use kraft_storage::ensure_free_space;
 use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
@@ -16,12 +21,7 @@ use super::identity::{Identity, IdentityError};
 use super::node::{NodeSupervisor, ShutDown};
 use super::watchdog::{self, Threads};
 use super::{NodeError, Stop, panics};
-use crate::actor::post;
-use crate::config::NodeConfig;
-use crate::descriptors::Descriptors;
-use crate::metrics::OnReady;
-use crate::reload;
-use crate::storage::ensure_free_space;
+use crate::monitoring::metrics::OnReady;
 
 /// Threads for blocking disk operations, in addition to the arbiters. They end when idle.
 const BLOCKING_THREADS: usize = 8;

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_config::{Seed, SeedUser};
+use kraft_controller::client::ControllerClient;
 use kraft_model::metadata::{AlterUsers, Image, NewTopic, Request, Response, UserChange};
 use kraft_model::{ErrorCode, Secret};
 use kraft_sasl::scram::{self, MIN_ITERATIONS};
@@ -10,9 +12,6 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
 use uuid::Uuid;
-
-use crate::actor::controller_client::ControllerClient;
-use crate::config::{Seed, SeedUser};
 
 /// For the controller's response, and for its records to arrive here.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -4,38 +4,39 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::{Addr, AsyncContext, Context};
+use kraft_base::audit::Audit;
+use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::failed_logins::FailedLogins;
+use kraft_base::secure::sasl::Logins;
+use kraft_base::trace::Recorder;
+use kraft_broker::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
+use kraft_broker::lifecycle::Lifecycle;
+use kraft_broker::shard::{Dependencies, Partitions, ShardThreads};
+use kraft_config::NodeConfig;
+use kraft_controller::client::ControllerClient;
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, Image};
 use kraft_model::{BrokerEpoch, Incarnation, Offset};
+use kraft_peer::{Links, witness};
+use kraft_protocol::quota::Usage;
+use kraft_protocol::{Backend, ConnectionLimits, Connections, RecentlyFenced};
+use kraft_storage::DirectoryState;
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
 
-use super::backend::BrokerBackend;
 use super::broker::{BrokerSupervisor, note_registering};
 use super::certificates::{self, Holder};
 use super::children::Children;
-use super::dependencies::{PeerLinks, ShardController, ShardEvents};
+use super::failures::ShardEvents;
 use super::identity::Identity;
 use super::listeners::{self, Bound};
 use super::watchdog::Threads;
 use super::workers::Worker;
 use super::{NodeError, Stop, seed};
-use crate::actor::controller_client::ControllerClient;
-use crate::actor::lifecycle::Lifecycle;
-use crate::actor::shard::{Dependencies, Partitions, ShardThreads};
-use crate::actor::witness;
-use crate::audit::Audit;
-use crate::cluster_clock::ClusterClock;
-use crate::config::NodeConfig;
-use crate::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
-use crate::held_back::HeldBack;
-use crate::kafka::{Backend, ConnectionLimits, Connections, RecentlyFenced};
-use crate::lag::GroupLags;
-use crate::metrics::Metrics;
-use crate::peer::Links;
-use crate::quota::Usage;
-use crate::secure::sasl::{FailedLogins, Logins};
-use crate::storage::DirectoryState;
-use crate::trace::Recorder;
+use crate::monitoring::held_back::HeldBack;
+use crate::monitoring::lag::GroupLags;
+use crate::monitoring::metrics::Metrics;
+use crate::routing::clients::BrokerBackend;
+use crate::routing::shards::{PeerLinks, ShardController};
 
 /// The parts of a broker.
 pub struct Parts {

@@ -8,9 +8,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use actix::ArbiterHandle;
+use kraft_base::limits::LONGEST_TURN;
 
 use super::NodeError;
-use crate::limits::LONGEST_TURN;
 
 /// The interval of the checks.
 const LOOK: Duration = Duration::from_secs(1);

@@ -16,6 +16,6 @@ fuzz_target!(|bytes: &[u8]| {
     let bound = ALLOCATOR.allocated() + 256 * bytes.len() + (1 << 20);
     ALLOCATOR.set_limit(bound).expect("the limit is above what is in use");
     // Both results are valid.
-    let _ = kraft_node::kafka::decode_request(&mut frame);
+    let _ = kraft_protocol::decode_request(&mut frame);
     ALLOCATOR.set_limit(usize::MAX).expect("no limit");
 });

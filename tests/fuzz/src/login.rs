@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use kraft_model::Secret;
 use kraft_model::metadata::ScramMechanism;
-use kraft_node::issuing::Request;
+use kraft_peer::issuing::Request;
 use kraft_sasl::oauth::{self, KeySet, TokenRules};
 use kraft_sasl::plain;
 use kraft_sasl::scram::{self, FirstMessage, Server};

@@ -15,11 +15,11 @@ fuzz_target!(|bytes: &[u8]| {
     // serde reserves at most 1 MiB for the declared length of a collection.
     let bound = before + 16 * bytes.len() + (4 << 20);
     ALLOCATOR.set_limit(bound).expect("the limit is above what is in use");
-    let message = kraft_node::peer::decode_frame(bytes);
+    let message = kraft_peer::decode_frame(bytes);
     ALLOCATOR.set_limit(usize::MAX).expect("no limit");
     if let Ok(message) = message {
-        let encoded = kraft_node::peer::encode_message(message.clone()).expect("what was decoded");
-        let again = kraft_node::peer::decode_frame(&encoded).expect("what was just encoded");
+        let encoded = kraft_peer::encode_message(message.clone()).expect("what was decoded");
+        let again = kraft_peer::decode_frame(&encoded).expect("what was just encoded");
         assert_eq!(message, again);
     }
 });

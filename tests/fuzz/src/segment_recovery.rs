@@ -11,7 +11,7 @@ fuzz_target!(|bytes: &[u8]| {
     let mut file = tempfile::tempfile().expect("a temporary file");
     file.write_all(bytes).expect("room for it");
     let mut end = 0;
-    let scan = kraft_node::storage::scan_segment(&file.into(), Offset(0), |position, batch| {
+    let scan = kraft_storage::scan_segment(&file.into(), Offset(0), |position, batch| {
         assert_eq!(position, end, "batches follow each other");
         end = position + batch.size as u64;
     })

@@ -1,4 +1,4 @@
-//! A node's first certificate: from a new authority, or by a token from an issuer (`node/src/issuing`).
+//! A node's first certificate: from a new authority, or by a token from an issuer (`node/peer/src/issuing`).
 
 mod files;
 mod first;

@@ -13,7 +13,7 @@ const UNKNOWN: &str = "no-such-key";
 
 /// Tries each string of the source code that looks like a key.
 pub fn discovered(source: &Path) -> Items {
-    let folders = ["node/src/config", "model/src/metadata"];
+    let folders = ["node/config/src", "model/src/metadata"];
     let text = folders.map(|folder| sources(&source.join(folder), "rs")).concat();
     let is_key = |text: &&str| {
         let is_word = |word: &str| {

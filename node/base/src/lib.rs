@@ -1,0 +1,20 @@
+//! What all parts of a node share. It knows no role, no protocol and no configuration file.
+//!
+//! [`limits`] has every limit with its reason, and the tools that enforce them. [`partitions`] and [`quorum_view`] are the
+//! types in which the clients' protocol and the roles talk to each other.
+
+pub mod audit;
+pub mod cluster_clock;
+pub mod date;
+pub mod failed_logins;
+pub mod faults;
+pub mod limits;
+pub mod loggers;
+pub mod mailbox;
+pub mod partitions;
+pub mod quorum_view;
+pub mod rarely;
+pub mod reload;
+pub mod secure;
+pub mod timers;
+pub mod trace;

@@ -1,0 +1,256 @@
+//! Compaction on a shard: one log at a time, the dirtiest first.
+//!
+//! ```text
+//!  look_for_dirt ──▶ wait for a turn ──▶ clean_next ──▶ job ──▶ cleaned ──▶ next job ... ──▶ look_for_dirt
+//!                    (all shards)                       (a thread of its own)
+//! ```
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use kraft_base::limits::{CLEANER_REST, MESSAGE_PARTITIONS};
+use kraft_model::cleaner::{ReportedEnd, clean_everywhere};
+use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
+use kraft_peer::{CleanPoint, Message};
+use kraft_storage::{CleanJob, Cleaned, CleaningOrder};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::Shard;
+use super::command::{CleanedLog, Command};
+use super::hosted::HostedReplica;
+
+#[cfg(test)]
+mod tests;
+
+pub(super) struct Cleaner {
+    /// The permits of all shards.
+    turns: Arc<Semaphore>,
+    /// When to search for dirty logs. `None` if no topic here is compacted, or while this shard
+    /// waits for a permit or compacts a log.
+    look_at: Option<Instant>,
+    is_busy: bool,
+    /// Logs that could not be compacted, and when to try again.
+    resting: HashMap<TopicPartition, Instant>,
+    /// C12: how far other replicas have compacted their logs, and the registration of the broker at that time.
+    others: HashMap<(TopicPartition, NodeId), (BrokerEpoch, ReportedEnd)>,
+}
+
+impl Cleaner {
+    pub fn new(turns: Arc<Semaphore>) -> Cleaner {
+        let (resting, others) = (HashMap::new(), HashMap::new());
+        Cleaner { turns, look_at: None, is_busy: false, resting, others }
+    }
+
+    /// There is a log that must be compacted when it is dirty.
+    pub fn expect_dirt(&mut self, now: Instant) {
+        if !self.is_busy {
+            self.look_at.get_or_insert(now);
+        }
+    }
+
+    pub fn next_due(&self) -> Option<Instant> {
+        self.look_at
+    }
+}
+
+/// Gives this thread the lowest priority. Producers and consumers then wait less for a processor.
+fn let_others_run_first() {
+    // On other systems the priority is that of the whole process, and a simulation has only this thread.
+    #[cfg(target_os = "linux")]
+    if !kraft_platform::is_replaced()
+        && let Err(error) = rustix::process::setpriority_process(None, 19)
+    {
+        tracing::debug!(%error, "a compaction runs with normal priority");
+    }
+}
+
+impl Shard {
+    /// C1: waits for a permit if a log is dirty enough.
+    pub(super) fn look_for_dirt(&mut self) {
+        if self.cleaner.look_at.is_none_or(|at| self.now < at) {
+            return;
+        }
+        let now = self.now;
+        self.cleaner.resting.retain(|_, until| *until > now);
+        self.cleaner.others.retain(|(id, _), _| self.slots.contains_key(id));
+        let is_expected = self.slots.values().any(|slot| slot.settings.cleaning.is_some());
+        let interval = self.live.cleaner.interval;
+        let is_on = self.live.cleaner.threads > 0;
+        self.cleaner.look_at = (is_expected && is_on).then(|| now + interval);
+        if !is_on {
+            return;
+        }
+        self.send_clean_points();
+        if self.dirtiest().is_none() {
+            return;
+        }
+        self.cleaner.look_at = None;
+        self.cleaner.is_busy = true;
+        let (turns, handle) = (Arc::clone(&self.cleaner.turns), self.handle.clone());
+        drop(tokio::spawn(async move {
+            if let Ok(turn) = turns.acquire_owned().await {
+                handle.deliver(Command::MayClean(turn));
+            }
+        }));
+    }
+
+    /// C1: the log with the largest dirty part of those that are due.
+    fn dirtiest(&self) -> Option<TopicPartition> {
+        let now = self.outside.clock.now();
+        let dirt = |slot: &HostedReplica| {
+            let policy = slot.settings.cleaning.filter(|_| !slot.log.has_holes());
+            // W1: the age of records is unknown without a confirmed time.
+            let policy = policy.filter(|it| now.is_confirmed || it.min_lag_ms == 0)?;
+            let last_stable = slot.replica.last_stable();
+            let dirt = slot.log.dirt(last_stable);
+            // Reading the time takes a moment, and few topics have this limit.
+            let is_limited = dirt.dirty_bytes > 0 && policy.max_lag_ms < i64::MAX;
+            let oldest = if is_limited { slot.log.oldest_dirty_ms(last_stable) } else { None };
+            policy.is_due(dirt, oldest, now.ms).then(|| dirt.ratio())
+        };
+        let slots = self
+            .slots
+            .iter()
+            .filter(|(id, slot)| !slot.is_offline && !self.cleaner.resting.contains_key(id));
+        let due = slots.filter_map(|(&id, slot)| Some((dirt(slot)?, Reverse(id))));
+        due.max().map(|(_, Reverse(id))| id)
+    }
+
+    /// Compacts the log that is the dirtiest now.
+    pub(super) fn clean_next(&mut self, turn: OwnedSemaphorePermit) {
+        let Some(id) = self.dirtiest() else { return self.end_cleaning(None) };
+        let config = self.live.cleaner;
+        let now = self.outside.clock.now();
+        // W1: all tombstones stay until the time is confirmed.
+        let everywhere = if now.is_confirmed { self.clean_everywhere(id) } else { Offset::ZERO };
+        let job = self.slots.get_mut(&id).and_then(|slot| {
+            let order = CleaningOrder {
+                policy: slot.settings.cleaning?,
+                now_ms: now.ms,
+                everywhere,
+                producers: slot.replica.producers().entries().map(|producer| producer.id).collect(),
+                memory: config.memory,
+                bytes_per_second: config.bytes_per_second,
+            };
+            slot.log.start_cleaning(order, slot.replica.last_stable())
+        });
+        match job {
+            Some(job) => self.run_cleaning(id, job, turn),
+            None => self.end_cleaning(Some((id, config.interval))),
+        }
+    }
+
+    fn run_cleaning(&mut self, id: TopicPartition, job: Box<CleanJob>, turn: OwnedSemaphorePermit) {
+        let Some(slot) = self.slots.get(&id) else { return self.end_cleaning(None) };
+        let (log, handle) = (slot.log.number(), self.handle.clone());
+        let thread = kraft_platform::spawn_thread("compaction", move || {
+            let_others_run_first();
+            let result = job.run();
+            handle.deliver(Command::Cleaned(CleanedLog { id, log, turn, result }));
+        });
+        if let Err(error) = thread {
+            tracing::warn!(%error, "no thread for a compaction");
+            if let Some(slot) = self.slots.get_mut(&id) {
+                slot.log.end_cleaning();
+            }
+            self.end_cleaning(Some((id, CLEANER_REST)));
+        }
+    }
+
+    /// Puts the new segments in place, and continues.
+    pub(super) fn cleaned(&mut self, cleaned: CleanedLog) {
+        let CleanedLog { id, log, turn, result } = cleaned;
+        let interval = self.live.cleaner.interval;
+        let slot = self.slots.get_mut(&id).filter(|slot| slot.log.number() == log);
+        let Some(slot) = slot else { return self.end_cleaning(None) };
+        let before = slot.log.clean_point();
+        match result {
+            Ok(cleaned @ (Cleaned::Group(..) | Cleaned::All(_))) => {
+                let next = slot.log.cleaned(cleaned);
+                let (end, size) = (slot.log.clean_point(), slot.log.size());
+                // The next checkpoint deletes the segments that were replaced.
+                self.watermarks_moved.insert(id);
+                if let Some(failure) = slot.log.failure() {
+                    let failure = failure.into();
+                    self.fail(id, &failure);
+                    return self.end_cleaning(None);
+                }
+                if let Some(job) = next {
+                    return self.run_cleaning(id, job, turn);
+                }
+                tracing::debug!(?id, %end, size, "compacted");
+                // A log without progress must wait. Otherwise it would keep the others waiting.
+                self.end_cleaning((end == before).then_some((id, interval)));
+            }
+            Ok(Cleaned::Stopped) => self.end_cleaning(Some((id, interval))),
+            Err(error) => {
+                let log = slot.log.dir();
+                slot.log.end_cleaning();
+                if error.is_damage() {
+                    self.scrub.suspect(id, slot.start()..slot.end());
+                }
+                self.watermarks_moved.insert(id);
+                let error = kraft_storage::explain(&error);
+                tracing::warn!(log = %log.display(), error, "a log cannot be compacted, so it grows");
+                self.end_cleaning(Some((id, CLEANER_REST)));
+            }
+        }
+    }
+
+    /// Searches for the next log soon. The log in `rests` is excluded for this time.
+    fn end_cleaning(&mut self, rests: Option<(TopicPartition, Duration)>) {
+        let now = self.now;
+        self.cleaner.is_busy = false;
+        self.cleaner.look_at = Some(now);
+        self.cleaner.resting.extend(rests.map(|(id, time)| (id, now + time)));
+    }
+
+    /// C12: sends the other replicas how far this one has compacted its logs. They need it again after each
+    /// change of a partition.
+    fn send_clean_points(&mut self) {
+        let mut messages: BTreeMap<NodeId, Vec<CleanPoint>> = BTreeMap::new();
+        for (&id, slot) in &self.slots {
+            let end = slot.log.clean_point();
+            if slot.is_offline || slot.settings.cleaning.is_none() {
+                continue;
+            }
+            let partition_epoch = slot.partition.partition_epoch;
+            let point = CleanPoint { id, partition_epoch, end };
+            let others = slot.partition.replicas.iter().filter(|replica| **replica != self.me);
+            others.for_each(|&other| messages.entry(other).or_default().push(point));
+        }
+        for (peer, points) in messages {
+            for points in points.chunks(MESSAGE_PARTITIONS) {
+                if self.outside.peers.send(peer, Message::CleanPoints(points.to_vec())).is_err() {
+                    self.ensure_link(peer);
+                    break;
+                }
+            }
+        }
+    }
+
+    pub(super) fn note_clean_points(&mut self, peer: NodeId, points: &[CleanPoint]) {
+        let Some(broker) = self.image.brokers.get(&peer) else { return };
+        for point in points {
+            let slot = self.slots.get(&point.id);
+            if slot.is_some_and(|slot| slot.partition.replicas.contains(&peer)) {
+                let CleanPoint { id, partition_epoch, end } = *point;
+                let report = (broker.epoch, ReportedEnd { partition_epoch, end });
+                self.cleaner.others.insert((id, peer), report);
+            }
+        }
+    }
+
+    /// How far all other replicas of a partition have compacted their logs. A broker that has registered again may have
+    /// another disk.
+    fn clean_everywhere(&self, id: TopicPartition) -> Offset {
+        let Some(slot) = self.slots.get(&id) else { return Offset::ZERO };
+        clean_everywhere(&slot.partition, self.me, |replica| {
+            let (epoch, report) = *self.cleaner.others.get(&(id, replica))?;
+            let broker = self.image.brokers.get(&replica)?;
+            (broker.epoch == epoch).then_some(report)
+        })
+    }
+}

@@ -1,0 +1,293 @@
+//! Fills the holes of logs with the records of other replicas (D9), one segment at a time.
+//!
+//! ```text
+//!  want_repair ─▶ begin ─▶ ask a replica ─▶ found ─▶ ask again, or the next one ... ─▶ job ─▶ repaired
+//! ```
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use kraft_model::metadata::Brokers;
+use kraft_model::replica::Event;
+use kraft_model::{NodeId, Offset, TopicPartition};
+use kraft_peer::{Repair, Supply, verify};
+use kraft_records::Records;
+use kraft_storage::{Hole, explain};
+use tracing::{error, info, warn};
+
+use super::Shard;
+use super::command::{Command, RepairedLog};
+use super::metrics::add;
+
+/// The records for one job. They are in memory until it has written them.
+const PATCH_BYTES: usize = 64 << 20;
+
+/// The time for a replica's response. Then the next one is asked.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The shortest and the longest pause before holes are tried again.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+
+#[derive(Default)]
+pub(super) struct Repairs {
+    logs: BTreeMap<TopicPartition, Wanted>,
+    attempt: Option<Attempt>,
+    /// The number of damaged logs in the metrics.
+    reported: usize,
+}
+
+/// A log that waits for its repair.
+struct Wanted {
+    at: Instant,
+    pause: Duration,
+    /// The present pass has tried the holes below.
+    from: Offset,
+    /// In this pass a replica may have had the records, and has not sent them yet.
+    has_hope: bool,
+    /// A segment to write again although it has no hole.
+    flawed: Option<Offset>,
+    /// The operator was told that no replica has some records.
+    is_reported: bool,
+}
+
+/// The collection of records for one segment.
+struct Attempt {
+    id: TopicPartition,
+    log: u64,
+    offset: Offset,
+    holes: VecDeque<Hole>,
+    /// The replicas that may have the first hole's records. The last one is being asked.
+    sources: Vec<NodeId>,
+    patch: Vec<Records>,
+    /// Every other replica has responded that it lacks the records that are not in `patch`.
+    is_final: bool,
+    /// `None` while the job runs.
+    deadline: Option<Instant>,
+}
+
+impl Repairs {
+    pub fn next_due(&self) -> Option<Instant> {
+        match &self.attempt {
+            Some(attempt) => attempt.deadline,
+            None => self.logs.values().map(|wanted| wanted.at).min(),
+        }
+    }
+}
+
+impl Shard {
+    /// The log has new holes, or a flawed segment.
+    pub(super) fn want_repair(&mut self, id: TopicPartition, flawed: Option<Offset>) {
+        let (at, pause, from) = (self.now, PAUSES.0, Offset::ZERO);
+        let flawed = flawed.or(self.repairs.logs.get(&id).and_then(|it| it.flawed));
+        let wanted = Wanted { at, pause, from, has_hope: false, flawed, is_reported: false };
+        self.repairs.logs.insert(id, wanted);
+        if self.slots.get(&id).is_some_and(|slot| slot.log.has_holes()) {
+            self.step(id, Event::Damaged(true));
+        }
+    }
+
+    pub(super) fn repair(&mut self) {
+        if self.repairs.next_due().is_some_and(|at| at <= self.now) {
+            match &mut self.repairs.attempt {
+                Some(attempt) => {
+                    attempt.is_final = false;
+                    attempt.sources.pop();
+                    self.ask_for_records();
+                }
+                None => self.begin_repair(),
+            }
+        }
+        let now = self.repairs.logs.len();
+        let before = std::mem::replace(&mut self.repairs.reported, now);
+        if now != before {
+            self.metrics.damaged.fetch_add(now as i64 - before as i64, Ordering::Relaxed);
+        }
+    }
+
+    fn begin_repair(&mut self) {
+        let first = self.repairs.logs.iter_mut().min_by_key(|(_, wanted)| wanted.at);
+        let Some((&id, wanted)) = first else { return };
+        let Some(slot) = self.slots.get(&id).filter(|slot| !slot.is_offline) else {
+            self.repairs.logs.remove(&id);
+            return;
+        };
+        let mut holes = slot.log.holes();
+        holes.retain(|hole| hole.to > wanted.from && slot.replica.may_report());
+        let first = holes.first().map(|hole| hole.from.max(wanted.from));
+        let Some(offset) = wanted.flawed.take().or(first) else { return self.end_pass(id) };
+        let end = slot.log.segment_end(offset);
+        if first.is_some_and(|first| first == offset) {
+            wanted.from = end;
+        }
+        // Other replicas may have other records above the high watermark.
+        let committed = slot.replica.high_watermark().min(end);
+        let is_final = holes.iter().all(|hole| hole.from >= end || hole.to <= committed);
+        let holes = holes.iter().filter_map(|hole| hole.within(offset, committed)).collect();
+        let (log, sources, patch) = (slot.log.number(), self.sources(id), Vec::new());
+        self.repairs.attempt =
+            Some(Attempt { id, log, offset, holes, sources, patch, is_final, deadline: None });
+        self.ask_for_records();
+    }
+
+    /// The other replicas. Followers are asked before the leader, which has more to do.
+    fn sources(&self, id: TopicPartition) -> Vec<NodeId> {
+        let Some(partition) = self.slots.get(&id).map(|slot| slot.partition) else { return vec![] };
+        let mut sources = partition.replicas.without(&[self.me]).to_vec();
+        sources.sort_by_key(|node| (partition.isr.contains(node), partition.leader != Some(*node)));
+        sources
+    }
+
+    fn ask_for_records(&mut self) {
+        let Some(mut attempt) = self.repairs.attempt.take() else { return };
+        let is_full = attempt.patch.iter().map(|it| it.bytes.len()).sum::<usize>() >= PATCH_BYTES;
+        while let Some(&Hole { from, to }) = attempt.holes.front().filter(|_| !is_full) {
+            match attempt.sources.last() {
+                Some(&source) => {
+                    let is_there = self.image.is_active(source);
+                    if is_there && self.send_repair(source, attempt.id, Repair::Wanted { from, to })
+                    {
+                        attempt.deadline = Some(self.now + PATIENCE);
+                        self.repairs.attempt = Some(attempt);
+                        return;
+                    }
+                    attempt.is_final = false;
+                    attempt.sources.pop();
+                }
+                None => {
+                    attempt.holes.pop_front();
+                    attempt.sources = self.sources(attempt.id);
+                }
+            }
+        }
+        self.write_patch(attempt);
+    }
+
+    pub(super) fn found_records(
+        &mut self,
+        peer: NodeId,
+        id: TopicPartition,
+        from: Offset,
+        supply: Supply<Records>,
+    ) {
+        let sources = self.sources(id);
+        let Some(attempt) = self.repairs.attempt.as_mut() else { return };
+        let Some(hole) = attempt.holes.front_mut() else { return };
+        let is_awaited = attempt.deadline.is_some() && attempt.sources.last() == Some(&peer);
+        if !is_awaited || (attempt.id, hole.from) != (id, from) {
+            return;
+        }
+        match supply {
+            Supply::Records(it) if (it.base..it.end).contains(&from) && verify(&it).is_ok() => {
+                hole.from = it.end;
+                if hole.from >= hole.to {
+                    attempt.holes.pop_front();
+                }
+                // A replica that lacked the first records may have the next ones.
+                attempt.sources =
+                    sources.into_iter().filter(|it| *it != peer).chain([peer]).collect();
+                attempt.patch.push(it);
+            }
+            lacking => {
+                attempt.is_final &= lacking == Supply::Never;
+                attempt.sources.pop();
+            }
+        }
+        self.ask_for_records();
+    }
+
+    fn write_patch(&mut self, mut attempt: Attempt) {
+        let Attempt { id, log, offset, .. } = attempt;
+        let slot = self.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
+        let Some((slot, wanted)) = slot.zip(self.repairs.logs.get_mut(&id)) else { return };
+        let is_final = attempt.is_final && attempt.holes.is_empty();
+        let end = slot.log.segment_end(offset);
+        let is_whole = slot.log.holes().iter().all(|hole| hole.within(offset, end).is_none());
+        let accepts_loss =
+            is_final && attempt.patch.is_empty() && slot.settings.unclean && !is_whole;
+        wanted.has_hope |= !is_final;
+        if attempt.patch.is_empty() && !accepts_loss && !is_whole {
+            return;
+        }
+        let Some(mut job) = slot.log.repair_job(offset) else { return };
+        if accepts_loss {
+            let log = slot.log.dir();
+            error!(log = %log.display(), %offset, "damaged records are given up: no replica has them, and unclean.leader.election.enable is true");
+        }
+        (job.patch, job.accepts_loss) = (std::mem::take(&mut attempt.patch), accepts_loss);
+        self.repairs.attempt = Some(Attempt { deadline: None, ..attempt });
+        let handle = self.handle.clone();
+        drop(kraft_platform::spawn_blocking(move || {
+            let bytes = job.patch.iter().map(|records| records.bytes.len()).sum();
+            handle.deliver(Command::Repaired(RepairedLog { id, log, bytes, result: job.run() }));
+        }));
+    }
+
+    pub(super) fn repaired(&mut self, repaired: RepairedLog) {
+        let RepairedLog { id, log, bytes, result } = repaired;
+        let offset = self.repairs.attempt.take().map_or(Offset::ZERO, |attempt| attempt.offset);
+        let slot = self.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
+        let Some((slot, wanted)) = slot.zip(self.repairs.logs.get_mut(&id)) else { return };
+        let before = slot.log.holes();
+        match result.map(|repaired| slot.log.repaired(repaired)) {
+            Ok(true) if slot.log.holes() != before => {
+                add(&self.metrics.bytes_repaired, bytes);
+                if bytes == 0 {
+                    let closed = offsets_in(&before).saturating_sub(offsets_in(&slot.log.holes()));
+                    add(&self.metrics.records_given_up, closed);
+                }
+                // The segment may have more holes than one job could fill.
+                wanted.from = wanted.from.min(offset);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                slot.log.end_cleaning();
+                warn!(error = explain(&error), "a repair has failed, and will be repeated");
+            }
+        }
+        // The next checkpoint deletes the damaged segment.
+        self.watermarks_moved.insert(id);
+        if let Some(failure) = slot.log.failure() {
+            let failure = failure.into();
+            self.fail(id, &failure);
+        }
+    }
+
+    /// Each hole was tried once.
+    fn end_pass(&mut self, id: TopicPartition) {
+        let Some((slot, wanted)) = self.slots.get(&id).zip(self.repairs.logs.get_mut(&id)) else {
+            return;
+        };
+        let (dir, holes) = (slot.log.dir(), slot.log.holes());
+        let Some(hole) = holes.first() else {
+            self.repairs.logs.remove(&id);
+            if slot.log.producers().is_err() {
+                return self.scrub.suspect(id, slot.start()..slot.end());
+            }
+            info!(log = %dir.display(), "the log is repaired");
+            add(&self.metrics.repairs, 1);
+            self.step(id, Event::Repaired);
+            return self.step(id, Event::Damaged(false));
+        };
+        let has_hope = std::mem::take(&mut wanted.has_hope);
+        if !has_hope
+            && slot.replica.may_report()
+            && !std::mem::replace(&mut wanted.is_reported, true)
+        {
+            error!(
+                log = %dir.display(), from = %hole.from, to = %hole.to,
+                "no replica has these damaged records, so consumers stop before them. Restore the segment from a \
+                 backup, or give them up with unclean.leader.election.enable=true for the topic"
+            );
+        }
+        (wanted.at, wanted.from) = (self.now + wanted.pause, Offset::ZERO);
+        wanted.pause = (2 * wanted.pause).min(PAUSES.1);
+        // D4: another leader could not serve these records either.
+        let is_urgent = holes.iter().any(|hole| hole.to > slot.replica.high_watermark());
+        self.step(id, Event::Damaged(is_urgent));
+    }
+}
+
+fn offsets_in(holes: &[Hole]) -> usize {
+    holes.iter().map(|hole| hole.to.since(hole.from) as usize).sum()
+}

@@ -1,0 +1,138 @@
+//! The part of partitions in transactions: markers, and questions between brokers.
+
+use kraft_model::metadata::Endpoint;
+use kraft_model::replica::{Event, Marker, Origin, ProducerEntry, ProducerStanding};
+use kraft_model::transaction::Producer;
+use kraft_model::{ErrorCode, NodeId, TopicPartition};
+use kraft_peer::{Message, TransactionAnswer, TransactionQuestion};
+use tokio::sync::oneshot;
+
+use super::Shard;
+use super::command::{Command, Question, Unstable};
+use super::partitions::Partitions;
+use super::requests::Answering;
+use super::router::ReplicationRouter;
+
+impl ReplicationRouter {
+    /// Answers another broker.
+    pub async fn answer(&self, question: TransactionQuestion) -> TransactionAnswer {
+        match self.transactions.answering.get() {
+            Some(answering) => answering(question).await,
+            // This broker starts, and leads nothing yet.
+            None => TransactionAnswer::Coordinator(Err(ErrorCode::NotCoordinator)),
+        }
+    }
+
+    /// Another broker has answered.
+    pub fn answered(&self, id: u64, answer: TransactionAnswer) {
+        if let Some(asked) = self.transactions.waiting.take(id) {
+            // The question may have timed out.
+            let _ = asked.send(answer);
+        }
+    }
+}
+
+impl Partitions {
+    /// From now on the questions of other brokers are answered.
+    pub fn answer_with(&self, answering: Answering) {
+        // A broker starts its coordinators once.
+        let _ = self.0.router.transactions.answering.set(answering);
+    }
+
+    /// Asks another broker. `None` if there is no link to it, or if it closes first.
+    pub async fn ask_broker(
+        &self,
+        broker: NodeId,
+        endpoint: &Endpoint,
+        question: TransactionQuestion,
+    ) -> Option<TransactionAnswer> {
+        let (router, peers) = (&self.0.router, &self.0.outside.peers);
+        peers.ensure(broker, endpoint);
+        let (id, answered) = router.transactions.waiting.expect(broker);
+        peers.send(broker, Message::Transaction { id, question }).ok()?;
+        answered.await.ok()
+    }
+
+    /// A producer's state at this partition's leader. The leader also learns the first sequence number of an
+    /// `announced` batch (T25).
+    pub async fn producer(
+        &self,
+        id: TopicPartition,
+        producer: Producer,
+        announced: Option<i32>,
+    ) -> Result<ProducerStanding, ErrorCode> {
+        self.ask(id, (producer, announced), Command::Producer).await
+    }
+
+    /// All producers that this partition's leader knows.
+    pub async fn producers(&self, id: TopicPartition) -> Result<Vec<ProducerEntry>, ErrorCode> {
+        self.ask(id, (), Command::Producers).await
+    }
+
+    /// The partitions that this broker leads and where a transaction is open.
+    pub async fn unstable(&self) -> Vec<Unstable> {
+        let mut all = Vec::new();
+        for shard in &self.0.shards {
+            let (answer, answered) = oneshot::channel();
+            if shard.send(Command::Unstable(answer), 0).await.is_ok() {
+                all.extend(answered.await.unwrap_or_default());
+            }
+        }
+        all
+    }
+
+    /// T24: ends a producer's transaction in a partition that this broker leads. Returns when the marker is
+    /// committed.
+    pub async fn write_marker(
+        &self,
+        id: TopicPartition,
+        producer: Producer,
+        marker: Marker,
+        origin: Origin,
+    ) -> Result<(), ErrorCode> {
+        let now_ms = self.clock().now().ms;
+        let batch = kraft_records::marker_batch(producer.id, producer.epoch, marker, now_ms);
+        self.append_from(id, origin, batch).await.map(drop)
+    }
+}
+
+impl Shard {
+    pub(super) fn unstable(&self, answer: oneshot::Sender<Vec<Unstable>>) {
+        let led = self.slots.iter().filter(|(_, slot)| slot.replica.is_leader());
+        let unstable = led.filter_map(|(&partition, slot)| {
+            let (last_stable, high_watermark) =
+                (slot.replica.last_stable(), slot.replica.high_watermark());
+            let mut open = slot.replica.producers().entries();
+            (last_stable < high_watermark).then(|| Unstable {
+                partition,
+                last_stable,
+                high_watermark,
+                producer: open.find(|it| it.transaction == Some(last_stable)).copied(),
+            })
+        });
+        // The broker may stop.
+        let _ = answer.send(unstable.collect());
+    }
+
+    pub(super) fn producers(&self, question: Question<(), Vec<ProducerEntry>>) {
+        let slot = self.slots.get(&question.id).ok_or(ErrorCode::UnknownTopicOrPartition);
+        let slot = slot.and_then(|slot| slot.usable().map(|()| slot));
+        let known = slot.map(|slot| slot.replica.producers().entries().copied().collect());
+        // The client may no longer wait.
+        let _ = question.answer.send(known);
+    }
+
+    pub(super) fn producer(
+        &mut self,
+        question: Question<(Producer, Option<i32>), ProducerStanding>,
+    ) {
+        let led = self.led(question.id, None);
+        let (Producer { id, epoch }, announced) = question.asked;
+        let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));
+        if let Some(sequence) = announced.filter(|_| standing.is_ok_and(|it| it.opens)) {
+            self.step(question.id, Event::Announced { producer: id, epoch, sequence });
+        }
+        // The client may no longer wait.
+        let _ = question.answer.send(standing);
+    }
+}

@@ -1,0 +1,77 @@
+//! The settings of consumer groups and of transactions, and of their topics.
+
+use kraft_model::group::{GroupConfig, MigrationPolicy};
+use kraft_model::transaction::TransactionConfig;
+
+use super::reader::Reader;
+
+const MINUTE_MS: i64 = 60_000;
+
+/// How the topic of a kind of coordinators is created. A topic that exists stays as it is.
+#[derive(Clone, Debug)]
+pub struct CoordinatorTopicConfig {
+    pub partitions: i32,
+    pub replication_factor: i16,
+    pub segment_bytes: i32,
+    /// `None`: as for any other topic.
+    pub min_isr: Option<i32>,
+}
+
+pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
+    const SHORTEST: &str = "group.min.session.timeout.ms";
+    let (min, max) = (reader.number(SHORTEST), reader.number("group.max.session.timeout.ms"));
+    if min > max {
+        reader.conflict(SHORTEST, "must not be above group.max.session.timeout.ms");
+    }
+    // These are read when a group's own configuration changes.
+    reader.is_given("group.consumer.min.session.timeout.ms");
+    reader.is_given("group.consumer.max.session.timeout.ms");
+    reader.is_given("group.consumer.max.heartbeat.interval.ms");
+    GroupConfig {
+        min_session_timeout: min as i32,
+        max_session_timeout: max as i32,
+        max_size: reader.count("group.max.size"),
+        initial_rebalance_delay: reader.number("group.initial.rebalance.delay.ms") as i32,
+        max_offset_metadata: reader.count("offset.metadata.max.bytes"),
+        offsets_retention: reader.number("offsets.retention.minutes") * MINUTE_MS,
+        retention_check_interval: reader.number("offsets.retention.check.interval.ms") as i32,
+        consumer_session_timeout: reader.number("group.consumer.session.timeout.ms") as i32,
+        consumer_heartbeat_interval: reader.number("group.consumer.heartbeat.interval.ms") as i32,
+        consumer_max_size: reader.count("group.consumer.max.size"),
+        migration: migration(reader),
+    }
+}
+
+fn migration(reader: &Reader) -> MigrationPolicy {
+    match reader.text("group.consumer.migration.policy").as_deref() {
+        Some("upgrade") => MigrationPolicy::Upgrade,
+        Some("downgrade") => MigrationPolicy::Downgrade,
+        Some("disabled") => MigrationPolicy::Disabled,
+        _ => MigrationPolicy::Bidirectional,
+    }
+}
+
+pub(super) fn read_transactions(reader: &Reader) -> TransactionConfig {
+    TransactionConfig {
+        max_timeout: reader.number("transaction.max.timeout.ms") as i32,
+        id_expiration: reader.number("transactional.id.expiration.ms"),
+    }
+}
+
+pub(super) fn read_transactions_topic(reader: &Reader) -> CoordinatorTopicConfig {
+    CoordinatorTopicConfig {
+        partitions: reader.number("transaction.state.log.num.partitions") as i32,
+        replication_factor: reader.number("transaction.state.log.replication.factor") as i16,
+        segment_bytes: reader.number("transaction.state.log.segment.bytes") as i32,
+        min_isr: Some(reader.number("transaction.state.log.min.isr") as i32),
+    }
+}
+
+pub(super) fn read_offsets_topic(reader: &Reader) -> CoordinatorTopicConfig {
+    CoordinatorTopicConfig {
+        partitions: reader.number("offsets.topic.num.partitions") as i32,
+        replication_factor: reader.number("offsets.topic.replication.factor") as i16,
+        segment_bytes: reader.number("offsets.topic.segment.bytes") as i32,
+        min_isr: None,
+    }
+}

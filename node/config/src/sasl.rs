@@ -1,0 +1,216 @@
+//! SASL: the keys `sasl.*` of the listeners where clients log in, and their JAAS file.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kraft_base::secure::sasl::{SaslSettings, Tokens};
+use kraft_model::Secret;
+use kraft_model::metadata::config::elements;
+use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_sasl::oauth::{self, TokenRules, unsigned};
+use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE};
+
+use super::reader::Reader;
+
+const MECHANISMS: &str = "sasl.enabled.mechanisms";
+const JAAS: &str = "sasl.jaas.config";
+const FILE: &str = JaasFile::PROPERTY;
+const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
+const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
+const SESSION: &str = "connections.max.reauth.ms";
+
+/// How clients log in at each listener with SASL_PLAINTEXT or SASL_SSL. Those of controllers accept only
+/// nodes.
+pub(super) fn of_listeners(
+    reader: &mut Reader,
+    bound: &[Endpoint],
+    is_of_peers: impl Fn(&str) -> bool,
+) -> BTreeMap<String, Arc<SaslSettings>> {
+    let has_logins = |endpoint: &&Endpoint| match endpoint.protocol {
+        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl => true,
+        SecurityProtocol::Plaintext | SecurityProtocol::Ssl => false,
+    };
+    let names = bound.iter().filter(has_logins).map(|endpoint| &endpoint.listener);
+    let names = names.filter(|name| !is_of_peers(name));
+    names.map(|name| (name.clone(), Arc::new(settings(reader, name)))).collect()
+}
+
+fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
+    let mechanisms = mechanisms(reader, listener);
+    let session = reader.of_listener(listener, SESSION).and_then(|text| text.parse().ok());
+    let session = session.filter(|&millis| millis > 0).map(Duration::from_millis);
+    let mut settings = SaslSettings { session, ..SaslSettings::default() };
+    let mut of_file = None;
+    for &mechanism in &mechanisms {
+        // Kafka's precedence (`JaasContext`): the file is read only for a mechanism without a key of its own.
+        let (key, modules) = match reader.of_mechanism(listener, mechanism.name(), JAAS) {
+            Some(text) => (JAAS, Vec::from_iter(own_module(reader, listener, mechanism, &text))),
+            None => (FILE, of_file.get_or_insert_with(|| section(reader, listener)).clone()),
+        };
+        match mechanism {
+            Mechanism::Plain => settings.plain_users = modules.iter().flat_map(users).collect(),
+            // Users of SCRAM are in the metadata. Kafka needs the module for its own connections.
+            Mechanism::Scram(_) => {}
+            // With keys only signed tokens count: Kafka's manual has an option `unsecured...` beside them, too.
+            Mechanism::OAuthBearer => {
+                let has_keys = of_tokens(reader, listener, KEYS).is_some();
+                let tokens = match !has_keys && modules.iter().any(unsigned::is_named) {
+                    true => unsigned_tokens(reader, listener, key, &modules),
+                    false => tokens(reader, listener),
+                };
+                settings.tokens = tokens.map(Arc::new);
+            }
+        }
+    }
+    SaslSettings { mechanisms, ..settings }
+}
+
+/// The module in the `sasl.jaas.config` of a listener's mechanism.
+fn own_module(
+    reader: &mut Reader,
+    listener: &str,
+    mechanism: Mechanism,
+    text: &str,
+) -> Option<Jaas> {
+    if let Some(warning) = Jaas::warning(text) {
+        reader.warn(JAAS, format!("{listener}, {mechanism}: {warning}"));
+    }
+    let why = match Jaas::parse(text) {
+        Ok(jaas) if jaas.module == mechanism.module() => return Some(jaas),
+        Ok(_) => format!("expected the class {}", mechanism.module()),
+        Err(wrong) => wrong.to_string(),
+    };
+    reader.conflict(JAAS, format!("{listener}, {mechanism}: {why}"));
+    None
+}
+
+/// The modules in a listener's section of the JAAS file. None without such a file.
+fn section(reader: &mut Reader, listener: &str) -> Vec<Jaas> {
+    let Some(location) = reader.text(FILE) else { return Vec::new() };
+    let java = JavaOptions::of_variables(|name| std::env::var(name).ok());
+    let own = format!("{}.KafkaServer", listener.to_lowercase());
+    let modules = std::fs::read(JaasFile::path(&location))
+        .map_err(|error| format!("cannot read the file: {error}"))
+        .and_then(|bytes| JaasFile::parse(&bytes, &java))
+        .and_then(|file| file.first_of(&[&own, "KafkaServer"]).map(<[_]>::to_vec));
+    let modules = modules.unwrap_or_else(|why| {
+        reader.conflict(FILE, format!("{listener}: {why}"));
+        Vec::new()
+    });
+    for Jaas { module, .. } in &modules {
+        if !Mechanism::ALL.iter().any(|mechanism| mechanism.module() == module) {
+            reader.warn(
+                FILE,
+                format!("{listener}: kraft does not have {module}, so it has no effect"),
+            );
+        }
+    }
+    modules
+}
+
+/// With these tokens each client can be any user. `key` is the source of the modules.
+fn unsigned_tokens(
+    reader: &mut Reader,
+    listener: &str,
+    key: &'static str,
+    modules: &[Jaas],
+) -> Option<Tokens> {
+    let rules = match modules {
+        _ if has_own_validator(reader, listener) => Err(
+            "sasl.server.callback.handler.class checks the tokens, and kraft runs no Java classes: \
+             set sasl.oauthbearer.jwks.endpoint.url=file:PATH",
+        ),
+        [module] => unsigned::Rules::of(module),
+        _ => Err("for unsigned tokens the section must have one class; give the other mechanisms \
+                  their own sasl.jaas.config"),
+    };
+    match rules {
+        Ok(_) => reader.warn(key, format!(
+            "{listener} accepts unsigned tokens, because of the options unsecured...: everyone can log in as any \
+             user. Outside of tests set {KEYS}"
+        )),
+        Err(why) => reader.conflict(key, format!("{listener}: {why}")),
+    }
+    rules.ok().map(Tokens::unsigned)
+}
+
+/// Whether Kafka would give the tokens to another class than that for unsigned ones. Configurations with such a
+/// class often have an option `unsecured...` only so that Kafka starts.
+fn has_own_validator(reader: &Reader, listener: &str) -> bool {
+    let own = format!("listener.name.{}.", listener.to_ascii_lowercase());
+    let handler =
+        |prefix: &str| reader.unused.get(&format!("{prefix}sasl.server.callback.handler.class"));
+    let class = [&format!("{own}oauthbearer."), &own, ""].into_iter().find_map(handler);
+    class.is_some_and(|it| {
+        !it.is_empty() && !it.ends_with(".OAuthBearerUnsecuredValidatorCallbackHandler")
+    })
+}
+
+/// A key `sasl.oauthbearer.*` of a listener.
+fn of_tokens(reader: &Reader, listener: &str, key: &'static str) -> Option<String> {
+    let own = reader.of_mechanism(listener, Mechanism::OAuthBearer.name(), key);
+    own.or_else(|| reader.of_listener(listener, key))
+}
+
+/// Without keys Kafka accepts unsigned tokens. kraft does so only if the JAAS configuration asks for them.
+fn tokens(reader: &mut Reader, listener: &str) -> Option<Tokens> {
+    let value = |key| of_tokens(reader, listener, key);
+    let skew = value("sasl.oauthbearer.clock.skew.seconds").and_then(|text| text.parse().ok());
+    let rules = TokenRules {
+        audiences: elements(&value(AUDIENCE).unwrap_or_default()).map(str::to_owned).collect(),
+        issuer: value(ISSUER),
+        user_claim: value("sasl.oauthbearer.sub.claim.name").unwrap_or_default(),
+        skew: Duration::from_secs(skew.unwrap_or_default()),
+    };
+    let Some(url) = value(KEYS) else {
+        let why = format!(
+            "{listener} accepts only signed tokens: set it to file:PATH. For tests with unsigned ones, add \
+             unsecuredLoginStringClaim_sub=\"admin\" to the listener's OAuthBearerLoginModule"
+        );
+        reader.missing(KEYS, &why);
+        return None;
+    };
+    let Some(file) = oauth::file_path(&url) else {
+        let why = "kraft does not download keys: copy them to a file regularly, and set file:PATH";
+        reader.conflict(KEYS, format!("{listener}: {why}"));
+        return None;
+    };
+    if rules.audiences.is_empty() {
+        reader.warn(AUDIENCE, format!("unset: {listener} refuses all tokens with the claim aud"));
+    }
+    if rules.issuer.is_none() {
+        reader.warn(ISSUER, format!("unset: {listener} accepts each issuer that uses these keys"));
+    }
+    Some(Tokens::new(file.into(), rules))
+}
+
+/// Kafka's default is GSSAPI, which kraft does not have. So there is none.
+fn mechanisms(reader: &mut Reader, listener: &str) -> Vec<Mechanism> {
+    let known = Mechanism::ALL.map(Mechanism::name).join(", ");
+    let Some(text) = reader.of_listener(listener, MECHANISMS) else {
+        let why = format!("clients log in at {listener}: choose one or more of {known}");
+        reader.missing(MECHANISMS, &why);
+        return Vec::new();
+    };
+    let mut mechanisms = Vec::new();
+    for name in elements(&text) {
+        match Mechanism::from_name(&name.to_ascii_uppercase()) {
+            Some(mechanism) => mechanisms.push(mechanism),
+            None => {
+                let why = format!("{listener}: kraft does not have {name}; expected {known}");
+                reader.conflict(MECHANISMS, why);
+            }
+        }
+    }
+    mechanisms
+}
+
+/// The options `user_NAME="PASSWORD"` of a module for PLAIN.
+fn users(jaas: &Jaas) -> Vec<(String, Secret)> {
+    let user = |(name, password): (&str, &Secret)| {
+        Some((name.strip_prefix("user_")?.to_owned(), password.clone()))
+    };
+    jaas.options().filter(|_| jaas.module == PLAIN_MODULE).filter_map(user).collect()
+}

@@ -1,0 +1,176 @@
+//! Finds the time of the cluster (W1). The active controller asks all nodes for their wall clocks, and they ask it for the
+//! result.
+//!
+//! Both requests are DescribeQuorum. Its id has the kind of request, and the monotonic time at which it was sent. The
+//! response has no voters, and its sender as the only observer. Earlier releases describe the quorum instead, which has a
+//! time only if they lead it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use actix::Context;
+use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_model::time::{Poll, Time};
+use kraft_model::{NodeId, Offset};
+use kraft_peer::{LinkId, Message};
+use tracing::{info, warn};
+
+use super::QuorumActor;
+use super::timers::TimerKey;
+
+/// The bits in the ids of the two requests. Other requests count from 0.
+const WALL_CLOCK: u64 = 1 << 62;
+const CLUSTER_TIME: u64 = 1 << 61;
+
+/// The time between two requests.
+const INTERVAL: Duration = Duration::from_secs(1);
+const UNCONFIRMED_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A process without a confirmed time warns after this. Before, the other nodes may be starting.
+const PATIENCE_MS: i64 = 30_000;
+
+/// Whether the DescribeQuorum with this id is about the time.
+pub fn asks_for_time(id: u64) -> bool {
+    id & (WALL_CLOCK | CLUSTER_TIME) != 0
+}
+
+pub(super) struct Clocks {
+    clock: ClusterClock,
+    poll: Poll,
+    logged: Verdict,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    Right,
+    Wrong,
+    Unknown,
+}
+
+impl Clocks {
+    pub fn new(clock: ClusterClock) -> Clocks {
+        Clocks { clock, poll: Poll::default(), logged: Verdict::Right }
+    }
+}
+
+impl QuorumActor {
+    /// Sends the requests, now and at intervals.
+    pub(super) fn compare_clocks(&mut self, context: &mut Context<Self>) {
+        let peers: BTreeSet<NodeId> = self.up.values().map(|up| up.peer).collect();
+        peers.into_iter().for_each(|peer| self.ask_for_time(peer));
+        self.count_clocks();
+        self.report_clock();
+        let is_confirmed = self.clocks.clock.now().is_confirmed;
+        let after = if is_confirmed { INTERVAL } else { UNCONFIRMED_INTERVAL };
+        self.timers.set(context, TimerKey::Clocks, after, |actor, context| {
+            actor.timers.fired(TimerKey::Clocks);
+            actor.compare_clocks(context);
+        });
+    }
+
+    /// Sends the request that this node has for `peer`, if any.
+    pub(super) fn ask_for_time(&self, peer: NodeId) {
+        let kind = match self.quorum.leader() {
+            _ if self.quorum.is_leader() => WALL_CLOCK,
+            Some(leader) if leader == peer => CLUSTER_TIME,
+            _ => return,
+        };
+        let id = kind | self.clocks.clock.read().steady_ms.unsigned_abs();
+        let links = self.up.iter().filter(|(_, up)| up.peer == peer && up.is_proved);
+        if let Some(link) = links.map(|(link, _)| *link).max_by_key(|link| link.0) {
+            // A lost request is repeated in the next round.
+            let _ = self.links.reply(link, Message::DescribeQuorum { id });
+        }
+    }
+
+    pub(super) fn tell_time(&self, link: LinkId, id: u64) {
+        let time = match id & WALL_CLOCK != 0 {
+            true => Time { ms: self.clocks.clock.read().wall_ms, is_confirmed: false },
+            false if self.quorum.is_leader() => self.poll_result(false),
+            false => return,
+        };
+        let me = VoterView {
+            id: self.me.id,
+            directory: self.me.directory,
+            end: Offset(-1),
+            last_fetch_ms: time.ms,
+            last_caught_up_ms: time.confirmed().unwrap_or(-1),
+            controller: self.config.roles.controller,
+            endpoints: Vec::new(),
+        };
+        let view = QuorumView { observers: vec![me], ..QuorumView::default() };
+        // The other node asks again.
+        let _ = self.links.reply(link, Message::QuorumDescribed { id, view });
+    }
+
+    /// The response of `by` to the request with this id.
+    pub(super) fn on_time(&mut self, by: NodeId, id: u64, view: &QuorumView) {
+        let (own, asked_ms) = (self.clocks.clock.read(), (id % CLUSTER_TIME) as i64);
+        let sender = view.observers.first().filter(|it| it.id == by && view.voters.is_empty());
+        let told =
+            sender.map(|it| Time { ms: it.last_fetch_ms, is_confirmed: it.last_caught_up_ms >= 0 });
+        if id & WALL_CLOCK != 0 {
+            self.clocks.poll.hear(by, told.map(|time| time.ms), asked_ms, own.steady_ms);
+            if !self.clocks.clock.now().is_confirmed {
+                self.count_clocks();
+            }
+        } else if self.quorum.leader() == Some(by) {
+            let time = told.unwrap_or_else(|| {
+                // A controller of an earlier release has only its own clock, so both must agree.
+                let mut poll = Poll::default();
+                poll.hear(by, view.leader_time_ms(), asked_ms, own.steady_ms);
+                poll.result(own, BTreeSet::new(), false)
+            });
+            self.clocks.clock.learn(time, asked_ms);
+        }
+    }
+
+    /// The active controller learns the result of its own poll.
+    fn count_clocks(&mut self) {
+        if self.quorum.is_leader() {
+            let (me, brokers) = (self.me.id, &self.committed().brokers);
+            let is_alone = brokers.iter().all(|(id, _)| *id == me);
+            let clock = &self.clocks.clock;
+            clock.learn(self.poll_result(is_alone), clock.read().steady_ms);
+        }
+    }
+
+    fn poll_result(&self, is_alone: bool) -> Time {
+        let voters = self.quorum.voters().iter().map(|voter| voter.id);
+        let brokers = self.committed().active_brokers().map(|broker| broker.id);
+        let others = voters.chain(brokers).filter(|id| *id != self.me.id).collect();
+        let time = self.clocks.poll.result(self.clocks.clock.read(), others, is_alone);
+        // Before it has replayed a record of its own epoch, a leader does not know all brokers.
+        let knows_all = self.replayed_epoch == self.quorum.epoch();
+        Time { is_confirmed: time.is_confirmed && knows_all, ..time }
+    }
+
+    fn report_clock(&mut self) {
+        let clock = &self.clocks.clock;
+        let (ahead_ms, is_confirmed) = (clock.error_ms(), clock.now().is_confirmed);
+        self.listener.clock(ahead_ms, is_confirmed);
+        let verdict = match is_confirmed {
+            false if clock.read().steady_ms < PATIENCE_MS => return,
+            false => Verdict::Unknown,
+            true if ahead_ms == 0 => Verdict::Right,
+            true => Verdict::Wrong,
+        };
+        if std::mem::replace(&mut self.clocks.logged, verdict) == verdict {
+            return;
+        }
+        match verdict {
+            Verdict::Right => info!("this host's clock agrees with the cluster's"),
+            Verdict::Wrong => warn!(
+                ahead_ms,
+                "this host's clock differs from the cluster's, so retention and expiry use the cluster's time; \
+                 certificates and tokens do not: synchronize the clocks of all hosts (NTP)"
+            ),
+            Verdict::Unknown => warn!(
+                "no majority of the nodes has agreed on the time since this node started, so nothing is deleted or \
+                 expires here because of its age: start the other nodes or unregister them, and synchronize the \
+                 clocks of all hosts (NTP)"
+            ),
+        }
+    }
+}

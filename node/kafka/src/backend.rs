@@ -1,0 +1,177 @@
+//! The broker behind the client listener: partitions, metadata and the controller.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use kraft_base::audit::Audit;
+use kraft_base::limits::fair_queue::Requester;
+use kraft_base::partitions::{
+    FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced,
+    Waits,
+};
+use kraft_base::quorum_view::QuorumView;
+use kraft_config::NodeConfig;
+use kraft_model::metadata::{Broker, Image, Request, Response};
+use kraft_model::raft::{VoterChange, VoterChangeError};
+use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
+use kraft_model::transaction::{Producer, TransactionState};
+use kraft_model::{
+    ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition, group, transaction,
+};
+use kraft_storage::VoterEndpoint;
+
+use super::access::Authorizer;
+use crate::quota::Usage;
+
+/// The broker behind the client listener. Only [`super::Call`] uses it, on behalf of the APIs.
+/// Handlers run on the thread of their connection, so the futures need not be `Send`.
+pub trait Backend: Authorizer {
+    fn config(&self) -> &NodeConfig;
+
+    /// Resolves when this broker can serve clients: it is unfenced in its own metadata. Before
+    /// that, its metadata may lack brokers and topics, and clients would believe it.
+    fn ready(&self) -> LocalBoxFuture<'_, ()>;
+
+    /// The committed metadata that this broker has replayed.
+    fn image(&self) -> Arc<Image>;
+
+    /// Resolves when [`Backend::image`] ends after `seen`.
+    fn image_changed(&self, seen: Offset) -> LocalBoxFuture<'_, ()>;
+
+    /// Whether Metadata responses contain this broker ([`super::RecentlyFenced`]).
+    fn is_listed(&self, broker: &Broker) -> bool;
+
+    /// How much of their quotas the clients have used.
+    fn usage(&self) -> &Arc<Usage>;
+
+    fn audit(&self) -> &Audit;
+
+    /// The time of the cluster, in milliseconds since 1970.
+    fn now_ms(&self) -> i64 {
+        kraft_storage::clock::now_ms()
+    }
+
+    fn cluster_id(&self) -> ClusterId;
+
+    /// The cluster's id as clients see it: the text with which it was formatted.
+    fn cluster_name(&self) -> String {
+        self.cluster_id().to_string()
+    }
+
+    /// Sends a request to the active controller, and waits for a new one if there is none.
+    /// [`Response::NotController`] means REQUEST_TIMED_OUT here.
+    fn controller(&self, request: Request, timeout: Duration) -> LocalBoxFuture<'_, Response>;
+
+    /// Appends batches. The results are in the order of `items`. With [`Acks::None`] it does not
+    /// wait for other brokers. `order` ends when all batches are queued for the log.
+    fn append(
+        &self,
+        items: Vec<ProduceItem>,
+        acks: Acks,
+        timeout: Duration,
+        order: ProduceOrder,
+    ) -> LocalBoxFuture<'_, Vec<Result<Produced, ErrorCode>>>;
+
+    /// Waits until `min_bytes` can be read, `max_wait` has passed or `waits` has ended. The results
+    /// are in the order of `spec.items`.
+    fn fetch<'a>(&'a self, spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched>;
+
+    fn list_offset(
+        &self,
+        partition: TopicPartition,
+        leader_epoch: Option<LeaderEpoch>,
+        query: ListOffset,
+    ) -> LocalBoxFuture<'_, Result<ListedOffset, ErrorCode>>;
+
+    fn end_of_epoch(
+        &self,
+        partition: TopicPartition,
+        current: Option<LeaderEpoch>,
+        epoch: LeaderEpoch,
+    ) -> LocalBoxFuture<'_, Result<EpochEnd, ErrorCode>>;
+
+    /// Moves the log's start. -1 means the high watermark. Returns the new start.
+    fn delete_records(
+        &self,
+        partition: TopicPartition,
+        before: i64,
+    ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>>;
+
+    /// Sends a request to this broker's coordinator of a partition of `__consumer_offsets`.
+    /// Dropping the future cancels a request that waits for other members.
+    ///
+    /// # Errors
+    /// NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE
+    fn group<'a>(
+        &'a self,
+        from: &'a Requester,
+        partition: TopicPartition,
+        request: group::Request,
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>>;
+
+    /// Sends a request to the coordinator of a transactional id on this broker.
+    ///
+    /// # Errors
+    /// As [`Backend::group`].
+    fn transaction<'a>(
+        &'a self,
+        from: &'a Requester,
+        id: &'a str,
+        request: transaction::Request,
+    ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>>;
+
+    /// As [`Backend::transaction`], but on whichever broker the coordinator is.
+    fn transaction_anywhere<'a>(
+        &'a self,
+        from: &'a Requester,
+        id: &'a str,
+        request: transaction::Request,
+    ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>>;
+
+    /// The committed state of all transactional ids that this broker coordinates.
+    ///
+    /// # Errors
+    /// COORDINATOR_LOAD_IN_PROGRESS
+    fn transactions(&self) -> LocalBoxFuture<'_, Result<Vec<TransactionState>, ErrorCode>>;
+
+    /// All producers that a partition's leader knows. This broker must be the leader.
+    fn producers(
+        &self,
+        partition: TopicPartition,
+    ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>>;
+
+    /// A producer's state at a partition's leader. This broker must be the leader. `announced` is
+    /// the first sequence number of a batch of transaction version 1 that has arrived (T25).
+    fn producer(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        announced: Option<i32>,
+    ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>>;
+
+    /// Ends a producer's transaction in a partition that this broker leads. Returns when the marker is
+    /// committed.
+    fn write_marker(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        marker: Marker,
+    ) -> LocalBoxFuture<'_, Result<(), ErrorCode>>;
+
+    /// The next producer id from this broker's block (K6).
+    fn producer_id(&self) -> LocalBoxFuture<'_, Result<i64, ErrorCode>>;
+
+    fn quorum(&self) -> LocalBoxFuture<'_, Result<QuorumView, ErrorCode>>;
+
+    /// Changes the voters through the quorum's leader (KIP-853). `endpoints` are those of the
+    /// voter.
+    fn change_voters(
+        &self,
+        change: VoterChange,
+        endpoints: Vec<VoterEndpoint>,
+        timeout: Duration,
+    ) -> LocalBoxFuture<'_, Result<(), VoterChangeError>>;
+
+    fn log_dirs(&self) -> LocalBoxFuture<'_, Vec<LogDirInfo>>;
+}

@@ -1,0 +1,114 @@
+//! Requests to partitions, and to this broker's log directories.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kraft_base::partitions::{
+    FetchItem, FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder,
+    Produced,
+};
+use kraft_model::quota::QuotaKind;
+use kraft_model::replica::Acks;
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+
+use super::Call;
+use crate::access::{Granted, WholeCluster};
+
+/// How much a Fetch asks for, and how long it waits.
+#[derive(Clone, Copy, Debug)]
+pub struct FetchLimits {
+    pub max_wait: Duration,
+    pub min_bytes: usize,
+    pub max_bytes: usize,
+}
+
+impl Call {
+    /// A broker without a replica does not know the partition, but its client has to look for another broker.
+    pub(super) fn elsewhere(&self, partition: TopicPartition, error: ErrorCode) -> ErrorCode {
+        let exists = || self.context.backend.image().partition(partition).is_some();
+        match error {
+            ErrorCode::UnknownTopicOrPartition if exists() => ErrorCode::NotLeaderOrFollower,
+            error => error,
+        }
+    }
+
+    /// Appends; the results are in the order of `items`.
+    pub async fn append(
+        &self,
+        items: Vec<Granted<ProduceItem>>,
+        acks: Acks,
+        timeout: Duration,
+        order: ProduceOrder,
+    ) -> Vec<Result<Produced, ErrorCode>> {
+        if items.is_empty() {
+            return Vec::new();
+        }
+        let partitions: Vec<_> = items.iter().map(|item| item.partition).collect();
+        let items = items.into_iter().map(Granted::into_inner).collect();
+        let results = self.context.backend.append(items, acks, timeout, order).await;
+        let results = results.into_iter().zip(partitions);
+        results.map(|(result, id)| result.map_err(|error| self.elsewhere(id, error))).collect()
+    }
+
+    /// Waits until `min_bytes` can be read or the wait has ended.
+    pub async fn fetch(&self, items: Vec<Granted<FetchItem>>, limits: FetchLimits) -> Fetched {
+        if items.is_empty() {
+            return Fetched::default();
+        }
+        let burst = self.context.throttle.burst(QuotaKind::Fetch);
+        let spec = FetchSpec {
+            items: items.into_iter().map(Granted::into_inner).collect(),
+            max_wait: limits.max_wait,
+            min_bytes: limits.min_bytes,
+            max_bytes: limits.max_bytes.min(self.config().fetch_max_bytes).min(burst),
+            memory: Arc::clone(&self.context.memory.answers),
+        };
+        let mut fetched = self.context.backend.fetch(spec, &self.context.waits).await;
+        for item in &mut fetched.items {
+            if let Err(error) = &mut item.result {
+                *error = self.elsewhere(item.partition, *error);
+            }
+        }
+        fetched
+    }
+
+    pub async fn list_offset(
+        &self,
+        partition: Granted<TopicPartition>,
+        leader_epoch: Option<LeaderEpoch>,
+        query: ListOffset,
+    ) -> Result<ListedOffset, ErrorCode> {
+        // A user with many searches delays its own, and not those of others.
+        let _turn = match query.is_search() {
+            true => Some(self.context.memory.turns.slow_work.lock().await),
+            false => None,
+        };
+        let listed = self.context.backend.list_offset(*partition, leader_epoch, query).await;
+        listed.map_err(|error| self.elsewhere(*partition, error))
+    }
+
+    pub async fn end_of_epoch(
+        &self,
+        partition: Granted<TopicPartition>,
+        current: Option<LeaderEpoch>,
+        epoch: LeaderEpoch,
+    ) -> Result<EpochEnd, ErrorCode> {
+        let end = self.context.backend.end_of_epoch(*partition, current, epoch).await;
+        end.map_err(|error| self.elsewhere(*partition, error))
+    }
+
+    /// Moves the log's start. -1 means the high watermark. Returns the new start.
+    pub async fn delete_records(
+        &self,
+        partition: Granted<TopicPartition>,
+        before: i64,
+    ) -> Result<Offset, ErrorCode> {
+        let start = self.context.backend.delete_records(*partition, before).await;
+        start.map_err(|error| self.elsewhere(*partition, error))
+    }
+
+    /// This broker's log directories with all its replicas.
+    pub async fn log_dirs(&self, _: Granted<WholeCluster>) -> Vec<LogDirInfo> {
+        self.context.backend.log_dirs().await
+    }
+}

@@ -1,0 +1,85 @@
+//! From a decoded request to its response, and the memory for the response.
+
+use std::future::Future;
+use std::pin::Pin;
+
+use kraft_base::limits::budget::Taken;
+use kraft_base::limits::memory::RequestMemory;
+use kraft_base::limits::{BUDGET_SMALL, FREE_ANSWER};
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::answer::{Answer, AnswerError, AnswerFrame, Held, encode};
+use super::api::{Api, Reply};
+use super::apis::Visitor;
+use super::call::Call;
+
+/// A response in progress, and its place among those of its connection.
+pub type Pending = Pin<Box<dyn Future<Output = (Answer, OwnedSemaphorePermit)>>>;
+
+/// A decoded request that waits for memory for its response.
+pub struct Asked {
+    /// The memory that the response needs in addition to the request's.
+    pub answer_bytes: usize,
+    /// Builds the response in the reserved memory. The request keeps its place until the response
+    /// is sent.
+    pub answer: Box<dyn FnOnce(Option<Taken>, OwnedSemaphorePermit) -> Pending>,
+}
+
+/// Prepares a request of any API.
+pub struct Prepare(pub Call);
+
+impl Visitor for Prepare {
+    type Output = Asked;
+
+    fn visit<A: Api>(self, mut request: A) -> Asked {
+        let Prepare(call) = self;
+        request.drop_repeats();
+        let answer_bytes = request.answer_bytes(&call);
+        let answer = move |room, slot| -> Pending {
+            call.give_room(room);
+            Box::pin(async move { (answer(request, call).await, slot) })
+        };
+        Asked { answer_bytes, answer: Box::new(answer) }
+    }
+}
+
+/// Handles a request. Its memory is returned as soon as the request is no longer needed.
+async fn answer<A: Api>(request: A, call: Call) -> Answer {
+    let reply: Reply<A::Response> = request.answer(&call).await.into();
+    let frame = match reply {
+        Reply::Response(mut response) => {
+            A::set_throttle_time(&mut response, call.context.throttle.settle());
+            encode(&response, call.correlation_id, call.version)
+        }
+        Reply::Encoded(answer) => return answer,
+        Reply::Silent => {
+            call.context.throttle.settle();
+            Ok(AnswerFrame::default())
+        }
+        Reply::Close(reason) => Err(AnswerError::Silent(reason)),
+    };
+    let size = frame.as_ref().map_or(0, AnswerFrame::len);
+    if size > BUDGET_SMALL {
+        // An earlier fetch that waits would delay this response, which holds its memory meanwhile.
+        call.context.waits.end();
+    }
+    match held(&call, size) {
+        Some(held) => Answer { frame, held },
+        None => Answer { frame: Err(AnswerError::NoMemory(size)), held: Held::default() },
+    }
+}
+
+/// The memory that a response of this size holds until it is sent. This never waits for memory,
+/// because responses behind it may hold it. If there is too little, the response keeps the
+/// request's memory. `None` if that is far too little: no API can exceed the budget by a wrong estimate.
+fn held(call: &Call, size: usize) -> Option<Held> {
+    let (room, request) = (call.room(), call.release());
+    if size <= FREE_ANSWER {
+        return Some(Held::default());
+    }
+    let mut room = room.unwrap_or_else(|| call.context.memory.answers.nothing());
+    let request = if room.resize(size) { None } else { request };
+    let reserved = room.bytes() + request.as_ref().map_or(0, RequestMemory::bytes);
+    let request = request.map(RequestMemory::without_controller);
+    (size <= reserved + BUDGET_SMALL).then(|| Held::of_answer(room, request))
+}

@@ -1,0 +1,361 @@
+//! The life of a link: dialled or accepted, its peer's identity proved, up, and down.
+
+use std::future::pending;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+use kraft_base::faults::Faulty;
+use kraft_model::{DirectoryId, NodeId};
+use kraft_platform::Connection;
+use kraft_tls::Opening;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, info, warn};
+
+use super::arriving::{Arriving, Open};
+use super::credentials::Certificate;
+use super::dial::{self, Backoff};
+use super::event::{Cause, LinkEvent, LinkId};
+use super::handshake::{self, HandshakeError, Judged, Purpose, Stream, Wire};
+use super::hello::Hello;
+use super::known::Endpoint;
+use super::link;
+use super::links::Shared;
+use super::proof::{self, Proof};
+use super::trust::Trust;
+
+/// A connection that has completed its handshake.
+struct Opened<S> {
+    wire: Wire<S>,
+    hello: Hello,
+    dialled: bool,
+    is_proved: bool,
+}
+
+/// The number by which this node recognises its own link, from the dialling to the link's end.
+struct Ticket {
+    shared: Arc<Shared>,
+    number: u64,
+}
+
+impl Ticket {
+    fn draw(shared: &Arc<Shared>, peer: NodeId) -> Ticket {
+        let number = (uuid::Uuid::new_v4().as_u128() as u64).max(1);
+        shared.table().add_ticket(number, peer);
+        Ticket { shared: shared.clone(), number }
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.shared.table().remove_ticket(self.number);
+    }
+}
+
+/// Dials until the peer is forgotten: first at once, then after growing pauses.
+pub(super) async fn keep_dialled(
+    shared: Arc<Shared>,
+    peer: NodeId,
+    mut endpoint: watch::Receiver<Endpoint>,
+) {
+    let (shortest, longest) = shared.timing.retry;
+    let mut backoff = Backoff::new(shortest, longest);
+    let mut reported = None;
+    loop {
+        let target = endpoint.borrow_and_update().clone();
+        let ticket = Ticket::draw(&shared, peer);
+        let dialled = tokio::select! {
+            dialled = dial(&shared, peer, &target, ticket.number) => dialled,
+            _ = endpoint.changed() => {
+                if endpoint.has_changed().is_err() { return; }
+                continue;
+            }
+        };
+        match dialled {
+            Ok(opened) => {
+                reported = None;
+                let since = Instant::now();
+                if !linked(&shared, opened).await {
+                    return;
+                }
+                // A link that ends immediately will probably do so again.
+                if since.elapsed() >= longest {
+                    backoff.reset();
+                }
+            }
+            // A repeated refusal is reported once.
+            Err(error) if reported == Some(error.to_string()) => {}
+            Err(error) => {
+                failed(&shared, Some(peer), &error).await;
+                reported = Some(error.to_string());
+            }
+        }
+        drop(ticket);
+        tokio::select! {
+            () = sleep(backoff.next()) => {}
+            changed = endpoint.changed() => {
+                if changed.is_err() { return; }
+                backoff.reset();
+            }
+        }
+    }
+}
+
+async fn dial(
+    shared: &Arc<Shared>,
+    peer: NodeId,
+    (host, port): &Endpoint,
+    ticket: u64,
+) -> Result<Opened<Faulty<Connection>>, HandshakeError> {
+    let connecting = async {
+        shared.faults.reach(peer).await;
+        dial::connect(host, *port).await
+    };
+    let stream = timeout(shared.timing.connect, connecting)
+        .await
+        .map_err(|_| HandshakeError::Slow)?
+        .map_err(|source| HandshakeError::Dial { host: host.clone(), source })?;
+    let address = stream.peer_addr()?.ip();
+    let admit = |hello: &Hello| {
+        (shared.admit)(hello)?;
+        shared.table().admit(hello, true)
+    };
+    let greeting = async {
+        let stream = shared.local.encrypt(stream, Some(peer)).await?;
+        let stream = shared.faults.to(peer, stream);
+        let received = shared.table().received_from(peer);
+        let purpose = Purpose::Link { ticket, received };
+        handshake::greet(stream, &shared.local, shared.newest(), peer, purpose, admit).await
+    };
+    let greeted = timeout(shared.timing.handshake, greeting).await;
+    let (wire, hello) = greeted.unwrap_or(Err(HandshakeError::Slow))?;
+    let mut table = shared.table();
+    table.known.seen(peer, address);
+    table.reached(peer, ticket);
+    drop(table);
+    Ok(Opened { wire, hello, dialled: true, is_proved: true })
+}
+
+/// Answers an accepted connection, and runs until its link ends. Errors have been logged, except a
+/// client's.
+pub(super) async fn accepted(
+    shared: Arc<Shared>,
+    arriving: Arriving,
+    from: IpAddr,
+) -> Result<(), HandshakeError> {
+    let from = from.to_canonical();
+    let is_known = shared.table().known.has_address(from);
+    let mut place = shared.door.enter(from, is_known);
+    let turns = place.turns.clone();
+    let welcome = async {
+        let (stream, first, certificate) = match arriving
+            .open(shared.local.credentials.as_ref(), &turns)
+            .await?
+        {
+            Open::Peer(stream, first, certificate) => (stream, first, certificate),
+            Open::ForIssuer(opening) => {
+                return turns.run(issue(&shared, opening, from), |_| false).await.map(|()| None);
+            }
+        };
+        let (stream, caller) = shared.faults.from_unknown(stream);
+        let judge = |hello| judge(&shared, hello, certificate.as_ref());
+        let welcomed =
+            handshake::welcome(stream, first, &shared.local, shared.newest(), judge).await?;
+        Ok(welcomed.map(|(wire, hello, is_proved)| (wire, hello, is_proved, caller)))
+    };
+    let welcomed = tokio::select! {
+        welcomed = timeout(shared.timing.handshake, welcome) => {
+            welcomed.unwrap_or(Err(HandshakeError::Slow))
+        }
+        () = place.lost() => Err(HandshakeError::Crowded),
+    };
+    drop(place);
+    match welcomed {
+        Ok(Some((wire, hello, is_proved, caller))) => {
+            caller.is(hello.node);
+            if is_proved {
+                let mut table = shared.table();
+                table.known.seen(hello.node, from);
+                table.proved(&hello);
+            }
+            linked(&shared, Opened { wire, hello, dialled: false, is_proved }).await;
+        }
+        Ok(None) => {}
+        Err(error) => {
+            failed(&shared, None, &error).await;
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+/// Answers a request for a certificate. A controller that is no issuer closes the connection without a warning, because
+/// nodes try all controllers.
+async fn issue(shared: &Shared, opening: Opening, from: IpAddr) -> Result<(), HandshakeError> {
+    let Some(issuer) = shared.issuer.get() else { return Ok(()) };
+    Ok(issuer.answer(opening, from, |node| shared.table().known.contains(node)).await?)
+}
+
+/// Whether a node with this Hello may have a link, and has proved its identity.
+async fn judge(
+    shared: &Arc<Shared>,
+    hello: Hello,
+    certificate: Option<&Certificate>,
+) -> Result<Judged, String> {
+    (shared.admit)(&hello)?;
+    if hello.probe {
+        let has_dialled = shared.table().has_dialled(hello.ticket, hello.node);
+        return Ok(Judged { is_proved: false, has_dialled });
+    }
+    let is_node = !hello.is_of_tool();
+    if let Some(certificate) = certificate {
+        certificate.check(shared.local.cluster, is_node.then_some(hello.node))?;
+    }
+    let is_certified = is_node && certificate.is_some();
+    // Two processes with the same id can have the same certificate. Then the node at the endpoint counts.
+    let is_alone = || shared.table().admit(&hello, false).is_ok();
+    let proof = match is_certified && is_alone() {
+        true => Proof::Shown,
+        false => ask_for(shared, &hello).await,
+    };
+    let is_proved = match proof {
+        Proof::Shown => true,
+        Proof::Open => is_certified || (shared.table().has_reached(&hello) && is_alone()),
+        Proof::Refuted(directory) => return Err(refuted(&hello, directory)),
+    };
+    shared.table().admit(&hello, is_proved)?;
+    Ok(Judged { is_proved, has_dialled: false })
+}
+
+async fn ask_for(shared: &Arc<Shared>, hello: &Hello) -> Proof {
+    if shared.faults.is_cut(hello.node) {
+        return Proof::Open;
+    }
+    let endpoints = shared.table().endpoints(hello.node);
+    proof::look(&shared.local, &endpoints, hello, shared.timing.probe).await
+}
+
+fn refuted(hello: &Hello, directory: DirectoryId) -> String {
+    let Hello { node, directory: claimed, .. } = hello;
+    format!(
+        "node.id {node} is in use by a node with directory id {directory}, which has not dialled this \
+         link; this one says that it has {claimed}"
+    )
+}
+
+/// Runs a link from the handshake to its end. Returns whether more events are expected.
+async fn linked<S: Stream>(shared: &Arc<Shared>, opened: Opened<S>) -> bool {
+    let Opened { mut wire, hello, dialled, is_proved } = opened;
+    let trust = Trust::new(is_proved);
+    wire.open(&trust);
+    let (queue, queued) = link::queue(trust.clone(), hello.newest());
+    let pongs = queue.weak();
+    let Some(link) = shared.table().enter(hello.clone(), dialled, queue) else { return true };
+    let Hello { node: peer, incarnation, ref endpoint, .. } = hello;
+    let (roles, endpoint) = (hello.roles(), endpoint.clone());
+    if is_proved {
+        info!(%peer, %incarnation, link = link.0, dialled, "link up");
+    } else {
+        debug!(%peer, %incarnation, link = link.0, "link up with an unknown node");
+    }
+    if !shared.report(LinkEvent::Up { peer, link, incarnation, roles, endpoint, is_proved }).await {
+        return false;
+    }
+    let receive = |message| {
+        let trust = &trust;
+        async move {
+            trust.settled().await;
+            let is_proved = trust.is_proved();
+            shared.report(LinkEvent::Received { peer, link, is_proved, message }).await
+        }
+    };
+    let cause = tokio::select! {
+        // This comes first, because received messages wait for a proof in progress.
+        biased;
+        cause = prove(shared, link, &hello, &trust) => cause,
+        cause = link::run(wire, queued, pongs, shared.timing, receive) => cause,
+    };
+    ended(shared, link, &hello, trust.is_proved(), cause).await
+}
+
+/// Asks the named node whether it has dialled this link, until it confirms. Returns only if the
+/// node denies it.
+async fn prove(shared: &Arc<Shared>, link: LinkId, hello: &Hello, trust: &Trust) -> Cause {
+    let mut known = shared.known.subscribe();
+    let mut is_new = true;
+    while !trust.is_proved() {
+        let is_known = !shared.table().endpoints(hello.node).is_empty();
+        if is_known && is_new {
+            trust.asked();
+        }
+        match ask_for(shared, hello).await {
+            Proof::Shown => {
+                shared.table().proved(hello);
+                shared.report(LinkEvent::Proved { peer: hello.node, link }).await;
+                trust.answered(true);
+            }
+            Proof::Refuted(directory) => return Cause::Protocol(refuted(hello, directory)),
+            Proof::Open => {
+                trust.answered(false);
+                is_new = tokio::select! {
+                    // The sender lives as long as the links.
+                    _ = known.changed() => true,
+                    () = sleep(shared.timing.retry.1), if is_known => false,
+                };
+            }
+        }
+    }
+    pending().await
+}
+
+async fn ended(
+    shared: &Arc<Shared>,
+    link: LinkId,
+    hello: &Hello,
+    is_proved: bool,
+    cause: Cause,
+) -> bool {
+    let Hello { node: peer, incarnation, .. } = *hello;
+    if is_proved {
+        info!(%peer, %incarnation, link = link.0, %cause, "link down");
+    } else {
+        debug!(%peer, %incarnation, link = link.0, %cause, "link down");
+    }
+    let (endpoint, replaced) = {
+        let mut table = shared.table();
+        table.remove(link);
+        (table.endpoint(hello, is_proved), table.is_replaced(peer, incarnation))
+    };
+    let lost = cause != Cause::Released || replaced;
+    let listening = shared.report(LinkEvent::Down { peer, link, incarnation, cause }).await;
+    if let Some(endpoint) = endpoint.filter(|_| lost) {
+        Shared::probe(shared, peer, endpoint, incarnation, false);
+    }
+    listening
+}
+
+/// Logs a handshake that failed, and reports it if a node was refused.
+async fn failed(shared: &Arc<Shared>, dialled: Option<NodeId>, error: &HandshakeError) {
+    let (peer, reason) = match (error, dialled) {
+        (HandshakeError::Refused { peer, reason }, _) => (*peer, reason),
+        (HandshakeError::RefusedByPeer(reason), Some(peer)) => (peer, reason),
+        _ if error.is_about_encryption() && shared.warned.now() => {
+            return warn!(?dialled, error = %report(error), "no link was established");
+        }
+        _ => return debug!(?dialled, error = %report(error), "no link was established"),
+    };
+    warn!(%peer, %reason, "the handshake was refused");
+    shared.report(LinkEvent::Refused { peer, reason: reason.clone() }).await;
+}
+
+/// The error and its causes.
+fn report(error: &HandshakeError) -> String {
+    let mut text = error.to_string();
+    let mut cause = std::error::Error::source(error);
+    while let Some(error) = cause {
+        text = format!("{text}: {error}");
+        cause = error.source();
+    }
+    text
+}

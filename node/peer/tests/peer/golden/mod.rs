@@ -1,0 +1,5 @@
+//! The bytes of records and messages, which other releases must be able to read.
+
+mod file;
+mod messages;
+mod requests;

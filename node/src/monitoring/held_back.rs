@@ -1,0 +1,245 @@
+//! Transactions that hold consumers of committed records back for long: in the log, and as metrics.
+//!
+//! ```text
+//!   coordinators ──▶ transactional ids, and when their transactions began ──┐
+//!                                                                           ├──▶ log lines, text
+//!   leaders ──▶ last stable offsets that do not move ───────────────────────┘
+//! ```
+//!
+//! A partition's leader does not know the transactional id, and the coordinator may be another broker. So each reports
+//! what it knows. The leader also asks the coordinators whether the partition has lost a commit marker (T34).
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use kraft_base::limits::METRICS_TRANSACTIONS;
+use kraft_broker::coordinator::TransactionCoordinators;
+use kraft_broker::shard::{Partitions, Unstable};
+use kraft_model::TopicPartition;
+use kraft_model::metadata::Image;
+use kraft_model::replica::ProducerEntry;
+use kraft_model::transaction::{Phase, TRANSACTIONS_TOPIC, TransactionState};
+use tokio::sync::watch;
+
+use crate::monitoring::samples::{escaped, header};
+
+/// How often to look.
+const LOOK: Duration = Duration::from_secs(10);
+
+/// Most transactions take less than a second. By default they are aborted after a minute.
+const LONG_MS: i64 = 30_000;
+
+/// Looks for such transactions as long as the broker runs.
+pub struct HeldBack {
+    transactions: TransactionCoordinators,
+    partitions: Partitions,
+    images: watch::Receiver<Arc<Image>>,
+    /// `transaction.max.timeout.ms`
+    max_timeout_ms: i64,
+    seen: Mutex<Seen>,
+}
+
+/// The result of the last look.
+#[derive(Default)]
+struct Seen {
+    /// The time of the look, in milliseconds since 1970.
+    now: i64,
+    open: Vec<Open>,
+    stuck: BTreeMap<TopicPartition, Stuck>,
+}
+
+/// A transaction that has been open for long.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Open {
+    id: String,
+    since: i64,
+    partitions: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Stuck {
+    at: Unstable,
+    /// The first look that found this last stable offset.
+    since: i64,
+}
+
+impl HeldBack {
+    pub fn new(
+        transactions: TransactionCoordinators,
+        partitions: Partitions,
+        images: watch::Receiver<Arc<Image>>,
+        max_timeout_ms: i64,
+    ) -> HeldBack {
+        HeldBack { transactions, partitions, images, max_timeout_ms, seen: Mutex::default() }
+    }
+
+    pub async fn watch(self: Arc<HeldBack>) {
+        loop {
+            tokio::time::sleep(LOOK).await;
+            // Without this topic there has never been a transaction.
+            if self.images.borrow().topic_named(TRANSACTIONS_TOPIC).is_none() {
+                continue;
+            }
+            let unstable = self.partitions.unstable().await;
+            let unmoved = self.seen().unmoved(&unstable);
+            self.transactions.repeat_lost_commits(&unmoved).await;
+            let now = self.partitions.clock().now().ms;
+            // While a coordinator loads, its transactions are missing until the next look.
+            let known = self.transactions.committed().await.unwrap_or_default();
+            let open = known.iter().flat_map(|state| long_open(state, now)).collect();
+            let mut seen = self.seen();
+            for Open { id, partitions, .. } in seen.replace_open(open) {
+                tracing::warn!(
+                    transactional_id = ?id, partitions = partitions.join(" "),
+                    "a transaction has been open for more than {} s; consumers with isolation.level=read_committed wait \
+                     for its end",
+                    LONG_MS / 1_000
+                );
+            }
+            // The coordinators abort transactions within this time.
+            for stuck in seen.replace_stuck(now, unstable, self.max_timeout_ms + LONG_MS) {
+                let name = self.name(stuck.at.partition);
+                tracing::warn!(
+                    partition = name.map(|(topic, index)| format!("{topic}/{index}")),
+                    offset = %stuck.at.last_stable, producer = stuck.at.producer.map(|it| it.id.0),
+                    "a transaction is open for longer than any timeout; 'kraft transactions find-hanging' shows \
+                     whether it has to be aborted by hand"
+                );
+            }
+        }
+    }
+
+    /// The metrics in OpenMetrics' text format.
+    pub fn text(&self) -> String {
+        self.seen().text(|partition| self.name(partition))
+    }
+
+    fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn name(&self, partition: TopicPartition) -> Option<(String, i32)> {
+        let image = self.images.borrow();
+        Some((image.topic(partition.topic)?.name.to_string(), partition.partition))
+    }
+}
+
+fn long_open(state: &TransactionState, now: i64) -> impl Iterator<Item = Open> {
+    state.iter().filter_map(move |(id, transaction)| {
+        let is_open = matches!(transaction.phase, Phase::Ongoing | Phase::Prepare(_));
+        let since = transaction.started.filter(|since| is_open && now - since >= LONG_MS)?;
+        let partitions = transaction.partitions.iter();
+        let partitions = partitions.map(|(topic, index)| format!("{topic}/{index}")).collect();
+        Some(Open { id: id.to_owned(), since, partitions })
+    })
+}
+
+const OPEN: &str = "kraft_transaction_open_seconds";
+const LAG: &str = "kraft_last_stable_offset_lag";
+
+impl Seen {
+    /// The open transactions in which nothing was written since the last look.
+    fn unmoved(&self, unstable: &[Unstable]) -> Vec<(TopicPartition, ProducerEntry)> {
+        let unmoved = unstable.iter().filter_map(|at| {
+            let (before, now) = (self.stuck.get(&at.partition)?.at.producer?, at.producer?);
+            (before.end == now.end).then_some((at.partition, now))
+        });
+        unmoved.collect()
+    }
+
+    /// Returns the transactions that the last look has not found. The oldest ones count if there are too many.
+    fn replace_open(&mut self, mut open: Vec<Open>) -> Vec<Open> {
+        open.sort_by(|one, other| (one.since, &one.id).cmp(&(other.since, &other.id)));
+        open.truncate(METRICS_TRANSACTIONS);
+        let before = std::mem::replace(&mut self.open, open);
+        let is_new =
+            |it: &&Open| !before.iter().any(|old| old.id == it.id && old.since == it.since);
+        self.open.iter().filter(is_new).cloned().collect()
+    }
+
+    /// Returns the partitions whose last stable offset has not moved for `limit` milliseconds now, and had for fewer at
+    /// the last look.
+    fn replace_stuck(&mut self, now: i64, unstable: Vec<Unstable>, limit: i64) -> Vec<Stuck> {
+        let last_look = self.now;
+        let stuck = unstable.into_iter().map(|at| {
+            let before = self.stuck.get(&at.partition);
+            let same = before.filter(|before| before.at.last_stable == at.last_stable);
+            (at.partition, Stuck { at, since: same.map_or(now, |same| same.since) })
+        });
+        let stuck: BTreeMap<_, _> = stuck.collect();
+        let due =
+            stuck.values().filter(|it| now - it.since >= limit && last_look - it.since < limit);
+        let due = due.copied().collect();
+        (self.stuck, self.now) = (stuck, now);
+        due
+    }
+
+    fn text(&self, name: impl Fn(TopicPartition) -> Option<(String, i32)>) -> String {
+        let mut text =
+            header(OPEN, "How long a transaction has been open, if it is more than 30 s");
+        for Open { id, since, .. } in &self.open {
+            let seconds = (self.now - since) / 1_000;
+            // Writing into a string does not fail, here and below.
+            let _ = writeln!(text, "{OPEN}{{transactional_id=\"{}\"}} {seconds}", escaped(id));
+        }
+        text += &header(LAG, "Records behind a last stable offset that has not moved for 30 s");
+        let long = self.stuck.values().filter(|it| self.now - it.since >= LONG_MS);
+        for Stuck { at, .. } in long.take(METRICS_TRANSACTIONS) {
+            if let Some((topic, partition)) = name(at.partition) {
+                let lag = at.high_watermark.since(at.last_stable);
+                let _ =
+                    writeln!(text, "{LAG}{{topic=\"{topic}\",partition=\"{partition}\"}} {lag}");
+            }
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::Offset;
+
+    use super::*;
+
+    fn unstable(partition: i32, last_stable: i64) -> Unstable {
+        Unstable {
+            partition: TopicPartition { partition, ..Default::default() },
+            last_stable: Offset(last_stable),
+            high_watermark: Offset(50),
+            producer: None,
+        }
+    }
+
+    fn open(id: &str, since: i64) -> Open {
+        Open { id: id.to_owned(), since, partitions: vec!["t/0".to_owned()] }
+    }
+
+    #[test]
+    fn each_long_transaction_is_reported_once() {
+        let (mut seen, first, second) = (Seen::default(), open("a\"b", 0), open("a\"b", 70_000));
+        assert_eq!(seen.replace_open(vec![first.clone()]), std::slice::from_ref(&first));
+        assert_eq!(seen.replace_open(vec![first]), []);
+        seen.replace_stuck(50_000, Vec::new(), 60_000);
+        let text = seen.text(|_| None);
+        assert!(
+            text.contains("\nkraft_transaction_open_seconds{transactional_id=\"a\\\"b\"} 50\n"),
+            "{text}"
+        );
+        assert_eq!(seen.replace_open(vec![second.clone()]), [second]);
+    }
+
+    #[test]
+    fn an_offset_counts_as_stuck_only_while_it_does_not_move() {
+        let mut seen = Seen::default();
+        let mut look = |now, unstable| seen.replace_stuck(now, unstable, 60_000).len();
+        assert_eq!(look(10_000, vec![unstable(0, 5), unstable(1, 5)]), 0);
+        assert_eq!(look(40_000, vec![unstable(0, 5), unstable(1, 6)]), 0);
+        assert_eq!(look(70_000, vec![unstable(0, 5), unstable(1, 7)]), 1);
+        assert_eq!(look(80_000, vec![unstable(0, 5), unstable(1, 8)]), 0, "it was reported");
+        let text = seen.text(|at| Some(("t".to_owned(), at.partition)));
+        let samples: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
+        assert_eq!(samples, ["kraft_last_stable_offset_lag{topic=\"t\",partition=\"0\"} 45"]);
+    }
+}

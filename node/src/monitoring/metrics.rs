@@ -1,0 +1,424 @@
+//! The node's metrics, and the endpoint that serves them: `/metrics` in Prometheus' text format, and
+//! the probes `/live`, `/ready` and `/settled`.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use futures_util::stream;
+use http_body_util::StreamBody;
+use hyper::body::{Body, Bytes, Frame, Incoming};
+use hyper::header::CONTENT_TYPE;
+use hyper::service::service_fn;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use kraft_base::limits::{METRICS_CONNECTIONS, METRICS_TIME};
+use kraft_broker::shard;
+use kraft_config::Roles;
+use kraft_protocol::quota::QuotaMetrics;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+use tracing::{debug, warn};
+
+use crate::monitoring::held_back::HeldBack;
+use crate::monitoring::hosts::settled::{Settled, Unsettled};
+use crate::monitoring::lag::GroupLags;
+
+/// Called when a node is healthy for the first time.
+pub type OnReady = Box<dyn FnOnce() + Send>;
+
+/// The metrics of one process. Their descriptions are in [`Metrics::registry`].
+#[derive(Default)]
+pub struct Metrics {
+    pub quorum_epoch: Gauge,
+    pub quorum_leader: Gauge,
+    pub active_controller: Gauge,
+    pub metadata_offset: Gauge,
+    pub format_level: Gauge,
+    pub clock_offset_seconds: Gauge,
+    pub clock_confirmed: Gauge,
+    pub metadata_damage: Counter,
+    pub brokers_registered: Gauge,
+    pub brokers_active: Gauge,
+    pub topics: Gauge,
+    pub elections: Counter,
+    pub peers_gone: Counter,
+    pub certificate_reload_failed: Gauge,
+    pub quotas: QuotaMetrics,
+    /// When the certificate of each place expires.
+    certificates: Mutex<BTreeMap<String, SystemTime>>,
+    /// The state behind [`Metrics::is_healthy`].
+    broker_serves: AtomicBool,
+    controller_knows_leader: AtomicBool,
+    is_broker: AtomicBool,
+    is_controller: AtomicBool,
+    on_ready: Mutex<Option<OnReady>>,
+    partitions: OnceLock<Arc<shard::Metrics>>,
+    lags: OnceLock<GroupLags>,
+    held_back: OnceLock<Arc<HeldBack>>,
+    settled: OnceLock<Settled>,
+}
+
+impl Metrics {
+    /// The metrics of a node with these roles.
+    pub fn new(roles: Roles, on_ready: OnReady) -> Metrics {
+        Metrics {
+            is_controller: AtomicBool::new(roles.controller),
+            is_broker: AtomicBool::new(roles.broker),
+            on_ready: Mutex::new(Some(on_ready)),
+            ..Metrics::default()
+        }
+    }
+
+    pub fn leader_known(&self, known: bool) {
+        self.controller_knows_leader.store(known, Ordering::Relaxed);
+        self.report_ready();
+    }
+
+    pub fn serving(&self, serves: bool) {
+        self.broker_serves.store(serves, Ordering::Relaxed);
+        self.report_ready();
+    }
+
+    fn report_ready(&self) {
+        if self.is_healthy()
+            && let Some(on_ready) =
+                self.on_ready.lock().unwrap_or_else(PoisonError::into_inner).take()
+        {
+            on_ready();
+        }
+    }
+
+    /// A broker is healthy while it is unfenced, a controller while it knows the quorum's leader.
+    pub fn is_healthy(&self) -> bool {
+        let broker =
+            !self.is_broker.load(Ordering::Relaxed) || self.broker_serves.load(Ordering::Relaxed);
+        let controller = !self.is_controller.load(Ordering::Relaxed)
+            || self.controller_knows_leader.load(Ordering::Relaxed);
+        broker && controller
+    }
+
+    /// Adds the check behind `/settled`.
+    pub fn of_cluster(&self, settled: Settled) {
+        // Set once, at start.
+        let _ = self.settled.set(settled);
+    }
+
+    fn ready(&self) -> Result<(), Unsettled> {
+        if self.is_healthy() { Ok(()) } else { Err(Unsettled::NotReady) }
+    }
+
+    async fn settled(&self) -> Result<(), Unsettled> {
+        self.ready()?;
+        self.settled.get().ok_or(Unsettled::NotReady)?.ask().await
+    }
+
+    /// Sets when the certificate of a listener expires.
+    pub fn certificate(&self, place: &str, ends: SystemTime) {
+        let mut certificates = self.certificates.lock().unwrap_or_else(PoisonError::into_inner);
+        certificates.insert(place.to_owned(), ends);
+    }
+
+    /// Adds the metrics of the broker's shards.
+    pub fn of_partitions(&self, partitions: Arc<shard::Metrics>) {
+        // Set once, at start.
+        let _ = self.partitions.set(partitions);
+    }
+
+    /// Adds the lags of the groups that the broker coordinates.
+    pub fn of_groups(&self, lags: GroupLags) {
+        // Set once, at start.
+        let _ = self.lags.set(lags);
+    }
+
+    /// Adds the transactions that hold consumers back.
+    pub fn of_transactions(&self, held_back: Arc<HeldBack>) {
+        // Set once, at start.
+        let _ = self.held_back.set(held_back);
+    }
+
+    fn registry(&self) -> Registry {
+        let mut registry = Registry::with_prefix("kraft");
+        let gauges: [(&str, &str, &Gauge); 9] = [
+            ("quorum_epoch", "Epoch of the controller quorum", &self.quorum_epoch),
+            ("format_level", "Format level of the cluster", &self.format_level),
+            (
+                "quorum_leader",
+                "node.id of the active controller, -1 if unknown",
+                &self.quorum_leader,
+            ),
+            ("controller_active", "1 on the active controller", &self.active_controller),
+            ("metadata_offset", "Metadata replayed up to this offset", &self.metadata_offset),
+            ("brokers_registered", "Brokers that are registered", &self.brokers_registered),
+            ("brokers_active", "Brokers that are unfenced and not stopping", &self.brokers_active),
+            ("topics", "Topics in the cluster", &self.topics),
+            (
+                "certificate_reload_failed",
+                "1 if a renewed certificate cannot be used",
+                &self.certificate_reload_failed,
+            ),
+        ];
+        for (name, help, gauge) in gauges {
+            registry.register(name, help, gauge.clone());
+        }
+        let help = "How far this host's clock is ahead of the cluster's time";
+        registry.register("clock_offset_seconds", help, self.clock_offset_seconds.clone());
+        let help = "1 if a majority has agreed on the time, so that things expire";
+        registry.register("clock_confirmed", help, self.clock_confirmed.clone());
+        let help = "Damaged files that this process has found in its copy of the metadata";
+        registry.register("metadata_damage", help, self.metadata_damage.clone());
+        let counters: [(&str, &str, &Counter); 2] = [
+            ("elections", "Elections of a quorum leader that this node has seen", &self.elections),
+            ("peers_gone", "Peers whose process was found dead", &self.peers_gone),
+        ];
+        for (name, help, counter) in counters {
+            registry.register(name, help, counter.clone());
+        }
+        let certificates = self.certificates.lock().unwrap_or_else(PoisonError::into_inner);
+        let expires: Family<Vec<(&str, String)>, Gauge> = Family::default();
+        for (place, ends) in &*certificates {
+            let left = ends.duration_since(SystemTime::now()).unwrap_or_default().as_secs();
+            let left = i64::try_from(left).unwrap_or(i64::MAX);
+            expires.get_or_create(&vec![("listener", place.clone())]).set(left);
+        }
+        if !certificates.is_empty() {
+            let help = "Seconds until the certificate of a listener expires";
+            registry.register("certificate_expires_seconds", help, expires);
+        }
+        if let Some(partitions) = self.partitions.get() {
+            register_partitions(&mut registry, partitions);
+            partitions.space.register(&mut registry);
+            self.quotas.register(&mut registry);
+        }
+        registry
+    }
+
+    fn text(&self, shows_names: bool) -> String {
+        let held_back = self.held_back.get().filter(|_| shows_names);
+        let mut text = held_back.map(|it| it.text()).unwrap_or_default();
+        // Writing into a string does not fail.
+        let _ = encode(&mut text, &self.registry());
+        text
+    }
+}
+
+/// Adds the present values of the shards' metrics.
+fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
+    let gauges: [(&str, &str, &AtomicI64); 7] = [
+        ("partitions_hosted", "Replicas on this broker", &partitions.replicas),
+        ("partitions_led", "Partitions that this broker leads", &partitions.leaders),
+        (
+            "partitions_under_replicated",
+            "Led partitions whose ISR lacks a replica",
+            &partitions.under_replicated,
+        ),
+        (
+            "partitions_under_min_isr",
+            "Led partitions that refuse acks=all",
+            &partitions.under_min_isr,
+        ),
+        ("fetches_waiting", "Fetches that wait for records", &partitions.fetches_waiting),
+        ("partitions_offline", "Replicas in a log directory that has failed", &partitions.offline),
+        (
+            "partitions_damaged",
+            "Replicas with damaged records that wait for their repair",
+            &partitions.damaged,
+        ),
+    ];
+    for (name, help, value) in gauges {
+        let gauge: Gauge = Gauge::default();
+        gauge.set(value.load(Ordering::Relaxed));
+        registry.register(name, help, gauge);
+    }
+    let counters: [(&str, &str, &AtomicU64); 14] = [
+        ("bytes_in", "Bytes of record batches that producers appended", &partitions.bytes_in),
+        ("bytes_out", "Bytes of record batches that consumers read", &partitions.bytes_out),
+        ("bytes_read", "Bytes read from logs for consumers", &partitions.bytes_read),
+        ("batches_in", "Record batches that producers appended", &partitions.batches_in),
+        ("replication_bytes_in", "Bytes fetched from leaders", &partitions.replication_bytes_in),
+        ("replication_bytes_out", "Bytes sent to followers", &partitions.replication_bytes_out),
+        ("isr_shrinks", "ISRs that lost a member", &partitions.isr_shrinks),
+        ("isr_expands", "ISRs that gained a member", &partitions.isr_expands),
+        ("peer_messages", "Messages to other brokers", &partitions.peer_messages),
+        (
+            "log_bytes_scrubbed",
+            "Bytes of logs that were checked for damage",
+            &partitions.bytes_scrubbed,
+        ),
+        (
+            "log_damage_found",
+            "Damaged ranges of records, and damaged indexes of aborted transactions",
+            &partitions.damage_found,
+        ),
+        ("log_repairs", "Logs that were made whole again", &partitions.repairs),
+        (
+            "log_bytes_repaired",
+            "Bytes fetched from other replicas for repairs",
+            &partitions.bytes_repaired,
+        ),
+        (
+            "log_records_given_up",
+            "Committed records that the leader's log has replaced",
+            &partitions.records_given_up,
+        ),
+    ];
+    for (name, help, value) in counters {
+        let counter: Counter = Counter::default();
+        counter.inc_by(value.load(Ordering::Relaxed));
+        registry.register(name, help, counter);
+    }
+}
+
+const TEXT: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// The pause after a connection could not be accepted for lack of file descriptors.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Serves the endpoint until the task is dropped. If there are more connections than
+/// [`METRICS_CONNECTIONS`], the oldest are closed: a probe gets its response at once, even if
+/// others never complete their request.
+///
+/// There is no login. So other hosts get the metrics with names of topics, groups and transactions only
+/// with `allow_plaintext`.
+pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>, allow_plaintext: bool) {
+    let mut open: VecDeque<JoinHandle<()>> = VecDeque::new();
+    loop {
+        let (stream, peer) = match listener.accept().await {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                warn!(%error, "cannot accept a connection for metrics");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+        };
+        open.retain(|connection| !connection.is_finished());
+        if open.len() >= METRICS_CONNECTIONS
+            && let Some(oldest) = open.pop_front()
+        {
+            oldest.abort();
+        }
+        let shows_names = allow_plaintext || peer.ip().to_canonical().is_loopback();
+        let answer = answer(stream, metrics.clone(), shows_names);
+        open.push_back(actix_rt::spawn(async move {
+            match timeout(METRICS_TIME, answer).await {
+                Ok(Ok(())) => {}
+                Ok(Err(error)) => {
+                    debug!(%peer, %error, "a connection for metrics was closed early")
+                }
+                Err(_) => debug!(%peer, "a request for metrics took too long"),
+            }
+        }));
+    }
+}
+
+/// Handles one request, then closes the connection.
+async fn answer(stream: TcpStream, metrics: Arc<Metrics>, shows_names: bool) -> hyper::Result<()> {
+    let answer = service_fn(move |request| {
+        let metrics = Arc::clone(&metrics);
+        async move { Ok::<_, Infallible>(respond(&request, &metrics, shows_names).await) }
+    });
+    hyper::server::conn::http1::Builder::new()
+        .keep_alive(false)
+        .max_buf_size(16 * 1024)
+        .serve_connection(TokioIo::new(stream), answer)
+        .await
+}
+
+async fn respond(
+    request: &Request<Incoming>,
+    metrics: &Metrics,
+    shows_names: bool,
+) -> Response<impl Body<Data = Bytes, Error = Infallible> + use<>> {
+    // Responses at the same time share this part, which can be large.
+    let mut shared = Bytes::new();
+    let (status, content_type, body) = match request.uri().path() {
+        "/metrics" => {
+            if let Some(lags) = metrics.lags.get().filter(|_| shows_names) {
+                shared = lags.text().await;
+            }
+            (StatusCode::OK, TEXT, metrics.text(shows_names))
+        }
+        // This runs on the main thread, and the watchdog ends a process in which another one hangs.
+        // Other nodes must not count, or a lost quorum would restart them all.
+        "/live" => probed(Ok(())),
+        "/ready" | "/health" => probed(metrics.ready()),
+        "/settled" => probed(metrics.settled().await),
+        _ => (
+            StatusCode::NOT_FOUND,
+            "text/plain",
+            "try /metrics, /live, /ready or /settled\n".to_owned(),
+        ),
+    };
+    let parts = [shared, Bytes::from(body)].into_iter().filter(|part| !part.is_empty());
+    let frames = parts.map(|part| Ok(Frame::data(part)));
+    let mut response = Response::new(StreamBody::new(stream::iter(frames)));
+    *response.status_mut() = status;
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, hyper::header::HeaderValue::from_static(content_type));
+    response
+}
+
+fn probed(verdict: Result<(), Unsettled>) -> (StatusCode, &'static str, String) {
+    match verdict {
+        Ok(()) => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
+        Err(why) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{why}\n")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::task::LocalSet;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_probe_is_answered_while_many_connections_never_complete_their_request() {
+        LocalSet::new().run_until(probe_among_many()).await;
+    }
+
+    async fn probe_among_many() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let address = listener.local_addr().expect("it is bound");
+        actix_rt::spawn(serve(listener, Arc::default(), false));
+        let mut greedy = Vec::new();
+        for _ in 0..3 * METRICS_CONNECTIONS {
+            let mut stream = TcpStream::connect(address).await.expect("it listens");
+            stream.write_all(b"GET /health HTTP/1.1\r\n").await.expect("it is taken");
+            greedy.push(stream);
+        }
+        let mut probe = TcpStream::connect(address).await.expect("it listens");
+        let request = b"GET /health HTTP/1.1\r\nhost: x\r\n\r\n";
+        probe.write_all(request).await.expect("it is taken");
+        let mut answer = String::new();
+        probe.read_to_string(&mut answer).await.expect("an answer");
+        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+        let mut rest = Vec::new();
+        // The connection may also be reset.
+        let _ = greedy[0].read_to_end(&mut rest).await;
+        assert!(rest.is_empty(), "the oldest are closed");
+    }
+
+    #[test]
+    fn a_combined_node_is_ready_once_when_both_roles_are() {
+        let (ready, seen) = std::sync::mpsc::channel();
+        let on_ready = Box::new(move || ready.send(()).expect("the test waits for it"));
+        let metrics = Metrics::new(Roles { controller: true, broker: true }, on_ready);
+        metrics.serving(true);
+        metrics.serving(false);
+        metrics.leader_known(true);
+        assert!(seen.try_recv().is_err(), "the broker is fenced");
+        metrics.serving(true);
+        metrics.serving(true);
+        assert_eq!(seen.iter().count(), 1);
+    }
+}

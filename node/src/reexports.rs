@@ -1,0 +1,41 @@
+//! The paths under which programs use the parts of a node. kraft's own code names the crates themselves.
+
+pub use kraft_base::limits::{self, fair_queue};
+pub use kraft_base::{audit, cluster_clock, date, faults, loggers, rarely, secure, trace};
+pub use kraft_broker::coordinator;
+pub use kraft_config as config;
+pub use kraft_controller::restore;
+pub use kraft_protocol::quota;
+pub use kraft_storage::{self as storage, clock, descriptors};
+
+pub use crate::monitoring::{held_back, hosts, lag, metrics};
+
+/// The shells of the machines, from `kraft-controller` and `kraft-broker`.
+pub mod actor {
+    pub use kraft_base::mailbox::{post, post_or_drop, post_to};
+    pub use kraft_base::timers::Timers;
+    pub use kraft_broker::{lifecycle, replication, shard};
+    pub use kraft_controller::{client as controller_client, quorum};
+    pub use kraft_peer::witness;
+}
+
+/// Certificates of nodes from the cluster itself.
+pub mod issuing {
+    pub use kraft_peer::Renewal;
+    pub use kraft_peer::issuing::*;
+}
+
+/// The clients' protocol, with the types that it shares with the broker.
+pub mod kafka {
+    pub use kraft_base::limits::budget::{Budget, Taken};
+    pub use kraft_base::limits::memory::{Memory, RequestMemory};
+    pub use kraft_base::partitions::*;
+    pub use kraft_config::effective;
+    pub use kraft_protocol::*;
+}
+
+/// The protocol between nodes.
+pub mod peer {
+    pub use kraft_base::quorum_view::{QuorumView, VoterView};
+    pub use kraft_peer::*;
+}

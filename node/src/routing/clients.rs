@@ -1,0 +1,319 @@
+//! The broker behind the client listener: metadata comes from the image, data from the shards, and
+//! changes go to the active controller.
+
+use std::future::ready;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::LocalBoxFuture;
+use kraft_base::audit::Audit;
+use kraft_base::faults::{Faults, FaultyApi};
+use kraft_base::limits::fair_queue::Requester;
+use kraft_base::partitions::{
+    FetchItem, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
+    ProduceOrder, Produced, Waits,
+};
+use kraft_base::quorum_view::QuorumView;
+use kraft_broker::coordinator::{GroupCoordinators, TransactionCoordinators};
+use kraft_broker::shard::Partitions;
+use kraft_config::NodeConfig;
+use kraft_controller::client::ControllerClient;
+use kraft_model::access::{Client, ResourceType};
+use kraft_model::limits::PRODUCER_ID_BLOCK;
+use kraft_model::metadata::{Broker, Image, Request, Response};
+use kraft_model::raft::{VoterChange, VoterChangeError};
+use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
+use kraft_model::transaction::{Producer, TransactionState};
+use kraft_model::{
+    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition, group,
+    transaction,
+};
+use kraft_protocol::quota::Usage;
+use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, Resource};
+use kraft_storage::{VoterEndpoint, file_system_size};
+use tokio::sync::{Mutex, watch};
+use tokio::time::timeout_at;
+
+/// The timeout for a description of the quorum, and for the allocation of producer ids.
+const QUESTION_TIME: Duration = Duration::from_secs(5);
+
+/// A broker's backend. Each connection has a clone.
+#[derive(Clone)]
+pub struct BrokerBackend {
+    pub config: Arc<NodeConfig>,
+    pub cluster: ClusterId,
+    pub cluster_name: Arc<str>,
+    /// Whether clients can be served. Once true, it stays true.
+    pub serves: watch::Receiver<bool>,
+    pub image: watch::Receiver<Arc<Image>>,
+    pub recently_fenced: RecentlyFenced,
+    pub broker_epoch: watch::Receiver<BrokerEpoch>,
+    pub partitions: Partitions,
+    pub groups: GroupCoordinators,
+    pub transactions: TransactionCoordinators,
+    pub controller: ControllerClient,
+    pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
+    pub faults: Faults,
+    pub audit: Audit,
+    pub usage: Arc<Usage>,
+}
+
+/// Without `authorizer.class.name` every client is authorized for everything.
+impl Authorizer for BrokerBackend {
+    fn allows(&self, client: &Client, operation: Operation, resource: Resource<'_>) -> bool {
+        self.config.access.as_ref().is_none_or(|policy| {
+            let (kind, name) = resource.named();
+            self.image.borrow().acls.allow(policy, client, operation, kind, name)
+        })
+    }
+
+    fn allows_any_topic(&self, client: &Client, operation: Operation) -> bool {
+        self.config.access.as_ref().is_none_or(|policy| {
+            self.image.borrow().acls.allow_any(policy, client, operation, ResourceType::Topic)
+        })
+    }
+}
+
+impl Backend for BrokerBackend {
+    fn config(&self) -> &NodeConfig {
+        &self.config
+    }
+
+    fn ready(&self) -> LocalBoxFuture<'_, ()> {
+        let mut serves = self.serves.clone();
+        // The sender lives as long as the process.
+        Box::pin(async move { drop(serves.wait_for(|serves| *serves).await) })
+    }
+
+    fn image(&self) -> Arc<Image> {
+        self.image.borrow().clone()
+    }
+
+    fn image_changed(&self, seen: Offset) -> LocalBoxFuture<'_, ()> {
+        let mut image = self.image.clone();
+        // The sender lives as long as the process.
+        Box::pin(async move { drop(image.wait_for(|image| image.end > seen).await) })
+    }
+
+    fn is_listed(&self, broker: &Broker) -> bool {
+        self.recently_fenced.lists(broker, Instant::now())
+    }
+
+    fn now_ms(&self) -> i64 {
+        self.partitions.clock().now().ms
+    }
+
+    fn usage(&self) -> &Arc<Usage> {
+        &self.usage
+    }
+
+    fn audit(&self) -> &Audit {
+        &self.audit
+    }
+
+    fn cluster_id(&self) -> ClusterId {
+        self.cluster
+    }
+
+    fn cluster_name(&self) -> String {
+        self.cluster_name.to_string()
+    }
+
+    fn controller(&self, request: Request, timeout: Duration) -> LocalBoxFuture<'_, Response> {
+        Box::pin(self.controller.request(request, timeout))
+    }
+
+    fn append(
+        &self,
+        mut items: Vec<ProduceItem>,
+        acks: Acks,
+        timeout: Duration,
+        order: ProduceOrder,
+    ) -> LocalBoxFuture<'_, Vec<Result<Produced, ErrorCode>>> {
+        let place = |item: &ProduceItem| item.partition;
+        let refused = self.faults.refuse(FaultyApi::Produce, || self.image(), &mut items, place);
+        if refused.is_empty() {
+            return Box::pin(self.partitions.append(items, acks, timeout, order));
+        }
+        Box::pin(async move {
+            let results = match items.is_empty() {
+                true => Vec::new(),
+                false => self.partitions.append(items, acks, timeout, order).await,
+            };
+            refused.among(results, |_, error| Err(error))
+        })
+    }
+
+    fn fetch<'a>(&'a self, mut spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched> {
+        let place = |item: &FetchItem| item.partition;
+        let refused = self.faults.refuse(FaultyApi::Fetch, || self.image(), &mut spec.items, place);
+        if refused.is_empty() {
+            return Box::pin(self.partitions.fetch(spec, waits));
+        }
+        Box::pin(async move {
+            // A response with an error does not wait for records.
+            spec.max_wait = Duration::ZERO;
+            let mut fetched = match spec.items.is_empty() {
+                true => Fetched::default(),
+                false => self.partitions.fetch(spec, waits).await,
+            };
+            fetched.items = refused.among(fetched.items, |partition, error| FetchedItem {
+                partition,
+                result: Err(error),
+            });
+            fetched
+        })
+    }
+
+    fn list_offset(
+        &self,
+        partition: TopicPartition,
+        leader_epoch: Option<LeaderEpoch>,
+        query: ListOffset,
+    ) -> LocalBoxFuture<'_, Result<ListedOffset, ErrorCode>> {
+        let image = || self.image();
+        if let Some(error) = self.faults.partition_error(FaultyApi::ListOffsets, image, partition) {
+            return Box::pin(ready(Err(error)));
+        }
+        Box::pin(self.partitions.list_offset(partition, leader_epoch, query))
+    }
+
+    fn end_of_epoch(
+        &self,
+        partition: TopicPartition,
+        current: Option<LeaderEpoch>,
+        epoch: LeaderEpoch,
+    ) -> LocalBoxFuture<'_, Result<EpochEnd, ErrorCode>> {
+        Box::pin(self.partitions.end_of_epoch(partition, current, epoch))
+    }
+
+    fn delete_records(
+        &self,
+        partition: TopicPartition,
+        before: i64,
+    ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>> {
+        Box::pin(self.partitions.delete_records(partition, before))
+    }
+
+    fn group<'a>(
+        &'a self,
+        from: &'a Requester,
+        partition: TopicPartition,
+        request: group::Request,
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>> {
+        if let Some(error) = self.faults.group_error(&request) {
+            return Box::pin(ready(Err(error)));
+        }
+        Box::pin(self.groups.ask(from, partition, request))
+    }
+
+    fn transaction<'a>(
+        &'a self,
+        from: &'a Requester,
+        id: &'a str,
+        request: transaction::Request,
+    ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
+        Box::pin(self.transactions.ask(from, id, request))
+    }
+
+    fn transaction_anywhere<'a>(
+        &'a self,
+        from: &'a Requester,
+        id: &'a str,
+        request: transaction::Request,
+    ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
+        Box::pin(self.transactions.ask_anywhere(from, id, request))
+    }
+
+    fn transactions(&self) -> LocalBoxFuture<'_, Result<Vec<TransactionState>, ErrorCode>> {
+        Box::pin(self.transactions.committed())
+    }
+
+    fn producers(
+        &self,
+        partition: TopicPartition,
+    ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>> {
+        Box::pin(self.partitions.producers(partition))
+    }
+
+    fn producer(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        announced: Option<i32>,
+    ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
+        Box::pin(self.partitions.producer(partition, producer, announced))
+    }
+
+    fn write_marker(
+        &self,
+        partition: TopicPartition,
+        producer: Producer,
+        marker: Marker,
+    ) -> LocalBoxFuture<'_, Result<(), ErrorCode>> {
+        Box::pin(self.transactions.write_marker(partition, producer, marker))
+    }
+
+    fn producer_id(&self) -> LocalBoxFuture<'_, Result<i64, ErrorCode>> {
+        Box::pin(self.next_producer_id())
+    }
+
+    fn quorum(&self) -> LocalBoxFuture<'_, Result<QuorumView, ErrorCode>> {
+        let described = self.controller.describe(QUESTION_TIME);
+        Box::pin(async { described.await.ok_or(ErrorCode::RequestTimedOut) })
+    }
+
+    fn change_voters(
+        &self,
+        change: VoterChange,
+        endpoints: Vec<VoterEndpoint>,
+        timeout: Duration,
+    ) -> LocalBoxFuture<'_, Result<(), VoterChangeError>> {
+        Box::pin(self.controller.change_voters(change, endpoints, timeout))
+    }
+
+    fn log_dirs(&self) -> LocalBoxFuture<'_, Vec<LogDirInfo>> {
+        Box::pin(self.sized_log_dirs())
+    }
+}
+
+impl BrokerBackend {
+    /// The log directories with the sizes of their file systems, which can take long to respond.
+    async fn sized_log_dirs(&self) -> Vec<LogDirInfo> {
+        let infos = self.partitions.log_dirs().await;
+        let sized = infos.into_iter().map(|info| match file_system_size(info.path.as_ref()) {
+            Ok((total, usable)) => LogDirInfo {
+                total_bytes: i64::try_from(total).unwrap_or(i64::MAX),
+                usable_bytes: i64::try_from(usable).unwrap_or(i64::MAX),
+                ..info
+            },
+            // A size of -1 is unknown.
+            Err(_) => info,
+        });
+        let sized = kraft_platform::spawn_blocking(move || sized.collect());
+        sized.await.unwrap_or_default()
+    }
+
+    async fn next_producer_id(&self) -> Result<i64, ErrorCode> {
+        let deadline = Instant::now() + QUESTION_TIME;
+        // Another request may hold the lock while it waits for the controller.
+        let Ok(mut block) = timeout_at(deadline.into(), self.producer_ids.lock()).await else {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        };
+        if let Some(id) = block.next() {
+            return Ok(id);
+        }
+        let epoch = *self.broker_epoch.borrow();
+        let request = Request::AllocateProducerIds { broker: self.config.node_id, epoch };
+        let left = deadline.saturating_duration_since(Instant::now());
+        match self.controller.request(request, left).await {
+            Response::AllocateProducerIds(Ok(first)) => {
+                *block = first + 1..first + PRODUCER_ID_BLOCK;
+                Ok(first)
+            }
+            Response::AllocateProducerIds(Err(code)) => Err(code),
+            // Clients retry after this error (KAFKA-8803).
+            _ => Err(ErrorCode::CoordinatorLoadInProgress),
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Connects the crates of a node, which do not know each other: each file takes the messages of one side to their receivers.
+
+pub mod clients;
+pub mod peers;
+pub mod shards;
