@@ -10,7 +10,7 @@
 (*                                                                         *)
 (* A node is a record. Each handler of a request or response is a function *)
 (* from that record to the next one. The actions at the end combine two    *)
-(* such functions. Rules Q1 to Q12 are those of docs/rules.md.             *)
+(* such functions. Rules Q1 to Q12 are those of docs/internals/rules.md.             *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -6,7 +6,7 @@
 (* Quorum.tla combines nodes, network and disks; QuorumTrace.tla checks    *)
 (* traces of real processes against the same functions.                    *)
 (*                                                                         *)
-(* Rules Q1 to Q12 are those of docs/rules.md.                             *)
+(* Rules Q1 to Q12 are those of docs/internals/rules.md.                             *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

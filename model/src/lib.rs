@@ -11,7 +11,7 @@
 //! Begin with [`Machine`], the contract of all machines, and with [`broker`], the smallest one. [`invariant`] has the
 //! conditions that the checkers, the simulation and the node test. ARCHITECTURE.md lists all modules.
 //!
-//! Rules are cited by name (`Q7`, `P3`, `L2` ...); docs/rules.md defines them.
+//! Rules are cited by name (`Q7`, `P3`, `L2` ...); docs/internals/rules.md defines them.
 
 pub mod access;
 pub mod broker;

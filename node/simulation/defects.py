@@ -5,7 +5,7 @@ usage: defects.py [--only NAME,NAME] [--minutes 10] [--built DIR] [--crashes]
 
 Each defects/NAME.patch brings one defect back if the variable KRAFT_DEFECT has its name, so one build has all of them.
 The crash tests come first, if they run the patched code. If they find nothing, the simulator runs seeds until one fails that succeeds without the
-defect, but not with --crashes. Prints the rows of docs/defects.md.
+defect, but not with --crashes. Prints the rows of node/simulation/defects/README.md.
 Read each reason: a defect also changes the timing of a run, which can uncover another defect.
 --minutes are those of two idle cores: the script counts processor time, so other work on the machine changes little.
 Builds what is in git's index: "git add" your changes first. --built: a directory of cargo that has such a build already.

@@ -52,7 +52,7 @@ fn sources(folder: &str) -> Vec<(PathBuf, String)> {
 /// Only a run by hand builds these patches, so this test notices a change of the code around them.
 #[test]
 fn each_mended_defect_can_be_put_back() {
-    let page = read("docs/defects.md");
+    let page = read("node/simulation/defects/README.md");
     for (path, patch) in files("node/simulation/defects", &["patch"]) {
         let name = path.file_stem().expect("a name").to_string_lossy();
         assert!(name == "0-switch" || page.contains(&format!("`{name}`")), "{name} has no row");

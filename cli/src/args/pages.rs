@@ -21,8 +21,17 @@ const PLACEHOLDERS: [(&str, &str); 7] = [
 /// The texts of all pages.
 fn pages() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let folders =
-        ["", "docs", "tla", "kits/go", "kits/java", "kits/node", "kits/python", "kits/rust"];
+    let folders = [
+        "",
+        "docs",
+        "docs/internals",
+        "tla",
+        "kits/go",
+        "kits/java",
+        "kits/node",
+        "kits/python",
+        "kits/rust",
+    ];
     let mut pages = Vec::new();
     for folder in folders {
         for entry in fs::read_dir(root.join(folder)).expect("a folder of the repository") {

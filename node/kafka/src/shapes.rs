@@ -1,4 +1,4 @@
-//! Made by docs/shapes.py from the message definitions of Apache Kafka 4.3.1. Do not edit.
+//! Made by node/kafka/shapes.py from the message definitions of Apache Kafka 4.3.1. Do not edit.
 
 use super::schema::{
     BOOL, BYTES, INT8, INT16, INT32, INT64, Schema, TEXT, UUID, never_flexible, optional, request,

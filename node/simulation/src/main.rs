@@ -62,7 +62,7 @@ struct Args {
     /// or "all": one after the other, each until a cluster fails because of it.
     #[arg(long)]
     bug: Option<String>,
-    /// Write the results of several bugs to this file, for docs/tables.py.
+    /// Write the results of several bugs to this file, for model/check/results/tables.py.
     #[arg(long, requires = "bug")]
     report: Option<std::path::PathBuf>,
 }

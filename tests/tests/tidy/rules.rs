@@ -1,12 +1,12 @@
-//! `docs/rules.md` defines the protocol rules that the code cites, and names their bugs.
+//! `docs/internals/rules.md` defines the protocol rules that the code cites, and names their bugs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{files, read, sources};
 
-const PAGE: &str = "docs/rules.md";
+const PAGE: &str = "docs/internals/rules.md";
 const GUARDS: &str = "model/src/rules.rs";
-const VERDICTS: &str = "docs/proof.md";
+const VERDICTS: &str = "model/check/results/proof.md";
 
 /// `Q7`, but not `P50`, `I64` or a part of a longer word. Only rules of access have such numbers.
 fn is_rule(word: &str) -> bool {

@@ -14,7 +14,7 @@ use super::simulator::Simulator;
 const SEEDS_TO_FIND: u64 = 3_000;
 const SEEDS_TO_SURVIVE: u64 = 600;
 
-/// They break no promise. docs/tables.py has the reasons.
+/// They break no promise. model/check/results/tables.py has the reasons.
 const HARMLESS: [&str; 6] = [
     "drop-end-quorum",
     "add-before-caught-up",

@@ -210,7 +210,7 @@ const ONE_LOST: Budget = Budget { lossy_stops: 1, ..ONE_RECORD };
 pub(super) const ONE_SILENT: Budget = Budget { silences: 1, ..ONE_RECORD };
 pub(super) const NO_RECORD: Budget = Budget { appends: 0, ..ONE_RECORD };
 
-/// The bug of Apache Kafka 4.3.1 (docs/elr.md): the partition is reassigned to one broker, then to
+/// The bug of Apache Kafka 4.3.1 (docs/internals/elr.md): the partition is reassigned to one broker, then to
 /// two, and the first one stops. Only the loss of a record counts: the metadata is invalid before.
 const REMOVED_REPLICA: ClusterModel = ClusterModel {
     replicas: &[0, 1],

@@ -8,13 +8,13 @@ fn counterexample(mutations: Vec<Mutation>) -> Counterexample {
     found.expect("the loss is found")
 }
 
-/// `docs/elr.md` has this counterexample.
+/// `docs/internals/elr.md` has this counterexample.
 #[test]
 fn a_removed_replica_that_stays_in_the_elr_costs_acknowledged_records() {
     let found = counterexample(controller::mutations());
     assert_eq!(found.property, "no leader misses an acknowledged record");
     let text = found.to_string();
-    let page = include_str!("../../../../docs/elr.md");
+    let page = include_str!("../../../../docs/internals/elr.md");
     for step in &found.steps {
         let first = step.text.lines().next().unwrap_or_default();
         assert!(page.contains(first), "the page lacks '{first}' of\n{text}");

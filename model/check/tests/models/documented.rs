@@ -1,11 +1,11 @@
-//! Checks that a model holds, and that it has as many states as docs/proof.md says.
+//! Checks that a model holds, and that it has as many states as model/check/results/proof.md says.
 
 use kraft_check::{Outcome, Tier, first_difference, models};
 
-/// `docs/tables.py` writes both from the reports of `kraft check`: the number of states of each model,
+/// `model/check/results/tables.py` writes both from the reports of `kraft check`: the number of states of each model,
 /// and its first steps in numbers.
-const PAGE: &str = include_str!("../../../../docs/proof.md");
-const FIRST_STEPS: &str = include_str!("../../../../docs/first-steps.txt");
+const PAGE: &str = include_str!("../../results/proof.md");
+const FIRST_STEPS: &str = include_str!("../../results/first-steps.txt");
 
 /// All invariants hold in all states within the bounds, every witness is met, and the number of states is
 /// that of the page. So a change in the machines' behaviour is noticed even if it violates no invariant.
@@ -17,11 +17,11 @@ pub fn holds(outcome: &Outcome) {
     assert!(outcome.complete, "{outcome:?}");
     assert!(outcome.holds(), "some conditions are never met: {:?}", outcome.reached);
     let states = documented(outcome.model, &outcome.bounds);
-    let states = states.unwrap_or_else(|| panic!("docs/proof.md lacks {outcome:?}"));
+    let states = states.unwrap_or_else(|| panic!("results/proof.md lacks {outcome:?}"));
     assert!(
         outcome.unique_states == states,
-        "{}: {} states instead of {states}. A machine behaves differently than when docs/proof.md was \
-         written. {}. If this is intended, update the page with docs/tables.py (CONTRIBUTING.md)",
+        "{}: {} states instead of {states}. A machine behaves differently than when results/proof.md was \
+         written. {}. If this is intended, update the page with model/check/results/tables.py (docs/internals/recipes.md)",
         outcome.model,
         outcome.unique_states,
         changed_behaviour(outcome.model)
@@ -80,8 +80,8 @@ fn the_first_steps_are_as_old_as_the_page() {
         let title = documented_steps(model.name).next().unwrap_or_default();
         let counted = title.split([' ', ',']).filter(|word| word.parse::<u32>().is_ok());
         let counted = counted.collect::<String>().parse().ok();
-        assert!(states.is_some(), "docs/proof.md lacks {}", model.name);
-        assert_eq!(counted, states, "docs/first-steps.txt is not of docs/proof.md: {}", model.name);
+        assert!(states.is_some(), "results/proof.md lacks {}", model.name);
+        assert_eq!(counted, states, "first-steps.txt is not of proof.md: {}", model.name);
     }
     let same = changed_behaviour("cluster-fresh");
     assert!(same.ends_with("steps are as before"), "{same}");

@@ -1,4 +1,4 @@
-//! The models hold, with as many states as docs/proof.md says.
+//! The models hold, with as many states as model/check/results/proof.md says.
 //!
 //! Only the quick ones are explored here. `kraft check` explores all, and `kraft check --mutate all` looks for the
 //! known bugs. With `KRAFT_TEST_ALL_MODELS` in the environment, all of the quick tier are explored here too.
@@ -10,7 +10,7 @@ mod renumbering;
 
 use kraft_check::{SearchLimits, Tier, models};
 
-/// According to docs/proof.md.
+/// According to model/check/results/proof.md.
 const MAX_SECONDS: f64 = 2.5;
 
 /// Explores the quick models whose names begin with `family`.

@@ -1,4 +1,4 @@
-//! Made by docs/shapes.py from the message definitions of Apache Kafka 4.3.1. Do not edit.
+//! Made by node/kafka/shapes.py from the message definitions of Apache Kafka 4.3.1. Do not edit.
 
 use bytes::BytesMut;
 use proto_kafka::protocol::buf::ByteBufMut;

@@ -1,4 +1,4 @@
-//! The messages of which Apache Kafka has newer versions than `proto-kafka`. docs/shapes.py generates them from Kafka's
+//! The messages of which Apache Kafka has newer versions than `proto-kafka`. node/kafka/shapes.py generates them from Kafka's
 //! definitions, with the names and traits of that crate. When the crate has a version, its API leaves the script's list.
 
 use bytes::BufMut;

@@ -31,6 +31,6 @@ pub fn golden(level: FormatLevel, folder: &str, name: &str, bytes: &[u8]) {
     assert_eq!(
         count,
         FILES[level.0 as usize - 1],
-        "new encodings need a new level (CONTRIBUTING.md)"
+        "new encodings need a new level (docs/internals/formats.md)"
     );
 }

@@ -1,27 +1,25 @@
 #!/usr/bin/env python3
-"""Writes docs/proof.md: the results of all checks, from their own reports.
+"""Writes model/check/results/proof.md: the results of all checks, from their own reports.
 
-    docs/tables.py --check FILE... --mutations FILE [--sim FILE] [--sim-mutations FILE] [--note TEXT]
-    docs/tables.py --update [--check FILE...] [--mutations FILE] [--sim FILE] [--sim-mutations FILE] [--note TEXT]
+    model/check/results/tables.py --check FILE... --mutations FILE [--sim FILE] [--sim-mutations FILE]
+    model/check/results/tables.py --update [--check FILE...] [--mutations FILE] [--sim FILE] [--sim-mutations FILE]
 
 The files are the JSON of `kraft check --report`, `kraft check --mutate all --report` and `kraft-simulation --bug all
 --report`, and for --sim what `kraft-simulation` prints; TLC's results are in tla/results. With --update only the rows of the models and
 mutations in these files are replaced, because the largest models take an hour. The first steps of the quick models go
-to docs/first-steps.txt, so that a test can name the behaviour that has changed. With --compare nothing is written: the
-exit code is 1 if docs/proof.md lacks a model or a mutation of these files.
+to model/check/results/first-steps.txt, so that a test can name the behaviour that has changed. With --compare nothing is written: the
+exit code is 1 if model/check/results/proof.md lacks a model or a mutation of these files.
 """
 
 import argparse
-import datetime
 import json
 import pathlib
 import re
-import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs/proof.md"
-STEPS = ROOT / "docs/first-steps.txt"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+PAGE = ROOT / "model/check/results/proof.md"
+STEPS = ROOT / "model/check/results/first-steps.txt"
 RESULTS = ROOT / "tla/results"
 
 # Mutations that were bugs of other systems, or that affect only availability. The others were derived from the rules, to
@@ -47,11 +45,6 @@ HARMLESS = {
     "new-epoch-same-process": "the process only has to register again",
     "bump-on-shrink": "there is only one more leader epoch than necessary",
 }
-
-
-def commit():
-    git = ["git", "-C", ROOT, "rev-parse", "--short", "HEAD"]
-    return subprocess.run(git, capture_output=True, text=True).stdout.strip() or "unknown"
 
 
 def row(cells):
@@ -147,10 +140,8 @@ def with_rows(old, new):
     return old
 
 
-def updated(old, new, asked):
+def updated(old, new):
     """The old page with the new one's rows."""
-    since = re.compile(r"^(\d{4}-\d\d-\d\d, commit .*?)(?: Last updated: .*)?$", re.M)
-    old = since.sub(lambda found: f"{found[1]} Last updated: {origin(asked)}", old)
     title = "## Mutations"
     (old, _, old_mutations), (new, _, new_mutations) = old.partition(title), new.partition(title)
     old_mutations = with_rows(old_mutations, new_mutations)
@@ -177,10 +168,6 @@ def names(page):
     return set(re.findall(r"^\| (`[^`]+`) \|", page, re.M))
 
 
-def origin(asked):
-    return f"{datetime.date.today()}, commit {commit()}. {asked.note}".strip()
-
-
 def read(path):
     return json.loads(pathlib.Path(path).read_text())
 
@@ -202,8 +189,9 @@ def first_steps(outcomes):
 
 def page(asked):
     parts = ["# Results of all checks\n",
-             f"{origin(asked)} `docs/tables.py` creates this page from the checkers' reports, which [checking.md](checking.md) "
-             "explains. The seconds are those of one thread on a machine with two cores.\n",
+             "`tables.py` writes this page from the reports of [the checkers](../../../docs/internals/checking.md). The seconds are "
+             "those of one thread on a shared machine with two cores, and up to 50% above those of an idle one. "
+             "`quorum-deep-net` needs 5 GB of memory.\n",
              "## Models, checked completely within their bounds\n"]
     parts.append(models(checked(asked)) + "\n")
     judged = mutations(read(asked.mutations) if asked.mutations else [],
@@ -224,7 +212,6 @@ def main():
     parser.add_argument("--mutations")
     parser.add_argument("--sim")
     parser.add_argument("--sim-mutations")
-    parser.add_argument("--note", default="")
     parser.add_argument("--update", action="store_true")
     parser.add_argument("--compare", action="store_true")
     asked = parser.parse_args()
@@ -233,16 +220,16 @@ def main():
     text = page(asked)
     if not asked.compare:
         STEPS.write_text(first_steps(checked(asked)))
-        PAGE.write_text(updated(PAGE.read_text(), text, asked) if asked.update else text)
+        PAGE.write_text(updated(PAGE.read_text(), text) if asked.update else text)
         return
     # A quick run has fewer results than the page, and each of them must be on it.
     documented = PAGE.read_text()
-    wrong = [f"{name} is not in docs/proof.md: run docs/tables.py" for name in sorted(names(text) - names(documented))]
+    wrong = [f"{name} is not in model/check/results/proof.md: run model/check/results/tables.py" for name in sorted(names(text) - names(documented))]
     rows = rows_of(documented)
     for it in checked(asked):
         found = rows.get(f"`{it['model']}`")
         if found and found.split(" | ")[2] != f"{it['unique']:,}":
-            wrong.append(f"{it['model']} has {it['unique']:,} states, and docs/proof.md {found.split(' | ')[2]}. To see the first "
+            wrong.append(f"{it['model']} has {it['unique']:,} states, and model/check/results/proof.md {found.split(' | ')[2]}. To see the first "
                          "step that differs: KRAFT_TEST_ALL_MODELS=1 cargo test --workspace --test models")
     sys.exit("\n".join(wrong) or None)
 

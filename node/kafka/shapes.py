@@ -2,7 +2,7 @@
 """Writes node/kafka/src/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
 node/kafka/src/messages/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
 
-    docs/shapes.py [JAR]
+    node/kafka/shapes.py [JAR]
 
 The message definitions lie in the jar of Kafka's clients, org.apache.kafka:kafka-clients; without JAR, Maven fetches
 the one below. Run this again for a newer Kafka; a new API needs it only if that Kafka has it and this one has not.
@@ -17,7 +17,7 @@ import tempfile
 import zipfile
 
 VERSION = "4.3.1"
-OUTPUT = pathlib.Path(__file__).resolve().parents[1] / "node/kafka/src/shapes.rs"
+OUTPUT = pathlib.Path(__file__).resolve().parent / "src/shapes.rs"
 KINDS = {
     "bool": "BOOL", "int8": "INT8", "int16": "INT16", "uint16": "INT16", "int32": "INT32", "uint32": "INT32",
     "int64": "INT64", "float64": "INT64", "uuid": "UUID", "string": "TEXT", "bytes": "BYTES", "records": "BYTES",
@@ -28,7 +28,7 @@ TYPES = {"bool": "bool", "int8": "i8", "int16": "i16", "uint16": "u16", "int32":
          "string": "StrBytes"}
 ENTITIES = {"brokerId": "BrokerId", "groupId": "GroupId", "producerId": "ProducerId", "topicName": "TopicName"}
 MESSAGES_HEAD = """\
-//! Made by docs/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
+//! Made by node/kafka/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
 
 use bytes::BytesMut;
 use proto_kafka::protocol::buf::ByteBufMut;
@@ -38,7 +38,7 @@ use super::*;
 """
 
 HEAD = """\
-//! Made by docs/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
+//! Made by node/kafka/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
 
 use super::schema::{{
     BOOL, BYTES, INT8, INT16, INT32, INT64, Schema, TEXT, UUID, never_flexible, optional, request,
