@@ -21,7 +21,7 @@ pub type Effects = Vec<Effect>;
 /// News about the processes of other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Notice {
-    /// This process is certainly dead (ARCHITECTURE.md, Failure detection).
+    /// This process is certainly dead (docs/internals/node.md, Failure detection).
     PeerGone { broker: NodeId, incarnation: Incarnation },
     /// There is a link to this incarnation of the broker.
     Connected { broker: NodeId, incarnation: Incarnation },

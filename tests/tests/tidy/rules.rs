@@ -59,7 +59,7 @@ fn code(text: &str) -> Vec<&str> {
 }
 
 fn assert_none(faults: &[String]) {
-    assert!(faults.is_empty(), "{}\nCONTRIBUTING.md says how to define a rule", faults.join("\n"));
+    assert!(faults.is_empty(), "{}\nrecipes.md says how to define a rule", faults.join("\n"));
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn every_bug_is_listed_below_its_rules_with_what_fails_without_it() {
             pairs.insert((bug, rule));
             match verdict(&proof, bug) {
                 None => faults.push(format!(
-                    "{VERDICTS} has no row for {bug}: CONTRIBUTING.md says how to write it"
+                    "{VERDICTS} has no row for {bug}: recipes.md says how to write it"
                 )),
                 Some(verdict) if verdict != judges => faults.push(format!(
                     "{PAGE}: {rule} says ({judges}) of {bug}, {VERDICTS} says ({verdict})"

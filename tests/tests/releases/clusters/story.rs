@@ -96,7 +96,7 @@ fn write_topics(local: &Local, brokers: &Brokers) {
         produce(local, &format!("orders --compression {codec}"), &lines);
     }
     // Before the restarts, which write checkpoints. Until then 60c283d does not store the start of a log, and lists a
-    // deleted topic, which later releases take for a lost log (docs/internals/checking.md).
+    // deleted topic, which later releases take for a lost log.
     brokers.delete_records("orders", 3);
     run(local, "topics delete deleted");
     for node in 1..=3 {
