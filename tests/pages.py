@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md"]
+PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md", "node/simulation/defects/README.md"]
 
 # The examples that do not run here, and why: a command as a pattern, or a section of a page.
 NOT_RUN = {
