@@ -1,10 +1,11 @@
 //! What all parts of a node share. It knows no role, no protocol and no configuration file.
 //!
-//! [`limits`] has every limit with its reason, and the tools that enforce them. [`partitions`] and [`quorum_view`] are the
-//! types in which the clients' protocol and the roles talk to each other.
+//! [`limits`] has every limit with its reason, and the tools that enforce them. [`partitions`], [`coordinators`] and
+//! [`quorum_view`] have the types in which the clients' protocol and the roles talk to each other.
 
 pub mod audit;
 pub mod cluster_clock;
+pub mod coordinators;
 pub mod date;
 pub mod failed_logins;
 pub mod faults;

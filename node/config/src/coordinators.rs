@@ -1,11 +1,41 @@
 //! The settings of consumer groups and of transactions, and of their topics.
 
-use kraft_model::group::{GroupConfig, MigrationPolicy};
-use kraft_model::transaction::TransactionConfig;
+use kraft_model::group::{GroupConfig, MigrationPolicy, OFFSETS_TOPIC};
+use kraft_model::transaction::{TRANSACTIONS_TOPIC, TransactionConfig};
 
+use super::NodeConfig;
 use super::reader::Reader;
 
 const MINUTE_MS: i64 = 60_000;
+
+/// The kind of a coordinator.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum CoordinatorKind {
+    Group,
+    Transaction,
+}
+
+impl CoordinatorKind {
+    pub const ALL: &[CoordinatorKind] = &[CoordinatorKind::Group, CoordinatorKind::Transaction];
+
+    /// The internal topic with its records.
+    pub fn topic(self) -> &'static str {
+        match self {
+            CoordinatorKind::Group => OFFSETS_TOPIC,
+            CoordinatorKind::Transaction => TRANSACTIONS_TOPIC,
+        }
+    }
+
+    /// The clients that wait while the topic cannot be created, and the setting that may help.
+    pub fn waiting(self) -> (&'static str, &'static str) {
+        match self {
+            CoordinatorKind::Group => ("consumer groups", "offsets.topic.replication.factor"),
+            CoordinatorKind::Transaction => {
+                ("transactional producers", "transaction.state.log.replication.factor")
+            }
+        }
+    }
+}
 
 /// How the topic of a kind of coordinators is created. A topic that exists stays as it is.
 #[derive(Clone, Debug)]
@@ -15,6 +45,15 @@ pub struct CoordinatorTopicConfig {
     pub segment_bytes: i32,
     /// `None`: as for any other topic.
     pub min_isr: Option<i32>,
+}
+
+impl NodeConfig {
+    pub fn coordinator_topic(&self, kind: CoordinatorKind) -> &CoordinatorTopicConfig {
+        match kind {
+            CoordinatorKind::Group => &self.offsets_topic,
+            CoordinatorKind::Transaction => &self.transactions_topic,
+        }
+    }
 }
 
 pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {

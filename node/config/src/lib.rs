@@ -45,7 +45,7 @@ use kraft_model::{DirectoryId, NodeId};
 
 pub use cleaner::CleanerConfig;
 pub use container::{Seed, SeedUser};
-pub use coordinators::CoordinatorTopicConfig;
+pub use coordinators::{CoordinatorKind, CoordinatorTopicConfig};
 pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
 pub use properties::{parse_properties, read as read_properties};

@@ -1,17 +1,20 @@
 //! The broker behind the client listener: partitions, metadata and the controller.
 
-use std::sync::Arc;
+use std::future::ready;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
+use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
-    FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced,
-    Waits,
+    FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, PartitionView, ProduceItem,
+    ProduceOrder, Produced, Question, Waits,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_config::NodeConfig;
+use kraft_model::group::GroupService;
 use kraft_model::metadata::{Broker, Image, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
@@ -84,12 +87,21 @@ pub trait Backend: Authorizer {
         query: ListOffset,
     ) -> LocalBoxFuture<'_, Result<ListedOffset, ErrorCode>>;
 
+    /// Puts a question to a partition, and resolves when it is on its way. Methods that only read a partition are written
+    /// with this, so that no implementation has to know them.
+    fn put(&self, _partition: TopicPartition, question: Question) -> LocalBoxFuture<'_, ()> {
+        question.answer(Err(ErrorCode::UnknownTopicOrPartition));
+        Box::pin(ready(()))
+    }
+
     fn end_of_epoch(
         &self,
         partition: TopicPartition,
         current: Option<LeaderEpoch>,
         epoch: LeaderEpoch,
-    ) -> LocalBoxFuture<'_, Result<EpochEnd, ErrorCode>>;
+    ) -> LocalBoxFuture<'_, Result<EpochEnd, ErrorCode>> {
+        ask(self, partition, move |it| it.end_of_epoch(current, epoch))
+    }
 
     /// Moves the log's start. -1 means the high watermark. Returns the new start.
     fn delete_records(
@@ -97,6 +109,12 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>>;
+
+    /// This broker's coordinators. The methods for their requests are written with this.
+    fn coordinators(&self) -> &CoordinatorRoutes {
+        static NONE: LazyLock<CoordinatorRoutes> = LazyLock::new(CoordinatorRoutes::default);
+        &NONE
+    }
 
     /// Sends a request to this broker's coordinator of a partition of `__consumer_offsets`.
     /// Dropping the future cancels a request that waits for other members.
@@ -108,7 +126,9 @@ pub trait Backend: Authorizer {
         from: &'a Requester,
         partition: TopicPartition,
         request: group::Request,
-    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>>;
+    ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>> {
+        self.coordinators().ask::<GroupService>(from, partition, request)
+    }
 
     /// Sends a request to the coordinator of a transactional id on this broker.
     ///
@@ -139,7 +159,9 @@ pub trait Backend: Authorizer {
     fn producers(
         &self,
         partition: TopicPartition,
-    ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>>;
+    ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>> {
+        ask(self, partition, |it| Ok(it.producers()))
+    }
 
     /// A producer's state at a partition's leader. This broker must be the leader. `announced` is
     /// the first sequence number of a batch of transaction version 1 that has arrived (T25).
@@ -174,4 +196,17 @@ pub trait Backend: Authorizer {
     ) -> LocalBoxFuture<'_, Result<(), VoterChangeError>>;
 
     fn log_dirs(&self) -> LocalBoxFuture<'_, Vec<LogDirInfo>>;
+}
+
+/// Reads a partition on the thread that owns it.
+fn ask<A: Send + 'static>(
+    backend: &(impl Backend + ?Sized),
+    partition: TopicPartition,
+    read: impl FnOnce(PartitionView<'_>) -> Result<A, ErrorCode> + Send + 'static,
+) -> LocalBoxFuture<'_, Result<A, ErrorCode>> {
+    let (question, answer) = Question::new(read);
+    Box::pin(async move {
+        backend.put(partition, question).await;
+        answer.await
+    })
 }

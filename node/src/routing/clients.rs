@@ -7,14 +7,15 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
+use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
-    ProduceOrder, Produced, Waits,
+    ProduceOrder, Produced, Question, Waits,
 };
 use kraft_base::quorum_view::QuorumView;
-use kraft_broker::coordinator::{GroupCoordinators, TransactionCoordinators};
+use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
@@ -22,11 +23,10 @@ use kraft_model::access::{Client, ResourceType};
 use kraft_model::limits::PRODUCER_ID_BLOCK;
 use kraft_model::metadata::{Broker, Image, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
-use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
+use kraft_model::replica::{Acks, Marker, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
 use kraft_model::{
-    BrokerEpoch, ClusterId, EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition, group,
-    transaction,
+    BrokerEpoch, ClusterId, ErrorCode, LeaderEpoch, Offset, TopicPartition, group, transaction,
 };
 use kraft_protocol::quota::Usage;
 use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, Resource};
@@ -49,7 +49,7 @@ pub struct BrokerBackend {
     pub recently_fenced: RecentlyFenced,
     pub broker_epoch: watch::Receiver<BrokerEpoch>,
     pub partitions: Partitions,
-    pub groups: GroupCoordinators,
+    pub coordinators: CoordinatorRoutes,
     pub transactions: TransactionCoordinators,
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
@@ -178,13 +178,8 @@ impl Backend for BrokerBackend {
         Box::pin(self.partitions.list_offset(partition, leader_epoch, query))
     }
 
-    fn end_of_epoch(
-        &self,
-        partition: TopicPartition,
-        current: Option<LeaderEpoch>,
-        epoch: LeaderEpoch,
-    ) -> LocalBoxFuture<'_, Result<EpochEnd, ErrorCode>> {
-        Box::pin(self.partitions.end_of_epoch(partition, current, epoch))
+    fn put(&self, partition: TopicPartition, question: Question) -> LocalBoxFuture<'_, ()> {
+        Box::pin(self.partitions.put(partition, question))
     }
 
     fn delete_records(
@@ -193,6 +188,10 @@ impl Backend for BrokerBackend {
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>> {
         Box::pin(self.partitions.delete_records(partition, before))
+    }
+
+    fn coordinators(&self) -> &CoordinatorRoutes {
+        &self.coordinators
     }
 
     fn group<'a>(
@@ -204,7 +203,7 @@ impl Backend for BrokerBackend {
         if let Some(error) = self.faults.group_error(&request) {
             return Box::pin(ready(Err(error)));
         }
-        Box::pin(self.groups.ask(from, partition, request))
+        self.coordinators.ask::<group::GroupService>(from, partition, request)
     }
 
     fn transaction<'a>(
@@ -227,13 +226,6 @@ impl Backend for BrokerBackend {
 
     fn transactions(&self) -> LocalBoxFuture<'_, Result<Vec<TransactionState>, ErrorCode>> {
         Box::pin(self.transactions.committed())
-    }
-
-    fn producers(
-        &self,
-        partition: TopicPartition,
-    ) -> LocalBoxFuture<'_, Result<Vec<ProducerEntry>, ErrorCode>> {
-        Box::pin(self.partitions.producers(partition))
     }
 
     fn producer(

@@ -1,41 +1,30 @@
 //! The broker supervisor: shards, coordinators, client listeners and the broker's lifecycle.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use actix::{Actor, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message};
 use kraft_base::mailbox::post;
 use kraft_broker::lifecycle::{self, Lifecycle, Report};
 use kraft_broker::shard::{Durability, Partitions};
-use kraft_config::NodeConfig;
-use kraft_config::effective::Effective;
-use kraft_model::metadata::Image;
-use kraft_model::{BrokerEpoch, NodeId};
-use kraft_protocol::{Connections, RecentlyFenced};
+use kraft_model::BrokerEpoch;
 use tokio::sync::{mpsc, watch};
-use tracing::{error, info, warn};
+use tracing::{error, warn};
 
 use super::Stop;
 use super::children::Children;
 use super::failures::StorageFailed;
 use super::identity::Identity;
-use crate::monitoring::hosts::racks;
 use crate::monitoring::metrics::Metrics;
+use crate::routing::metadata::{MetadataRoutes, QuorumNews};
 
 pub struct BrokerSupervisor {
-    pub config: Arc<NodeConfig>,
     pub children: Children,
     pub identity: Option<Identity>,
     pub partitions: Partitions,
     pub lifecycle: Addr<Lifecycle>,
     /// Dropping it closes the listeners and the clients' connections.
     pub listening: Option<watch::Sender<()>>,
-    /// Whether clients can be served.
-    pub serves: watch::Sender<bool>,
-    pub image: watch::Sender<Arc<Image>>,
-    pub recently_fenced: RecentlyFenced,
-    pub broker_epoch: watch::Sender<BrokerEpoch>,
-    pub connections: Connections,
+    pub metadata: MetadataRoutes,
     pub metrics: Arc<Metrics>,
     pub stop: mpsc::UnboundedSender<Stop>,
 }
@@ -91,75 +80,12 @@ impl BrokerSupervisor {
     }
 }
 
-/// The metadata has been replayed up to the image's end.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub struct Published {
-    pub image: Arc<Image>,
-}
-
-impl Handler<Published> for BrokerSupervisor {
+/// These messages share the supervisor's mailbox, so that they wait while a registration is stored.
+impl Handler<QuorumNews> for BrokerSupervisor {
     type Result = ();
 
-    fn handle(&mut self, published: Published, _: &mut Self::Context) {
-        self.published(published.image);
-    }
-}
-
-impl BrokerSupervisor {
-    fn published(&mut self, image: Arc<Image>) {
-        self.partitions.publish(image.clone());
-        let me = image.brokers.get(&self.config.node_id);
-        let epoch = *self.broker_epoch.borrow();
-        let fenced = me.filter(|broker| broker.epoch == epoch).map(|broker| broker.fenced);
-        let end = image.end;
-        self.metrics.topics.set(image.topics.len() as i64);
-        self.metrics.brokers_registered.set(image.brokers.len() as i64);
-        let active = image.brokers.values().filter(|broker| broker.is_active()).count();
-        self.metrics.brokers_active.set(active as i64);
-        // Brokers that were fenced before this one served clients do not count.
-        if fenced == Some(false) {
-            self.recently_fenced.compare(&self.image.borrow(), &image, Instant::now());
-            racks::compare(self.config.node_id, &self.image.borrow(), &image);
-        }
-        let effective = Effective { image: &image, config: &self.config };
-        let most = |name| effective.broker_value(name).parse().unwrap_or(usize::MAX);
-        self.connections.allow(most("max.connections"), most("max.connections.per.ip"));
-        self.image.send_replace(image);
-        // From now on this broker's responses contain the broker itself.
-        if fenced == Some(false)
-            && self.serves.send_if_modified(|serves| !std::mem::replace(serves, true))
-        {
-            info!("this broker serves clients");
-        }
-        self.metrics.serving(fenced == Some(false));
-        post(&self.lifecycle, lifecycle::Input::Metadata { end, fenced });
-    }
-}
-
-/// The next metadata comes from a fetched snapshot, not from single records.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub struct Skipped;
-
-impl Handler<Skipped> for BrokerSupervisor {
-    type Result = ();
-
-    fn handle(&mut self, _: Skipped, _: &mut Self::Context) {
-        self.partitions.skipped();
-    }
-}
-
-/// The active controller, as far as the quorum actor knows.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub struct ControllerKnown(pub Option<NodeId>);
-
-impl Handler<ControllerKnown> for BrokerSupervisor {
-    type Result = ();
-
-    fn handle(&mut self, known: ControllerKnown, _: &mut Self::Context) {
-        post(&self.lifecycle, lifecycle::Input::Controller(known.0));
+    fn handle(&mut self, news: QuorumNews, _: &mut Self::Context) {
+        self.metadata.route(news);
     }
 }
 
@@ -191,11 +117,7 @@ impl Handler<ShutDown> for BrokerSupervisor {
 impl BrokerSupervisor {
     fn registered(&mut self, epoch: BrokerEpoch) {
         self.note_registration(epoch);
-        self.broker_epoch.send_replace(epoch);
-        self.partitions.registered(epoch);
-        // Published at once: shards without metadata would take all their logs for strays.
-        let image = self.image.borrow().clone();
-        self.published(image);
+        self.metadata.registered(epoch);
     }
 }
 

@@ -25,7 +25,6 @@ mod node;
 mod others;
 mod own_files;
 mod panics;
-mod quorum_events;
 mod run;
 mod seed;
 mod start_broker;
@@ -83,6 +82,12 @@ pub enum Stop {
     Orderly,
     /// The node cannot continue safely.
     Fatal(String),
+}
+
+/// A function that stops the process with a reason.
+fn stops_by(stop: tokio::sync::mpsc::UnboundedSender<Stop>) -> impl Fn(String) + Send + Sync {
+    // The receiver is the loop that ends the process.
+    move |reason| drop(stop.send(Stop::Fatal(reason)))
 }
 
 /// Runs a node until it receives SIGTERM or SIGINT, or cannot continue. `on_ready` is called once, when

@@ -1,6 +1,6 @@
 //! The node supervisor: owns the parts of a node, and starts and stops them in order.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use actix::{Actor, Addr, Context, Handler, Message, ResponseFuture};
@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, watch};
 use tracing::{error, warn};
 
 use super::broker;
+use super::broker::BrokerSupervisor;
 use super::certificates::{self, Holder};
 use super::children::Children;
 use super::controller::{ControllerSupervisor, Resign};
@@ -32,21 +33,23 @@ use super::identity::Identity;
 use super::links::{controller_endpoints, peer_endpoint, start_links};
 use super::listeners::{self, Bound};
 use super::others::Others;
-use super::quorum_events::{BrokerAddress, QuorumListener};
 use super::start_broker::{Parts, start_broker};
+use super::stops_by;
 use super::watchdog::Threads;
 use super::workers::{self, Worker};
 use super::{NodeError, Stop, min_isr};
 use crate::monitoring::hosts::settled::Settled;
 use crate::monitoring::metrics::{self, Metrics, OnReady};
+use crate::routing::metadata::QuorumNews;
 use crate::routing::peers::{ControlEvents, PeerDispatcher};
+use crate::routing::quorum::{BrokerAddress, QuorumListener};
 
 /// The time for a stopping node to send its last messages.
 const FAREWELL: Duration = Duration::from_millis(50);
 
 /// Owns all parts of the process.
 pub struct NodeSupervisor {
-    broker: BrokerAddress,
+    broker: Supervised,
     controller: Option<Addr<ControllerSupervisor>>,
     /// A controller's directories, which stay locked. A broker's belong to its supervisor.
     _directories: Option<Identity>,
@@ -54,12 +57,16 @@ pub struct NodeSupervisor {
     stop: mpsc::UnboundedSender<Stop>,
 }
 
+/// Empty until the broker has opened its logs.
+type Supervised = Arc<OnceLock<Addr<BrokerSupervisor>>>;
+
 /// A broker that has not opened its logs yet.
 pub struct Broker {
     parts: Parts,
     images: watch::Receiver<Arc<Image>>,
     leader: watch::Receiver<Option<NodeId>>,
-    address: BrokerAddress,
+    news: BrokerAddress,
+    address: Supervised,
     /// The node's children, of which the broker's supervisor becomes one.
     siblings: Children,
 }
@@ -67,16 +74,17 @@ pub struct Broker {
 impl Broker {
     /// Opens the logs. After a kill this includes reading their last segments.
     pub async fn start_up(self, threads: &Threads) -> Result<(), NodeError> {
-        let Broker { parts, images, leader, address, siblings } = self;
+        let Broker { parts, images, leader, news, address, siblings } = self;
         let broker = start_broker(parts, threads, &siblings).await?;
         // From here on the broker receives every image and leader. These are the latest ones
         // before. There can be none in between, because the quorum runs on this thread.
+        let _ = news.set(broker.clone().recipient());
         let _ = address.set(broker.clone());
         let image = images.borrow().clone();
         if image.end > Offset::ZERO {
-            post(&broker, broker::Published { image });
+            post(&broker, QuorumNews::Published(image));
         }
-        post(&broker, broker::ControllerKnown(*leader.borrow()));
+        post(&broker, QuorumNews::Controller(*leader.borrow()));
         Ok(())
     }
 }
@@ -127,17 +135,17 @@ impl NodeSupervisor {
         start_checks(&config, &client, &image_seen, &metrics, &children);
         let clock = ClusterClock::unconfirmed();
 
-        let broker_address = BrokerAddress::default();
+        let (broker_news, broker_address) = (BrokerAddress::default(), Supervised::default());
         let listener = QuorumListener {
             me: config.node_id,
-            broker: broker_address.clone(),
+            broker: broker_news.clone(),
             shards: shards.as_ref().map(ShardThreads::router),
             requests: requests.clone(),
             leader,
             images,
             directories: identity.directories.iter().map(|it| it.path().to_owned()).collect(),
             metrics: metrics.clone(),
-            stop: stop.clone(),
+            fatal: Box::new(stops_by(stop.clone())),
         };
         let quorum = QuorumActor::new(quorum::Parts {
             config: config.clone(),
@@ -189,7 +197,7 @@ impl NodeSupervisor {
                 };
                 let (address, siblings) = (broker_address.clone(), children.clone());
                 let (images, leader) = (image_seen, leader_seen);
-                (Some(Broker { parts, images, leader, address, siblings }), None)
+                (Some(Broker { parts, images, leader, news: broker_news, address, siblings }), None)
             }
             None => (None, Some(identity)),
         };

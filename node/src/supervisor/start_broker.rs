@@ -6,6 +6,7 @@ use std::sync::Arc;
 use actix::{Addr, AsyncContext, Context};
 use kraft_base::audit::Audit;
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::failed_logins::FailedLogins;
 use kraft_base::secure::sasl::Logins;
 use kraft_base::trace::Recorder;
@@ -31,11 +32,12 @@ use super::identity::Identity;
 use super::listeners::{self, Bound};
 use super::watchdog::Threads;
 use super::workers::Worker;
-use super::{NodeError, Stop, seed};
+use super::{NodeError, Stop, seed, stops_by};
 use crate::monitoring::held_back::HeldBack;
 use crate::monitoring::lag::GroupLags;
 use crate::monitoring::metrics::Metrics;
 use crate::routing::clients::BrokerBackend;
+use crate::routing::metadata::MetadataRoutes;
 use crate::routing::shards::{PeerLinks, ShardController};
 
 /// The parts of a broker.
@@ -93,13 +95,10 @@ pub async fn start_broker(
         origin: identity.origin(),
         partitions: partitions.clone(),
         images: image_seen.clone(),
-        fatal: {
-            let stop = stop.clone();
-            // The receiver is the loop that ends the process.
-            Arc::new(move |reason| drop(stop.send(Stop::Fatal(reason))))
-        },
+        fatal: Arc::new(stops_by(stop.clone())),
     };
-    let (groups, transactions) = start_coordinators(&surroundings, &workers, &metrics, &children)?;
+    let (coordinators, transactions) =
+        start_coordinators(&surroundings, &workers, &metrics, &children)?;
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
@@ -109,7 +108,7 @@ pub async fn start_broker(
         recently_fenced: recently_fenced.clone(),
         broker_epoch: epoch_seen,
         partitions: partitions.clone(),
-        groups,
+        coordinators,
         transactions,
         controller: controller.clone(),
         producer_ids: Arc::new(Mutex::new(0..0)),
@@ -145,18 +144,26 @@ pub async fn start_broker(
         Recorder::open(config.trace.as_ref(), identity.origin(), "broker")?,
     )
     .with_inventory(inventory);
-    let supervisor = BrokerSupervisor {
+    let lifecycle = children.start("the lifecycle", lifecycle);
+    let metadata = MetadataRoutes {
         config,
-        identity: Some(identity),
-        partitions,
-        lifecycle: children.start("the lifecycle", lifecycle),
-        children,
-        listening: Some(listening),
+        partitions: partitions.clone(),
+        lifecycle: lifecycle.clone(),
         serves,
         image,
         recently_fenced,
         broker_epoch,
         connections,
+        metrics: metrics.clone(),
+    };
+    let (identity, listening) = (Some(identity), Some(listening));
+    let supervisor = BrokerSupervisor {
+        identity,
+        partitions,
+        lifecycle,
+        children,
+        listening,
+        metadata,
         metrics,
         stop,
     };
@@ -169,7 +176,7 @@ fn start_coordinators(
     workers: &[Worker],
     metrics: &Metrics,
     children: &Children,
-) -> Result<(GroupCoordinators, TransactionCoordinators), NodeError> {
+) -> Result<(CoordinatorRoutes, TransactionCoordinators), NodeError> {
     let Surroundings { config, partitions, images, .. } = surroundings;
     let threads: Vec<_> = workers.iter().map(|worker| worker.arbiter.clone()).collect();
     let groups = GroupCoordinators::start(config.groups.clone(), surroundings, &threads)?;
@@ -197,7 +204,9 @@ fn start_coordinators(
     ));
     children.spawn("the watcher of open transactions", held_back.clone().watch());
     metrics.of_transactions(held_back);
-    Ok((groups, transactions))
+    let mut routes = CoordinatorRoutes::default();
+    routes.add(groups);
+    Ok((routes, transactions))
 }
 
 /// L6: the earlier process whose registration must be completed first. Without one, this process is stored as the one that

@@ -1,6 +1,7 @@
 //! What the clients' protocol asks of partitions, and what they answer. Both sides use these types, so that neither depends
 //! on the other.
 
+mod question;
 mod waits;
 
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use crate::limits::budget::{Budget, Taken};
 use crate::limits::memory::RequestMemory;
+pub use question::{PartitionView, Question};
 pub use waits::{Arrival, Waits};
 
 /// A connection's right to send batches to the log, one request after the other. It ends when all

@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actix::ArbiterHandle;
+use futures_util::future::LocalBoxFuture;
+use kraft_base::coordinators::Coordinate;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::trace::{Recorder, TraceError};
 use kraft_model::group::codec::{self, Encoded, Malformed};
@@ -184,6 +186,17 @@ impl GroupCoordinators {
         let response = self.all.ask(place, partition, request).await;
         waiting.end = None;
         response
+    }
+}
+
+impl Coordinate<GroupService> for GroupCoordinators {
+    fn ask<'a>(
+        &'a self,
+        from: &'a Requester,
+        partition: TopicPartition,
+        request: Request,
+    ) -> LocalBoxFuture<'a, Result<Response, ErrorCode>> {
+        Box::pin(GroupCoordinators::ask(self, from, partition, request))
     }
 }
 

@@ -125,10 +125,9 @@ impl Shard {
             Command::Append(part) => part.items.iter().map(|(_, item)| item.partition).collect(),
             Command::Fetch(part) => part.items.iter().map(|(_, item)| item.partition).collect(),
             Command::ListOffset(question) => vec![question.id],
-            Command::EndOfEpoch(question) => vec![question.id],
+            Command::Ask(id, _) => vec![*id],
             Command::DeleteRecords(question) => vec![question.id],
             Command::Producer(question) => vec![question.id],
-            Command::Producers(question) => vec![question.id],
             _ => return,
         };
         let mut slice = self.time_slice();

@@ -7,7 +7,7 @@ use std::time::Instant;
 use kraft_model::metadata::{IsrProposal, Response};
 use kraft_model::replica::{Acks, FetchOutcome, FetchPosition, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
+use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::consume::FetchPart;
@@ -16,7 +16,9 @@ use super::durability::Durability;
 use super::leadership::LeadershipWatcher;
 use super::publish::ShardDelta;
 use crate::replication::SessionPart;
-use kraft_base::partitions::{ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced};
+use kraft_base::partitions::{
+    ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question,
+};
 use kraft_peer::{CleanPoint, FetchedPartition, Repair};
 use kraft_records::Records;
 use kraft_storage::{Checked, Cleaned, Flushed, Repaired, StorageError};
@@ -28,13 +30,12 @@ pub(crate) enum Command {
     Fetch(FetchPart),
     /// Answer this waiting fetch with the present records.
     CompleteNow(u64),
-    ListOffset(Question<OffsetQuery, ListedOffset>),
-    EndOfEpoch(Question<(Option<LeaderEpoch>, LeaderEpoch), EpochEnd>),
-    DeleteRecords(Question<i64, Offset>),
-    /// All producers that the partition's leader knows.
-    Producers(Question<(), Vec<ProducerEntry>>),
+    ListOffset(Asked<OffsetQuery, ListedOffset>),
+    /// Anything that only reads one partition.
+    Ask(TopicPartition, Question),
+    DeleteRecords(Asked<i64, Offset>),
     /// A producer's state at the partition's leader.
-    Producer(Question<(Producer, Option<i32>), ProducerStanding>),
+    Producer(Asked<(Producer, Option<i32>), ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
     /// The partitions that this broker leads and where a transaction is open.
     Unstable(oneshot::Sender<Vec<Unstable>>),
@@ -178,8 +179,8 @@ pub(crate) struct OffsetQuery {
     pub turn: Option<OwnedSemaphorePermit>,
 }
 
-/// A request about one partition.
-pub(crate) struct Question<Q, A> {
+/// A request that changes one partition, or that needs more of its shard than a [`Question`] sees.
+pub(crate) struct Asked<Q, A> {
     pub id: TopicPartition,
     pub asked: Q,
     pub answer: oneshot::Sender<Result<A, ErrorCode>>,

@@ -4,7 +4,7 @@ use kraft_model::{ErrorCode, Offset, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::Shard;
-use super::command::Question;
+use super::command::Asked;
 
 /// A request that waits for the followers. Its client's timeout closes the channel.
 pub(super) struct Deletion {
@@ -14,8 +14,8 @@ pub(super) struct Deletion {
 
 impl Shard {
     /// -1 means the high watermark.
-    pub(super) fn delete_records(&mut self, question: Question<i64, Offset>) {
-        let Question { id, asked, answer } = question;
+    pub(super) fn delete_records(&mut self, question: Asked<i64, Offset>) {
+        let Asked { id, asked, answer } = question;
         let slot = self.slots.get(&id).ok_or(ErrorCode::UnknownTopicOrPartition);
         let to = slot.and_then(|slot| {
             slot.usable()?;

@@ -10,7 +10,7 @@ use actix::{Actor, ArbiterHandle};
 use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::limits::{SEARCHES, UNPROVED_FRAME};
 use kraft_base::partitions::{
-    ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced,
+    ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced, Question,
 };
 use kraft_base::trace::{Recorder, TraceError};
 use kraft_config::NodeConfig;
@@ -26,7 +26,7 @@ use tokio::sync::{Semaphore, oneshot};
 
 use super::Shard;
 use super::builder::ShardBuilder;
-use super::command::{AppendPart, Command, OffsetQuery, Question};
+use super::command::{AppendPart, Asked, Command, OffsetQuery};
 use super::consume::by_shard;
 use super::dependencies::{Dependencies, DiskFailure};
 use super::durability::Durability;
@@ -276,7 +276,14 @@ impl Partitions {
         current: Option<LeaderEpoch>,
         epoch: LeaderEpoch,
     ) -> Result<EpochEnd, ErrorCode> {
-        self.ask(id, (current, epoch), Command::EndOfEpoch).await
+        let (question, answer) = Question::new(move |it| it.end_of_epoch(current, epoch));
+        self.put(id, question).await;
+        answer.await
+    }
+
+    /// Puts a question to a partition. A shard that has stopped drops it.
+    pub async fn put(&self, id: TopicPartition, question: Question) {
+        let _ = self.0.shards[self.shard_of(id)].send(Command::Ask(id, question), 0).await;
     }
 
     /// Moves the log's start to `before`. -1 means the high watermark. Returns the new start.
@@ -328,10 +335,10 @@ impl Partitions {
         &self,
         id: TopicPartition,
         asked: Q,
-        command: impl FnOnce(Question<Q, A>) -> Command,
+        command: impl FnOnce(Asked<Q, A>) -> Command,
     ) -> impl Future<Output = Result<A, ErrorCode>> {
         let (answer, answered) = oneshot::channel();
-        let command = command(Question { id, asked, answer });
+        let command = command(Asked { id, asked, answer });
         let shard = self.0.shards[self.shard_of(id)].clone();
         async move {
             shard.send(command, 0).await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;

@@ -1,18 +1,18 @@
 //! Requests about single partitions.
 
-use kraft_base::partitions::{ListOffset, ListedOffset, LogDirInfo};
+use kraft_base::partitions::{ListOffset, ListedOffset, LogDirInfo, PartitionView};
 use kraft_model::replica::Event;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use kraft_model::{ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use kraft_storage::TimestampPlan;
 use tokio::sync::oneshot;
 
 use super::Shard;
-use super::command::{OffsetQuery, Question};
+use super::command::{Asked, OffsetQuery};
 use super::hosted::HostedReplica;
 
 impl Shard {
-    pub(super) fn list_offset(&mut self, question: Question<OffsetQuery, ListedOffset>) {
-        let Question { id, asked: OffsetQuery { epoch, query, turn }, answer } = question;
+    pub(super) fn list_offset(&mut self, question: Asked<OffsetQuery, ListedOffset>) {
+        let Asked { id, asked: OffsetQuery { epoch, query, turn }, answer } = question;
         match self.list(id, epoch, query) {
             // The client may no longer wait, here and below.
             Ok(Listed::Now(listed)) => drop(answer.send(Ok(listed))),
@@ -64,14 +64,10 @@ impl Shard {
         Ok(Listed::Search { plan, below })
     }
 
-    pub(super) fn end_of_epoch(
-        &mut self,
-        question: Question<(Option<LeaderEpoch>, LeaderEpoch), EpochEnd>,
-    ) {
-        use kraft_model::log::Log;
-        let (current, epoch) = question.asked;
-        let end = self.led(question.id, current).map(|slot| slot.log.end_of_epoch(epoch.0));
-        let _ = question.answer.send(end);
+    /// The partition as a question sees it.
+    pub(super) fn view(&self, id: TopicPartition) -> Result<PartitionView<'_>, ErrorCode> {
+        let slot = self.slots.get(&id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        slot.usable().map(|()| PartitionView { replica: &slot.replica, log: &slot.log })
     }
 
     /// Moves a log's start up to `to` and steps the replica with it.
@@ -111,10 +107,8 @@ impl Shard {
         id: TopicPartition,
         epoch: Option<LeaderEpoch>,
     ) -> Result<&HostedReplica, ErrorCode> {
-        let slot = self.slots.get(&id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        slot.usable()?;
-        slot.replica.readable(&slot.log, epoch)?;
-        if slot.replica.is_leader() { Ok(slot) } else { Err(ErrorCode::NotLeaderOrFollower) }
+        self.view(id)?.check_leader(epoch)?;
+        self.slots.get(&id).ok_or(ErrorCode::UnknownTopicOrPartition)
     }
 }
 

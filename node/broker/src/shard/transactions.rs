@@ -1,5 +1,6 @@
 //! The part of partitions in transactions: markers, and questions between brokers.
 
+use kraft_base::partitions::Question;
 use kraft_model::metadata::Endpoint;
 use kraft_model::replica::{Event, Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
@@ -8,7 +9,7 @@ use kraft_peer::{Message, TransactionAnswer, TransactionQuestion};
 use tokio::sync::oneshot;
 
 use super::Shard;
-use super::command::{Command, Question, Unstable};
+use super::command::{Asked, Command, Unstable};
 use super::partitions::Partitions;
 use super::requests::Answering;
 use super::router::ReplicationRouter;
@@ -66,7 +67,9 @@ impl Partitions {
 
     /// All producers that this partition's leader knows.
     pub async fn producers(&self, id: TopicPartition) -> Result<Vec<ProducerEntry>, ErrorCode> {
-        self.ask(id, (), Command::Producers).await
+        let (question, answer) = Question::new(|partition| Ok(partition.producers()));
+        self.put(id, question).await;
+        answer.await
     }
 
     /// The partitions that this broker leads and where a transaction is open.
@@ -114,18 +117,7 @@ impl Shard {
         let _ = answer.send(unstable.collect());
     }
 
-    pub(super) fn producers(&self, question: Question<(), Vec<ProducerEntry>>) {
-        let slot = self.slots.get(&question.id).ok_or(ErrorCode::UnknownTopicOrPartition);
-        let slot = slot.and_then(|slot| slot.usable().map(|()| slot));
-        let known = slot.map(|slot| slot.replica.producers().entries().copied().collect());
-        // The client may no longer wait.
-        let _ = question.answer.send(known);
-    }
-
-    pub(super) fn producer(
-        &mut self,
-        question: Question<(Producer, Option<i32>), ProducerStanding>,
-    ) {
+    pub(super) fn producer(&mut self, question: Asked<(Producer, Option<i32>), ProducerStanding>) {
         let led = self.led(question.id, None);
         let (Producer { id, epoch }, announced) = question.asked;
         let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));

@@ -21,8 +21,8 @@ use super::wire::{
 use super::{Api, Call, Granted, Operation, Reply, Versions};
 use crate::batches::{Checker, Rejected, admit};
 use crate::call::Cluster;
-use kraft_base::limits::{BUDGET_SMALL, RECORD_ERROR_BYTES, RECORD_ERRORS, WAITING_ITEM_BYTES};
-use kraft_base::partitions::{ProduceItem, ProduceOrder, Produced};
+use kraft_base::limits::{BUDGET_SMALL, RECORD_ERROR_BYTES, RECORD_ERRORS};
+use kraft_base::partitions::{ProduceItem, Produced};
 use kraft_config::TopicRules;
 use kraft_records::{Fault, RecordBatch};
 
@@ -46,86 +46,96 @@ impl Api for ProduceRequest {
     }
 
     async fn answer(self, call: &Call) -> Reply<ProduceResponse> {
-        let cluster = call.cluster();
         let acks = acks(self.acks);
         let id = self.transactional_id.as_deref();
         let id = id.map(|id| call.authorize_transactional_id(Operation::Write, id)).transpose();
         let form = whole_request(&self, acks).and_then(|()| Ok(id.map(drop)?));
         // Checking large batches takes a while: this keeps batches in the order of their requests.
-        let order = call.context.produce_order.clone().lock_owned().await;
-        let mut items = Vec::new();
-        // In the request's order: a refusal, or the place in `items`.
-        let mut checked = Vec::new();
+        let place = call.place_among_produces().await;
+        let mut batches = Batches::check(call, &self.topic_data, &form).await;
+        if let Ok(Some(id)) = id {
+            batches.join_transaction(call, id).await;
+        }
+        let (is_silent, patience) = (self.acks == 0, timeout(self.timeout_ms));
+        let topics = without_frame(self);
+        let names = topics.iter().map(|topic| topic.name.len()).sum();
+        let order = call.hand_over_batches(place, batches.verdicts.len(), names);
+        let appended =
+            call.append(batches.accepted, acks.unwrap_or(Acks::None), patience, order).await;
+        let outcomes = outcomes(batches.verdicts, appended);
+        match is_silent {
+            true if outcomes.iter().all(Result::is_ok) => Reply::Silent,
+            true => Reply::Close("a batch of a request without acknowledgement was refused"),
+            false => respond(call, &topics, outcomes).into(),
+        }
+    }
+}
+
+/// The batches of a request.
+struct Batches {
+    /// One for each batch, in the order of the request.
+    verdicts: Vec<Result<(), Rejected>>,
+    /// Those whose verdict is `Ok`, in the same order.
+    accepted: Vec<Granted<ProduceItem>>,
+}
+
+impl Batches {
+    /// `form` is the verdict on the request as a whole.
+    async fn check(
+        call: &Call,
+        topics: &[TopicProduceData],
+        form: &Result<(), Refusal>,
+    ) -> Batches {
+        let cluster = call.cluster();
+        let (mut verdicts, mut accepted) = (Vec::new(), Vec::new());
         let mut room = RECORD_ERRORS;
         let mut seen = HashMap::<_, HashSet<i32>>::new();
-        for topic in &self.topic_data {
+        for topic in topics {
             let found =
                 cluster.requested_topic(Operation::Write, &topic.name, topic_id(topic.topic_id));
             let found = found.and_then(not_internal);
             let found = found.map(|found| (found, cluster.rules(&found)));
             let seen = seen.entry((&topic.name, topic.topic_id)).or_default();
             for data in &topic.partition_data {
-                let item = match &form {
+                let item = match form {
                     // Each batch takes its time on the partition's thread. No client names a partition twice.
                     Ok(()) if !seen.insert(data.index) => Err(ErrorCode::InvalidRequest.into()),
                     Ok(()) => check(call, found, data, room).await,
                     Err(refusal) => Err(refusal.clone().into()),
                 };
                 room -= item.as_ref().map_or_else(|rejected| rejected.records.len(), |_| 0);
-                checked.push(item.map(|item| {
-                    items.push(item);
-                    items.len() - 1
-                }));
+                verdicts.push(item.map(|item| accepted.push(item)));
             }
         }
-        if room < RECORD_ERRORS {
-            let bytes = (RECORD_ERRORS - room) * RECORD_ERROR_BYTES;
-            if !call.try_more_room(&call.context.memory.answers, bytes) {
-                // The batches are refused either way.
-                checked
-                    .iter_mut()
-                    .filter_map(|it| it.as_mut().err())
-                    .for_each(|it| it.records.clear());
-            }
+        if !call.reserve((RECORD_ERRORS - room) * RECORD_ERROR_BYTES) {
+            // The batches are refused either way.
+            verdicts
+                .iter_mut()
+                .filter_map(|it| it.as_mut().err())
+                .for_each(|it| it.records.clear());
         }
-        let acks = acks.unwrap_or(Acks::None);
-        let refused = match id {
-            Ok(Some(id)) => call.join_transaction(id, &mut items, version(call)).await,
-            _ => vec![None; items.len()],
-        };
-        let mut is_refused = refused.iter().map(Option::is_some);
-        items.retain(|_| is_refused.next() != Some(true));
-        let (is_silent, patience) = (self.acks == 0, timeout(self.timeout_ms));
-        let topics = without_frame(self);
-        let mut memory = call.release();
-        if let Some(memory) = &mut memory {
-            // For the parts of the request that remain until the answer is made.
-            let names = topics.iter().map(|topic| topic.name.len()).sum::<usize>();
-            call.keep(memory.split(checked.len() * WAITING_ITEM_BYTES + names));
-        }
-        let order = ProduceOrder::new(order, memory);
-        let appended = call.append(items, acks, patience, order).await;
-        let mut appended = appended.into_iter();
-        let nothing = Err(ErrorCode::UnknownServerError);
-        let appended: Vec<_> = refused
-            .into_iter()
-            .map(|refused| refused.map_or_else(|| appended.next().unwrap_or(nothing), Err))
-            .collect();
-        let outcomes: Vec<Outcome> = checked
-            .into_iter()
-            .map(|place| match appended.get(place?) {
-                Some(result) => result.map_err(|code| code.into()),
-                None => Err(ErrorCode::UnknownServerError.into()),
-            })
-            .collect();
-        if is_silent {
-            return match outcomes.iter().all(Result::is_ok) {
-                true => Reply::Silent,
-                false => Reply::Close("a batch of a request without acknowledgement was refused"),
-            };
-        }
-        respond(call, &topics, outcomes).into()
+        Batches { verdicts, accepted }
     }
+
+    /// Refuses the batches that cannot become a part of the transaction.
+    async fn join_transaction(&mut self, call: &Call, id: Granted<&str>) {
+        let refused = call.join_transaction(id, &mut self.accepted, version(call)).await;
+        let mut is_refused = refused.iter().map(Option::is_some);
+        self.accepted.retain(|_| is_refused.next() != Some(true));
+        for (verdict, refused) in self.verdicts.iter_mut().filter(|it| it.is_ok()).zip(refused) {
+            *verdict = refused.map_or(Ok(()), |code| Err(code.into()));
+        }
+    }
+}
+
+/// The outcome of each batch, from its verdict and the results of the accepted ones.
+fn outcomes(
+    verdicts: Vec<Result<(), Rejected>>,
+    appended: Vec<Result<Produced, ErrorCode>>,
+) -> Vec<Outcome> {
+    let mut appended = appended.into_iter();
+    let mut next = || appended.next().unwrap_or(Err(ErrorCode::UnknownServerError));
+    verdicts.into_iter().map(|verdict| verdict.and_then(|()| Ok(next()?))).collect()
 }
 
 /// Only coordinators write to internal topics: their state follows from the records there.
@@ -189,13 +199,12 @@ async fn check(
     let (topic, rules) = topic?;
     let partition = topic.partition(data.index)?;
     let batch = data.records.clone().unwrap_or_default();
-    let (memory, size) = (&call.context.memory, batch.len());
+    let (turns, size) = (&call.context.memory.turns, batch.len());
     let (cluster_ms, decompressed_bytes) = (call.now_ms(), call.config().max_decompressed_bytes);
-    let checker =
-        Checker { version: call.version, cluster_ms, decompressed_bytes, turns: &memory.turns };
+    let checker = Checker { version: call.version, cluster_ms, decompressed_bytes, turns };
     let batch = admit(batch, &rules, room, checker).await?;
     // The request's memory covers only the batch as it was sent.
-    if batch.len() > size && !call.try_more_room(&memory.answers, batch.len() - size) {
+    if !call.reserve(batch.len().saturating_sub(size)) {
         let message =
             "the broker has no memory for the batch with the topic's compression.type now";
         return Err(Refusal::new(ErrorCode::RequestTimedOut, message).into());

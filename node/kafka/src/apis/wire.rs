@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use kraft_base::limits::{LONGEST_WAIT, PARTS_AT_ONCE};
-use kraft_model::group::OFFSETS_TOPIC;
+use kraft_config::CoordinatorKind;
 use kraft_model::metadata::Refusal;
-use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC};
+use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, ProducerEpoch, TopicId};
 use proto_kafka::messages::{BrokerId, ProducerId, TopicName};
 use proto_kafka::protocol::StrBytes;
@@ -125,7 +125,7 @@ pub fn named_twice() -> Refusal {
 }
 
 pub fn is_internal(name: &str) -> bool {
-    matches!(name, OFFSETS_TOPIC | TRANSACTIONS_TOPIC)
+    CoordinatorKind::ALL.iter().any(|kind| kind.topic() == name)
 }
 
 /// The results for the parts of a request, in their order. Only a few are in progress at a time.

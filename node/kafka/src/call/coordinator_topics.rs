@@ -4,12 +4,10 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use kraft_config::CoordinatorTopicConfig;
+use kraft_config::{CoordinatorKind, CoordinatorTopicConfig};
 use kraft_model::ErrorCode;
-use kraft_model::group::OFFSETS_TOPIC;
 use kraft_model::limits::MAX_BATCH_BYTES;
 use kraft_model::metadata::{NewTopic, Refusal};
-use kraft_model::transaction::TRANSACTIONS_TOPIC;
 use tokio::sync::Mutex;
 
 use super::{Call, no_result};
@@ -28,32 +26,6 @@ const MAX_MESSAGE_BYTES: usize = 2 * MAX_BATCH_BYTES;
 thread_local! {
     /// One creation at a time, because all clients of a cluster may start at once.
     static CREATION: Rc<Mutex<HashMap<CoordinatorKind, Refused>>> = Rc::default();
-}
-
-/// The kind of a coordinator.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum CoordinatorKind {
-    Group,
-    Transaction,
-}
-
-impl CoordinatorKind {
-    pub fn topic(self) -> &'static str {
-        match self {
-            CoordinatorKind::Group => OFFSETS_TOPIC,
-            CoordinatorKind::Transaction => TRANSACTIONS_TOPIC,
-        }
-    }
-
-    /// The clients that wait while the topic cannot be created, and the setting that may help.
-    fn waiting(self) -> (&'static str, &'static str) {
-        match self {
-            CoordinatorKind::Group => ("consumer groups", "offsets.topic.replication.factor"),
-            CoordinatorKind::Transaction => {
-                ("transactional producers", "transaction.state.log.replication.factor")
-            }
-        }
-    }
 }
 
 /// The last creation that failed.
@@ -89,7 +61,7 @@ impl Call {
         {
             return unavailable(why);
         }
-        let topic = new_topic(kind, self.coordinator_topic(kind));
+        let topic = new_topic(kind, self.config().coordinator_topic(kind));
         let results = self.create_own_topic(topic, CREATION_TIME).await;
         let result = results.and_then(|all| all.into_iter().next().ok_or_else(no_result)?.1);
         let why = match result {
@@ -109,15 +81,8 @@ impl Call {
         answer
     }
 
-    fn coordinator_topic(&self, kind: CoordinatorKind) -> &CoordinatorTopicConfig {
-        match kind {
-            CoordinatorKind::Group => &self.config().offsets_topic,
-            CoordinatorKind::Transaction => &self.config().transactions_topic,
-        }
-    }
-
     fn missing_brokers(&self, kind: CoordinatorKind, refusal: Refusal) -> String {
-        let wanted = usize::try_from(self.coordinator_topic(kind).replication_factor);
+        let wanted = usize::try_from(self.config().coordinator_topic(kind).replication_factor);
         let present = self.cluster().brokers().count();
         match wanted.map(|wanted| wanted.saturating_sub(present)) {
             Ok(missing @ 1..) => format!(

@@ -40,7 +40,7 @@ use tokio::sync::Mutex;
 
 pub use cluster::Cluster;
 pub use controller::no_result;
-pub use coordinator_topics::CoordinatorKind;
+pub use kraft_config::CoordinatorKind;
 pub use mutations::AboveQuota;
 pub use partitions::FetchLimits;
 
@@ -363,7 +363,12 @@ impl Call {
     /// Reserves memory for a part of the response whose size was unknown at first. Without it the client has to try
     /// again: if it waited, it could wait for the responses behind its own.
     pub fn has_room_for(&self, bytes: usize) -> bool {
-        bytes <= FREE_ANSWER || self.try_more_room(&self.context.memory.answers, bytes)
+        bytes <= FREE_ANSWER || self.reserve(bytes)
+    }
+
+    /// The same without the bytes that each response has for free.
+    pub fn reserve(&self, bytes: usize) -> bool {
+        bytes == 0 || self.try_more_room(&self.context.memory.answers, bytes)
     }
 
     /// Reserves more for the response, if it is free now.

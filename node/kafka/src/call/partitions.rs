@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_base::limits::WAITING_ITEM_BYTES;
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder,
     Produced,
@@ -10,6 +11,7 @@ use kraft_base::partitions::{
 use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use tokio::sync::OwnedMutexGuard;
 
 use super::Call;
 use crate::access::{Granted, WholeCluster};
@@ -30,6 +32,26 @@ impl Call {
             ErrorCode::UnknownTopicOrPartition if exists() => ErrorCode::NotLeaderOrFollower,
             error => error,
         }
+    }
+
+    /// Waits until the connection's earlier Produce requests have handed over their batches.
+    pub async fn place_among_produces(&self) -> OwnedMutexGuard<()> {
+        Arc::clone(&self.context.produce_order).lock_owned().await
+    }
+
+    /// Gives the request's memory to its batches. The call keeps what the response needs meanwhile: this many entries, and
+    /// names of so many bytes.
+    pub fn hand_over_batches(
+        &self,
+        place: OwnedMutexGuard<()>,
+        entries: usize,
+        names: usize,
+    ) -> ProduceOrder {
+        let mut memory = self.release();
+        if let Some(memory) = &mut memory {
+            self.keep(memory.split(entries * WAITING_ITEM_BYTES + names));
+        }
+        ProduceOrder::new(place, memory)
     }
 
     /// Appends; the results are in the order of `items`.

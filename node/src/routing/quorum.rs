@@ -3,23 +3,22 @@
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use actix::Addr;
-use kraft_base::mailbox::post;
+use actix::{Addr, Recipient};
+use kraft_base::mailbox::{post, post_to};
 use kraft_broker::shard::ReplicationRouter;
 use kraft_controller::client::{ControllerEvent, ControllerRequests};
 use kraft_controller::quorum;
 use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{Epoch, NodeId, TopicId};
 use kraft_storage::{explain, raise_level};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tracing::error;
 
-use super::Stop;
-use super::broker::{self, BrokerSupervisor};
+use super::metadata::QuorumNews;
 use crate::monitoring::metrics::Metrics;
 
 /// Empty until the broker has opened its logs.
-pub type BrokerAddress = Arc<OnceLock<Addr<BrokerSupervisor>>>;
+pub type BrokerAddress = Arc<OnceLock<Recipient<QuorumNews>>>;
 
 /// The reports of the quorum actor to the rest of the process.
 pub struct QuorumListener {
@@ -33,7 +32,8 @@ pub struct QuorumListener {
     pub images: watch::Sender<Arc<Image>>,
     pub directories: Vec<PathBuf>,
     pub metrics: Arc<Metrics>,
-    pub stop: mpsc::UnboundedSender<Stop>,
+    /// Stops the process.
+    pub fatal: Box<dyn Fn(String)>,
 }
 
 impl quorum::Listener for QuorumListener {
@@ -41,13 +41,13 @@ impl quorum::Listener for QuorumListener {
         self.metrics.metadata_offset.set(image.end.0);
         self.images.send_replace(image.clone());
         if let Some(broker) = self.broker.get() {
-            post(broker, broker::Published { image });
+            post_to(broker, QuorumNews::Published(image));
         }
     }
 
     fn skipped(&mut self) {
         if let Some(broker) = self.broker.get() {
-            post(broker, broker::Skipped);
+            post_to(broker, QuorumNews::Skipped);
         }
     }
 
@@ -67,7 +67,7 @@ impl quorum::Listener for QuorumListener {
         let _ = self.leader.send(leader);
         post(&self.requests, ControllerEvent::Leader(leader));
         if let Some(broker) = self.broker.get() {
-            post(broker, broker::ControllerKnown(leader));
+            post_to(broker, QuorumNews::Controller(leader));
         }
     }
 
@@ -93,7 +93,6 @@ impl quorum::Listener for QuorumListener {
 
     fn fatal(&mut self, reason: String) {
         error!("the node stops: {reason}");
-        // The receiver is the loop that ends the process.
-        let _ = self.stop.send(Stop::Fatal(reason));
+        (self.fatal)(reason);
     }
 }
