@@ -9,6 +9,8 @@ mod builds;
 mod circles;
 #[path = "tidy/documents.rs"]
 mod documents;
+#[path = "tidy/layers.rs"]
+mod layers;
 #[path = "tidy/rules.rs"]
 mod rules;
 
@@ -49,6 +51,25 @@ fn sources(folder: &str) -> Vec<(PathBuf, String)> {
     files(folder, &["rs"])
 }
 
+/// The folders of the workspace's crates.
+fn members() -> Vec<String> {
+    let manifest = read("Cargo.toml");
+    let (_, members) = manifest.split_once("\nmembers = [").expect("a workspace");
+    let (members, _) = members.split_once(']').expect("a list of crates");
+    members.split('"').skip(1).step_by(2).map(str::to_owned).collect()
+}
+
+/// The sources of those crates whose folders are wanted.
+fn sources_of(is_wanted: impl Fn(&str) -> bool) -> Vec<(PathBuf, String)> {
+    let wanted = members().into_iter().filter(|folder| is_wanted(folder));
+    wanted.flat_map(|folder| sources(&format!("{folder}/src"))).collect()
+}
+
+/// Whether a crate is a part of the node that users run.
+fn is_node(folder: &str) -> bool {
+    folder.starts_with("node") && folder != "node/simulation"
+}
+
 /// Only a run by hand builds these patches, so this test notices a change of the code around them.
 #[test]
 fn each_mended_defect_can_be_put_back() {
@@ -73,8 +94,7 @@ fn each_mended_defect_can_be_put_back() {
 
 #[test]
 fn only_the_shipped_rules_exist_in_the_node() {
-    let folders = ["node/src", "node/storage/src", "records/src", "client/src"];
-    for (path, text) in folders.into_iter().flat_map(sources) {
+    for (path, text) in sources_of(|folder| is_node(folder) || folder == "cli/client") {
         for name in ["Mutated", "with_rules", "kraft_check::"] {
             assert!(!text.contains(name), "{} names {name}", path.display());
         }
@@ -84,8 +104,9 @@ fn only_the_shipped_rules_exist_in_the_node() {
 /// A lack of file descriptors is no disk failure. `fs.rs` waits until there is one.
 #[test]
 fn every_open_of_a_file_waits_for_a_descriptor() {
-    let folders = ["node/storage/src", "node/src/actor", "node/src/trace"];
-    for (path, text) in folders.into_iter().flat_map(sources) {
+    let with_logs =
+        sources_of(|it| ["storage", "broker", "controller"].iter().any(|end| it.ends_with(end)));
+    for (path, text) in with_logs.into_iter().chain(sources("node/base/src/trace")) {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         for line in code.lines().filter(|_| !path.ends_with("tests.rs")) {
             let opens = line.contains("File::open(") || line.contains("File::create(");
@@ -121,8 +142,8 @@ fn nodes_and_clients_use_the_network_and_threads_only_through_the_platform() {
             .iter()
             .any(|it| path.ends_with(it))
     };
-    let sources = sources("node/src").into_iter().chain(sources("client/src"));
-    for (path, text) in sources.filter(|(path, _)| !is_exempt(path)) {
+    let sources = sources_of(|it| (is_node(it) && it != "node/platform") || it == "cli/client");
+    for (path, text) in sources.iter().filter(|(path, _)| !is_exempt(path)) {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         let is_imported = code.contains("use kraft_platform::spawn_blocking;");
         let code = code.replace("kraft_platform::spawn_blocking", "");
@@ -133,26 +154,15 @@ fn nodes_and_clients_use_the_network_and_threads_only_through_the_platform() {
     }
 }
 
-/// The client must stay small, and work with any Kafka broker.
-#[test]
-fn client_and_node_do_not_depend_on_each_other() {
-    let client = read("client/Cargo.toml") + &read("records/Cargo.toml");
-    assert!(!client.contains("kraft-node"), "the client depends on the node");
-    let dependencies = read("node/Cargo.toml");
-    let dependencies = dependencies.split("[dev-dependencies]").next().unwrap_or_default();
-    assert!(!dependencies.contains("kraft-client"), "the node depends on the client");
-}
-
 #[test]
 fn one_module_uses_serde_cbor() {
-    let named: Vec<PathBuf> = ["node/src", "cli/src", "client/src", "records/src", "model/src"]
+    let named: Vec<PathBuf> = sources_of(|_| true)
         .into_iter()
-        .flat_map(sources)
         .filter(|(_, text)| text.contains("serde_cbor"))
         .map(|(path, _)| path)
         .collect();
     assert_eq!(named.len(), 1, "{named:?}");
-    assert!(named[0].ends_with("peer/cbor.rs"), "{named:?}");
+    assert!(named[0].ends_with("peer/src/cbor.rs"), "{named:?}");
 }
 
 #[test]
@@ -223,7 +233,7 @@ fn a_machine_changes_only_in_its_step() {
 
 #[test]
 fn the_shells_make_events_and_run_effects_and_step_machines_through_the_recorder_only() {
-    let (machines, sources) = (machines(), sources("node/src"));
+    let (machines, sources) = (machines(), sources_of(|it| is_node(it) && it != "node/storage"));
     // Both sides of the recorder are in this file.
     let recorder = Path::new("trace").join("mod.rs");
     let mut places = Vec::new();
@@ -264,8 +274,8 @@ fn the_shells_make_events_and_run_effects_and_step_machines_through_the_recorder
 /// Only `Call` asks the authorizer, so an API must not go around it.
 #[test]
 fn an_api_reaches_the_broker_only_through_its_call() {
-    for (path, text) in sources("node/src/kafka/apis") {
-        for name in ["Backend", "backend()", "Image", "crate::actor", "Authorizer"] {
+    for (path, text) in sources("node/kafka/src/apis") {
+        for name in ["Backend", "backend()", "Image", "Authorizer"] {
             assert!(!text.contains(name), "{} names {name}", path.display());
         }
     }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::{read, sources};
+use super::{members, sources};
 
 /// A path of names: of a module in its crate, or as a `use` has it.
 type Names = Vec<String>;
@@ -195,10 +195,7 @@ fn circles_of_top_modules(modules: &BTreeMap<Names, Module>) -> String {
 
 /// The modules of each crate of the workspace, and those of the test of crashes.
 fn crates() -> Vec<BTreeMap<Names, Module>> {
-    let manifest = read("Cargo.toml");
-    let (_, members) = manifest.split_once("\nmembers = [").expect("a workspace");
-    let (members, _) = members.split_once(']').expect("a list of crates");
-    let folders = members.split('"').skip(1).step_by(2).map(|member| format!("{member}/src"));
+    let folders = members().into_iter().map(|member| format!("{member}/src"));
     let folders = folders.chain(["node/simulation/tests/crash".to_owned()]);
     let crates: Vec<_> = folders.map(|folder| modules(&folder, sources(&folder))).collect();
     assert!(crates.len() > 10, "the workspace has {} crates", crates.len());
