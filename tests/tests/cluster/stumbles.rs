@@ -41,6 +41,16 @@ fn what_does_not_exist_is_an_error_at_once() {
 }
 
 #[test]
+fn no_cluster_is_made_in_a_path_that_log_dirs_cannot_name() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let dir = home.path().join("x,y");
+    let mut up = std::process::Command::new(kraft_tests::binary::binary());
+    let output = up.args(["up", "--port", "0", "--dir"]).arg(&dir).output().expect("it runs");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(message.contains("a path with a comma") && !dir.exists(), "{message}");
+}
+
+#[test]
 fn a_cluster_that_is_down_is_named_with_the_command_that_starts_it() {
     let local = Local::up(&["--combined", "1"]);
     local.run(&["down"]);

@@ -10,6 +10,7 @@ use kraft_admin::report::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};
+use super::place;
 use super::ports::{self, Ports};
 use super::{logins, secure};
 use crate::configuration::configuration;
@@ -132,6 +133,7 @@ pub fn lock_directory(dir: &Path) -> Result<File, Failure> {
 /// Refuses a directory that is not empty: it may hold the user's data.
 fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
     let failed = || format!("cannot make a cluster in '{}'", dir.display());
+    place::check_name(&std::path::absolute(dir).doing(failed)?, || Failure::new(failed()))?;
     match std::fs::read_dir(dir) {
         Ok(mut entries) => {
             if entries.next().is_some() {

@@ -86,13 +86,19 @@ fn cannot_use(here: &Path, origin: &Path) -> Failure {
     Failure::new(format!("cannot use the cluster in '{here}', which comes from '{origin}'"))
 }
 
-/// Refuses a place that `log.dirs` cannot name, and a copy that would share data with its original.
-fn check(here: &Path, node: &NodeFiles, origin: &Path) -> Result<(), Failure> {
-    if here.to_str().is_none_or(|path| path.contains([',', '\n', '\r'])) {
-        return Err(cannot_use(here, origin)
+/// Refuses a place that `log.dirs` cannot name.
+pub(super) fn check_name(dir: &Path, failure: impl Fn() -> Failure) -> Result<(), Failure> {
+    if dir.to_str().is_none_or(|path| path.contains([',', '\n', '\r'])) {
+        return Err(failure()
             .because("log.dirs cannot have a path with a comma or a line break, or one that is not UTF-8")
             .next("rename the directory"));
     }
+    Ok(())
+}
+
+/// Refuses such a place, and a copy that would share data with its original.
+fn check(here: &Path, node: &NodeFiles, origin: &Path) -> Result<(), Failure> {
+    check_name(here, || cannot_use(here, origin))?;
     for old in data_directories(here, node).iter().filter(|_| is_cluster(origin)) {
         let new = old.strip_prefix(origin).map_or_else(|_| old.clone(), |rest| here.join(rest));
         if let Ok(shared) = new.canonicalize()
