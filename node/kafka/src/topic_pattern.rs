@@ -10,9 +10,10 @@ use kraft_base::limits::{TOPIC_PATTERN_BYTES, TOPIC_PATTERN_LENGTH, TOPIC_PATTER
 use kraft_model::ErrorCode;
 use kraft_model::metadata::Refusal;
 use regex_automata::hybrid::dfa::{Cache, DFA};
-use regex_automata::nfa::thompson;
+use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::syntax;
 use regex_automata::{Anchored, Input};
+use regex_syntax::hir::{Class, ClassUnicode, ClassUnicodeRange, Hir, HirKind, Look, Repetition};
 
 use super::re2;
 
@@ -44,6 +45,27 @@ fn invalid(reason: impl Display) -> Refusal {
     Refusal::new(ErrorCode::InvalidRegularExpression, reason.to_string())
 }
 
+/// The expression with classes that are cut down to ASCII. One copy of `\pL` has hundreds of states otherwise.
+fn only_ascii(expression: Hir) -> Hir {
+    let all = |parts: Vec<Hir>| parts.into_iter().map(only_ascii).collect();
+    match expression.into_kind() {
+        HirKind::Class(Class::Unicode(mut class)) => {
+            class.intersect(&ClassUnicode::new([ClassUnicodeRange::new('\0', '\x7f')]));
+            Hir::class(Class::Unicode(class))
+        }
+        HirKind::Class(class) => Hir::class(class),
+        HirKind::Repetition(repeated) => {
+            Hir::repetition(Repetition { sub: Box::new(only_ascii(*repeated.sub)), ..repeated })
+        }
+        HirKind::Capture(group) => only_ascii(*group.sub),
+        HirKind::Concat(parts) => Hir::concat(all(parts)),
+        HirKind::Alternation(parts) => Hir::alternation(all(parts)),
+        HirKind::Literal(literal) => Hir::literal(literal.0),
+        HirKind::Look(look) => Hir::look(look),
+        HirKind::Empty => Hir::empty(),
+    }
+}
+
 impl TopicPattern {
     /// The automaton for names in ASCII is much smaller.
     fn new(pattern: &str, is_for_ascii: bool) -> Result<TopicPattern, Refusal> {
@@ -56,12 +78,15 @@ impl TopicPattern {
         let bytes = syntax::Config::new().unicode(false).utf8(false);
         let is_plain = is_for_ascii && syntax::parse_with(&pattern, &bytes).is_ok();
         let syntax = bytes.unicode(!is_plain);
-        syntax::parse_with(&pattern, &syntax)
+        let parsed = syntax::parse_with(&pattern, &syntax)
             .map_err(|_| invalid("an unknown class, or too many nested groups"))?;
-        let nfa = thompson::Config::new().utf8(false).nfa_size_limit(Some(TOPIC_PATTERN_BYTES));
-        let whole = format!("(?:{pattern})$");
-        let automaton = DFA::builder().syntax(syntax).thompson(nfa).build(&whole);
-        let automaton = automaton.map_err(|_| invalid("the expression is too large"))?;
+        let parsed = if is_for_ascii { only_ascii(parsed) } else { parsed };
+        let whole = Hir::concat(vec![parsed, Hir::look(Look::End)]);
+        let config = thompson::Config::new().utf8(false).which_captures(WhichCaptures::None);
+        let config = config.nfa_size_limit(Some(TOPIC_PATTERN_BYTES));
+        let nfa = thompson::Compiler::new().configure(config).build_from_hir(&whole).ok();
+        let automaton = nfa.and_then(|nfa| DFA::builder().build_from_nfa(nfa).ok());
+        let automaton = automaton.ok_or_else(|| invalid("the expression is too large"))?;
         // A transition visits each state of the expression at most once.
         let transitions_left = TOPIC_PATTERN_STEPS / automaton.get_nfa().states().len().max(1);
         Ok(TopicPattern { cache: automaton.create_cache(), automaton, transitions_left })
@@ -129,6 +154,12 @@ mod tests {
         }
         let found = super::matching("caf.", vec!["café".to_owned()]);
         assert_eq!(found.map(|found| found.len()), Ok(1));
+    }
+
+    #[test]
+    fn classes_of_unicode_can_be_repeated_as_often_as_a_name_is_long() {
+        assert_eq!(matching(r"^\pL{6,20}"), ["orders", "payments"]);
+        assert_eq!(matching(r"[\pL\pN._-]{9,249}"), ["orders-eu"]);
     }
 
     #[test]

@@ -180,7 +180,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     // Only in kraft.
     key("log.flush", Kind::OneOf(FLUSHES), "page-cache", "When records count as replicated: in the page cache of each in-sync replica, or only on its disk."),
     unset("log.min.free.bytes", Kind::Long(0, ANY), "The free space of a log directory below which the broker refuses producers. If it is unset: 5% of the disk, but at least 16 MiB (a quarter of a disk below 64 MiB) and at most 1 GiB."),
-    key("message.max.decompressed.bytes", Kind::Int(0, 100_000_000), "100000000", "The most bytes that a batch may decompress to. 30 times its topic's max.message.bytes, and 4 MiB, are always allowed. librdkafka's consumers accept no more than the default."),
+    key("message.max.decompressed.bytes", Kind::Int(0, 100_000_000), "100000000", "The most bytes that a batch may decompress to. The default is the largest value, because librdkafka's consumers accept no more. Below it, 30 times the topic's max.message.bytes, and 4 MiB, are always allowed."),
     key("coordinator.id.max.bytes", Kind::Int(1, SHORT), "4096", "The most bytes of a group's id or a transactional id. Each committed offset is stored with the id."),
     key("allow.plaintext", Kind::Bool, "false", "Whether listeners without encryption can accept connections from other hosts."),
     unset("peer.tls.ca", Kind::Text, "The file with the authority that issues the certificates of nodes, in PEM. Nodes then accept only each other's certificates."),
