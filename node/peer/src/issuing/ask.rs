@@ -11,7 +11,8 @@ use super::error::IssuingError;
 use super::name::NodeName;
 use super::token::{Claims, Token};
 use super::wire::{self, Granted, PROTOCOL, Request, Response};
-use crate::{Endpoint, connect};
+use crate::Endpoint;
+use crate::dial::connect;
 
 /// Gets the first certificate for `key` from the issuer that the token names.
 ///
