@@ -1,5 +1,7 @@
 //! The cluster for a command: `--bootstrap-server` or `--cluster`, their variables, or a local one.
 
+#![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
+
 use std::env;
 use std::path::PathBuf;
 use std::time::Duration;

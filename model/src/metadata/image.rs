@@ -26,7 +26,7 @@ pub struct Image {
     pub topics: SharedMap<TopicId, Arc<Topic>>,
     /// Topics by name.
     pub topic_ids: SharedMap<Arc<str>, TopicId>,
-    /// Topics by their names in metrics ([`metric_name`]), which must be unique.
+    /// Topics by their names in metrics (`metric_name`), which must be unique.
     pub metric_names: SharedMap<String, TopicId>,
     /// Dynamic configuration. That of a topic is deleted with it.
     pub configs: SharedMap<(ResourceKind, String), Arc<Configs>>,

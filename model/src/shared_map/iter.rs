@@ -2,7 +2,7 @@
 
 use super::{Child, Node};
 
-/// The entries of a [`SharedMap`] in the order of their keys.
+/// The entries of a `SharedMap` in the order of their keys.
 pub struct Iter<'a, K, V> {
     entries: std::slice::Iter<'a, (K, V)>,
     /// The remaining parts of the branches above, the nearest last.

@@ -37,7 +37,7 @@ pub trait Api: Throttled + 'static {
         0
     }
 
-    /// Handles the request. Most APIs return the response, a few another [`Reply`].
+    /// Handles the request. Most APIs return the response, a few another `Reply`.
     fn answer(self, call: &Call) -> impl Future<Output = impl Into<Reply<Self::Response>>>;
 }
 

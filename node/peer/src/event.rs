@@ -41,7 +41,7 @@ pub enum LinkEvent {
     },
     /// The process has ended: it has no link, and its endpoint refused twice or was answered by
     /// another incarnation. Reported once for a link that broke, and again after each
-    /// [`Links::probe`].
+    /// `Links::probe`.
     Gone { peer: NodeId, incarnation: Incarnation },
     /// One side refused the handshake.
     Refused { peer: NodeId, reason: String },

@@ -35,7 +35,7 @@ use crate::monitoring::lag::GroupLags;
 /// Called when a node is healthy for the first time.
 pub type OnReady = Box<dyn FnOnce() + Send>;
 
-/// The metrics of one process. Their descriptions are in [`Metrics::registry`].
+/// The metrics of one process. Their descriptions are in `Metrics::registry`.
 #[derive(Default)]
 pub struct Metrics {
     pub quorum_epoch: Gauge,

@@ -47,11 +47,11 @@ pub fn format(
     format_as(dir, MetaProperties { cluster, node, directory: new_directory_id() })
 }
 
-/// As [`format`], with a given directory id. A quorum's configuration may contain it already.
+/// As [`format()`], with a given directory id. A quorum's configuration may contain it already.
 ///
 /// # Errors
 ///
-/// As [`format`].
+/// As [`format()`].
 pub fn format_as(dir: &Path, properties: MetaProperties) -> Result<MetaProperties, StorageError> {
     format_voter(dir, properties, &[])
 }
@@ -61,7 +61,7 @@ pub fn format_as(dir: &Path, properties: MetaProperties) -> Result<MetaPropertie
 ///
 /// # Errors
 ///
-/// As [`format`].
+/// As [`format()`].
 pub fn format_voter(
     dir: &Path,
     properties: MetaProperties,
@@ -81,7 +81,7 @@ pub fn format_voter(
 ///
 /// # Errors
 ///
-/// As [`format`]; also those of `begin`.
+/// As [`format()`]; also those of `begin`.
 pub fn format_with(
     dir: &Path,
     properties: MetaProperties,

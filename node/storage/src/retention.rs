@@ -87,7 +87,7 @@ impl SegmentedLog {
     }
 
     /// Removes the records below `start`. Whole segments are deleted; part of a segment is only
-    /// hidden. So are segments beyond [`SEGMENTS_AT_ONCE`], until [`SegmentedLog::drop_hidden`].
+    /// hidden. So are segments beyond [`SEGMENTS_AT_ONCE`], until `SegmentedLog::drop_hidden`.
     pub fn advance_start(&mut self, start: Offset) {
         let start = start.min(self.end());
         if start <= self.start || self.failure().is_some() {

@@ -16,7 +16,7 @@ const END_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ProcessId {
     pub pid: i32,
-    /// On Linux in clock ticks since the machine's boot, elsewhere as [`ps::stat`] has it.
+    /// On Linux in clock ticks since the machine's boot, elsewhere as `ps::stat` has it.
     pub start_time: u64,
 }
 

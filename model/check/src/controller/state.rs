@@ -33,7 +33,7 @@ pub struct State {
     /// The end of the last block of producer ids that was given out.
     pub producer_ids: i64,
     pub left: Budget,
-    /// The conditions that the last step has met: a set of [`Witness`]es.
+    /// The conditions that the last step has met: a set of `Witness`es.
     pub witnessed: u16,
     /// The violated invariant, as an index into the list.
     pub violation: Option<u8>,

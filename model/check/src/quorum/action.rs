@@ -80,7 +80,7 @@ pub enum Action {
     },
     /// The node loses its disk, and restarts with an empty one.
     Wipe(usize),
-    /// A message arrives that `from` has not sent: see [`super::claims`]. `kind` and `variant`
+    /// A message arrives that `from` has not sent: see `super::claims`. `kind` and `variant`
     /// determine its contents.
     Claim {
         from: usize,

@@ -42,7 +42,7 @@ pub struct Bounds {
     /// Whether a node from outside the cluster sends any messages, any number of times.
     pub strangers: bool,
     /// Messages in the name of a voter that has not sent them. With these, the only invariant is
-    /// that no node stops: see [`super::claims`].
+    /// that no node stops: see `super::claims`.
     pub lies: u8,
     /// How many nodes are observers at the start. `None` for a static quorum, whose voters are in
     /// the configuration.

@@ -21,7 +21,7 @@
 //!   a length is left out ([`kraft_model::raft::PackedQuorum`]).
 //! * **Ignored responses are dropped** (`drop_ignored_responses`): a response from an epoch that
 //!   its receiver has left never has an effect.
-//! * **Symmetry** ([`symmetry`]): of all states that differ only in the names of the nodes, one is
+//! * **Symmetry** (`symmetry`): of all states that differ only in the names of the nodes, one is
 //!   visited.
 //! * **Requests arrive when they are sent** ([`Delivery::RequestsAtOnce`]). This does hide
 //!   something: late requests. It makes three epochs affordable. The other configurations have late

@@ -28,7 +28,7 @@ pub(super) fn index(id: NodeId) -> usize {
     id.0 as usize - 1
 }
 
-/// The state of the model. States are equal if their [`Projection`]s, logs and [`History`] are.
+/// The state of the model. States are equal if their `Projection`s, logs and `History` are.
 #[derive(Clone, Copy, Debug)]
 pub struct State<const N: usize> {
     pub(super) nodes: [Node; N],

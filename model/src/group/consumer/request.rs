@@ -20,7 +20,7 @@ pub struct ConsumerHeartbeat {
     pub group: String,
     /// Empty if the coordinator has to choose the id.
     pub member: String,
-    /// The epoch that the client has, or [`JOIN`], [`LEAVE`] or [`PAUSE`].
+    /// The epoch that the client has, or `JOIN`, `LEAVE` or `PAUSE`.
     pub epoch: i32,
     pub client_id: String,
     /// The client's address, as descriptions show it.

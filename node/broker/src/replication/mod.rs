@@ -19,7 +19,7 @@
 //! * An idle session sends one empty [`kraft_peer::ReplicaFetch`] every `max_wait_ms`, for any
 //!   number of partitions. It shows the leader that the follower is alive.
 //!
-//! Read on: [`Fetchers`] (follower), [`Sequences`] and [`Sessions`] (leader).
+//! Read on: `Fetchers` (follower), `Sequences` and `Sessions` (leader).
 
 mod activity;
 mod fetcher;
