@@ -22,7 +22,7 @@ use kraft_tests::{Cluster, Layout, eventually};
 const SLOWEST: Duration = Duration::from_secs(1);
 
 /// The maximum memory of the attacked broker: the budgets for requests, responses and waiting
-/// fetches (`node/base/src/limits/mod.rs`), and 256 MiB for everything else.
+/// fetches (`node/base/src/limits/values/budgets.rs`), and 256 MiB for everything else.
 const MEMORY_MIB: u64 = 512 + 512 + 256 + 256;
 
 /// The broker has to return to normal within this time after the attack.

@@ -8,7 +8,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use kraft_base::limits::turns::Turns;
+use kraft_base::limits::one_at_a_time::OneAtATime;
+use kraft_base::limits::permits::Permits;
 use kraft_config::effective::Effective;
 use kraft_config::{NodeConfig, TopicRules};
 use kraft_model::metadata::{Configs, Image, Refusal, ResourceKind, Topic};
@@ -19,7 +20,7 @@ use kraft_records::{
     RecordRules, Refused, USUAL_INFLATED,
 };
 use kraft_storage::clock::now_ms;
-use tokio::sync::{Mutex, OwnedSemaphorePermit};
+use tokio::sync::OwnedSemaphorePermit;
 
 #[cfg(test)]
 mod tests;
@@ -34,8 +35,8 @@ const KEPT_SCRATCH: usize = 1024 * 1024;
 thread_local! {
     /// A decompression buffer that is not in use.
     static SCRATCH: Cell<Vec<u8>> = Cell::default();
-    /// The turn for a batch that decompresses to more than [`USUAL_INFLATED`]. So a thread has only one of the largest size.
-    static LARGE_BATCH: Arc<Mutex<()>> = Arc::default();
+    /// For a batch that decompresses to more than [`USUAL_INFLATED`]. So a thread has only one of the largest size.
+    static LARGE_BATCH: OneAtATime = OneAtATime::default();
 }
 
 /// The rules of the topics that a connection writes to. They are read again after a configuration
@@ -58,7 +59,7 @@ pub struct Checker<'a> {
     pub cluster_ms: i64,
     /// `message.max.decompressed.bytes`
     pub decompressed_bytes: usize,
-    pub turns: &'a Turns,
+    pub turns: &'a Permits,
 }
 
 /// Why a batch is rejected, and the invalid records if only some are.
@@ -134,8 +135,8 @@ pub async fn admit(
     let Inspected { largest, record_bytes } = inspected.map_err(rejected)?;
     let other = rules.compression.filter(|other| other.codec.id() != batch.compression());
     if let Some(other) = other {
-        let turn = checker.turns.for_recompressing(record_bytes).await;
-        return fit(rules, recompress(batch, bytes, other, rules.max_bytes, turn).await?);
+        let permit = checker.turns.for_recompressing(record_bytes).await;
+        return fit(rules, recompress(batch, bytes, other, rules.max_bytes, permit).await?);
     }
     if largest == batch.max_timestamp {
         return fit(rules, bytes);
@@ -149,11 +150,11 @@ async fn recompress(
     bytes: Bytes,
     compression: Compression,
     limit: i64,
-    turn: Option<OwnedSemaphorePermit>,
+    permit: Option<OwnedSemaphorePermit>,
 ) -> Result<Bytes, Refusal> {
     let work = move || {
-        // The turn ends with the work, which goes on if the client disconnects.
-        let _turn = turn;
+        // The permit ends with the work, which goes on if the client disconnects.
+        let _permit = permit;
         batch.recompress(&bytes, &mut Vec::new(), compression)
     };
     let done: Result<Vec<u8>, RecordError> = kraft_platform::spawn_blocking(work)
@@ -239,7 +240,7 @@ async fn inspect(
         return finish(Inspection::new(batch, bytes, rules, room, &mut Vec::new())?, usize::MAX)
             .await;
     }
-    let _turn = checker.turns.for_inflating().await;
+    let _permit = checker.turns.for_inflating().await;
     let mut scratch = SCRATCH.take();
     let allowed = checker.decompressed_bytes;
     let inspection = Inspection::up_to(allowed, batch, bytes, rules, room, &mut scratch)?;
@@ -250,15 +251,15 @@ async fn inspect(
     result
 }
 
-/// Beyond `usual` bytes of records the check waits for the thread's turn for large batches.
+/// Beyond `usual` bytes of records the check waits for the thread's permit for large batches.
 async fn finish(mut inspection: Inspection<'_>, usual: usize) -> Result<Inspected, Refused> {
-    let mut turn = None;
+    let mut permit = None;
     loop {
         if let Some(largest) = inspection.advance()? {
             return Ok(Inspected { largest, record_bytes: inspection.inflated() });
         }
-        if turn.is_none() && inspection.inflated() > usual {
-            turn = Some(LARGE_BATCH.with(Arc::clone).lock_owned().await);
+        if permit.is_none() && inspection.inflated() > usual {
+            permit = Some(LARGE_BATCH.with(OneAtATime::clone).acquire().await);
         }
         tokio::task::yield_now().await;
     }

@@ -17,8 +17,8 @@ use bytes::BytesMut;
 use futures_util::future::poll_immediate;
 use kraft_base::limits;
 use kraft_base::limits::budget::Taken;
-use kraft_base::limits::fair::Making;
 use kraft_base::limits::memory::{Memory, RequestMemory};
+use kraft_base::limits::one_at_a_time::OneAtATime;
 use kraft_base::secure::sasl::SessionError;
 use kraft_model::quota::QuotaKind;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -121,14 +121,14 @@ impl<R: AsyncRead + Unpin> Requests<R> {
             let asked = throttle.timed(|| request.decode(&mut bytes, Prepare(call)))?;
             drop(bytes);
             let room = self.frames.wait_for(room(&self.context, asked.answer_bytes)).await?;
-            let making = match room {
-                Some(_) => Some(self.frames.wait_for(Making::begin()).await?),
+            let permit = match room {
+                Some(_) => Some(self.frames.wait_for(OneAtATime::of_thread().acquire()).await?),
                 None => None,
             };
             let answering = timed(&self.context, (asked.answer)(room, slot));
             let pending = begin(answering).await;
-            if let Some(making) = making {
-                making.end().await;
+            if let Some(permit) = permit {
+                permit.yield_and_release().await;
             }
             if self.pending.send(pending).await.is_err() {
                 return Ok(());

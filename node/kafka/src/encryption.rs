@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use futures_util::future::poll_immediate;
 use kraft_base::limits;
-use kraft_base::limits::fair::Making;
+use kraft_base::limits::one_at_a_time::OneAtATime;
 use kraft_base::rarely::Rarely;
 use kraft_base::secure::PrincipalRules;
 use kraft_model::access::Principal;
@@ -124,9 +124,9 @@ impl Encryption {
         // The first step takes a millisecond of computing, and thousands of clients come at once after a
         // restart. Between two of them the thread serves its other connections.
         let mut accepting = Box::pin(opening.accept(server));
-        let making = Making::begin().await;
+        let permit = OneAtATime::of_thread().acquire().await;
         let accepted = poll_immediate(&mut accepting).await;
-        making.end().await;
+        permit.yield_and_release().await;
         let accepted = match accepted {
             Some(accepted) => accepted,
             None => accepting.await,

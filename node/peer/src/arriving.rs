@@ -8,7 +8,7 @@ use tokio::io::AsyncReadExt;
 use super::credentials::{Certificate, Credentials, PROTOCOL};
 use super::frame::PREFACE;
 use super::handshake::HandshakeError;
-use super::handshake_rate::Turns;
+use super::handshake_rate::Steps;
 use crate::issuing;
 
 pub(super) enum Arriving {
@@ -29,7 +29,7 @@ impl Arriving {
     pub async fn open(
         self,
         credentials: Option<&Credentials>,
-        turns: &Turns,
+        steps: &Steps,
     ) -> Result<Open, HandshakeError> {
         let opening = match self {
             Arriving::Encrypted(opening) => opening,
@@ -58,7 +58,7 @@ impl Arriving {
             };
         }
         let credentials = credentials.ok_or(HandshakeError::Encrypted)?;
-        let (stream, certificate) = turns.run(credentials.accept(opening), Result::is_ok).await?;
+        let (stream, certificate) = steps.run(credentials.accept(opening), Result::is_ok).await?;
         Ok(Open::Peer(stream, Bytes::new(), Some(certificate)))
     }
 }

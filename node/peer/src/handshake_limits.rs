@@ -13,7 +13,7 @@ use kraft_base::failed_logins::network;
 use kraft_base::limits::{HANDSHAKES, HANDSHAKES_OF_KNOWN};
 use tokio::sync::oneshot;
 
-use super::handshake_rate::{HandshakeRate, Turns};
+use super::handshake_rate::{HandshakeRate, Steps};
 
 pub(super) struct HandshakeLimits {
     known: Room,
@@ -29,7 +29,7 @@ struct Room {
 
 struct Inside {
     from: IpAddr,
-    turns: Arc<Turns>,
+    steps: Arc<Steps>,
     /// Dropping it ends the handshake.
     _keep: oneshot::Sender<()>,
 }
@@ -39,7 +39,7 @@ pub(super) struct HandshakeSlot<'a> {
     room: &'a Room,
     number: u64,
     lost: oneshot::Receiver<()>,
-    pub turns: Arc<Turns>,
+    pub steps: Arc<Steps>,
 }
 
 impl HandshakeLimits {
@@ -63,15 +63,15 @@ impl Room {
         let (sender, lost) = oneshot::channel();
         let (last, inside) = &mut *self.inside();
         let beside = inside.values().find(|other| other.from == from);
-        let turns = Arc::new(self.rate.turns(beside.map(|other| &*other.turns)));
+        let steps = Arc::new(self.rate.steps(beside.map(|other| &*other.steps)));
         if inside.len() >= self.most
             && let Some(number) = first_to_close(inside)
         {
             inside.remove(&number);
         }
         *last += 1;
-        inside.insert(*last, Inside { from, turns: turns.clone(), _keep: sender });
-        HandshakeSlot { room: self, number: *last, lost, turns }
+        inside.insert(*last, Inside { from, steps: steps.clone(), _keep: sender });
+        HandshakeSlot { room: self, number: *last, lost, steps }
     }
 
     fn inside(&self) -> MutexGuard<'_, (u64, BTreeMap<u64, Inside>)> {
@@ -79,14 +79,14 @@ impl Room {
     }
 }
 
-/// Within an address, those that still wait for their first turn are closed first. Otherwise no handshake of that address
-/// would get its second turn during a flood.
+/// Within an address, those that still wait for their first step are closed first. Otherwise no handshake of that address
+/// would make its second step during a flood.
 fn first_to_close(inside: &BTreeMap<u64, Inside>) -> Option<u64> {
     let mut counts = BTreeMap::<IpAddr, usize>::new();
     inside.values().for_each(|it| *counts.entry(it.from).or_default() += 1);
     let busiest = inside.values().min_by_key(|it| Reverse(counts.get(&it.from)))?.from;
     let of_busiest = inside.iter().filter(|(_, it)| it.from == busiest);
-    of_busiest.min_by_key(|(_, it)| it.turns.has_begun()).map(|(number, _)| *number)
+    of_busiest.min_by_key(|(_, it)| it.steps.has_begun()).map(|(number, _)| *number)
 }
 
 impl HandshakeSlot<'_> {
@@ -131,7 +131,7 @@ mod tests {
     async fn a_flood_closes_no_handshake_of_its_address_that_has_had_a_turn() {
         let door = HandshakeLimits::new();
         let mut node = door.enter(HERE, true);
-        node.turns.run(async {}, |()| false).await;
+        node.steps.run(async {}, |()| false).await;
         let _flood: Vec<_> = (0..2 * HANDSHAKES_OF_KNOWN).map(|_| door.enter(HERE, true)).collect();
         assert!(node.lost().now_or_never().is_none());
     }

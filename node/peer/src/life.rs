@@ -147,15 +147,15 @@ pub(super) async fn accepted(
     let from = from.to_canonical();
     let is_known = shared.table().known.has_address(from);
     let mut place = shared.door.enter(from, is_known);
-    let turns = place.turns.clone();
+    let steps = place.steps.clone();
     let welcome = async {
         let (stream, first, certificate) = match arriving
-            .open(shared.local.credentials.as_ref(), &turns)
+            .open(shared.local.credentials.as_ref(), &steps)
             .await?
         {
             Open::Peer(stream, first, certificate) => (stream, first, certificate),
             Open::ForIssuer(opening) => {
-                return turns.run(issue(&shared, opening, from), |_| false).await.map(|()| None);
+                return steps.run(issue(&shared, opening, from), |_| false).await.map(|()| None);
             }
         };
         let (stream, caller) = shared.faults.from_unknown(stream);

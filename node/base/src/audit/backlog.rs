@@ -1,7 +1,7 @@
 //! Lines that wait for the writer, and their limits.
 //!
 //! Each principal has a budget for each event. So a flood of denied requests hides neither the lines of other
-//! principals nor the client's own changes. A second budget over many periods keeps a lasting flood from pushing
+//! principals nor the client's own changes. A token bucket over many periods keeps a lasting flood from pushing
 //! older lines out of the files.
 
 use std::collections::BTreeMap;
@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use kraft_model::access::Principal;
 
 use super::entry::{Event, omitted};
+use crate::limits::token_bucket::{Rate, TokenBucket};
 
 /// The time after which the budgets begin again.
 const PERIOD: Duration = Duration::from_secs(10);
@@ -18,7 +19,7 @@ const BUDGETS: usize = 10_000;
 /// The memory for lines while the disk is slow or full.
 const BYTES: usize = 16 * 1024 * 1024;
 
-/// The whole budgets that a principal can use before it gets only the [`refill`].
+/// The whole budgets that a principal can use before it gets only the [`rate`].
 const SAVED_BUDGETS: usize = 4;
 
 /// Bytes in a period. Any client can cause denials and logins. The other events need a permission, and one request
@@ -30,16 +31,18 @@ fn budget(event: Event) -> usize {
     }
 }
 
-/// Bytes in a period in the long run. With all events together a principal needs more than a day to replace files
-/// of the default size.
-fn refill(event: Event) -> usize {
-    match event {
+/// Bytes in the long run. With all events together a principal needs more than a day to replace files of the default
+/// size.
+fn rate(event: Event) -> Rate {
+    let in_period = match event {
         // All addresses share the first, and the operator has asked for the many lines of the second.
         Event::LoginFailed | Event::Accessed => budget(event),
         Event::Login | Event::Denied | Event::Allowed | Event::AllowedDeletion | Event::Change => {
             8 * 1024
         }
-    }
+    };
+    let burst = (SAVED_BUDGETS * budget(event)) as f64;
+    Rate { per_second: in_period as f64 / PERIOD.as_secs_f64(), burst }
 }
 
 #[derive(Debug)]
@@ -47,26 +50,31 @@ pub(super) struct Backlog {
     lines: String,
     spent: BTreeMap<(Option<Principal>, Event), Spent>,
     since: Instant,
+    /// The buckets' time. It advances by one period for each that ends, also if the writer is late.
+    refilled: Instant,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Spent {
     /// In this period.
     bytes: usize,
     omitted: u64,
-    /// The bytes of all periods that are not refilled yet.
-    owed: usize,
+    saved: TokenBucket,
 }
 
 impl Spent {
+    fn nothing(event: Event, now: Instant) -> Spent {
+        Spent { bytes: 0, omitted: 0, saved: TokenBucket::new(rate(event).burst, now) }
+    }
+
     fn is_over(&self, event: Event) -> bool {
-        self.bytes >= budget(event) || self.owed >= SAVED_BUDGETS * budget(event)
+        self.bytes >= budget(event) || self.saved.tokens() <= 0.0
     }
 }
 
 impl Backlog {
     pub fn new(now: Instant) -> Backlog {
-        Backlog { lines: String::new(), spent: BTreeMap::new(), since: now }
+        Backlog { lines: String::new(), spent: BTreeMap::new(), since: now, refilled: now }
     }
 
     /// Adds the line, or counts it as omitted and returns `false`.
@@ -78,14 +86,15 @@ impl Backlog {
     ) -> bool {
         let own = (Some(principal.clone()), event);
         let has_own = self.spent.len() < BUDGETS || self.spent.contains_key(&own);
-        let spent = self.spent.entry(if has_own { own } else { (None, event) }).or_default();
+        let key = if has_own { own } else { (None, event) };
+        let spent = self.spent.entry(key).or_insert_with(|| Spent::nothing(event, self.refilled));
         if spent.is_over(event) || self.lines.len() >= BYTES {
             spent.omitted += 1;
             return false;
         }
         let line = line();
         spent.bytes += line.len();
-        spent.owed += line.len();
+        spent.saved.take(line.len() as f64);
         self.lines += &line;
         true
     }
@@ -93,14 +102,14 @@ impl Backlog {
     /// The waiting lines, and at the end of a period the counts of the omitted ones.
     pub fn take(&mut self, now: Instant) -> String {
         if now >= self.since + PERIOD {
-            self.since = now;
+            (self.since, self.refilled) = (now, self.refilled + PERIOD);
             self.spent.retain(|(principal, event), spent| {
                 if spent.omitted > 0 {
                     self.lines += &omitted(principal.as_ref(), *event, spent.omitted);
                 }
-                *spent =
-                    Spent { owed: spent.owed.saturating_sub(refill(*event)), ..Spent::default() };
-                spent.owed > 0
+                (spent.bytes, spent.omitted) = (0, 0);
+                spent.saved.refill(rate(*event), self.refilled);
+                spent.saved.tokens() < rate(*event).burst
             });
         }
         std::mem::take(&mut self.lines)

@@ -10,8 +10,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::limits::{COORDINATOR_REQUEST_BYTES, COORDINATOR_REQUESTS};
 
-/// After this time the next requester has its turn.
-const TURN: Duration = Duration::from_millis(2);
+/// After this time the next requester is served: the quantum of a deficit round robin.
+const QUANTUM: Duration = Duration::from_millis(2);
 
 /// A user, an address without a login, or the brokers themselves.
 #[derive(Clone, Debug)]
@@ -68,14 +68,14 @@ pub type Sender<T> = mpsc::UnboundedSender<(Place, T)>;
 /// The items of one requester.
 struct Lane<T> {
     items: VecDeque<(Place, T)>,
-    /// The time beyond that of its earlier turns. An item that takes many turns makes it skip as many.
+    /// The time beyond its earlier quanta. An item that takes many quanta makes it skip as many rounds.
     used: Duration,
 }
 
 pub struct FairQueue<T> {
     sent: mpsc::UnboundedReceiver<(Place, T)>,
     lanes: HashMap<usize, Lane<T>>,
-    /// The requesters with items. It is the turn of the first one.
+    /// The requesters with items. The first one is served.
     order: VecDeque<usize>,
     /// The requester of the last item.
     last: usize,
@@ -100,7 +100,7 @@ impl<T> FairQueue<T> {
         let lane = loop {
             self.last = *self.order.front()?;
             let lane = self.lanes.get_mut(&self.last)?;
-            let Some(rest) = lane.used.checked_sub(TURN) else { break lane };
+            let Some(rest) = lane.used.checked_sub(QUANTUM) else { break lane };
             lane.used = rest;
             self.order.rotate_left(1);
         };
@@ -147,7 +147,7 @@ mod tests {
         let mut received = Vec::new();
         for _ in 0..6 {
             let item = queue.next().await.expect("there are items");
-            queue.charge(if item < 100 { 5 * TURN } else { TURN });
+            queue.charge(if item < 100 { 5 * QUANTUM } else { QUANTUM });
             received.push(item);
         }
         assert_eq!(received, [0, 100, 101, 102, 1, 2]);

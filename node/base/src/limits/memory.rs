@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use super::budget::{Budget, Taken};
-use super::turns::Turns;
+use super::permits::Permits;
 use crate::limits::{
     ANSWER_MEMORY, CLIENT_SHARE, CONNECTION_SHARE, CONTROLLER_REQUEST_MEMORY, LAST_REQUEST_MEMORY,
     REQUEST_ITEM_BYTES, REQUEST_ITEMS, REQUEST_MEMORY, WAITING_MEMORY,
 };
 
-/// The budgets and turns of a node, of a user or an address, or of a connection.
+/// The budgets and permits of a node, of a user or an address, or of a connection.
 #[derive(Clone, Debug)]
 pub struct Memory {
     pub requests: Arc<Budget>,
@@ -21,8 +21,8 @@ pub struct Memory {
     last: Arc<Budget>,
     /// An additional budget for large requests to the controller.
     controller: Arc<Budget>,
-    /// Those of the user or the address.
-    pub turns: Arc<Turns>,
+    /// The concurrency limits of the user or the address.
+    pub turns: Arc<Permits>,
 }
 
 impl Default for Memory {

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use actix::{Actor, ActorContext, AsyncContext, Context, StreamHandler};
+use kraft_base::limits::time_slice::TimeSlice;
 use kraft_model::BrokerEpoch;
 use kraft_model::replica::Event;
 
@@ -11,7 +12,6 @@ use super::Shard;
 use super::command::Command;
 use super::handle::Envelope;
 use super::metrics::add;
-use super::time_slice::TimeSlice;
 use super::turn::{Turn, turns};
 
 impl Actor for Shard {

@@ -53,7 +53,6 @@ mod strays;
 pub(crate) mod testing;
 mod threads;
 mod throttle;
-mod time_slice;
 mod timers;
 mod transactions;
 mod turn;

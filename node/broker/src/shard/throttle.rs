@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use kraft_base::limits::token_bucket::{Rate, TokenBucket};
 use kraft_model::replica::FetchPosition;
 use kraft_model::{NodeId, TopicPartition};
 
@@ -42,25 +43,22 @@ impl Throttled {
 
 /// The bytes that the throttled replicas of a broker have moved, on all shards together.
 #[derive(Debug)]
-struct Meter(Mutex<(f64, Instant)>);
+struct Meter(Mutex<TokenBucket>);
 
 impl Meter {
     fn new() -> Meter {
-        Meter(Mutex::new((0.0, Instant::now())))
+        Meter(Mutex::new(TokenBucket::new(0.0, Instant::now())))
     }
 
     fn count(&self, bytes: usize) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).0 -= bytes as f64;
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).take(bytes as f64);
     }
 
     /// How long to wait before more bytes may be moved, at `rate` bytes a second. After a pause a
     /// second's worth may be moved at once.
     fn wait(&self, rate: f64, now: Instant) -> Duration {
-        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (free, since) = &mut *state;
-        *free = (*free + now.saturating_duration_since(*since).as_secs_f64() * rate).min(rate);
-        *since = now.max(*since);
-        Duration::try_from_secs_f64(-*free / rate).unwrap_or_default()
+        let rate = Rate { per_second: rate, burst: rate };
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).wait(rate, now)
     }
 }
 

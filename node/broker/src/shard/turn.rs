@@ -9,10 +9,9 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use futures_util::{Stream, stream};
+use kraft_base::limits::time_slice::TimeSlice;
 use kraft_base::limits::{COMMANDS_PER_TURN, TIME_SLICE};
 use tokio::sync::mpsc::UnboundedReceiver;
-
-use super::time_slice::TimeSlice;
 
 /// Shorter turns need no pause: at most a thousand of them follow each other.
 const SHORT: Duration = Duration::from_millis(2);

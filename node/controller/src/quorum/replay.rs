@@ -1,7 +1,6 @@
 //! Replays committed records, and writes, stores and loads snapshots (K4, Q11).
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_model::log::Extent;
@@ -12,6 +11,7 @@ use tracing::{debug, info, warn};
 
 use super::{QuorumActor, Work};
 use kraft_base::limits::SLICE_PAUSE;
+use kraft_base::limits::time_slice::TimeSlice;
 use kraft_peer::record;
 use kraft_records::{RecordBatch, Records};
 use kraft_storage::{Snapshots, StorageError, VoterNode, explain};
@@ -19,7 +19,7 @@ use kraft_storage::{Snapshots, StorageError, VoterNode, explain};
 impl QuorumActor {
     /// All records below `end` are committed. Replays the new ones, in slices.
     pub(super) fn replay_committed(&mut self, end: Offset, context: &mut Context<Self>) {
-        let began = Instant::now();
+        let mut slice = TimeSlice::begun(self.config.short_slice());
         while self.replayed < end {
             let batches = self.log.read(self.replayed);
             // The image lacks these records, so only the next start can repair the log.
@@ -50,7 +50,7 @@ impl QuorumActor {
                 if self.stopped {
                     return;
                 }
-                if self.replayed < end && began.elapsed() >= self.config.short_slice() {
+                if self.replayed < end && !slice.allows_more() {
                     let pause = tokio::time::sleep(SLICE_PAUSE);
                     return self.pause(context, pause, move |actor, (), context| {
                         actor.run_quorum_effect(raft::Effect::Committed(end), context);
