@@ -1,26 +1,17 @@
 """Clusters of Apache Kafka and of kraft with the same configuration."""
 
+import contextlib
 import os
 import pathlib
 import re
-import socket
-import subprocess
-import sys
 import tempfile
-import time
 
 from cases import written
+from harness import ApacheKafka, Kraft
 from play import Play
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "interop"))
-from common import KRAFT
-from programs import java_libraries
-
-CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 USERS = ["nobody", "viewer", "owner"]
 SETTINGS = {
-    "process.roles": "broker,controller",
-    "controller.listener.names": "CONTROLLER",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
     "offsets.topic.replication.factor": 1,
     "offsets.topic.num.partitions": 1,
@@ -47,92 +38,33 @@ AUTHORIZER = {
 }
 
 
-def free_ports(count):
-    """Below the range from which the kernel chooses, so that no connection takes one of them meanwhile."""
-    ports, port = [], 20_000 + os.getpid() * 37 % 10_000
-    while len(ports) < count:
-        port += 1
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                ports.append(port)
-            except OSError:
-                continue
-    return ports
-
-
 class Cluster:
     """Combined nodes. Broker `home` coordinates, and leads new topics."""
 
-    def __init__(self, system, nodes, has_authorizer):
-        self.system, self.has_authorizer, self.home, self.processes = system, has_authorizer, min(nodes, 2), []
+    def __init__(self, nodes):
+        self.nodes, self.home = nodes, min(len(nodes.ids), 2)
         # Kafka's brokers report the offset of the last metadata record, kraft's the one after it.
-        self.lag = int(system == "kafka")
-        self.folder = tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None)
-        self.directories = {node: f"{self.folder.name}/{node}/data" for node in range(1, nodes + 1)}
-        ports = iter(free_ports(3 * nodes))
-        self.ports = {node: {name: next(ports) for name in ["PLAINTEXT", "CONTROLLER", "LOGIN"]} for node in self.directories}
+        self.lag = int(nodes.name == "kafka")
+        self.directories = {node: str(nodes.data(node)) for node in nodes.ids}
 
     def port(self, broker, user):
-        return self.ports[broker]["LOGIN" if user else "PLAINTEXT"]
+        return self.nodes.ports[broker]["LOGIN" if user else "PLAINTEXT"]
 
     def anonymous(self, text):
-        return re.sub(r"(?<=127\.0\.0\.1:)\d+", "PORT", text.replace(self.folder.name, "DIR"))
+        return re.sub(r"(?<=127\.0\.0\.1:)\d+", "PORT", text.replace(str(self.nodes.dir), "DIR"))
 
-    def configure(self, node):
-        listeners = [it for it in self.ports[node].items() if it[0] != "LOGIN" or self.has_authorizer]
-        own = {
-            "node.id": node,
-            "listeners": ",".join(f"{name}://127.0.0.1:{port}" for name, port in listeners),
-            "controller.quorum.voters": ",".join(f"{it}@127.0.0.1:{ports['CONTROLLER']}" for it, ports in self.ports.items()),
-            "log.dirs": self.directories[node],
-        }
-        file = pathlib.Path(self.directories[node]).with_name("server.properties")
-        file.parent.mkdir()
-        settings = {**SETTINGS, **own, **(AUTHORIZER if self.has_authorizer else {})}
-        file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        return file
 
-    def start(self, file):
-        if self.system == "kafka":
-            java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", "-cp", f"{java_libraries()}/*"]
-            first, then = [*java, "kafka.tools.StorageTool", "format"], [*java, "kafka.Kafka", file]
-        else:
-            first, then = [KRAFT, "storage", "format"], [KRAFT, "node", "--config", file]
-        with file.with_name("log").open("w") as log:
-            subprocess.run([*first, "-t", CLUSTER_ID, "-c", file], stdout=log, stderr=log, check=True)
-            self.processes.append(subprocess.Popen(then, stdout=log, stderr=log))
-
-    def wait_for(self, node):
-        while all(it.poll() is None for it in self.processes):
-            try:
-                return socket.create_connection(("127.0.0.1", self.port(node, None)), 1).close()
-            except OSError:
-                time.sleep(0.1)
-        raise RuntimeError(f"a node of {self.system} has ended")
-
-    def __enter__(self):
-        try:
-            for node in self.directories:
-                self.start(self.configure(node))
-            for node in self.directories:
-                self.wait_for(node)
-            wanted = {"three nodes": len(self.directories) > 1, "the authorizer": self.has_authorizer}
-            for case in written("preparation.txt"):
-                if wanted.get(case.title, True):
-                    Play(self, 0, 0).play(case)
-        except BaseException as error:
-            self.__exit__(error)
-            raise
-        return self
-
-    def __exit__(self, failure, *_):
-        has_ended = any(it.poll() is not None for it in self.processes)
-        for process in self.processes:
-            process.kill()
-            process.wait()
-        logs = [it.read_text(errors="replace") for it in sorted(pathlib.Path(self.folder.name).glob("*/log"))]
-        self.folder.cleanup()
-        if failure or has_ended:
-            print(*(log[-3000:] for log in logs), sep="\n----\n", file=sys.stderr)
-        assert failure or not has_ended, f"a node of {self.system} has ended"
+@contextlib.contextmanager
+def prepared(system, count, has_authorizer):
+    """A running cluster of "kraft" or "kafka", after the cases of preparation.txt."""
+    kind, ids = {"kraft": Kraft, "kafka": ApacheKafka}[system], range(1, count + 1)
+    settings = SETTINGS | (AUTHORIZER if has_authorizer else {})
+    listeners = ["PLAINTEXT", "CONTROLLER", *["LOGIN"] * has_authorizer]
+    with (tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as folder,
+          kind(settings, controllers=ids, brokers=ids, listeners=listeners, directory=pathlib.Path(folder)) as nodes):
+        cluster = Cluster(nodes)
+        wanted = {"three nodes": count > 1, "the authorizer": has_authorizer}
+        for case in written("preparation.txt"):
+            if wanted.get(case.title, True):
+                Play(cluster, 0, 0).play(case)
+        yield cluster

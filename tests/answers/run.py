@@ -6,25 +6,20 @@ import collections
 import concurrent.futures
 import json
 import lzma
-import os
 import pathlib
 import re
 import signal
-import subprocess
 import sys
 
+from harness import enter_venv
+
 HERE = pathlib.Path(__file__).resolve().parent
-VENV = HERE.parents[1] / "target/answers"
-if pathlib.Path(sys.prefix) != VENV:
-    if not (VENV / "bin/pip").exists():
-        subprocess.run([sys.executable, "-m", "venv", VENV], check=True)
-    subprocess.run([VENV / "bin/pip", "install", "-q", "--disable-pip-version-check", "-r", HERE / "requirements.txt"], check=True)
-    os.execv(VENV / "bin/python", [VENV / "bin/python", "-B", __file__, *sys.argv[1:]])
+enter_venv("answers", "-r", HERE / "requirements.txt")
 
 import generated
 import keys
 from cases import written
-from clusters import Cluster
+from clusters import prepared
 from compare import Reasons, differences
 from play import Play
 
@@ -42,7 +37,7 @@ THREADS = 6
 def ask(system, setup, only):
     """The responses of each case."""
     nodes, has_authorizer, make = SETUPS[setup]
-    with Cluster(system, nodes, has_authorizer) as cluster, concurrent.futures.ThreadPoolExecutor(THREADS) as threads:
+    with prepared(system, nodes, has_authorizer) as cluster, concurrent.futures.ThreadPoolExecutor(THREADS) as threads:
         if (system, setup) == ("kafka", "keys"):
             keys.record(cluster)
         cases = [it for it in enumerate(make(), 1) if re.search(only, it[1].title)]

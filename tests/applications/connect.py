@@ -13,8 +13,8 @@ import tempfile
 
 import clusters
 import jvm
-from clusters import eventually, free_port, numbers, write_properties
-from jvm import run
+from clusters import eventually, numbers
+from harness import free_port, run, write_properties
 
 NEW_TOPICS = {"topic.creation.default.partitions": 3, "topic.creation.default.replication.factor": -1}
 

@@ -2,7 +2,8 @@
 
 import clusters
 import jvm
-from clusters import eventually, numbers, write_properties
+from clusters import eventually, numbers
+from harness import write_properties
 from jvm import LOGGER, finish, java, javac
 
 

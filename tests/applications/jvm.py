@@ -4,15 +4,10 @@ import contextlib
 import pathlib
 import shutil
 import subprocess
-import sys
+
+from harness import ROOT, kafka_libraries, run
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "interop"))
-from common import KRAFT, ROOT, run
-from programs import java_libraries
-
-__all__ = ["KRAFT", "run"]
-
 WORK = ROOT / "target/applications"
 KAFKA = "4.3.1"
 LOGGER = "org.slf4j:slf4j-simple:1.7.36"
@@ -46,7 +41,7 @@ def more_of_kafka(*patterns):
 
 def kafka():
     """Apache Kafka with its tools, Connect and Streams, and a logger that prints."""
-    quiet = sorted(java_libraries().glob("*.jar"))
+    quiet = sorted(kafka_libraries().glob("*.jar"))
     return [jar for jar in quiet if not jar.name.startswith("slf4j-nop")] + more_of_kafka("slf4j-simple")
 
 
@@ -61,10 +56,10 @@ def javac(libraries, *names):
     run("javac", *options, "-cp", class_path(libraries), *files, timeout=600)
 
 
-def java(libraries, main, *arguments, options=()):
-    """The command for a class."""
+def java(libraries, *arguments, options=()):
+    """The command for a class, which is the first of the arguments."""
     times = ["-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss"]
-    return ["java", *SMALL, "-Xmx384m", *times, *options, "-cp", class_path(libraries), main, *map(str, arguments)]
+    return ["java", *SMALL, "-Xmx384m", *times, *options, "-cp", class_path(libraries), *map(str, arguments)]
 
 
 @contextlib.contextmanager

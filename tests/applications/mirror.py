@@ -4,7 +4,8 @@ import re
 
 import clusters
 import jvm
-from clusters import eventually, numbers, write_properties
+from clusters import eventually, numbers
+from harness import write_properties
 from tools import toolbox
 
 INTERVALS = ["sync.group.offsets", "emit.checkpoints", "refresh.topics", "refresh.groups", "sync.topic.configs",

@@ -13,7 +13,8 @@ import time
 
 import clusters
 import jvm
-from clusters import eventually, numbers, write_properties
+from clusters import eventually, numbers
+from harness import write_properties
 from jvm import HERE, java, javac
 
 # Most tools print an error and end with 0.

@@ -17,9 +17,10 @@ import json
 import math
 import pathlib
 import statistics
-import subprocess
 import sys
 import tempfile
+
+from harness import KraftUp, run
 
 # The speed of a virtual machine changes within seconds, so many short runs say more than a few long ones.
 RECORDS = 30_000
@@ -27,19 +28,12 @@ RECORDS = 30_000
 LATENCY_EVERY = 5
 
 
-def run(program, *arguments):
-    return subprocess.run([program, *map(str, arguments)], stdout=subprocess.PIPE, check=True, timeout=120).stdout
-
-
 @contextlib.contextmanager
 def cluster(program):
     """The status of a new cluster."""
-    with tempfile.TemporaryDirectory(prefix="kraft-builds-", dir="/dev/shm") as directory:
-        run(program, "up", "--combined", 3, "--detach", "--port", 0, "--dir", directory)
-        try:
-            yield json.loads(run(program, "status", "--output", "json", "--dir", directory))
-        finally:
-            run(program, "down", "--force", "--dir", directory)
+    with (tempfile.TemporaryDirectory(prefix="kraft-builds-", dir="/dev/shm") as directory,
+          KraftUp("--combined", 3, program=pathlib.Path(program).resolve(), directory=pathlib.Path(directory))):
+        yield json.loads(run(program, "status", "--output", "json", "--dir", directory))
 
 
 def processor_time(status):

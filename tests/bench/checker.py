@@ -13,13 +13,12 @@ Build first: cargo build --release -p kraft. Environment: KRAFT (the binary).
 import argparse
 import json
 import os
-import pathlib
 import statistics
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-KRAFT = pathlib.Path(os.environ.get("KRAFT", ROOT / "target/release/kraft")).resolve()
+from harness import KRAFT
+
 SMALL = "quorum-prevote"
 
 

@@ -21,8 +21,9 @@ import pathlib
 import threading
 import time
 
-from compare import KRAFT, LOAD, ApacheKafka, Kraft, alternate, create, out, running
+from compare import LOAD, alternate, create
 from confluent_kafka import Producer
+from harness import KRAFT, run
 
 KEYS = 100_000
 HOLD = "min.compaction.lag.ms=86400000"
@@ -30,7 +31,7 @@ HOLD = "min.compaction.lag.ms=86400000"
 
 def fill(system, topic, records):
     """A log that is compacted once its topic's `min.compaction.lag.ms` is removed."""
-    out(KRAFT, "topics", "create", topic, "--partitions", "1", "--replication-factor", "1", "--config", HOLD,
+    run(KRAFT, "topics", "create", topic, "--partitions", "1", "--replication-factor", "1", "--config", HOLD,
         "--config", "cleanup.policy=compact", "--config", "segment.bytes=104857600",
         "--bootstrap-server", system.bootstrap)
     producer = Producer({"bootstrap.servers": system.bootstrap, "linger.ms": 20, "batch.size": 500_000,
@@ -80,10 +81,10 @@ class Log:
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def compact(system, directory, topic):
-    log = Log(directory, topic)
+def compact(system, topic):
+    log = Log(system.dir, topic)
     size, used, began = log.size(), log.processor_seconds(), time.monotonic()
-    out(KRAFT, "configs", "alter", "topic", topic, "--delete", HOLD.split("=")[0],
+    run(KRAFT, "configs", "alter", "topic", topic, "--delete", HOLD.split("=")[0],
         "--bootstrap-server", system.bootstrap)
     while not log.is_compacted():
         assert time.monotonic() - began < 300, f"{system.name} does not compact {log.path}"
@@ -93,13 +94,13 @@ def compact(system, directory, topic):
 
 
 def latency(system):
-    return json.loads(out(LOAD, "latency", "--bootstrap", system.bootstrap, "--topic", "latency", "--size", "1024",
+    return json.loads(run(LOAD, "latency", "--bootstrap", system.bootstrap, "--topic", "latency", "--size", "1024",
                           "--rate", "2000", "--seconds", "2", "--config", "linger.ms=0"))
 
 
-def latency_during(system, directory, topic):
+def latency_during(system, topic):
     """The median of the rounds that end before the compaction does."""
-    compaction = threading.Thread(target=compact, args=(system, directory, topic))
+    compaction = threading.Thread(target=compact, args=(system, topic))
     compaction.start()
     rounds = []
     while True:
@@ -114,17 +115,17 @@ def middle(rounds, key):
 
 
 def measure(system, records):
-    with running(system) as directory:
+    with system:
         create(system.bootstrap, "latency")
-        out(KRAFT, "configs", "alter", "broker", "", "--set", "log.cleaner.backoff.ms=100",
+        run(KRAFT, "configs", "alter", "broker", "", "--set", "log.cleaner.backoff.ms=100",
             "--bootstrap-server", system.bootstrap)
         for topic in ("warm-up", "speed", "loaded"):
             fill(system, topic, records)
         os.sync()
-        compact(system, directory, "warm-up")
-        speed = compact(system, directory, "speed")
+        compact(system, "warm-up")
+        speed = compact(system, "speed")
         quiet = [latency(system) for _ in range(5)][2:]
-        loaded = latency_during(system, directory, "loaded")
+        loaded = latency_during(system, "loaded")
         results = {key: speed[key] for key in ("mb_per_s", "mb_per_processor_s")}
         for key in ("p50_ms", "p99_ms"):
             results[f"quiet_{key}"] = middle(quiet, key)
@@ -138,8 +139,7 @@ def main():
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--records", type=int, default=1_500_000)
     options = parser.parse_args()
-    alternate([Kraft("page-cache"), ApacheKafka("page-cache")], options.runs,
-              lambda system: measure(system, options.records))
+    alternate(options.runs, lambda system: measure(system, options.records))
 
 
 if __name__ == "__main__":

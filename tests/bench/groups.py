@@ -19,7 +19,7 @@ import multiprocessing
 import statistics
 import time
 
-from compare import ApacheKafka, Kraft, alternate, create, running
+from compare import alternate, create
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 CLIENTS = 8
@@ -64,7 +64,7 @@ def first_record_ms(bootstrap, group):
 
 
 def measure(system, seconds):
-    with running(system):
+    with system:
         create(system.bootstrap, "t")
         producer = Producer({"bootstrap.servers": system.bootstrap})
         producer.produce("t", b"first", partition=0)
@@ -83,8 +83,7 @@ def main():
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=5)
     options = parser.parse_args()
-    systems = [Kraft("page-cache"), ApacheKafka("page-cache")]
-    alternate(systems, options.runs, lambda system: measure(system, options.seconds))
+    alternate(options.runs, lambda system: measure(system, options.seconds))
 
 
 if __name__ == "__main__":

@@ -19,11 +19,10 @@ import socket
 import statistics
 import struct
 import subprocess
-import tempfile
 import threading
 import time
 
-from compare import KRAFT, out
+from harness import KRAFT, KraftUp, run
 
 TOPICS, PARTITIONS = 10, 10
 CLIENTS = 8
@@ -101,7 +100,7 @@ def fill(bootstrap, groups):
 
 
 def takeover_s(directory, bootstrap, group):
-    out(KRAFT, "wait", "--dir", directory)
+    run(KRAFT, "wait", "--dir", directory)
     old = coordinator(bootstrap, group)
     kill = subprocess.Popen([str(KRAFT), "kill", "--coordinator", group, "--dir", str(directory)],
                             stdout=subprocess.DEVNULL)
@@ -120,19 +119,13 @@ def main():
     parser.add_argument("--groups", type=int, default=10_000)
     parser.add_argument("--dir", type=pathlib.Path)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as temporary:
-        directory = options.dir or pathlib.Path(temporary) / "kraft"
-        is_new = not directory.exists()
-        topics = [part for topic in range(TOPICS) for part in ("--topic", f"t{topic}:{PARTITIONS}")]
-        out(KRAFT, "up", "--combined", "3", "--detach", "--dir", directory,
-            "--set", "offsets.topic.num.partitions=1", *topics)
-        try:
-            bootstrap = json.loads(out(KRAFT, "status", "--dir", directory, "--output", "json"))["bootstrap"]
-            if is_new:
-                fill(bootstrap, options.groups)
-            runs = [takeover_s(directory, bootstrap, "group-0") for _ in range(options.runs)]
-        finally:
-            out(KRAFT, "down", "--dir", directory)
+    is_new = not (options.dir and options.dir.exists())
+    topics = [f"--topic=t{topic}:{PARTITIONS}" for topic in range(TOPICS)]
+    with KraftUp("--combined", 3, *topics, settings={"offsets.topic.num.partitions": 1}, directory=options.dir) as cluster:
+        bootstrap = cluster.started["bootstrap"]
+        if is_new:
+            fill(bootstrap, options.groups)
+        runs = [takeover_s(cluster.dir, bootstrap, "group-0") for _ in range(options.runs)]
     print(json.dumps({"offsets": options.groups * TOPICS * PARTITIONS, "takeover_s": runs,
                       "median_s": statistics.median(runs)}))
 

@@ -11,30 +11,16 @@ Build first: cargo build --release -p kraft. Environment: KRAFT (the binary).
 """
 
 import argparse
-import contextlib
 import json
 import os
 import pathlib
 import statistics
 import sys
-import tempfile
 import time
 
-from trace_cost import kraft
+from harness import KraftUp
 
 VALUE_BYTES = 1000
-
-
-@contextlib.contextmanager
-def cluster(is_secure, *shape):
-    """The arguments that name a new cluster, and the seconds of its start."""
-    with tempfile.TemporaryDirectory(prefix="kraft-tls-cost-") as directory:
-        target, began = ["--dir", directory], time.monotonic()
-        kraft("up", "--detach", "--no-ui", "--port", 0, *shape, *target, *["--secure"] * is_secure)
-        try:
-            yield target, time.monotonic() - began
-        finally:
-            kraft("down", "--force", *target)
 
 
 def processor_seconds(pid):
@@ -43,12 +29,12 @@ def processor_seconds(pid):
 
 
 def transfer(is_secure, size):
-    with cluster(is_secure, "--combined", 1) as (target, _):
-        pid = json.loads(kraft("status", "--output", "json", *target))["nodes"][0]["pid"]
+    with KraftUp("--combined", 1, *["--secure"] * is_secure) as cluster:
+        pid = cluster.status()["nodes"][0]["pid"]
 
         def cores(*command):
             before = processor_seconds(pid)
-            gigabytes = json.loads(kraft("bench", *command, *target))["bytes"] / 1e9
+            gigabytes = json.loads(cluster.kraft("bench", *command))["bytes"] / 1e9
             return (processor_seconds(pid) - before) / gigabytes
 
         return {"receive_cores": cores("produce", "cost", "--size", VALUE_BYTES, "--records", size // VALUE_BYTES),
@@ -56,8 +42,9 @@ def transfer(is_secure, size):
 
 
 def start(is_secure):
-    with cluster(is_secure) as (_, seconds):
-        return {"start_ms": 1000 * seconds}
+    began = time.monotonic()
+    with KraftUp(*["--secure"] * is_secure):
+        return {"start_ms": 1000 * (time.monotonic() - began)}
 
 
 def compare(count, measure):

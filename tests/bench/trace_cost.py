@@ -13,40 +13,23 @@ Build first: cargo build --release -p kraft. Environment: KRAFT (the binary).
 import argparse
 import json
 import os
-import pathlib
-import shutil
 import statistics
-import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-KRAFT = pathlib.Path(os.environ.get("KRAFT", ROOT / "target/release/kraft")).resolve()
-
-
-def kraft(*arguments):
-    done = subprocess.run([str(KRAFT), *map(str, arguments)], capture_output=True, timeout=300)
-    if done.returncode != 0:
-        raise SystemExit(f"kraft {arguments[:2]} failed: {done.stderr.decode(errors='replace')[-2000:]}")
-    return done.stdout
+from harness import KraftUp
 
 
 def measure(size, options, is_traced):
     """Megabytes of values a second."""
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="kraft-trace-cost-"))
-    try:
-        traced = ["--set", f"trace.dir={directory / 'traces'}"] if is_traced else []
-        kraft("up", "--combined", "3", "--detach", "--dir", directory / "cluster", *traced)
-        status = json.loads(kraft("status", "--dir", directory / "cluster", "--output", "json"))
+    with (tempfile.TemporaryDirectory(prefix="kraft-trace-cost-") as traces,
+          KraftUp("--combined", 3, settings={"trace.dir": traces} if is_traced else {}) as cluster):
         records = max(options.bytes // size, 1)
         for count in (records // 4, records):
-            answer = kraft("bench", "produce", "cost", "--partitions", 3, "--replication-factor", 3, "--size", size,
-                           "--records", count, "--bootstrap-server", ",".join(status["bootstrap"]))
-        return json.loads(answer)["megabytes_per_second"]
-    finally:
-        subprocess.run([str(KRAFT), "down", "--dir", str(directory / "cluster")], stdout=subprocess.DEVNULL, check=False)
-        shutil.rmtree(directory, ignore_errors=True)
-        os.sync()  # what one half left to be written would be the other half's to pay
+            answer = cluster.kraft("bench", "produce", "cost", "--partitions", 3, "--replication-factor", 3, "--size", size,
+                                   "--records", count)
+    os.sync()  # what one half left to be written would be the other half's to pay
+    return json.loads(answer)["megabytes_per_second"]
 
 
 def main():

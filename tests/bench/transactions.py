@@ -18,8 +18,9 @@ import argparse
 import concurrent.futures
 import time
 
-from compare import CACHE, ROOT, ApacheKafka, Kraft, alternate, create, out, running
+from compare import alternate, create
 from confluent_kafka import Producer
+from harness import CACHE, ROOT, run
 
 RECORDS = 10
 # The number of producers, and of the partitions in each transaction.
@@ -46,7 +47,7 @@ def librdkafka(bootstrap, name, partitions, seconds):
 
 
 def franz_go(bootstrap, name, partitions, seconds):
-    return int(out(COMMITTER, bootstrap, "t", name, RECORDS, partitions, seconds))
+    return int(run(COMMITTER, bootstrap, "t", name, RECORDS, partitions, seconds))
 
 
 def transactions_per_s(client, bootstrap, producers, partitions, seconds):
@@ -57,7 +58,7 @@ def transactions_per_s(client, bootstrap, producers, partitions, seconds):
 
 
 def measure(system, seconds):
-    with running(system):
+    with system:
         create(system.bootstrap, "t")
         transactions_per_s(franz_go, system.bootstrap, *LOADS["8_producers"], seconds)  # warms up
         return {f"{client.__name__}_{name}": transactions_per_s(client, system.bootstrap, *load, seconds)
@@ -69,9 +70,8 @@ def main():
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=5)
     options = parser.parse_args()
-    out("go", "build", "-o", COMMITTER, "./committer", cwd=ROOT / "tests/interop/readers/franz-go")
-    systems = [Kraft("page-cache"), ApacheKafka("page-cache")]
-    alternate(systems, options.runs, lambda system: measure(system, options.seconds))
+    run("go", "build", "-o", COMMITTER, "./committer", cwd=ROOT / "tests/interop/readers/franz-go")
+    alternate(options.runs, lambda system: measure(system, options.seconds))
 
 
 if __name__ == "__main__":

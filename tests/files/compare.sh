@@ -5,7 +5,7 @@
 #   tests/files/compare.sh --record          writes recorded.jsonl, which `cargo test` uses without Java
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-libraries=$(cd tests/interop && python3 -c 'import programs; print(programs.java_libraries())')
+libraries=$(cd tests && python3 -c 'import harness; print(harness.kafka_libraries())')
 cases() {
   java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$libraries/*" tests/files/Cases.java "$@"
 }

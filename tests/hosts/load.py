@@ -4,7 +4,7 @@ import threading
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-from cluster import until
+from harness import eventually
 
 PARTITIONS = range(3)
 PAUSE_S = 0.01
@@ -64,7 +64,7 @@ class Load:
     def continues(self):
         """Waits until records that are not sent yet are acknowledged and consumed, in every partition."""
         count = self.sent + 20
-        until("the clients continue", lambda: self.errors or min(map(len, self.acknowledged + self.reader.records)) >= count)
+        eventually("the clients continue", lambda: self.errors or min(map(len, self.acknowledged + self.reader.records)) >= count)
         assert not self.errors, self.errors[0]
 
     def report(self, event):
@@ -75,7 +75,7 @@ class Load:
     def stop(self):
         self.stopped.set()
         self.thread.join()
-        until("all records are acknowledged", lambda: self.producer.flush(0.1) == 0)
+        eventually("all records are acknowledged", lambda: self.producer.flush(0.1) == 0)
         assert not self.errors, self.errors[0]
         # If a request times out and the next one succeeds, librdkafka acknowledges the first without an offset. Such
         # records must be at their places in the log all the same.
@@ -89,7 +89,7 @@ class Load:
         print(f"  ok: each of {self.sent * len(PARTITIONS)} records is in '{self.topic}' once, at its acknowledged offset")
 
     def read_all(self, what, reader):
-        until(f"{what} are complete", lambda: reader.has(self.sent))
+        eventually(f"{what} are complete", lambda: reader.has(self.sent))
         reader.consumer.close()
         self.compare(what, reader.records)
 

@@ -10,18 +10,15 @@ compiler, and confluent-kafka, which tests/interop/run.py installs. Environment:
 import argparse
 import pathlib
 import socket
-import sys
-import tempfile
-
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "interop"))
 
 from confluent_kafka import KafkaError, Producer
 
-from cluster import PASSWORDS, PORTS, Cluster, until
-from common import run, run_main
+from cluster import PASSWORDS, PORTS, Cluster
+from harness import eventually, run, run_main
 from load import PARTITIONS, Load
 from network import CLIENTS, Network, isolate, name
+
+HERE = pathlib.Path(__file__).resolve().parent
 
 
 def add_application(cluster):
@@ -34,17 +31,17 @@ def add_application(cluster):
 
 def roll(cluster, load):
     """The next node stops as soon as the probe allows it."""
-    for host in cluster.hosts:
+    for host in cluster.ids:
         cluster.restart(host)
     load.continues()
 
 
 def victims(cluster):
     """The hosts of the active controller and of a leader of the load, and all others. Combined, they are one host."""
-    until("each broker leads a partition", lambda: cluster.leaders("orders") == set(cluster.brokers))
+    eventually("each broker leads a partition", lambda: cluster.leaders("orders") == set(cluster.brokers))
     active = cluster.active_controller()
     chosen = {active, cluster.brokers[cluster.controllers.index(active)]}
-    return chosen, set(cluster.hosts) - chosen
+    return chosen, set(cluster.ids) - chosen
 
 
 def faults(network, cluster):
@@ -55,7 +52,7 @@ def faults(network, cluster):
     def notice(others):
         """The clients continue while the fault lasts."""
         load.continues()
-        until("no other node is settled", lambda: not any(cluster.probe(host, "/settled") for host in others))
+        eventually("no other node is settled", lambda: not any(cluster.probe(host, "/settled") for host in others))
 
     def recover(event):
         network.heal()
@@ -121,7 +118,7 @@ def securing(_, cluster):
     assert topic_error(cluster, "early") is None
     commit = "consume early --group early --from-beginning --exit-at-end"
     cluster.kraft(commit)
-    until("the metrics have names", lambda: "early" in cluster.metrics())
+    eventually("the metrics have names", lambda: "early" in cluster.metrics())
 
     cluster.configure(["SASL_SSL"], {})
     roll(cluster, load)
@@ -146,10 +143,10 @@ def clocks(_, cluster):
     run("cc", "-shared", "-fPIC", "-o", library, HERE / "fast_clock.c")
     cluster.configure(["SASL_SSL"], {})
     cluster.format_and_start()
-    fast = max(set(cluster.hosts) - {cluster.active_controller()})
+    fast = max(set(cluster.ids) - {cluster.active_controller()})
     cluster.restart(fast, LD_PRELOAD=str(library))
-    until("a warning", lambda: "clock differs" in cluster.log(fast))
-    assert [host for host in cluster.hosts if "clock differs" in cluster.log(host)] == [fast]
+    eventually("a warning", lambda: "clock differs" in cluster.log(fast))
+    assert [host for host in cluster.ids if "clock differs" in cluster.log(host)] == [fast]
     print("  ok: only the host with the wrong clock warns")
 
 
@@ -163,11 +160,10 @@ def main():
     controllers = [1, 2, 3]
     brokers = [4, 5, 6] if options.separate else controllers
     network = Network({*controllers, *brokers})
-    with tempfile.TemporaryDirectory(prefix="kraft-hosts-") as directory:
-        for test in options.tests:
-            print(test, flush=True)
-            with Cluster(pathlib.Path(directory, test), controllers, brokers) as cluster:
-                tests[test](network, cluster)
+    for test in options.tests:
+        print(test, flush=True)
+        with Cluster(controllers, brokers) as cluster:
+            tests[test](network, cluster)
 
 
 run_main(main)

@@ -9,8 +9,7 @@ Build the workspace first (`cargo test --workspace --no-run`). Needs Java and Ma
 import argparse
 import subprocess
 
-import programs
-from common import CACHE, ROOT, run
+from harness import ROOT, compiled
 
 SOURCE = ROOT / "tests/interop/java/KafkaAcls.java"
 COMPARER = ROOT / "target/debug/kafka-acls"
@@ -22,10 +21,7 @@ def main():
     arguments = parser.parse_args()
     if not COMPARER.exists():
         raise SystemExit(f"{COMPARER} is not there: run `cargo test --workspace --no-run` first")
-    CACHE.mkdir(parents=True, exist_ok=True)
-    libraries, classes = programs.java_libraries(), CACHE / "kafka-acls"
-    run("javac", "-d", classes, "-cp", f"{libraries}/*", SOURCE)
-    command = [COMPARER, arguments.questions, "java", "-Xmx256m", "-cp", f"{classes}:{libraries}/*", "KafkaAcls"]
+    command = [COMPARER, arguments.questions, *compiled(SOURCE)]
     raise SystemExit(subprocess.run([str(part) for part in command], check=False).returncode)
 
 

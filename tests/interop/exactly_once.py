@@ -12,31 +12,23 @@ transaction, the active controller and all members are killed in turn. The scrip
 * no transaction is committed for --standstill seconds, though there are new numbers;
 * a transaction stays open, or an invariant of `kraft status --verify` is violated at the end.
 
-Needs Go, and the Python package confluent-kafka for the producer and the judge. Environment: KRAFT (default: the debug
-build).
+Needs Go, and the Python package confluent-kafka for the producer and the judge. Environment: KRAFT.
 """
 
 import argparse
 import collections
 import concurrent.futures
 import json
-import os
 import pathlib
 import subprocess
-import sys
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-os.environ.setdefault("KRAFT", str(ROOT / "target/debug/kraft"))
-sys.path.insert(0, str(ROOT / "kits/python"))
-
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from kraft_kafka import Kafka
 
 import history
 import history_test
-from common import CACHE, run, run_main
+from harness import CACHE, KraftUp, run, run_main
 
 HERE = pathlib.Path(__file__).parent
 PARTITIONS = 6
@@ -211,7 +203,8 @@ def main():
 
 
 def run_clients(recorder, arguments):
-    with Kafka(topics=[f"in:{PARTITIONS}", f"out:{PARTITIONS}"]) as kafka, Members(kafka, recorder) as members:
+    topics = ["--topic", f"in:{PARTITIONS}", "--topic", f"out:{PARTITIONS}"]
+    with KraftUp("--combined", 3, *topics) as kafka, Members(kafka, recorder) as members:
         writer, followers = Writer(kafka, recorder), Followers(kafka, recorder)
 
         def write_for(seconds):
@@ -226,7 +219,7 @@ def run_clients(recorder, arguments):
         for number in range(arguments.kills):
             kill(kafka, members, number)
             write_for(KILL_EVERY_S)
-            kafka.wait()
+            kafka.kraft("wait")
         assert writer.wait(writer.producer.flush, 30) == 0
         wait_for_offsets(kafka, writer.written)
         members.stop()
@@ -251,14 +244,14 @@ def check(found, written, recorder):
 def kill(kafka, members, number):
     role = number % 5
     if role == 0:
-        kafka.kill(leader=f"out/{number % PARTITIONS}")
+        kafka.kraft("kill", "--leader", f"out/{number % PARTITIONS}")
     elif role == 1:
-        kafka.kill(coordinator="copiers")
+        kafka.kraft("kill", "--coordinator", "copiers")
     elif role == 2:
-        known = json.loads(kafka.run("transactions", "list", "--all", "-o", "json"))
-        kafka.kill(known[number % len(known)]["coordinator"])
+        known = json.loads(kafka.kraft("transactions", "list", "--all", "-o", "json"))
+        kafka.kraft("kill", known[number % len(known)]["coordinator"])
     elif role == 3:
-        kafka.kill(controller=True)
+        kafka.kraft("kill", "--controller")
     else:
         # Their transactions stay open until the next members with the same ids begin.
         members.stop()
@@ -271,7 +264,7 @@ def wait_for_offsets(kafka, written):
     while (found := [it.offset for it in retry(watcher.committed, wanted, 10)]) != written:
         if time.monotonic() > end:
             for command in [["transactions", "list", "--all"], ["groups", "describe", "copiers"]]:
-                print(kafka.run(*command))
+                print(kafka.kraft(*command))
             raise AssertionError(f"{written} records are written, the group has committed {found}")
         time.sleep(0.1)
     watcher.close()
@@ -280,7 +273,7 @@ def wait_for_offsets(kafka, written):
 def wait_for_transactions(kafka):
     """Waits until all transactions are complete, so that committed readers get their records."""
     end = time.monotonic() + 30
-    while still_open := json.loads(kafka.run("transactions", "list", "-o", "json")):
+    while still_open := json.loads(kafka.kraft("transactions", "list", "-o", "json")):
         assert time.monotonic() < end, f"transactions stay open: {still_open}"
         time.sleep(0.1)
 

@@ -10,8 +10,7 @@ Build the workspace first (`cargo test --workspace --no-run`). Needs Java and Ma
 import argparse
 import subprocess
 
-import programs
-from common import CACHE, ROOT, run
+from harness import ROOT, compiled
 
 SOURCE = ROOT / "tests/interop/java/KafkaGroups.java"
 COMPARER = ROOT / "target/debug/kafka-groups"
@@ -19,12 +18,9 @@ COMPARER = ROOT / "target/debug/kafka-groups"
 
 def kafka():
     """The command that starts Kafka's coordinator."""
-    libraries, classes = programs.java_libraries(), CACHE / "kafka-groups"
-    run("javac", "-d", classes, "-cp", f"{libraries}/*", SOURCE)
-    options = ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{classes}:{libraries}/*"]
     # The other settings are Kafka's defaults, as in kraft.
     settings = ["group.initial.rebalance.delay.ms=0", "group.consumer.assignment.interval.ms=0"]
-    return ["java", *options, "KafkaGroups", *settings]
+    return [*compiled(SOURCE), *settings]
 
 
 def main():
@@ -34,7 +30,6 @@ def main():
     arguments = parser.parse_args()
     if not COMPARER.exists():
         raise SystemExit(f"{COMPARER} is not there: run `cargo test --workspace --no-run` first")
-    CACHE.mkdir(parents=True, exist_ok=True)
     seeds = [0, arguments.seeds] if arguments.seed is None else [arguments.seed, 1]
     command = [COMPARER, *seeds, *kafka()]
     raise SystemExit(subprocess.run([str(part) for part in command], check=False).returncode)

@@ -15,21 +15,19 @@ import sys
 import tempfile
 import time
 
-import programs
-from common import KRAFT, run
 from confluent_kafka.admin import AdminClient
-from logins import free_port
+from harness import KRAFT, ROOT, ApacheKafka, Kraft, eventually, java, run
 from tokens import encoded
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 OAUTH = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required"
-JAVA = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{programs.java_libraries()}/*"]
 PROTOCOLS = {
     **dict.fromkeys(["INTERNAL", "CONTROLLER"], "PLAINTEXT"),
     **dict.fromkeys(["GENERAL", "SECTION", "KEY", "TOKENS"], "SASL_PLAINTEXT"),
     **dict.fromkeys(["JKS", "OLD"], "SSL"),
 }
-PORTS = {listener: free_port() for listener in PROTOCOLS}
+# Of each listener, once the node exists.
+PORTS = {}
 OPTIONS = ["-Djava.security.auth.login.config=jaas.conf", "-Dflower=tulip"]
 JAAS = rf"""// Each listener has other users.
 KafkaServer {{
@@ -47,14 +45,7 @@ tokens.KafkaServer {{
 KafkaClient {{ {PLAIN} username="ann" password="${{flower}}"; }};
 """
 SETTINGS = {
-    "process.roles": "broker,controller",
-    "node.id": "1",
-    "log.dirs": "data",
-    "listeners": ",".join(f"{listener}://127.0.0.1:{port}" for listener, port in PORTS.items()),
-    "advertised.listeners": ",".join(f"{listener}://localhost:{port}" for listener, port in PORTS.items()),
     "listener.security.protocol.map": ",".join(map(":".join, PROTOCOLS.items())),
-    "controller.listener.names": "CONTROLLER",
-    "controller.quorum.voters": f"1@localhost:{PORTS['CONTROLLER']}",
     "inter.broker.listener.name": "INTERNAL",
     "connection.failed.authentication.delay.ms": "0",
     "sasl.enabled.mechanisms": "PLAIN",
@@ -84,19 +75,23 @@ def make_files():
     ]:
         run(*command.split())
     # Whether OpenSSL makes a certificate of version 1 depends on its release, so this one is stored.
-    old = pathlib.Path(programs.HERE, "../../node/tls/tests/stores")
+    old = ROOT / "node/tls/tests/stores"
     run("openssl", "pkcs12", "-export", "-in", old / "version-1.pem", "-passout", "pass:changeit", "-out", "old.p12")
     pathlib.Path("old.jks").write_bytes((old / "trust.jks").read_bytes())
 
 
-def start(is_kafka, log):
-    if is_kafka:
-        pathlib.Path("server.properties").write_text("".join(f"{key}={value}\n" for key, value in SETTINGS.items()))
-        run(*JAVA, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties")
-        return subprocess.Popen([*JAVA, *OPTIONS, "kafka.Kafka", "server.properties"], stdout=log, stderr=log)
-    variables = {"KAFKA_" + key.upper().replace(".", "_"): value for key, value in SETTINGS.items()}
-    variables["KAFKA_OPTS"] = " ".join(OPTIONS)
-    return subprocess.Popen([KRAFT, "node", "--from-environment"], env=variables, stdout=log, stderr=log)
+class KafkaWithOptions(ApacheKafka):
+    def jvm(self):
+        return java(*OPTIONS)
+
+
+class KraftFromEnvironment(Kraft):
+    def format(self, node):
+        """The node does that itself."""
+
+    def command(self, node):
+        variables = [f"KAFKA_{key.upper().replace('.', '_')}={value}" for key, value in self.properties(node).items()]
+        return ["env", "-i", *variables, f"KAFKA_OPTS={' '.join(OPTIONS)}", KRAFT, "node", "--from-environment"]
 
 
 def log_in(listener, mechanism, message):
@@ -176,7 +171,7 @@ def arguments(listener, *lines):
 def check_commands():
     """Kafka's tool and kraft's take the same files."""
     def javas(given):
-        return run(*JAVA, *OPTIONS, "org.apache.kafka.tools.TopicCommand", "--list", *given)
+        return run(*java(*OPTIONS, "org.apache.kafka.tools.TopicCommand", "--list", *given))
 
     claims = 'unsecuredLoginStringClaim_sub="ann" unsecuredLoginListClaim_scope="|read|write"'
     stores = ["ssl.keystore.location=key.jks", "ssl.keystore.password=changeit", "ssl.truststore.location=trust.jks"]
@@ -197,26 +192,20 @@ def check_commands():
 
 def main():
     is_kafka = sys.argv[1:] == ["--kafka"]
-    with tempfile.TemporaryDirectory(prefix="kraft-files-") as directory, open(f"{directory}/log", "w+") as log:
+    with tempfile.TemporaryDirectory(prefix="kraft-files-") as directory:
         os.chdir(directory)
         make_files()
-        node = start(is_kafka, log)
-        try:
-            deadline = time.monotonic() + 180
+        node = (KafkaWithOptions if is_kafka else KraftFromEnvironment)(SETTINGS, listeners=list(PROTOCOLS))
+        PORTS.update(node.ports[1])
+        node.settings["advertised.listeners"] = ",".join(f"{listener}://localhost:{port}" for listener, port in PORTS.items())
+        node.settings["controller.quorum.voters"] = f"1@localhost:{PORTS['CONTROLLER']}"
+        with node:
             create = [KRAFT, "topics", "create", "orders", *arguments("INTERNAL")]
-            while subprocess.run(create, capture_output=True, check=False).returncode:
-                assert node.poll() is None and time.monotonic() < deadline, "the node does not start"
-                time.sleep(0.2)
+            eventually("a topic", lambda: subprocess.run(create, capture_output=True, check=False).returncode == 0, 180)
             for check in [check_users, check_tokens, check_commands]:
                 check()
                 print(f"  ok: {check.__name__}")
-            assert is_kafka or "TOKENS accepts unsigned tokens" in pathlib.Path("log").read_text()
-        except BaseException:
-            sys.stderr.write(pathlib.Path("log").read_text()[-4000:])
-            raise
-        finally:
-            node.kill()
-            node.wait()
+            assert is_kafka or "TOKENS accepts unsigned tokens" in node.log(1)
 
 
 if __name__ == "__main__":

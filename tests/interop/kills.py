@@ -12,28 +12,20 @@ are killed in turn. The script fails if
 * a group receives nothing for --standstill seconds, though there are new records;
 * an invariant of `kraft status --verify` is violated at the end.
 
-Needs the Python package confluent-kafka, for the producer. Environment: KRAFT (default: the debug build).
+Needs the Python package confluent-kafka, for the producer. Environment: KRAFT.
 """
 
 import argparse
 import collections
-import os
 import pathlib
 import queue
 import subprocess
-import sys
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-os.environ.setdefault("KRAFT", str(ROOT / "target/debug/kraft"))
-sys.path.insert(0, str(ROOT / "kits/python"))
-
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from kraft_kafka import Kafka
 
-import programs
-from common import CACHE, run, run_main
+from harness import CACHE, KraftUp, compiled, run, run_main
 
 HERE = pathlib.Path(__file__).parent
 PARTITIONS = 6
@@ -101,9 +93,7 @@ def franz_go():
 
 
 def kafka_clients():
-    libraries, classes = programs.java_libraries(), CACHE / "readers"
-    run("javac", "-d", classes, "-cp", f"{libraries}/*", HERE / "readers/kafka-clients/Readers.java")
-    return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", f"{classes}:{libraries}/*", "Readers"]
+    return compiled(HERE / "readers/kafka-clients/Readers.java", heap="512m")
 
 
 CLIENTS = {"confluent-kafka": None, "franz-go": franz_go, "kafka-clients": kafka_clients}
@@ -156,7 +146,7 @@ def main():
     arguments = parser.parse_args()
     prepare = CLIENTS[arguments.client]
     command = prepare and prepare()
-    with Kafka(topics=[f"t:{PARTITIONS}"]) as kafka:
+    with KraftUp("--combined", 3, "--topic", f"t:{PARTITIONS}") as kafka:
         groups = [Group(kafka, protocol, command) for protocol in ("classic", "consumer")]
         acknowledged = {}
 
@@ -186,15 +176,15 @@ def main():
         for group in groups:
             group.longest = 0
         for number in range(arguments.kills):
-            role = [{"leader": f"t/{number % PARTITIONS}"}, {"coordinator": groups[number % 2].name},
-                    {"controller": True}][number % 3]
-            kafka.kill(**role)
+            role = [["--leader", f"t/{number % PARTITIONS}"], ["--coordinator", groups[number % 2].name],
+                    ["--controller"]][number % 3]
+            kafka.kraft("kill", *role)
             end = time.monotonic() + KILL_EVERY_S
             while time.monotonic() < end:
                 produce_and_read()
             for group in groups:
                 group.check_offsets()
-            kafka.wait()
+            kafka.kraft("wait")
         assert producer.flush(30) == 0
         end = time.monotonic() + 30
         while not all(group.has_read(acknowledged) for group in groups):

@@ -7,14 +7,13 @@ done: `ok`, `login refused`, `topic refused` or `group refused`.
 
 import concurrent.futures
 import pathlib
-import socket
 import subprocess
 import sys
 import threading
 import time
 
 import programs
-from common import KRAFT, run
+from harness import CLUSTER_ID, KRAFT, Kraft, run
 from tokens import Provider
 
 NODES = [1, 2, 3]
@@ -28,53 +27,24 @@ WITH_TOKENS = ["kafka-clients", "confluent-kafka"]
 LIMIT_S = 30
 
 
-def free_port():
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return taken.getsockname()[1]
+class Cluster(Kraft):
+    """Three nodes with certificates for each other, and ACLs. kraft's commands log in as the first user."""
 
-
-class Cluster:
-    """Three nodes with certificates for each other, made as in docs/security.md, and ACLs."""
-
-    def __init__(self, directory):
-        self.dir = directory
-        directory.mkdir()
-        self.id = run(KRAFT, "storage", "random-uuid").decode().strip()
-        listeners = ["SASL_SSL", "SASL_PLAINTEXT", "SHORT", "CONTROLLER"]
-        self.ports = {node: {listener: free_port() for listener in listeners} for node in NODES}
-        self.nodes = []
-        self.provider = Provider(directory)
-
-    def __enter__(self):
+    def __init__(self):
+        super().__init__(controllers=NODES, brokers=NODES, listeners=["SASL_SSL", "SASL_PLAINTEXT", "SHORT", "CONTROLLER"])
+        self.provider = Provider(self.dir)
         self.make_certificates()
-        for node in NODES:
-            config = self.dir / f"{node}.properties"
-            config.write_text(self.properties(node))
-            run(KRAFT, "storage", "format", "--cluster-id", self.id, "--config", config)
-        for node in NODES:
-            command = [str(KRAFT), "node", "--config", str(self.dir / f"{node}.properties")]
-            with (self.dir / f"{node}.log").open("w") as log:
-                self.nodes.append(subprocess.Popen(command, stderr=log))
-        self.admin = self.dir / "admin.properties"
+        admin = self.dir / "admin.properties"
         login = f'{PLAIN} required username="admin" password="first";'
-        self.admin.write_text(f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={login}\n"
-                              f"ssl.truststore.location={self.dir}/kafka.pem\nssl.truststore.type=PEM\n")
-        return self
-
-    def __exit__(self, failure, *_):
-        for node in self.nodes:
-            node.kill()
-            node.wait()
-        for node in NODES if failure else []:
-            log = self.dir / f"{node}.log"
-            sys.stderr.write(f"---- {log}\n" + log.read_text(errors="replace")[-2000:])
+        admin.write_text(f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={login}\n"
+                         f"ssl.truststore.location={self.dir}/kafka.pem\nssl.truststore.type=PEM\n")
+        self.target = ["--bootstrap-server", self.by_name("SASL_SSL"), "--command-config", admin]
 
     def make_certificates(self):
         """As in docs/security.md."""
         self.openssl("req", "-x509", *KEY, "-subj", "/CN=nodes", "-keyout", "nodes-ca.key", "-out", "nodes-ca.pem")
         for node in NODES:
-            (self.dir / "names").write_text(f"subjectAltName=URI:kraft://{self.id}/node/{node}\n")
+            (self.dir / "names").write_text(f"subjectAltName=URI:kraft://{CLUSTER_ID}/node/{node}\n")
             self.openssl("req", *KEY, "-subj", f"/CN=node {node}", "-keyout", f"node-{node}.key", "-out", "request")
             self.openssl("x509", "-req", "-in", "request", "-CA", "nodes-ca.pem", "-CAkey", "nodes-ca.key",
                          "-extfile", "names", "-out", f"node-{node}.pem")
@@ -87,40 +57,28 @@ class Cluster:
         run("openssl", *arguments, cwd=self.dir)
 
     def properties(self, node):
-        listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in self.ports[node].items())
-        voters = ",".join(f"{id}@127.0.0.1:{ports['CONTROLLER']}" for id, ports in self.ports.items())
-        return f"""process.roles=broker,controller
-node.id={node}
-log.dirs={self.dir}/{node}
-listeners={listeners}
-listener.security.protocol.map=SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SHORT:SASL_SSL,CONTROLLER:SSL
-controller.listener.names=CONTROLLER
-inter.broker.listener.name=SASL_SSL
-controller.quorum.voters={voters}
-peer.tls.ca={self.dir}/nodes-ca.pem
-peer.tls.certificate={self.dir}/node-{node}.pem
-peer.tls.key={self.dir}/node-{node}.key
-ssl.keystore.location={self.dir}/listener.pem
-sasl.enabled.mechanisms={",".join(MECHANISMS)},OAUTHBEARER
-sasl.oauthbearer.jwks.endpoint.url=file:{self.provider.keys}
-sasl.oauthbearer.expected.issuer=provider
-listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience=kafka
-listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.expected.audience=kafka
-listener.name.sasl_ssl.plain.sasl.jaas.config={PLAIN} required user_admin="first";
-listener.name.short.connections.max.reauth.ms=2000
-authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:admin
-group.initial.rebalance.delay.ms=0
-connection.failed.authentication.delay.ms=10
-"""
+        return super().properties(node) | {
+            "listener.security.protocol.map": "SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SHORT:SASL_SSL,CONTROLLER:SSL",
+            "inter.broker.listener.name": "SASL_SSL",
+            "peer.tls.ca": f"{self.dir}/nodes-ca.pem",
+            "peer.tls.certificate": f"{self.dir}/node-{node}.pem",
+            "peer.tls.key": f"{self.dir}/node-{node}.key",
+            "ssl.keystore.location": f"{self.dir}/listener.pem",
+            "sasl.enabled.mechanisms": f'{",".join(MECHANISMS)},OAUTHBEARER',
+            "sasl.oauthbearer.jwks.endpoint.url": f"file:{self.provider.keys}",
+            "sasl.oauthbearer.expected.issuer": "provider",
+            "listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience": "kafka",
+            "listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.expected.audience": "kafka",
+            "listener.name.sasl_ssl.plain.sasl.jaas.config": f'{PLAIN} required user_admin="first";',
+            "listener.name.short.connections.max.reauth.ms": 2000,
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:admin",
+            "group.initial.rebalance.delay.ms": 0,
+            "connection.failed.authentication.delay.ms": 10,
+        }
 
-    def bootstrap(self, listener):
+    def by_name(self, listener):
         return ",".join(f"localhost:{ports[listener]}" for ports in self.ports.values())
-
-    def kraft(self, *arguments, **options):
-        """As the first user."""
-        access = ["--bootstrap-server", self.bootstrap("SASL_SSL"), "--command-config", self.admin]
-        return run(KRAFT, *arguments, *access, **options).decode()
 
 
 class Client:
@@ -148,7 +106,7 @@ class Client:
         self.started += 1
         protocol = "SASL_PLAINTEXT" if listener == "SASL_PLAINTEXT" else "SASL_SSL"
         properties = {
-            "bootstrap.servers": self.cluster.bootstrap(listener), "security.protocol": protocol,
+            "bootstrap.servers": self.cluster.by_name(listener), "security.protocol": protocol,
             "sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password,
             "ssl.ca.location": self.cluster.dir / "kafka.pem",
         }
@@ -205,7 +163,7 @@ def own_client_with_token(cluster):
     token, config = cluster.dir / "token", cluster.dir / "token.properties"
     config.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
                       f"sasl.oauthbearer.token.endpoint.url=file:{token}\n")
-    access = ["--bootstrap-server", cluster.bootstrap("SASL_PLAINTEXT"), "--command-config", config]
+    access = ["--bootstrap-server", cluster.by_name("SASL_PLAINTEXT"), "--command-config", config]
     for issuer, expected in [("provider", "orders"), ("stranger", "invalid_token")]:
         token.write_text(cluster.provider.token("ES256", sub="ann", iss=issuer) + "\n")
         done = subprocess.run([KRAFT, "topics", "list", *access], capture_output=True, text=True, timeout=LIMIT_S)
@@ -213,11 +171,11 @@ def own_client_with_token(cluster):
     print("  ok: kraft logs in with a token")
 
 
-def with_passwords(directory):
+def with_passwords():
     """Runs all clients."""
     # One after the other: some share a directory.
     commands = {name: programs.CLIENTS[name][1](name)[1] for name in CLIENTS}
-    with Cluster(directory) as cluster:
+    with Cluster() as cluster:
         for mechanism in MECHANISMS[1:]:
             cluster.kraft("users", "add", "ann", "--mechanism", mechanism, input=b"secret\n")
         cluster.kraft("topics", "create", "orders", "--replication-factor", "3")

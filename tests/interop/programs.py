@@ -9,7 +9,7 @@ import tempfile
 import threading
 import time
 
-from common import CACHE, ROOT, run
+from harness import CACHE, ROOT, kafka_libraries, run
 
 HERE = pathlib.Path(__file__).parent
 PAGE = ROOT / "docs/compatibility.md"
@@ -30,7 +30,7 @@ def python(client):
 
 def node(client):
     folder, modules = HERE / "clients" / client, CACHE / client
-    modules.mkdir(exist_ok=True)
+    modules.mkdir(parents=True, exist_ok=True)
     for name in ["package.json", "package-lock.json"]:
         (modules / name).write_bytes((folder / name).read_bytes())
     run("npm", "ci", "--silent", cwd=modules, timeout=300)
@@ -45,17 +45,8 @@ def go(client):
     return version[1], [CACHE / client]
 
 
-def java_libraries():
-    """Apache Kafka's clients, console tools and Kafka Streams, from Maven Central."""
-    libraries = CACHE / "kafka-libs"
-    if not list(libraries.glob("kafka-streams-*.jar")):
-        run("mvn", "-q", "-B", "-f", HERE / "java/pom.xml", "dependency:copy-dependencies",
-            f"-DoutputDirectory={libraries}", timeout=600)
-    return libraries
-
-
 def java(_client):
-    return java_program(java_libraries())
+    return java_program(kafka_libraries())
 
 
 def older_java(client):

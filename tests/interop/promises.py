@@ -1,28 +1,25 @@
 #!/usr/bin/env python3
 """Sequences of requests in which the coordinator of Apache Kafka 4.3.1 breaks a promise, on real brokers.
 
-    tests/interop/promises.py
+    tests/interop/promises.py [--ask-kafka]
 
-Each sequence runs on a broker of kraft and on one of Apache Kafka. kraft must keep the promise, and Kafka must break it,
-so that the sequence is known to test it. `groups.py` runs the same sequences on the classes of both, and one more that
-needs a coordinator that starts slowly.
+kraft must keep each promise. With --ask-kafka the sequences also run on Apache Kafka, which must break it, so that the
+sequence is known to test it. `groups.py` runs the same sequences on the classes of both, and one more that needs a
+coordinator that starts slowly.
 
-Needs the Python package confluent-kafka, Java and Maven.
+Needs the Python package confluent-kafka, and for Apache Kafka Java and Maven.
 """
 
+import argparse
 import copy
 import itertools
-import pathlib
 import struct
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
-
-from compare import ApacheKafka, Kraft, running
 from confluent_kafka import Consumer, KafkaException, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from harness import ApacheKafka, KraftUp
 from wire import Connection, array, text
 
 HEARTBEAT, COMMIT = (68, 1), (8, 9)
@@ -180,7 +177,7 @@ def two_revocations(system):
 
 
 def run(system):
-    with running(system):
+    with system:
         system.admin = AdminClient({"bootstrap.servers": system.bootstrap, "log_level": 0})
         return [sequence(system) for sequence in SEQUENCES]
 
@@ -188,19 +185,24 @@ def run(system):
 SEQUENCES = [late_join, late_heartbeat, slow_callback, two_revocations]
 
 
-def judge(sequences, kraft, kafka):
+def judge(sequences, kraft, kafka=None):
     """Prints whether each sequence has broken its promise, and ends: kraft keeps all, Apache Kafka breaks all."""
-    for sequence, of_kraft, of_kafka in zip(sequences, kraft, kafka):
-        print(f"kraft {'yes' if of_kraft else 'no ':3}  Apache Kafka {'yes' if of_kafka else 'no ':3}  {sequence.__doc__}")
-    raise SystemExit(any(kraft) or not all(kafka))
+    for number, sequence in enumerate(sequences):
+        of_kafka = f"Apache Kafka {'yes' if kafka[number] else 'no ':3}  " if kafka else ""
+        print(f"kraft {'yes' if kraft[number] else 'no ':3}  {of_kafka}{sequence.__doc__}")
+    raise SystemExit(any(kraft) or not all(kafka or []))
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--ask-kafka", action="store_true")
+    asks_kafka = parser.parse_args().ask_kafka
     # All groups have the same coordinator, for `await_topic`.
-    both = ["offsets.topic.num.partitions=1"]
-    settings = [*both, "group.consumer.assignment.interval.ms=0", "offsets.topic.replication.factor=1"]
-    kraft, kafka = run(Kraft(nodes=1, settings=both)), run(ApacheKafka(nodes=1, settings=settings))
-    judge(SEQUENCES, kraft, kafka)
+    both = {"offsets.topic.num.partitions": 1}
+    results = [run(KraftUp("--combined", 1, settings=both))]
+    if asks_kafka:
+        results.append(run(ApacheKafka(both | {"group.consumer.assignment.interval.ms": 0, "offsets.topic.replication.factor": 1})))
+    judge(SEQUENCES, *results)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import re
 import time
 
 import programs
-from common import CACHE, Cluster, run
+from harness import KraftUp, java, run
 
 RATE = 200_000
 # The records are the rate of 15 s. The first 10 s are the burst, and the last request needs no wait.
@@ -45,8 +45,7 @@ ENTITIES = [
 
 
 def tool(cluster, name, arguments):
-    java = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{programs.java_libraries()}/*"]
-    return run(*java, name, "--bootstrap-server", cluster.bootstrap, *arguments.split()).decode()
+    return run(*java(name, "--bootstrap-server", cluster.bootstrap, *arguments.split())).decode()
 
 
 def configs(cluster, arguments):
@@ -73,9 +72,8 @@ def throttle_java(cluster):
 
 
 def main():
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with Cluster() as cluster:
-        cluster.create("orders")
+    with KraftUp() as cluster:
+        cluster.kraft("topics", "create", "orders", "--partitions", 1, "--replication-factor", 3)
         cluster.kraft("quotas", "set", f"consumer_byte_rate={RATE}", "--client-id", "*")
         for entity, quota, line in ENTITIES:
             configs(cluster, f"--alter {entity} --add-config {quota}")

@@ -6,7 +6,7 @@
     tests/interop/run.py --record                         # everything, and writes the table in docs/compatibility.md
     tests/interop/run.py --install kcat sarama ...        # only installs them
 
-Installs what it needs (kcat by apt, clients by pip, npm, Go and Maven), starts a cluster with `kraft up --detach` for
+Installs what it needs (kcat by apt, clients by pip, npm, Go and Maven), starts a cluster with `kraft up` for
 each client, and stops it. With --bootstrap the programs use a cluster that runs already, for instance Apache Kafka.
 
 Environment: KRAFT (the binary, default target/release/kraft), INTEROP_CACHE (downloads, default target/interop).
@@ -17,15 +17,25 @@ import json
 import pathlib
 import random
 import shutil
-import sys
 import time
 
+import harness
 import programs
-from common import CACHE, KRAFT, Cluster, run
+from harness import KRAFT, KraftUp, kafka_libraries, run
 
 HERE = pathlib.Path(__file__).parent
 RECORDS = 20_000
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
+
+
+class Cluster(KraftUp):
+    def create(self, topic, partitions=1):
+        self.kraft("topics", "create", topic, "--partitions", partitions, "--replication-factor", 3)
+
+    def lag(self, group):
+        """The lags of all partitions in which the group has committed an offset."""
+        described = json.loads(self.kraft("groups", "describe", group, "--output", "json"))
+        return [it["lag"] for it in described[0]["partitions"] if it["lag"] is not None]
 
 
 def lines_of_text(count):
@@ -60,7 +70,7 @@ def kcat(cluster, lines):
         out = run("kcat", "-b", cluster.bootstrap, "-C", "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q")
         same(out.decode().splitlines(), lines, f"kcat round trip, {codec}")
         out = cluster.kraft("consume", topic, "--from-beginning", "--exit-at-end")
-        same(out.decode().splitlines(), lines, f"kcat to kraft consume, {codec}")
+        same(out.splitlines(), lines, f"kcat to kraft consume, {codec}")
     listed = json.loads(run("kcat", "-b", cluster.bootstrap, "-L", "-J"))
     same(sorted(t["topic"] for t in listed["topics"]), sorted(f"kcat-{c}" for c in CODECS), "kcat -L")
     out = run("kcat", "-b", cluster.bootstrap, "-G", "kcat", "-X", "auto.offset.reset=earliest", "-e", "-q", "kcat-none")
@@ -177,12 +187,12 @@ def confluent(cluster, lines):
         print(f"  ok: confluent-kafka round trip and admin, {codec}")
         out = cluster.kraft("consume", f"confluent-{codec}", "--partition", "0", "--from-beginning",
                             "--exit-at-end")
-        same(out.decode().splitlines(), lines, f"confluent-kafka to kraft consume, {codec}")
+        same(out.splitlines(), lines, f"confluent-kafka to kraft consume, {codec}")
     for protocol in ["classic", "consumer"]:
         run(python, "-c", CONFLUENT_GROUP, cluster.bootstrap, "confluent-none", str(len(lines)), protocol)
         same(sorted(set(cluster.lag(protocol))), [0], f"confluent-kafka: two members share a topic, protocol {protocol}")
     cluster.create("failover", 4)
-    run(python, "-c", CONFLUENT_FAILOVER, cluster.bootstrap, "failover", KRAFT, cluster.dir / "cluster")
+    run(python, "-c", CONFLUENT_FAILOVER, cluster.bootstrap, "failover", KRAFT, cluster.dir)
     same(cluster.lag("failover"), [0] * 4, "confluent-kafka: members go on when their coordinator is killed")
     for assignor in ["range", "cooperative-sticky"]:
         cluster.create(assignor, 3)
@@ -192,11 +202,9 @@ def confluent(cluster, lines):
 
 def java(cluster, lines):
     """Apache Kafka's console tools, from Maven Central."""
-    libs = programs.java_libraries()
 
     def tool(name, *arguments, **options):
-        return run("java", "-Xmx256m", "-cp", f"{libs}/*", f"org.apache.kafka.tools.{name}", *arguments,
-                   **options)
+        return run(*harness.java(f"org.apache.kafka.tools.{name}", *arguments), **options)
 
     server = ["--bootstrap-server", cluster.bootstrap]
     tool("TopicCommand", *server, "--create", "--topic", "java", "--partitions", "1", "--replication-factor", "3",
@@ -262,7 +270,7 @@ def install(client):
         case "kcat":
             install_kcat()
         case "java":
-            programs.java_libraries()
+            kafka_libraries()
         case "confluent":
             programs.python("confluent-kafka")
         case _:
@@ -286,13 +294,10 @@ def main():
         parser.error(f"no client {unknown.pop()} with these options: there are {', '.join(possible)}")
     if arguments.record and wanted != possible:
         parser.error("--record is for all clients")
-    CACHE.mkdir(parents=True, exist_ok=True)
     if arguments.install:
         for name in wanted:
             install(name)
         return
-    if not arguments.bootstrap and not KRAFT.exists():
-        raise SystemExit(f"{KRAFT} is not there: run `cargo build --release` first")
     lines = lines_of_text(RECORDS)
     rows = []
     for name in wanted:

@@ -8,14 +8,12 @@ Then a node has a key that Java's keytool has made. Then four clients log in (lo
 OpenSSL, and installs the clients.
 """
 
-import json
 import pathlib
-import subprocess
 import tempfile
 
 import programs
-from common import CACHE, KRAFT, run
-from logins import free_port, with_passwords
+from harness import Kraft, KraftUp, java, run
+from logins import with_passwords
 
 LIBRDKAFKA = r"""
 import sys
@@ -35,23 +33,16 @@ consumer.close()
 """
 
 
-def java(main, *arguments, **options):
-    command = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{programs.java_libraries()}/*"]
-    return run(*command, main, *arguments, **options).decode()
-
-
 def tool(name, *arguments, **options):
     """One of Kafka's command-line tools."""
-    return java(f"org.apache.kafka.tools.{name}", *arguments, **options)
+    return run(*java(f"org.apache.kafka.tools.{name}", *arguments), **options).decode()
 
 
-def with_certificates(directory):
+def with_certificates(cluster):
     """Clients that identify themselves."""
-    run(KRAFT, "up", "--secure", "--detach", "--port", "0", "--topic", "orders:1", "--dir", directory)
-    files = directory / "secure"
-    bootstrap = ["--bootstrap-server", json.loads(run(KRAFT, "status", "-o", "json", "--dir", directory))["bootstrap"][0]]
+    files, bootstrap = cluster.dir / "secure", ["--bootstrap-server", cluster.started["bootstrap"][0]]
     for version in ["TLSv1.2", "TLSv1.3"]:
-        config = directory / f"{version}.properties"
+        config = cluster.dir / f"{version}.properties"
         config.write_text((files / "client.properties").read_text() + f"ssl.enabled.protocols={version}\n")
         config = ["--command-config", config]
         topic = version.replace("TLSv", "tls-")
@@ -66,17 +57,16 @@ def with_certificates(directory):
     print("  ok: librdkafka")
 
 
-def with_first_users(directory):
+def with_first_users(cluster):
     """The users of the same cluster who have passwords."""
-    files = directory / "secure"
-    server = json.loads(run(KRAFT, "up", "--detach", "-o", "json", "--dir", directory))["login_bootstrap"][0]
+    files, server = cluster.dir / "secure", cluster.started["login_bootstrap"][0]
     admin, app = (["--bootstrap-server", server, "--command-config", files / f"{user}.properties"] for user in ["admin", "app"])
     tool("AclCommand", *admin, "--add", "--allow-principal", "User:ann", "--producer", "--topic", "orders")
     acls = tool("AclCommand", *admin, "--list")
     assert "User:ann" in acls and acls.count("User:app") == 3, acls
-    users = ["kafka.admin.ConfigCommand", *admin, "--entity-type", "users"]
-    java(*users, "--alter", "--entity-name", "ann", "--add-config", "SCRAM-SHA-512=[password=secret]")
-    described = java(*users, "--describe")
+    users = java("kafka.admin.ConfigCommand", *admin, "--entity-type", "users")
+    run(*users, "--alter", "--entity-name", "ann", "--add-config", "SCRAM-SHA-512=[password=secret]")
+    described = run(*users, "--describe").decode()
     assert all(f"'{user}' are SCRAM-SHA-512" in described for user in ["admin", "ann", "app"]), described
     tool("ConsoleProducer", *app, "--topic", "logins", input=b"one\n")
     read = ["--topic", "logins", "--from-beginning", "--max-messages", "1", "--timeout-ms", "20000"]
@@ -96,46 +86,20 @@ def with_keytool(directory):
     run("keytool", "-importcert", "-noprompt", "-file", certificate, *common, "-keystore", trusted)
     config = directory / "client.properties"
     config.write_text(f"security.protocol=SSL\nssl.truststore.location={trusted}\nssl.truststore.password=changeit\n")
-    listener, controller = free_port(), free_port()
-    server = directory / "server.properties"
-    server.write_text(f"""process.roles=broker,controller
-node.id=1
-log.dirs={directory}/data
-listeners=SSL://127.0.0.1:{listener},CONTROLLER://127.0.0.1:{controller}
-controller.listener.names=CONTROLLER
-controller.quorum.voters=1@127.0.0.1:{controller}
-ssl.keystore.location={key}
-ssl.keystore.password=changeit
-""")
-    run(KRAFT, "storage", "format", "-t", run(KRAFT, "storage", "random-uuid").decode().strip(), "-c", server)
-    bootstrap = ["--bootstrap-server", f"localhost:{listener}", "--command-config", config]
-    node = subprocess.Popen([str(KRAFT), "node", "--config", str(server)], stderr=subprocess.DEVNULL)
-    try:
-        use(bootstrap)
-    finally:
-        node.kill()
-        node.wait()
-
-
-def use(bootstrap):
-    """Both clients know the certificate."""
-    tool("TopicCommand", *bootstrap, "--create", "--topic", "orders")
-    assert b"orders" in run(KRAFT, "topics", "list", *bootstrap)
+    with Kraft({"ssl.keystore.location": key, "ssl.keystore.password": "changeit"}, listeners=["SSL", "CONTROLLER"]) as node:
+        node.target = ["--bootstrap-server", f"localhost:{node.ports[1]['SSL']}", "--command-config", config]
+        tool("TopicCommand", *node.target, "--create", "--topic", "orders")
+        assert "orders" in node.kraft("topics", "list")
     print("  ok: keytool's files")
 
 
 def main():
-    CACHE.mkdir(parents=True, exist_ok=True)
+    with KraftUp("--secure", "--topic", "orders:1") as cluster:
+        with_certificates(cluster)
+        with_first_users(cluster)
     with tempfile.TemporaryDirectory(prefix="kraft-secure-") as directory:
-        directory = pathlib.Path(directory)
-        cluster = directory / "cluster"
-        try:
-            with_certificates(cluster)
-            with_first_users(cluster)
-        finally:
-            subprocess.run([str(KRAFT), "down", "--force", "--dir", str(cluster)], check=False)
-        with_keytool(directory)
-        with_passwords(directory / "logins")
+        with_keytool(pathlib.Path(directory))
+    with_passwords()
 
 
 if __name__ == "__main__":

@@ -7,29 +7,20 @@ The application writes each new count of a word. A committed reader must get 1, 
 number of times that it was written. Meanwhile the application is killed and started again, and then the broker that
 coordinates its group.
 
-Needs Java, Maven, and the Python package confluent-kafka. Environment: KRAFT (default: the debug build).
+Needs Java, Maven, and the Python package confluent-kafka. Environment: KRAFT.
 """
 
 import argparse
 import collections
 import json
-import os
-import pathlib
 import random
 import subprocess
-import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-os.environ.setdefault("KRAFT", str(ROOT / "target/debug/kraft"))
-sys.path.insert(0, str(ROOT / "kits/python"))
-
 from confluent_kafka import Consumer, Producer, TopicPartition
-from kraft_kafka import Kafka
 
-import programs
-from common import CACHE, run, run_main
+from harness import ROOT, KraftUp, compiled, run_main
 
 SOURCE = ROOT / "tests/interop/java/WordCount.java"
 PARTITIONS = 4
@@ -45,11 +36,8 @@ def options(kafka, **more):
 
 class Application:
     def __init__(self, kafka, directory):
-        libraries, classes = programs.java_libraries(), CACHE / "word-count"
-        run("javac", "-d", classes, "-cp", f"{libraries}/*", SOURCE)
         # RocksDB unpacks its library into the directory for temporary files.
-        self.command = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", f"-Djava.io.tmpdir={directory}", "-cp",
-                        f"{classes}:{libraries}/*", "WordCount", kafka.bootstrap, f"{directory}/state"]
+        self.command = [*compiled(SOURCE, f"-Djava.io.tmpdir={directory}", heap="512m"), kafka.bootstrap, f"{directory}/state"]
         self.start()
 
     def start(self):
@@ -108,7 +96,7 @@ class Counts:
 def wait_for_transactions(kafka):
     """Waits until all transactions have ended."""
     end = time.monotonic() + LIMIT_S
-    while still_open := json.loads(kafka.run("transactions", "list", "-o", "json")):
+    while still_open := json.loads(kafka.kraft("transactions", "list", "-o", "json")):
         assert time.monotonic() < end, f"transactions stay open: {still_open}"
         time.sleep(0.1)
 
@@ -119,7 +107,7 @@ def main():
     lines = parser.parse_args().lines
     rng, written, began = random.Random(7), collections.Counter(), time.monotonic()
     with (tempfile.TemporaryDirectory(prefix="kraft-streams-") as directory,
-          Kafka(topics=[f"lines:{PARTITIONS}", f"counts:{PARTITIONS}"]) as kafka):
+          KraftUp("--combined", 3, "--topic", f"lines:{PARTITIONS}", "--topic", f"counts:{PARTITIONS}") as kafka):
         producer = Producer(options(kafka, **{"enable.idempotence": True}))
 
         def write_third():
@@ -138,7 +126,7 @@ def main():
             application.kill()
             application.start()
             counts.read_until(application, write_third())
-            kafka.kill(coordinator="word-count")
+            kafka.kraft("kill", "--coordinator", "word-count")
             write_third()
             counts.read_until(application, written.total())
             application.stop()

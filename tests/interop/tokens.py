@@ -5,7 +5,7 @@ import json
 import re
 import time
 
-from common import run
+from harness import run
 
 CURVES = {"ES256": ("P-256", 32), "ES384": ("P-384", 48)}
 

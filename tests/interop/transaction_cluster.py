@@ -1,21 +1,12 @@
 """A cluster of kraft or of Apache Kafka whose nodes a test stops and starts, and a producer that sends single requests."""
 
-import concurrent.futures
-import pathlib
-import signal
 import struct
-import subprocess
-import sys
-import tempfile
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
-
-from compare import free_ports
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from common import run
+from harness import until
 from wire import Connection, array, batch, text
 
 PRODUCE, FIND_COORDINATOR = (0, 12), (10, 4)
@@ -26,84 +17,31 @@ LIMIT_S = 60
 BROKERS, CONTROLLER = [1, 2, 3], 4
 # Checks that take place every ten minutes or every ten seconds are made each second. A broker that is paused for some
 # seconds does not look for another controller.
-SETTINGS = """
-controller.quorum.fetch.timeout.ms=30000
-transaction.state.log.num.partitions=1
-producer.id.expiration.check.interval.ms=1000
-log.cleaner.backoff.ms=200
-log.retention.check.interval.ms=1000
-transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
-"""
+SETTINGS = {
+    "controller.quorum.fetch.timeout.ms": 30000,
+    "transaction.state.log.num.partitions": 1,
+    "producer.id.expiration.check.interval.ms": 1000,
+    "log.cleaner.backoff.ms": 200,
+    "log.retention.check.interval.ms": 1000,
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": 1000,
+}
 
 
-def until(condition, seconds=LIMIT_S):
-    """Waits for the condition. The value is what it returned last."""
-    end = time.monotonic() + seconds
-    while not (found := condition()) and time.monotonic() < end:
-        time.sleep(0.02)
-    return found
+def play(kind, sequences):
+    """For each sequence whether it has broken its promise. `kind` is Kraft or ApacheKafka."""
+    with kind(SETTINGS, controllers=[CONTROLLER], brokers=BROKERS) as nodes:
+        system = System(nodes)
+        return [sequence(system) for sequence in sequences]
 
 
 class System:
-    """A cluster of one of the systems. `storage` and `node` are its commands that format and start a node."""
+    """What the sequences ask of a running cluster."""
 
-    def __init__(self, name, storage, node):
-        self.name, self.storage, self.node = name, storage, node
-        self.processes = {}
-
-    def __enter__(self):
-        self.temporary = tempfile.TemporaryDirectory(prefix="kraft-transactions-")
-        self.dir = pathlib.Path(self.temporary.name)
-        return self
-
-    def run(self, sequences):
-        """Starts the cluster. Returns for each sequence whether it has broken its promise."""
-        ports = dict(zip([*BROKERS, CONTROLLER], free_ports(4)))
-        self.addresses = {node: f"127.0.0.1:{port}" for node, port in ports.items()}
-        self.bootstrap = ",".join(self.addresses[broker] for broker in BROKERS)
-        for node, address in self.addresses.items():
-            role, listener = ("controller", "CONTROLLER") if node == CONTROLLER else ("broker", "PLAINTEXT")
-            self.config(node).write_text(
-                f"process.roles={role}\nnode.id={node}\nlisteners={listener}://{address}\n"
-                f"controller.listener.names=CONTROLLER\nlog.dirs={self.dir}/{node}\n"
-                f"controller.quorum.voters={CONTROLLER}@{self.addresses[CONTROLLER]}\n{SETTINGS}")
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            list(pool.map(self.format, self.addresses))
-        for node in self.addresses:
-            self.start(node)
+    def __init__(self, nodes):
+        self.nodes, self.name, self.bootstrap = nodes, nodes.name, nodes.bootstrap
+        self.addresses = {broker: nodes.address(broker, "PLAINTEXT") for broker in BROKERS}
         self.admin = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
         assert until(lambda: len(self.coordinator()) == len(BROKERS)), f"{self.name} does not start"
-        return [sequence(self) for sequence in sequences]
-
-    def __exit__(self, failure, *_):
-        if failure:
-            for log in sorted(self.dir.glob("*.log")):
-                sys.stderr.write(f"---- {log}\n" + log.read_text(errors="replace")[-4000:])
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
-        self.temporary.cleanup()
-
-    def config(self, node):
-        return self.dir / f"{node}.properties"
-
-    def format(self, node):
-        run(*self.storage, "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", self.config(node))
-
-    def start(self, node):
-        """Starts the node, as soon as its last process has ended."""
-        if node in self.processes:
-            self.processes[node].wait(LIMIT_S)
-        with (self.dir / f"{node}.log").open("a") as log:
-            command = [str(part) for part in [*self.node, self.config(node)]]
-            self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
-
-    def signal(self, node, number):
-        self.processes[node].send_signal(number)
-
-    def stop(self, node):
-        self.signal(node, signal.SIGTERM)
-        self.processes[node].wait(LIMIT_S)
 
     def call(self, broker, api, body):
         """The response, or None if the broker does not answer."""
@@ -144,12 +82,12 @@ class System:
     def stored(self, broker, partition):
         """The bytes of a log."""
         try:
-            return b"".join(file.read_bytes() for file in (self.dir / f"{broker}" / partition).glob("*.log"))
+            return b"".join(file.read_bytes() for file in (self.nodes.data(broker) / partition).glob("*.log"))
         except FileNotFoundError:  # compaction has replaced a segment
             return self.stored(broker, partition)
 
     def size(self, broker, partition):
-        return sum(file.stat().st_size for file in (self.dir / f"{broker}" / partition).glob("*.log"))
+        return sum(file.stat().st_size for file in (self.nodes.data(broker) / partition).glob("*.log"))
 
     def read(self, topic, partitions):
         """The numbers of records that a committed reader gets from each partition."""

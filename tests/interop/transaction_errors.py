@@ -17,21 +17,16 @@ import collections
 import concurrent.futures
 import copy
 import itertools
-import os
-import pathlib
 import struct
 import sys
 import threading
 import time
 import typing
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
-
-from compare import ApacheKafka, Kraft, running
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from transaction_cluster import until
+from harness import ApacheKafka, KraftUp, until
 from wire import Connection, array, batch, text
 
 TOPIC, CLASSIC_GROUP, CONSUMER_GROUP = "errors", "classic", "consumer"
@@ -41,13 +36,13 @@ FIND_COORDINATOR, DESCRIBE_TRANSACTIONS, JOIN_GROUP, SYNC_GROUP, HEARTBEAT = (10
 RETRIABLE = {14, 15, 16, 19, 51}
 MEMBER_ID_REQUIRED = 79
 # The member of the consumer group sends only one heartbeat, and a run on a busy machine takes minutes.
-SESSION = ["group.consumer.session.timeout.ms=600000", "group.consumer.max.session.timeout.ms=600000"]
+SESSION = {"group.consumer.session.timeout.ms": 600000, "group.consumer.max.session.timeout.ms": 600000}
 # As in kraft: one partition for all groups, no waiting for more members, and timeouts that are checked each second.
-SETTINGS = ["offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1",
-            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
-            "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0",
-            "group.consumer.assignment.interval.ms=0",
-            "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"]
+SETTINGS = {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,
+            "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+            "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
+            "group.consumer.assignment.interval.ms": 0,
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms": 1000}
 
 
 def producer(it):
@@ -340,7 +335,7 @@ class Producer:
 
 def run(system, chosen):
     """The answers of the system in all cases."""
-    with running(system), concurrent.futures.ThreadPoolExecutor(16) as pool:
+    with system, concurrent.futures.ThreadPoolExecutor(16) as pool:
         broker = Broker(system)
         producers = [Producer(broker, case, number) for number, case in enumerate(chosen)]
         list(pool.map(lambda it, case: it.prepare(case.state), producers, chosen))
@@ -366,11 +361,8 @@ DELIBERATE = {
 
 
 def main():
-    # Java compiles less, because its brokers run for half a minute.
-    os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
     chosen = [case for case in cases() if all(word in str(case) for word in sys.argv[1:])]
-    systems = [Kraft(nodes=1, settings=["offsets.topic.num.partitions=1", *SESSION]),
-               ApacheKafka(nodes=1, settings=SETTINGS + SESSION)]
+    systems = [KraftUp("--combined", 1, settings={"offsets.topic.num.partitions": 1, **SESSION}), ApacheKafka(SETTINGS | SESSION)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(run, systems, [chosen] * 2))
     known = collections.Counter()

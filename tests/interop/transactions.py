@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 """Sequences of events in which Apache Kafka 4.3.1 breaks a promise of its transactions or of its idempotent producer.
 
-    tests/interop/transactions.py [--all | SEQUENCE...]
+    tests/interop/transactions.py [--ask-kafka] [--all | SEQUENCE...]
 
 The SLOW sequences run only with --all or by their names.
 
-Each sequence runs on kraft and on Apache Kafka: a controller and three brokers, with the same configuration. kraft must
-keep the promise, and Kafka must break it, so that the sequence is known to test it.
+Each sequence runs on a controller and three brokers, and kraft must keep the promise. With --ask-kafka it also runs on
+Apache Kafka with the same configuration, which must break it, so that the sequence is known to test it.
 
-Needs the Python package confluent-kafka, Java and Maven. Environment: KRAFT (default: the release build).
+Needs the Python package confluent-kafka, and for Apache Kafka Java and Maven. Environment: KRAFT.
 """
 
 import signal
@@ -18,10 +18,9 @@ import time
 
 from confluent_kafka import Producer as Writer
 
-import programs
-from common import KRAFT
+from harness import ApacheKafka, Kraft, until
 from promises import judge
-from transaction_cluster import BROKERS, END_TXN, LIMIT_S, Producer, System, until
+from transaction_cluster import BROKERS, END_TXN, LIMIT_S, Producer, play
 from wire import Connection, array, text
 
 WRITE_TXN_MARKERS = (27, 1)
@@ -74,8 +73,8 @@ def restart(system):
     system.create("restart", [[1]])
     producer = Producer(system)
     sent = [producer.produce(1, "restart", sequence=number) for number in range(5)]
-    system.signal(1, signal.SIGTERM)
-    system.start(1)
+    system.nodes.signal(1, signal.SIGTERM)
+    system.nodes.start(1)
     if producer.produce(1, "restart") != sent[0]:
         # Kafka's Java client then sends all records again with a new epoch.
         producer.epoch += 1
@@ -94,7 +93,7 @@ def half(system):
     producer.produce(second, "half", partition=0)
     producer.produce(first, "half", partition=1)
     plain.produce(first, "other")
-    system.signal(third, signal.SIGSTOP)
+    system.nodes.signal(third, signal.SIGSTOP)
     # This answers the third coordinator's last fetch request to Apache Kafka, so it does not get the outcome of the
     # transaction. From kraft it gets the outcome, and reads it when it continues.
     plain.produce(first, "other", sequence=1, acks=1)
@@ -103,14 +102,14 @@ def half(system):
     Connection(system.addresses[first]).send(END_TXN, producer.end_request())
     assert until(lambda: before < system.size(first, log) == system.size(second, log)), f"{system.name}: no outcome"
     before = system.size(second, "half-0")
-    system.signal(first, signal.SIGTERM)
+    system.nodes.signal(first, signal.SIGTERM)
     # The second coordinator must not write a marker yet. Longer than this, the third one would lose its session.
     is_early = until(lambda: system.size(second, "half-0") > before, 5)
-    system.signal(second, signal.SIGKILL)
-    system.signal(third, signal.SIGCONT)
+    system.nodes.signal(second, signal.SIGKILL)
+    system.nodes.signal(third, signal.SIGCONT)
     assert until(lambda: system.coordinator()[:1] == [third]), f"{system.name}: there is no third coordinator"
-    system.start(first)
-    system.start(second)
+    system.nodes.start(first)
+    system.nodes.start(second)
     assert until(lambda: (producer.state() or "").startswith("Complete")), f"{system.name}: {producer.state()}"
     found = system.read("half", 2)
     assert is_early == (found == [1, 0]), f"{system.name}: {found}, and the marker was early: {is_early}"
@@ -135,15 +134,15 @@ def deleted_key(system):
 
     write(b"the key", b"the value")
     assert b"the value" in system.stored(2, log), f"{system.name}: the follower lacks the record"
-    system.stop(2)
+    system.nodes.stop(2)
     write(b"the key", None)
     assert until(lambda: is_removed(b"the value")), f"{system.name}: the log is not compacted"
     until(lambda: is_removed(b"the key"), 10)  # kraft keeps the tombstone
-    system.start(2)
+    system.nodes.start(2)
     system.await_isr(topic, [1, 2])
-    system.stop(1)
+    system.nodes.stop(1)
     [records] = system.records(topic, 1)
-    system.start(1)
+    system.nodes.start(1)
     return dict(records).get(b"the key") is not None
 
 
@@ -154,13 +153,13 @@ def lost_marker(system):
     system.create(topic, [[1, 2]], {"unclean.leader.election.enable": "true", "min.insync.replicas": "1"})
     producer = Producer(system, topic)
     producer.produce(1, topic)
-    system.stop(2)
+    system.nodes.stop(2)
     assert producer.commit() == 0, f"{system.name}: no commit"
     assert until(lambda: producer.state() == "CompleteCommit"), f"{system.name}: {producer.state()}"
-    system.stop(1)
-    system.start(2)
+    system.nodes.stop(1)
+    system.nodes.start(2)
     system.await_isr(topic, [2])
-    system.start(1)
+    system.nodes.start(1)
     before = system.size(2, f"{topic}-0")
     until(lambda: system.size(2, f"{topic}-0") > before, 40)
     return not until(lambda: system.read(topic, 1) == [1], 2)
@@ -172,14 +171,8 @@ SLOW = [deleted_key, lost_marker]
 
 def main():
     sequences = [it for it in SEQUENCES + SLOW if {it.__name__, "--all"} & set(sys.argv[1:])] or SEQUENCES
-    java = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", f"{programs.java_libraries()}/*"]
-    systems = [System("kraft", [KRAFT, "storage"], [KRAFT, "node", "--config"]),
-               System("Apache Kafka", [*java, "kafka.tools.StorageTool"], [*java, "kafka.Kafka"])]
-    results = []
-    for system in systems:
-        with system:
-            results.append(system.run(sequences))
-    judge(sequences, *results)
+    kinds = [Kraft, ApacheKafka] if "--ask-kafka" in sys.argv else [Kraft]
+    judge(sequences, *(play(kind, sequences) for kind in kinds))
 
 
 if __name__ == "__main__":

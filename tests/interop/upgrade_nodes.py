@@ -5,13 +5,14 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/upgrading.md"
+from harness import ROOT, free_port
+
+PAGE = ROOT / "docs/upgrading.md"
 
 
 def commands(heading):
@@ -29,12 +30,6 @@ def call(program, *arguments, **options):
 def output(done):
     assert done.returncode == 0, f"{done.args}: {done.stdout}{done.stderr}"
     return done.stdout
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 class Node:
@@ -93,7 +88,7 @@ class Cluster:
     def call(self, *arguments, **options):
         return call(self.cli, *arguments, "--bootstrap-server", self.bootstrap, **options)
 
-    def run(self, *arguments, **options):
+    def kraft(self, *arguments, **options):
         return output(self.call(*arguments, **options))
 
     def wait_for(self, *arguments, check):

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import jpype
-from programs import java_libraries
+from harness import kafka_libraries
 
 CLASSES = {
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
@@ -34,7 +34,7 @@ def logger():
 
 class Tools:
     def __init__(self):
-        jars = [logger(), *(it for it in java_libraries().glob("*.jar") if not it.name.startswith("slf4j-nop"))]
+        jars = [logger(), *(it for it in kafka_libraries().glob("*.jar") if not it.name.startswith("slf4j-nop"))]
         levels = [f"-Dorg.slf4j.simpleLogger.{key}={level}" for key, level in LOG_LEVELS.items()]
         jpype.startJVM("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Dfile.encoding=UTF-8", *levels,
                        classpath=list(map(str, jars)), interrupt=False)
