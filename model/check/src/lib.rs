@@ -16,6 +16,7 @@ pub mod controller;
 mod count;
 mod counterexample;
 pub mod damage;
+mod erased;
 mod explore;
 mod explorer;
 mod fingerprints;

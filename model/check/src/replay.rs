@@ -1,8 +1,8 @@
 //! Replays a saved counterexample with the present machines.
 
-use stateright::Path;
+use stateright::{Model, Path};
 
-use super::counterexample::violated;
+use super::erased::{Erased, ErasedModel};
 use super::{Checked, Step};
 
 /// The result of a replay.
@@ -29,6 +29,10 @@ pub enum End {
 /// Runs these actions, written as in [`Step::action`]. If the model has several initial states, it
 /// begins in the one that allows the most actions.
 pub fn replay<M: Checked>(model: &M, actions: &[String]) -> Replayed {
+    replay_erased(&ErasedModel::of(model), actions)
+}
+
+fn replay_erased(model: &ErasedModel, actions: &[String]) -> Replayed {
     let runs = model.init_states().into_iter().map(|start| possible(model, start, actions));
     // The first of equals: `max_by_key` would take the last.
     let longest = runs.reduce(|one, other| if other.1.len() > one.1.len() { other } else { one });
@@ -37,13 +41,13 @@ pub fn replay<M: Checked>(model: &M, actions: &[String]) -> Replayed {
     let mut steps = Vec::with_capacity(taken.len());
     for action in &taken {
         let Some(after) = model.next_state(&state, action.clone()) else { break };
-        let text = model.describe_step(&state, action, &after);
+        let text = model.0.describe(&state, action, &after);
         steps.push(Step { action: format!("{action:?}"), text });
         state = after;
     }
-    let end = match violated(model, &state) {
+    let end = match model.0.violated(&state) {
         _ if taken.len() < actions.len() => End::Impossible,
-        Some(property) => End::Violated { property, rule: model.rule_of(property) },
+        Some(property) => End::Violated { property, rule: model.0.rule(property) },
         None => End::Holds,
     };
     let path = Path::from_actions(model, start, &taken).map(|path| path.encode(model));
@@ -52,11 +56,7 @@ pub fn replay<M: Checked>(model: &M, actions: &[String]) -> Replayed {
 }
 
 /// The actions that are possible from `start` on, up to the first that is not.
-fn possible<M: Checked>(
-    model: &M,
-    start: M::State,
-    wanted: &[String],
-) -> (M::State, Vec<M::Action>) {
+fn possible(model: &ErasedModel, start: Erased, wanted: &[String]) -> (Erased, Vec<Erased>) {
     let mut taken = Vec::new();
     let mut state = start.clone();
     for wanted in wanted {
@@ -69,38 +69,4 @@ fn possible<M: Checked>(
         state = after;
     }
     (start, taken)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{Mutation, SearchLimits, mutations};
-    use kraft_model::Bug;
-
-    fn mutation() -> Mutation {
-        let found = mutations().into_iter().find(|it| it.bug == Bug::JoinBelowHighWatermark);
-        found.expect("a model searches for the bug")
-    }
-
-    #[test]
-    fn a_counterexample_violates_the_same_invariant_again() {
-        let found =
-            (mutation().search)(&SearchLimits::default()).violation.expect("the bug is found");
-        let actions: Vec<_> = found.steps.iter().map(|step| step.action.clone()).collect();
-        let again = (mutation().subject.replay)(&actions);
-        assert_eq!(again.steps, found.steps);
-        assert_eq!(again.end, End::Violated { property: found.property, rule: found.rule });
-        // The path of a page names the initial state and each step by its index.
-        let indices = again.page.rsplit("/#/steps/").next().unwrap_or_default().split('/');
-        assert_eq!(indices.count(), actions.len() + 1);
-
-        let shorter = (mutation().subject.replay)(&actions[..actions.len() - 1]);
-        assert_eq!(shorter.end, End::Holds);
-    }
-
-    #[test]
-    fn an_impossible_step_ends_the_replay() {
-        let lost = (mutation().subject.replay)(&["NoSuchAction".to_owned()]);
-        assert_eq!((lost.steps.len(), lost.end), (0, End::Impossible));
-    }
 }

@@ -13,8 +13,6 @@ mod checked;
 mod event;
 mod machine;
 mod previous_epoch;
-#[cfg(test)]
-mod tests;
 mod traced;
 
 pub use event::{Effect, Effects, Event, Timer};

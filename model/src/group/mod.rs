@@ -49,8 +49,6 @@ mod service;
 mod state;
 mod store;
 mod sync;
-#[cfg(test)]
-mod tests;
 mod traced;
 mod transactions;
 

@@ -100,3 +100,43 @@ fn topics(subscription: &[u8]) -> Option<Vec<&str>> {
     }
     Some(topics)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::group::Join;
+    use crate::group::member::Member;
+
+    fn join(protocols: Vec<Protocol>) -> Join {
+        Join {
+            connection: 1,
+            accepted: 0,
+            group: "readers".to_owned(),
+            member: String::new(),
+            instance: None,
+            client_id: "client".to_owned(),
+            client_host: "/127.0.0.1".to_owned(),
+            session_timeout: 45_000,
+            rebalance_timeout: 300_000,
+            protocol_type: "consumer".to_owned(),
+            protocols,
+            knows_member_id_required: true,
+            knows_skip_assignment: true,
+        }
+    }
+
+    #[test]
+    fn the_protocol_of_a_large_group_is_found_at_once() {
+        let names: Vec<String> = (0..16).map(|number| format!("protocol{number:02}")).collect();
+        let all = names.iter().map(|name| Protocol { name: name.clone(), metadata: Vec::new() });
+        let all: Vec<Protocol> = all.collect();
+        let mut group = ClassicGroup::load("readers", None);
+        for number in 0..3_000 {
+            // Only the last member decides it.
+            let protocols = if number == 2_999 { all[15..].to_vec() } else { all.clone() };
+            let id = format!("member{number:04}");
+            group.members.insert(id, Member::joining(number, join(protocols)));
+        }
+        assert_eq!(group.elect_protocol(), "protocol15");
+    }
+}

@@ -27,8 +27,6 @@ mod frame;
 mod machines;
 mod merge;
 mod record;
-#[cfg(test)]
-mod round_trip;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -43,6 +41,4 @@ pub use frame::{FORMAT, ReadError, TraceFile, begin_file};
 pub use machines::{AnyMachine, Input, Output, Start, WithLog};
 pub use merge::Merged;
 pub use record::{Recordable, Recording, StepRecorder, Track};
-#[cfg(test)]
-pub(crate) use round_trip::assert_replays;
 pub use run::{Divergence, DivergenceKind, Recorded, Replay, Replayed, ReplayedEntry, RunError};

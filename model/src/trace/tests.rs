@@ -5,15 +5,15 @@ use std::hash::Hasher;
 
 use super::codec::{decode, encode};
 use super::{Digest, Entry, Input, Outcome, RecordedLog};
+use crate::coordinator::Fold;
 use crate::inline::{InlineVec, Nodes};
-use crate::metadata::{self, Controller, Event, Partition, Record, Request};
+use crate::metadata::{Event, FormatLevel, Image, Partition, Record};
 use crate::raft::{self, Quorum, StoredState};
 use crate::replica::small_log::{SmallBatch, SmallLog};
 use crate::replica::{self, Acks, Origin, Producers, Replica, RequestId, View};
 use crate::traced::ExtentLog;
 use crate::{
-    ClusterId, DirectoryId, Epoch, LeaderEpoch, NodeId, Offset, ReplicaKey, Shipped, TopicId,
-    TopicPartition,
+    DirectoryId, Epoch, LeaderEpoch, NodeId, Offset, ReplicaKey, Shipped, TopicId, TopicPartition,
 };
 
 fn digest(hash: impl FnOnce(&mut Digest)) -> u64 {
@@ -91,45 +91,18 @@ fn leaders_with_different_waiting_requests_have_different_digests() {
     all_differ(&[of(&[], true), of(&[1], true), of(&[2], true), of(&[1, 2], true)]);
 }
 
-#[test]
-fn controllers_that_differ_have_different_digests() {
-    let of = |events: Vec<Event>, thorough: bool| {
-        let mut machine = Controller::new(NodeId(1), ClusterId(7), Default::default());
-        for event in events {
-            machine.step(event, &mut metadata::Effects::new());
-        }
-        digest(|digest| machine.hash_state(thorough, digest))
-    };
-    let committed = |name: &str| {
-        let records = vec![Record::Topic { id: TopicId(1), name: name.to_owned() }];
-        vec![Event::Committed { base: Offset(0), records, end: Offset(1) }]
-    };
-    let leads = |next: i64| vec![Event::Lead { epoch: Epoch(1), next: Offset(next) }];
-    all_differ(&[
-        of(vec![], false),
-        of(committed("a"), false),
-        of(leads(0), false),
-        of([committed("a"), leads(1)].concat(), false),
-    ]);
-    // Two active controllers with different waiting requests differ.
-    let asked = |id| {
-        let request = Request::DeleteTopics { topics: Vec::new() };
-        [leads(0), vec![Event::Request { id, request, entropy: 0 }]].concat()
-    };
-    all_differ(&[of(leads(0), false), of(asked(1), false), of(asked(2), false)]);
-    // Only thorough digests cover the whole image, since it may be large.
-    all_differ(&[of(committed("a"), true), of(committed("b"), true)]);
-}
-
 /// An entry with a valid checksum may still be hostile. Decoding returns an error or another entry,
 /// and neither panics nor reserves more memory than the input is long.
 #[test]
 fn an_entry_with_any_byte_changed_is_refused_or_is_another_entry() {
-    let mut controller = Controller::new(NodeId(1), ClusterId(7), Default::default());
-    controller.step(Event::Lead { epoch: Epoch(1), next: Offset(0) }, &mut Vec::new());
+    let mut image = Image::default();
+    let topic = Record::Topic { id: TopicId(1), name: "orders".to_owned() };
+    for (offset, record) in (0..).zip([FormatLevel::NEWEST.record(), topic]) {
+        Fold::replay(&mut image, Offset(offset), &record).expect("a valid record");
+    }
     let batch = SmallLog::extents(&SmallBatch::new(1, Some((5, 0))));
     let inputs = [
-        Input::Controller(Event::Loaded(controller.latest().clone().into())),
+        Input::Controller(Event::Loaded(image.into())),
         Input::Quorum(raft::Event::Propose(batch.clone())),
         Input::Replica(replica::Event::Append {
             request: 1,

@@ -40,8 +40,6 @@ mod record;
 mod request;
 mod service;
 mod state;
-#[cfg(test)]
-mod tests;
 mod traced;
 
 pub use crate::coordinator::{TRANSACTIONS_TOPIC, partition_of};

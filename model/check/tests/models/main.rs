@@ -7,6 +7,8 @@ mod documented;
 mod first_steps;
 mod quorum_abstract;
 mod renumbering;
+mod replay;
+mod traces;
 
 use kraft_check::{SearchLimits, Tier, models};
 

@@ -1,0 +1,79 @@
+//! The limits on the coordinator's resources that members may use.
+
+use super::*;
+
+/// Clients that join without asking for a member id first, each with its own metadata.
+fn large(client: &str, group: &str, names: &[&str], bytes: usize) -> Join {
+    let protocol = |name: &&str| Protocol { name: (*name).to_owned(), metadata: vec![0; bytes] };
+    let protocols = names.iter().map(protocol).collect();
+    let group = group.to_owned();
+    Join { group, protocols, knows_member_id_required: false, ..join(client, "") }
+}
+
+#[test]
+fn a_group_whose_members_have_long_subscriptions_becomes_stable() {
+    let mut broker = Broker::new();
+    let clients: Vec<String> = (0..150).map(|number| format!("client{number}")).collect();
+    let requests: Vec<RequestId> = clients
+        .iter()
+        .map(|client| broker.send(Request::Join(large(client, GROUP, &["range"], 5_000))))
+        .collect();
+    broker.time_out(quiet());
+    assert_eq!(broker.assigned(&requests).len(), 150);
+}
+
+#[test]
+fn members_wait_while_those_of_other_groups_use_all_memory() {
+    let mut broker = Broker::new();
+    let names: Vec<String> = (0..16).map(|number| format!("protocol{number}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let mut groups = (0..).map(|number| format!("group{number}"));
+    let refused_group = groups.find(|group| {
+        let request = broker.send(Request::Join(large("greedy", group, &names, 500_000)));
+        broker.responses.contains_key(&request)
+    });
+    assert_eq!(refused_group.as_deref(), Some("group8"), "8 MB each, and a limit of 64 MB");
+    let request = broker.send(Request::Join(large("modest", GROUP, &["range"], 5_000_000)));
+    assert_eq!(refused(broker.response(request)), ErrorCode::CoordinatorNotAvailable);
+    let request = broker.send(Request::Join(large("modest", GROUP, &["range"], 50)));
+    assert_eq!(broker.response(request), None, "it waits for other members");
+}
+
+#[test]
+fn one_group_leaves_memory_for_the_members_of_others() {
+    let mut broker = Broker::new();
+    let mut beat = |group: &str, member: String| {
+        let heartbeat = kraft_model::group::ConsumerHeartbeat {
+            group: group.to_owned(),
+            member,
+            rebalance_timeout: Some(300_000),
+            topics: Some(Vec::new()),
+            owned: Some(Default::default()),
+            ..Default::default()
+        };
+        matches!(
+            broker.ask(Request::ConsumerHeartbeat(heartbeat)),
+            Response::ConsumerHeartbeat(Ok(_))
+        )
+    };
+    let long_id = |number: usize| format!("{number}{}", "x".repeat(30_000));
+    let joined = (0..400).take_while(|&number| beat("greedy", long_id(number))).count();
+    assert!((100..400).contains(&joined), "{joined} members have joined");
+    assert!(beat(GROUP, long_id(0)));
+}
+
+#[test]
+fn a_static_member_whose_subscription_does_not_fit_beside_the_assignments_begins_a_rebalance() {
+    let mut broker = Broker::new();
+    let of_size =
+        |bytes| Join { instance: Some("a".to_owned()), ..large("a", GROUP, &["range"], bytes) };
+    let request = broker.send(Request::Join(of_size(10)));
+    broker.time_out(quiet());
+    let joined = broker.joined(request);
+    let Request::Sync(mut sync) = sync(&joined) else { panic!("a SyncGroup request") };
+    sync.assignments[0].assignment = vec![0; 1_700_000];
+    assert!(matches!(broker.ask(Request::Sync(sync)), Response::Sync(Ok(_))));
+    let request = broker.send(Request::Join(of_size(800_000)));
+    assert!(broker.log.iter().all(|record| record.size() <= kraft_model::limits::MAX_GROUP_BYTES));
+    assert_eq!(broker.joined(request).generation, joined.generation + 1);
+}

@@ -1,0 +1,11 @@
+//! The machines in scenarios, through their public interface.
+//!
+//! This program uses the machines as the library has compiled them. A unit test that steps a machine
+//! compiles it a second time.
+
+mod broker;
+mod controller;
+mod group;
+mod quorum;
+mod round_trip;
+mod transaction;

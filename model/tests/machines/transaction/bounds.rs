@@ -1,0 +1,38 @@
+//! Limits of transactions and of waiting requests.
+
+use super::*;
+use kraft_model::limits::{MAX_BATCH_BYTES, MAX_PARKED_REQUESTS_OF_ONE};
+
+#[test]
+fn a_transaction_has_as_many_partitions_as_fit_into_its_record() {
+    let mut broker = Broker::new();
+    let first = broker.init(None).expect("a producer");
+    let with = |count: usize| {
+        let all: Vec<i32> = (0..count as i32).collect();
+        Request::Add(Add { id: ID.to_owned(), producer: first, partitions: partitions(&all) })
+    };
+    let refused = Response::Add(Err(ErrorCode::UnknownServerError));
+    let bytes_of_each = "orders".len() + 8;
+    assert_eq!(broker.ask(with(MAX_BATCH_BYTES / bytes_of_each)), refused);
+    assert_eq!(broker.state().phase, Phase::Empty);
+    assert_eq!(broker.ask(with(0)), Response::Add(Ok(())));
+    assert_eq!(broker.state().phase, Phase::Empty, "nothing has begun");
+    assert_eq!(broker.ask(with(50_000)), Response::Add(Ok(())));
+}
+
+#[test]
+fn clients_try_again_if_too_many_wait() {
+    let mut broker = Broker::new();
+    let first = broker.init(None).expect("a producer");
+    broker.add(first, 0).expect("a partition joins");
+    let next = broker.end(first, Outcome::Commit).expect("a commit");
+    let waiting: Vec<_> =
+        (0..MAX_PARKED_REQUESTS_OF_ONE).map(|_| broker.send(add(next, 0))).collect();
+    assert!(broker.responses.is_empty());
+    assert_eq!(broker.add(next, 0), Err(ErrorCode::ConcurrentTransactions));
+    broker.write_markers();
+    assert!(waiting.iter().all(|&id| broker.response(id) == Some(Response::Add(Ok(())))));
+    let last = broker.end(next, Outcome::Commit).expect("a commit");
+    let waits = broker.send(add(last, 0));
+    assert_eq!(broker.response(waits), None, "there is room again");
+}
