@@ -21,6 +21,7 @@ mod explore;
 mod explorer;
 mod fingerprints;
 mod first_steps;
+mod frame;
 pub mod group;
 pub mod levels;
 mod memo;

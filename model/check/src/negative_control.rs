@@ -9,13 +9,48 @@
 //!            └─ checked with a weakened copy ────────▶ not found
 //! ```
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use kraft_model::Bug;
 use stateright::{Expectation, Model, Property};
 
-use super::{Checked, Outcome, SearchLimits, search_within};
+use super::{Checked, Mutated, Outcome, SearchLimits, search_within};
+
+/// Defines a test for each row, and one that fails if one of the invariants in the first line has no row.
+///
+/// The row `name: INVARIANT => control(arguments),` calls `control(INVARIANT, arguments)`. Usually that is
+/// [`by_bug`], [`in_model`] or [`in_state`].
+macro_rules! negative_controls {
+    (
+        $invariants:expr;
+        $($(#[$comment:meta])* $name:ident: $invariant:path => $control:ident($($argument:expr),*),)*
+    ) => {
+        $(
+            $(#[$comment])*
+            #[test]
+            fn $name() {
+                $control($invariant, $($argument),*);
+            }
+        )*
+
+        #[test]
+        fn every_invariant_has_a_test() {
+            let untested = $crate::negative_control::untested($invariants, &[$($invariant),*]);
+            assert!(untested.is_empty(), "{untested:?} have no test");
+        }
+    };
+}
+pub(crate) use negative_controls;
+
+/// A model that can get other rules.
+pub(crate) trait HasRules {
+    fn with_rules(self, rules: Mutated) -> Self;
+}
+
+pub(crate) fn with_bug<M: HasRules>(bug: Bug, model: M) -> M {
+    model.with_rules(Mutated(Some(bug)))
+}
 
 /// The property that a search checks instead of all the model's invariants.
 pub(crate) enum Check<M: Model> {
@@ -47,15 +82,37 @@ pub(crate) fn finds_violation<M: Checked>(model: M, check: Check<M>) -> bool {
 
 /// Asserts that the invariant finds the model's bug, and that the same states contain no violation
 /// for a check that always passes.
-pub(crate) fn assert_detects<M: Checked>(model: M, invariant: &'static str) {
+pub(crate) fn in_model<M: Checked>(invariant: &'static str, model: M) {
     let found = search(model.clone(), Check::Invariant(invariant), usize::MAX);
     assert!(found.violation.is_some(), "'{invariant}' finds nothing in {}", found.unique_states);
     let weakened = search(model, Check::Weakened(|_, _| true), found.unique_states);
     assert!(weakened.violation.is_none() && weakened.unique_states >= found.unique_states);
 }
 
-/// Asserts that the invariant does not hold in this state. For violations that no single bug of a
-/// machine causes.
+/// As [`in_model`], for the model with this bug.
+pub(crate) fn by_bug<M: Checked + HasRules>(invariant: &'static str, bug: Bug, model: M) {
+    in_model(invariant, with_bug(bug, model));
+}
+
+/// Asserts that the invariant finds the model's bug, and that `weaker` misses it.
+pub(crate) fn assert_misses<M: Checked>(model: M, invariant: &'static str, weaker: Check<M>) {
+    assert!(finds_violation(model.clone(), Check::Invariant(invariant)));
+    assert!(!finds_violation(model, weaker));
+}
+
+/// Asserts that the invariant no longer holds after `change` of the initial state. For violations
+/// that no single bug of a machine causes.
+pub(crate) fn in_state<M: Checked>(
+    invariant: &'static str,
+    model: M,
+    change: impl FnOnce(&mut M::State),
+) {
+    let mut state = model.init_states().swap_remove(0);
+    change(&mut state);
+    assert_detects_in(&model, &state, invariant);
+}
+
+/// Asserts that the invariant holds at the start, but not in this state.
 pub(crate) fn assert_detects_in<M: Checked>(model: &M, state: &M::State, invariant: &'static str) {
     let checked = CheckedBy { model: model.clone(), check: Check::Invariant(invariant) };
     assert!(!checked.holds(state), "'{invariant}' holds in {state:?}");
@@ -69,29 +126,12 @@ pub(crate) fn invariants_of<M: Model>(model: &M) -> impl Iterator<Item = &'stati
     model.properties().into_iter().filter(kept).map(|invariant| invariant.name)
 }
 
-/// The invariants for which `tests` have no `assert_detects`, as the names of their constants in
-/// `declared`.
-pub(crate) fn untested<'a>(
+/// The invariants that are not among the tested ones.
+pub(crate) fn untested(
     invariants: impl IntoIterator<Item = &'static str>,
-    declared: &'a str,
-    tests: &str,
-) -> Vec<&'a str> {
-    let calls = tests.split("assert_detects").skip(1).filter_map(|call| call.split(';').next());
-    let subjects: BTreeSet<_> = calls.filter_map(last_word).collect();
-    let constants = invariants.into_iter().map(|invariant| constant_of(invariant, declared));
-    constants.filter(|constant| !subjects.contains(constant)).collect()
-}
-
-/// The invariant is the last argument of a call.
-fn last_word(call: &str) -> Option<&str> {
-    call.rsplit(|c: char| !c.is_alphanumeric() && c != '_').find(|word| !word.is_empty())
-}
-
-fn constant_of<'a>(invariant: &str, declared: &'a str) -> &'a str {
-    let value = format!("\"{invariant}\"");
-    let declaration = declared.split(';').find(|it| it.ends_with(&value));
-    let name = declaration.and_then(|it| it.rsplit("const ").next()?.split(':').next());
-    name.unwrap_or_else(|| panic!("no constant is '{invariant}'"))
+    tested: &[&str],
+) -> Vec<&'static str> {
+    invariants.into_iter().filter(|invariant| !tested.contains(invariant)).collect()
 }
 
 fn search<M: Checked>(model: M, check: Check<M>, states: usize) -> Outcome {
@@ -261,7 +301,7 @@ mod tests {
 
     #[test]
     fn an_invariant_finds_what_a_weakened_copy_does_not() {
-        assert_detects(Fork, RIGHT);
+        in_model(RIGHT, Fork);
         assert!(!finds_violation(
             Fork,
             Check::Weakened(|_, &(at, left): &(u8, bool)| !left || at == 1)
@@ -270,14 +310,8 @@ mod tests {
 
     #[test]
     fn an_invariant_without_a_test_is_reported() {
-        let declared = "const LEFT: &str = \"left\"; pub const RIGHT: &str =\n    \"right\";";
-        let tests =
-            "assert_detects(fork(LEFT), RIGHT); assert_detects_in(&fork, &state, names::LEFT,\n);";
-        assert!(untested(["left", "right"], declared, tests).is_empty());
-        assert_eq!(
-            untested(["left", "right"], declared, "assert_detects(fork(LEFT), RIGHT);"),
-            ["LEFT"]
-        );
+        assert!(untested(["left", "right"], &["right", "left"]).is_empty());
+        assert_eq!(untested(["left", "right"], &["right"]), ["left"]);
     }
 
     #[test]

@@ -47,8 +47,9 @@ pub use config::{
 pub use quorum::Receiver;
 pub use state::{Budget, State};
 
-use stateright::{Model, Property};
+use stateright::Property;
 
+use crate::frame::model;
 use crate::observed::{has_each_record_once, logs_agree};
 use crate::replica::{ACKNOWLEDGED, AGREE, COMPLETE, HIGH_WATERMARK, ONCE, SAME};
 use kraft_model::invariant::replica as invariant;
@@ -58,53 +59,45 @@ use kraft_model::{BrokerEpoch, ErrorCode};
 use quorum::{OPERATOR, alter_request};
 use state::{AlterMessage, BROKERS, Broker, LifecycleRequest, node};
 
-impl Model for ClusterModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
+model!(ClusterModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: |model, before, action| {
         let mut state = before.clone();
-        self.act(&mut state, action);
-        self.run_immediate_steps(&mut state);
+        model.act(&mut state, action);
+        model.run_immediate_steps(&mut state);
         Some(state)
-    }
+    },
+    properties: properties,
+});
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        let mut all = vec![
-            Property::always(ACKNOWLEDGED, |_, state: &State| {
-                electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
-            }),
-            Property::always(COMPLETE, |_, state: &State| {
-                electable(state).all(|broker| state.history.observed.shown_are_on(broker))
-            }),
-            Property::always(SAME, |_, state: &State| {
-                state.history.observed.agrees_with(&state.brokers)
-            }),
-            Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
-            Property::always(METADATA, |_, state: &State| state.history.metadata.is_none()),
-            Property::always(COUNTED, |_, state: &State| isr_is_counted(state)),
-            Property::always(DECIDED, |_, state: &State| decisions_are_committed(state)),
-            Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
-            Property::always(ONCE, |_, state: &State| {
-                state.brokers.iter().filter_map(|it| it.disk.as_ref()).all(has_each_record_once)
-            }),
-            Property::always(PREVIOUS_EPOCH, |_, state: &State| previous_epochs_are_current(state)),
-            Property::always(NO_VIOLATION, |_, state: &State| state.history.violation.is_none()),
-        ];
-        all.retain(|invariant| self.only.is_none_or(|only| only == invariant.name));
-        all.extend(
-            self.witnesses.iter().map(|&(name, condition)| Property::sometimes(name, condition)),
-        );
-        all
-    }
+fn properties(model: &ClusterModel) -> Vec<Property<ClusterModel>> {
+    let mut all = vec![
+        Property::always(ACKNOWLEDGED, |_, state: &State| {
+            electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
+        }),
+        Property::always(COMPLETE, |_, state: &State| {
+            electable(state).all(|broker| state.history.observed.shown_are_on(broker))
+        }),
+        Property::always(SAME, |_, state: &State| {
+            state.history.observed.agrees_with(&state.brokers)
+        }),
+        Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
+        Property::always(METADATA, |_, state: &State| state.history.metadata.is_none()),
+        Property::always(COUNTED, |_, state: &State| isr_is_counted(state)),
+        Property::always(DECIDED, |_, state: &State| decisions_are_committed(state)),
+        Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
+        Property::always(ONCE, |_, state: &State| {
+            state.brokers.iter().filter_map(|it| it.disk.as_ref()).all(has_each_record_once)
+        }),
+        Property::always(PREVIOUS_EPOCH, |_, state: &State| previous_epochs_are_current(state)),
+        Property::always(NO_VIOLATION, |_, state: &State| state.history.violation.is_none()),
+    ];
+    all.retain(|invariant| model.only.is_none_or(|only| only == invariant.name));
+    all.extend(
+        model.witnesses.iter().map(|&(name, condition)| Property::sometimes(name, condition)),
+    );
+    all
 }
 
 pub(super) const METADATA: &str = "the committed metadata is valid";

@@ -6,16 +6,12 @@ use super::{
     ACKNOWLEDGED, AGREE, COMPLETE, COUNTED, ClusterModel, DECIDED, HIGH_WATERMARK, METADATA,
     NO_VIOLATION, ONCE, PREVIOUS_EPOCH, PRODUCER, SAME, UNFINISHED, electable,
 };
-use crate::Mutated;
 use crate::negative_control::{
-    Check, assert_detects, assert_detects_in, finds_violation, invariants_of, untested,
+    Check, assert_misses, by_bug, finds_violation, in_model, in_state, invariants_of,
+    negative_controls, with_bug,
 };
 use kraft_model::Bug;
 use kraft_model::invariant::replica as invariant;
-
-fn with_bug(bug: Bug, model: ClusterModel) -> ClusterModel {
-    ClusterModel { rules: Mutated(Some(bug)), ..model }
-}
 
 /// A leader commits a record without a member that is still in the committed ISR.
 fn commits_early() -> ClusterModel {
@@ -32,70 +28,33 @@ fn learns_early() -> ClusterModel {
     with_bug(Bug::ReplyBeforeCommit, small(Budget { failovers: 1, ..ONE_SILENT }))
 }
 
-#[test]
-fn an_acknowledged_record_that_can_be_lost_is_detected() {
-    assert_detects(commits_early(), ACKNOWLEDGED);
-}
-
-#[test]
-fn a_read_record_that_can_be_lost_is_detected() {
-    assert_detects(commits_early(), COMPLETE);
-}
-
-#[test]
-fn a_replaced_record_that_was_read_is_detected() {
-    assert_detects(ignores_divergence(), SAME);
-}
-
-#[test]
-fn logs_that_differ_below_the_high_watermark_are_detected() {
-    assert_detects(ignores_divergence(), AGREE);
-}
-
-#[test]
-fn invalid_metadata_is_detected() {
-    assert_detects(
-        with_bug(Bug::RestartKeepsIsr, small(Budget { kills: 1, ..NO_RECORD })),
-        METADATA,
-    );
-}
-
-#[test]
-fn an_isr_member_that_its_leader_ignores_is_detected() {
-    let left = Budget { fences: 1, silences: 1, ..NO_RECORD };
-    assert_detects(with_bug(Bug::SkipPartitionEpoch, small(left)), COUNTED);
-}
-
-#[test]
-fn a_leader_that_accepts_an_uncommitted_decision_is_detected() {
-    assert_detects(learns_early(), DECIDED);
-}
-
-/// No single bug lowers a leader's high watermark, so the history is set by hand.
-/// `leaders_high_watermark_never_falls` has its own tests.
-#[test]
-fn a_leaders_falling_high_watermark_is_detected() {
-    let model = small(ONE_RECORD);
-    let mut state = model.initial();
-    state.history.high_watermark_fell = true;
-    assert_detects_in(&model, &state, HIGH_WATERMARK);
-}
-
-#[test]
-fn a_record_that_appears_twice_is_detected() {
+/// A producer sends its record twice.
+fn sends_twice() -> ClusterModel {
     let left = Budget { resends: 1, ..ONE_RECORD };
-    assert_detects(with_bug(Bug::SkipSequenceCheck, ClusterModel { left, ..PRODUCER }), ONCE);
+    with_bug(Bug::SkipSequenceCheck, ClusterModel { left, ..PRODUCER })
 }
 
-#[test]
-fn a_previous_epoch_that_is_too_old_is_detected() {
-    assert_detects(with_bug(Bug::ForgetRegistration, UNFINISHED), PREVIOUS_EPOCH);
-}
+negative_controls! {
+    invariants_of(&PRODUCER);
 
-#[test]
-fn a_violation_that_a_controller_reports_is_detected() {
-    let left = Budget { failovers: 2, fences: 1, ..NO_RECORD };
-    assert_detects(with_bug(Bug::KeepOverlay, small(left)), NO_VIOLATION);
+    an_acknowledged_record_that_can_be_lost_is_detected: ACKNOWLEDGED => in_model(commits_early()),
+    a_read_record_that_can_be_lost_is_detected: COMPLETE => in_model(commits_early()),
+    a_replaced_record_that_was_read_is_detected: SAME => in_model(ignores_divergence()),
+    logs_that_differ_below_the_high_watermark_are_detected: AGREE => in_model(ignores_divergence()),
+    invalid_metadata_is_detected:
+        METADATA => by_bug(Bug::RestartKeepsIsr, small(Budget { kills: 1, ..NO_RECORD })),
+    an_isr_member_that_its_leader_ignores_is_detected: COUNTED =>
+        by_bug(Bug::SkipPartitionEpoch, small(Budget { fences: 1, silences: 1, ..NO_RECORD })),
+    a_leader_that_accepts_an_uncommitted_decision_is_detected: DECIDED => in_model(learns_early()),
+    /// No single bug lowers a leader's high watermark, so the history is set by hand.
+    /// `leaders_high_watermark_never_falls` has its own tests.
+    a_leaders_falling_high_watermark_is_detected: HIGH_WATERMARK =>
+        in_state(small(ONE_RECORD), |state| state.history.high_watermark_fell = true),
+    a_record_that_appears_twice_is_detected: ONCE => in_model(sends_twice()),
+    a_previous_epoch_that_is_too_old_is_detected:
+        PREVIOUS_EPOCH => by_bug(Bug::ForgetRegistration, UNFINISHED),
+    a_violation_that_a_controller_reports_is_detected: NO_VIOLATION =>
+        by_bug(Bug::KeepOverlay, small(Budget { failovers: 2, fences: 1, ..NO_RECORD })),
 }
 
 /// A follower in the ISR has to truncate a committed record.
@@ -116,8 +75,7 @@ fn decision_epochs_exist(_: &ClusterModel, state: &State) -> bool {
 
 #[test]
 fn a_check_with_the_wrong_epoch_misses_a_lost_decision() {
-    assert!(finds_violation(learns_early(), Check::Invariant(DECIDED)));
-    assert!(!finds_violation(learns_early(), Check::Weakened(decision_epochs_exist)));
+    assert_misses(learns_early(), DECIDED, Check::Weakened(decision_epochs_exist));
 }
 
 /// Whether at least one electable replica has the read records. All of them must.
@@ -131,22 +89,11 @@ fn shown_is_somewhere(_: &ClusterModel, state: &State) -> bool {
 
 #[test]
 fn a_check_of_one_electable_replica_misses_a_loss() {
-    assert!(finds_violation(commits_early(), Check::Invariant(COMPLETE)));
-    assert!(!finds_violation(commits_early(), Check::Weakened(shown_is_somewhere)));
+    assert_misses(commits_early(), COMPLETE, Check::Weakened(shown_is_somewhere));
 }
 
 #[test]
 fn a_fingerprint_without_isr_proposals_hides_a_loss() {
     let without_proposals = |state: &State| State { alters: Default::default(), ..state.clone() };
-    assert!(finds_violation(commits_early(), Check::Invariant(ACKNOWLEDGED)));
-    assert!(!finds_violation(commits_early(), Check::Without(ACKNOWLEDGED, without_proposals)));
-}
-
-#[test]
-fn every_invariant_has_a_test_here() {
-    let invariants = invariants_of(&PRODUCER);
-    // Those of the model `replica` are declared there.
-    let declared = concat!(include_str!("mod.rs"), include_str!("../replica/mod.rs"));
-    let untested = untested(invariants, declared, include_str!("negative_controls.rs"));
-    assert!(untested.is_empty(), "{untested:?} have no test");
+    assert_misses(commits_early(), ACKNOWLEDGED, Check::Without(ACKNOWLEDGED, without_proposals));
 }

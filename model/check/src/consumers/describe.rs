@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use crate::Checked;
+use crate::frame::rule_of;
 
 use super::actions::Action;
 use super::client::{bits, partitions};
@@ -61,8 +62,7 @@ impl Checked for ConsumerModel {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
-        invariant.map_or("", |(.., rule)| rule)
+        rule_of(INVARIANTS, property)
     }
 }
 

@@ -1,14 +1,14 @@
 //! The invariants of a group and its clients, and the states that must be reached for them to
 //! mean anything.
 
+use crate::frame::{self, Invariant};
+
 use super::config::{ConsumerModel, Witness};
 use super::state::{Broken, State};
 use kraft_model::group::{ConsumerGroup, MemberPhase, Partitions};
 
 /// Something that holds in a state or does not. The model's configuration decides nothing but how
 /// far it goes.
-pub type Condition = fn(&ConsumerModel, &State) -> bool;
-
 pub const OWN: &str = "the coordinator reports no violation";
 pub const KEPT: &str = "a late offset does not replace that of the next owner";
 pub const PLACE: &str = "a member that follows the protocol keeps its place";
@@ -17,7 +17,7 @@ pub const GRANTED: &str = "a partition is assigned to one member";
 pub const EPOCHS: &str = "no member is ahead of the targets, and these are not ahead of the group";
 
 /// Every invariant with the rule behind it.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<ConsumerModel>] = &[
     (OWN, |_, state| state.broken != Some(Broken::Own), "K1: every record fits the log"),
     (
         KEPT,
@@ -43,7 +43,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
 ];
 
 /// A witness by its name, and whether a state is one.
-pub fn witness(witness: Witness) -> (&'static str, Condition) {
+pub fn witness(witness: Witness) -> frame::Witness<ConsumerModel> {
     match witness {
         Witness::Shared => ("two members read partitions", |_, state| readers(state) > 1),
         Witness::Revoking => {

@@ -33,28 +33,15 @@ pub(super) use client::{TOPIC, answer_of, bits, heartbeat, partitions};
 pub(super) use describe::numbers;
 pub(super) use state::{Bits, Client, GROUP, HeartbeatAnswer, IDS, Sent};
 
-use stateright::{Model, Property};
+use crate::frame::{model, properties};
+use invariants::INVARIANTS;
 
-impl Model for ConsumerModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
-        self.act(before, action)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = self.reaches.iter().map(|&witness| invariants::witness(witness));
-        invariants.chain(reached.map(|(name, holds)| Property::sometimes(name, holds))).collect()
-    }
-}
+model!(ConsumerModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: Self::act,
+    properties: |model| properties(
+        INVARIANTS,
+        model.reaches.iter().copied().map(invariants::witness)
+    ),
+});

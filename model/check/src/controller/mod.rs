@@ -43,35 +43,28 @@ pub use config::{
 pub use mutations::mutations;
 pub use state::{Budget, State};
 
-use stateright::{Model, Property};
+use stateright::Property;
 
-impl Model for ControllerModel {
-    type State = State;
-    type Action = Action;
+use crate::frame::model;
 
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
-        let state = self.act(before, action);
+model!(ControllerModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: |model, before, action| {
+        let state = model.act(before, action);
         (state != *before).then_some(state)
-    }
+    },
+    properties: properties,
+});
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::invariants().zip(INVARIANTS);
-        let mut all: Vec<_> =
-            invariants.map(|(name, &holds)| Property::always(name, holds)).collect();
-        for &witness in self.witnesses {
-            let at = witness as usize;
-            all.push(Property::sometimes(state::Witness::ALL[at].1, WITNESSED[at]));
-        }
-        all
+fn properties(model: &ControllerModel) -> Vec<Property<ControllerModel>> {
+    let invariants = invariants::invariants().zip(INVARIANTS);
+    let mut all: Vec<_> = invariants.map(|(name, &holds)| Property::always(name, holds)).collect();
+    for &witness in model.witnesses {
+        let at = witness as usize;
+        all.push(Property::sometimes(state::Witness::ALL[at].1, WITNESSED[at]));
     }
+    all
 }
 
 /// Stateright's properties are functions of the model and the state, so each property has a

@@ -17,7 +17,8 @@ use super::turn::Turn;
 use super::{Action, INVARIANTS};
 use crate::Mutated;
 use crate::negative_control::{
-    Check, assert_detects, assert_detects_in, finds_violation, invariants_of, untested,
+    Check, assert_detects_in, assert_misses, by_bug, in_model, invariants_of, negative_controls,
+    with_bug,
 };
 use kraft_model::invariant::metadata::examples::{
     image, invalid_images, invalid_partitions, invalid_progress, sound,
@@ -25,10 +26,6 @@ use kraft_model::invariant::metadata::examples::{
 use kraft_model::invariant::metadata::{IMAGE, PARTITION, PROGRESS};
 use kraft_model::metadata::{Controller, Effects, Event, Partition};
 use kraft_model::{Bug, Epoch, PartitionEpoch};
-
-fn with_bug(bug: Bug, model: ControllerModel) -> ControllerModel {
-    ControllerModel { rules: Mutated(Some(bug)), ..model }
-}
 
 /// A controller keeps its uncommitted records when it loses the leadership.
 fn keeps_its_overlay() -> ControllerModel {
@@ -50,10 +47,34 @@ fn grants_the_past() -> ControllerModel {
     with_bug(Bug::SkipPartitionEpoch, small(Budget { proposals: 1, ..TWO_FENCES }))
 }
 
+negative_controls! {
+    invariants::OWN.iter().map(|&(name, _)| name);
+
+    an_image_that_does_not_follow_from_its_records_is_detected:
+        invariants::FOLD => load_wrong_image(),
+    an_incomplete_snapshot_is_detected: invariants::SNAPSHOT => fail_over_with_a_second_name(),
+    uncommitted_records_after_a_lost_leadership_are_detected:
+        invariants::REVERTS => in_model(keeps_its_overlay()),
+    a_response_before_its_commit_is_detected: invariants::RELEASED =>
+        by_bug(Bug::ReplyBeforeCommit, lagging(Budget { producers: 1, ..NO_EVENTS })),
+    an_invalid_record_is_detected: invariants::NO_VIOLATION => in_model(takes_a_name_twice()),
+    an_election_of_an_ineligible_replica_is_detected:
+        invariants::ELECTED => by_bug(Bug::ElectAnyReplica, small(TWO_FENCES)),
+    a_reassignment_that_completes_below_min_isr_is_detected: invariants::FINISHED =>
+        by_bug(Bug::ReassignBelowMinIsr, move_to(&[(0, &[3, 2])], Budget { fences: 1, ..MOVE })),
+    a_skipped_partition_epoch_is_detected: invariants::NEXT_EPOCH => skip_partition_epoch(),
+    a_block_that_is_given_out_twice_is_detected: invariants::BLOCKS =>
+        by_bug(Bug::ProducerIdsUnrecorded, small(Budget { producers: 2, ..NO_EVENTS })),
+    a_leader_that_may_stop_is_detected: invariants::STOPS =>
+        by_bug(Bug::StopWhileLeading, small(Budget { shutdowns: 1, ..NO_EVENTS })),
+    a_leader_without_an_acknowledged_record_is_detected: invariants::LOST => in_model(fences_two()),
+    an_isr_member_without_an_acknowledged_record_is_detected:
+        invariants::HOLDS => in_model(grants_the_past()),
+}
+
 /// No bug of the machine causes this, because it replays the same records. So the test loads a
 /// wrong image.
-#[test]
-fn an_image_that_does_not_follow_from_its_records_is_detected() {
+fn load_wrong_image(invariant: &'static str) {
     let model = small(NO_EVENTS);
     let before = model.initial();
     let mut turn = Turn::new(&model, &before);
@@ -61,12 +82,11 @@ fn an_image_that_does_not_follow_from_its_records_is_detected() {
     let mut image = before.committed().clone();
     image.next_producer_id += 1;
     turn.run(Event::Loaded(Box::new(image)));
-    assert_detects_in(&model, &turn.finish(&before), invariants::FOLD);
+    assert_detects_in(&model, &turn.finish(&before), invariant);
 }
 
 /// A second name for a topic is in no record of a snapshot.
-#[test]
-fn an_incomplete_snapshot_is_detected() {
+fn fail_over_with_a_second_name(invariant: &'static str) {
     let model = small(Budget { failovers: 1, ..NO_EVENTS });
     let fail_over = |before: &State| {
         let action = Action::Failover { kept: 0, same: false };
@@ -75,7 +95,7 @@ fn an_incomplete_snapshot_is_detected() {
     let mut state = model.initial();
     assert_eq!(fail_over(&state).violation, None);
     state.machine.change(lead_with_a_second_name);
-    assert_detects_in(&model, &fail_over(&state), invariants::SNAPSHOT);
+    assert_detects_in(&model, &fail_over(&state), invariant);
 }
 
 fn lead_with_a_second_name(machine: &mut Controller<Mutated>) {
@@ -89,71 +109,21 @@ fn lead_with_a_second_name(machine: &mut Controller<Mutated>) {
     }
 }
 
-#[test]
-fn uncommitted_records_after_a_lost_leadership_are_detected() {
-    assert_detects(keeps_its_overlay(), invariants::REVERTS);
-}
-
-#[test]
-fn a_response_before_its_commit_is_detected() {
-    let model = lagging(Budget { producers: 1, ..NO_EVENTS });
-    assert_detects(with_bug(Bug::ReplyBeforeCommit, model), invariants::RELEASED);
-}
-
-#[test]
-fn an_invalid_record_is_detected() {
-    assert_detects(takes_a_name_twice(), invariants::NO_VIOLATION);
-}
-
-#[test]
-fn an_election_of_an_ineligible_replica_is_detected() {
-    assert_detects(with_bug(Bug::ElectAnyReplica, small(TWO_FENCES)), invariants::ELECTED);
-}
-
-#[test]
-fn a_reassignment_that_completes_below_min_isr_is_detected() {
-    let model = move_to(&[(0, &[3, 2])], Budget { fences: 1, ..MOVE });
-    assert_detects(with_bug(Bug::ReassignBelowMinIsr, model), invariants::FINISHED);
-}
-
 /// Records do not contain the partition epoch: replaying them raises it. So the test calls the
 /// check directly.
-#[test]
-fn a_skipped_partition_epoch_is_detected() {
+fn skip_partition_epoch(invariant: &'static str) {
     let was = sound();
     let later = |by| {
         let partition_epoch = PartitionEpoch(sound().partition_epoch.0 + by);
         Partition { partition_epoch, ..sound() }
     };
     assert_eq!(invariants::check_record(&was, Some(&later(1))), Ok(()));
-    assert_detects_verdict(invariants::check_record(&was, Some(&later(2))), invariants::NEXT_EPOCH);
-    assert_detects_verdict(invariants::check_record(&was, None), invariants::NEXT_EPOCH);
+    assert_detects_verdict(invariants::check_record(&was, Some(&later(2))), invariant);
+    assert_detects_verdict(invariants::check_record(&was, None), invariant);
 }
 
 fn assert_detects_verdict(verdict: Verdict, invariant: &'static str) {
     assert_eq!(verdict, Err(invariant));
-}
-
-#[test]
-fn a_block_that_is_given_out_twice_is_detected() {
-    let model = small(Budget { producers: 2, ..NO_EVENTS });
-    assert_detects(with_bug(Bug::ProducerIdsUnrecorded, model), invariants::BLOCKS);
-}
-
-#[test]
-fn a_leader_that_may_stop_is_detected() {
-    let model = small(Budget { shutdowns: 1, ..NO_EVENTS });
-    assert_detects(with_bug(Bug::StopWhileLeading, model), invariants::STOPS);
-}
-
-#[test]
-fn a_leader_without_an_acknowledged_record_is_detected() {
-    assert_detects(fences_two(), invariants::LOST);
-}
-
-#[test]
-fn an_isr_member_without_an_acknowledged_record_is_detected() {
-    assert_detects(grants_the_past(), invariants::HOLDS);
 }
 
 #[test]
@@ -194,31 +164,32 @@ fn reverts_to_its_own_image(_: &ControllerModel, state: &State) -> bool {
 
 #[test]
 fn a_check_that_compares_a_controller_with_itself_finds_nothing() {
-    assert!(finds_violation(keeps_its_overlay(), Check::Invariant(invariants::REVERTS)));
-    assert!(!finds_violation(keeps_its_overlay(), Check::Weakened(reverts_to_its_own_image)));
+    assert_misses(
+        keeps_its_overlay(),
+        invariants::REVERTS,
+        Check::Weakened(reverts_to_its_own_image),
+    );
 }
 
 #[test]
 fn a_fingerprint_without_the_data_hides_a_loss() {
     let without_data = |state: &State| State { data: Default::default(), ..state.clone() };
-    assert!(finds_violation(fences_two(), Check::Invariant(invariants::LOST)));
-    assert!(!finds_violation(fences_two(), Check::Without(invariants::LOST, without_data)));
+    assert_misses(fences_two(), invariants::LOST, Check::Without(invariants::LOST, without_data));
 }
 
 #[test]
 fn a_fingerprint_without_the_violation_hides_it() {
     let without_violation = |state: &State| State { violation: None, ..state.clone() };
     let model = takes_a_name_twice;
-    assert!(finds_violation(model(), Check::Invariant(invariants::NO_VIOLATION)));
-    assert!(!finds_violation(model(), Check::Without(invariants::NO_VIOLATION, without_violation)));
+    assert_misses(
+        model(),
+        invariants::NO_VIOLATION,
+        Check::Without(invariants::NO_VIOLATION, without_violation),
+    );
 }
 
 #[test]
-fn every_invariant_has_a_test_here() {
-    let own = invariants::OWN.iter().map(|&(name, _)| name);
-    let untested =
-        untested(own, include_str!("invariants.rs"), include_str!("negative_controls.rs"));
-    assert!(untested.is_empty(), "{untested:?} have no test");
+fn the_invariants_of_metadata_have_examples_and_all_have_their_own_names() {
     assert_eq!(PARTITION.len(), invalid_partitions().len());
     assert_eq!(IMAGE.len(), invalid_images().len());
     assert_eq!(PROGRESS.len(), invalid_progress().len());

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use kraft_model::log::Log;
 
 use crate::Checked;
+use crate::frame::rule_of;
 
 use super::DamageModel;
 use super::actions::{Action, Harm};
@@ -45,8 +46,7 @@ impl Checked for DamageModel {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
-        invariant.map_or("", |(.., rule)| rule)
+        rule_of(INVARIANTS, property)
     }
 }
 

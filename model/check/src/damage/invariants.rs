@@ -4,7 +4,9 @@ use kraft_model::Offset;
 use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
 
-use super::Condition;
+use crate::frame::Invariant;
+
+use super::DamageModel;
 use super::state::{Broker, State};
 
 pub const KEPT: &str = "after a loss that shows, every electable replica has all committed records that any replica has";
@@ -15,7 +17,7 @@ pub const CHOSEN: &str = "no replica deletes records that no leader has deleted"
 pub const CONFIRMED: &str = "no electable replica has records whose deletion was confirmed";
 
 /// Every invariant with its rule.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<DamageModel>] = &[
     (
         KEPT,
         |_, state| {

@@ -18,9 +18,9 @@ pub use actions::{Action, Harm};
 pub use config::{configurations, mutations};
 pub use state::State;
 
-use stateright::{Model, Property};
-
 use crate::Mutated;
+use crate::frame::{model, properties};
+use invariants::INVARIANTS;
 use state::Budget;
 
 pub type Condition = fn(&DamageModel, &State) -> bool;
@@ -41,31 +41,18 @@ pub struct DamageModel {
     pub witnesses: &'static [(&'static str, Condition)],
 }
 
-impl Model for DamageModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        let mut state = State::initial(self);
-        self.prelude.iter().for_each(|action| state.apply(*action));
-        vec![state]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        state.list_actions(self, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
+model!(DamageModel {
+    initial: |model| {
+        let mut state = State::initial(model);
+        model.prelude.iter().for_each(|action| state.apply(*action));
+        state
+    },
+    actions: |model, state, actions| state.list_actions(model, actions),
+    next: |model, before, action| {
         let mut state = before.clone();
         state.apply(action);
-        let is_within = state.controller.partition.leader_epoch.0 < self.leader_epochs;
+        let is_within = state.controller.partition.leader_epoch.0 < model.leader_epochs;
         (is_within && state != *before).then_some(state)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = self.witnesses.iter().map(|&(name, holds)| Property::sometimes(name, holds));
-        invariants.chain(reached).collect()
-    }
-}
+    },
+    properties: |model| properties(INVARIANTS, model.witnesses.iter().copied()),
+});

@@ -2,6 +2,8 @@
 
 use kraft_model::group::{self, ClassicGroup};
 
+use crate::frame::{self, Invariant};
+
 use super::actions::bits;
 use super::client::PARTITIONS;
 use super::config::{GroupModel, Witness};
@@ -9,8 +11,6 @@ use super::names;
 use super::state::{Broken, Client, GROUP, Phase, Received, Sent, State};
 
 /// A condition on a state. It may depend on the bounds of the configuration.
-pub type Condition = fn(&GroupModel, &State) -> bool;
-
 pub const OWN: &str = "the coordinator reports no violation";
 pub const ONCE: &str = "a request has one response";
 pub const KEPT: &str = "committed offsets do not fall";
@@ -23,7 +23,7 @@ pub const TIMED: &str = "a waiting group has a timer running";
 pub const LEADER: &str = "the leader is a member, and knows that it leads";
 
 /// Every invariant with its rule.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<GroupModel>] = &[
     (OWN, |_, state| state.broken != Some(Broken::Own), "K1: every record fits the log"),
     (
         ONCE,
@@ -61,7 +61,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
 ];
 
 /// The name of a condition, and whether a state meets it.
-pub fn witness(witness: Witness) -> (&'static str, Condition) {
+pub fn witness(witness: Witness) -> frame::Witness<GroupModel> {
     match witness {
         Witness::Assigned => ("two members have their partitions", |_, state| workers(state) > 1),
         Witness::AssignedAgain => {

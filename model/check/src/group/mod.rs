@@ -38,31 +38,16 @@ pub use config::{
 };
 pub use state::{Budget, State};
 
-use stateright::{Model, Property};
-
+use crate::frame::{model, properties};
 use config::Witness;
+use invariants::INVARIANTS;
 
-impl Model for GroupModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
-        self.act(before, action)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = [Witness::Assigned].into_iter().chain(self.reaches.iter().copied());
-        let reached = reached.map(invariants::witness);
-        invariants.chain(reached.map(|(name, holds)| Property::sometimes(name, holds))).collect()
-    }
-}
+model!(GroupModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: Self::act,
+    properties: |model| {
+        let reached = [Witness::Assigned].into_iter().chain(model.reaches.iter().copied());
+        properties(INVARIANTS, reached.map(invariants::witness))
+    },
+});

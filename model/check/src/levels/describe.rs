@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use crate::Checked;
+use crate::frame::rule_of;
 
 use super::actions::{Action, Wish};
 use super::config::LevelsModel;
@@ -32,8 +33,7 @@ impl Checked for LevelsModel {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
-        invariant.map_or("", |(.., rule)| rule)
+        rule_of(INVARIANTS, property)
     }
 }
 

@@ -2,10 +2,10 @@
 
 use kraft_model::metadata::FormatLevel;
 
-use super::config::LevelsModel;
-use super::state::{Broken, State, raises};
+use crate::frame::{Invariant, Witness};
 
-type Condition = fn(&LevelsModel, &State) -> bool;
+use super::config::LevelsModel;
+use super::state::{Broken, raises};
 
 pub const OWN: &str = "the controller reports no violation";
 pub const READABLE: &str = "every node with a link can read a new record";
@@ -15,7 +15,7 @@ pub const WAY_BACK: &str = "until the level is raised, the old release can come 
 pub const BROKERS: &str = "every registered broker supports the level";
 
 /// Every invariant with its rule.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<LevelsModel>] = &[
     (OWN, |_, state| state.broken != Some(Broken::Own), "K1: every record fits the log"),
     (
         READABLE,
@@ -49,7 +49,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
     ),
 ];
 
-pub const WITNESSES: &[(&str, Condition)] = &[
+pub const WITNESSES: &[Witness<LevelsModel>] = &[
     ("all directories are at the new level", |_, state| {
         state.nodes.iter().all(|node| node.stored == FormatLevel::NEWEST)
     }),

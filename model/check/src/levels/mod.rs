@@ -17,31 +17,16 @@ pub use actions::{Action, Wish};
 pub use config::{LevelsModel, configurations, mutations};
 pub use state::State;
 
-use stateright::{Model, Property};
+use crate::frame::{model, properties};
+use invariants::{INVARIANTS, WITNESSES};
 
-impl Model for LevelsModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![State::initial(self)]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        state.list_actions(self, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
+model!(LevelsModel {
+    initial: State::initial,
+    actions: |model, state, actions| state.list_actions(model, actions),
+    next: |model, before, action| {
         let mut state = before.clone();
-        state.apply(self, action);
-        (state != *before && state.log.len() <= self.batches).then_some(state)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = invariants::WITNESSES.iter();
-        let reached = reached.map(|&(name, holds)| Property::sometimes(name, holds));
-        invariants.chain(reached).collect()
-    }
-}
+        state.apply(model, action);
+        (state != *before && state.log.len() <= model.batches).then_some(state)
+    },
+    properties: |_| properties(INVARIANTS, WITNESSES.iter().copied()),
+});

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use crate::Checked;
 use crate::consumers::numbers;
+use crate::frame::rule_of;
 
 use super::actions::Action;
 use super::config::MigrationModel;
@@ -35,8 +36,7 @@ impl Checked for MigrationModel {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
-        invariant.map_or("", |(.., rule)| rule)
+        rule_of(INVARIANTS, property)
     }
 }
 

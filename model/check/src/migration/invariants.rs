@@ -1,16 +1,16 @@
 //! The invariants, and the conditions that some state must meet.
 
-use super::config::MigrationModel;
-use super::state::{Broken, Speaks, State};
+use crate::frame::{Invariant, Witness};
 
-type Condition = fn(&MigrationModel, &State) -> bool;
+use super::config::MigrationModel;
+use super::state::{Broken, Speaks};
 
 pub const OWN: &str = "the coordinator reports no violation";
 pub const JOINS: &str = "clients of both protocols can join";
 pub const OWNER: &str = "a partition has one reader among the members";
 
 /// Every invariant with its rule.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<MigrationModel>] = &[
     (OWN, |_, state| state.broken != Some(Broken::Own), "K1: every record fits the log"),
     (
         JOINS,
@@ -27,7 +27,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
     ),
 ];
 
-pub const WITNESSES: &[(&str, Condition)] = &[
+pub const WITNESSES: &[Witness<MigrationModel>] = &[
     ("clients of both protocols read partitions", |_, state| {
         state.classic.owns != 0 && state.consumer.member.owns != 0
     }),

@@ -21,29 +21,12 @@ pub use actions::Action;
 pub use config::{MigrationModel, configurations, mutations};
 pub use state::{Budget, State};
 
-use stateright::{Model, Property};
+use crate::frame::{model, properties};
+use invariants::{INVARIANTS, WITNESSES};
 
-impl Model for MigrationModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        state.list_actions(actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
-        self.act(before, action)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = invariants::WITNESSES.iter();
-        let reached = reached.map(|&(name, holds)| Property::sometimes(name, holds));
-        invariants.chain(reached).collect()
-    }
-}
+model!(MigrationModel {
+    initial: Self::initial,
+    actions: |_, state, actions| state.list_actions(actions),
+    next: Self::act,
+    properties: |_| properties(INVARIANTS, WITNESSES.iter().copied()),
+});

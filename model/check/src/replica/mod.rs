@@ -30,8 +30,9 @@ pub use config::{
 pub use state::{Budget, State};
 
 pub(crate) use describe::rule;
-use stateright::{Model, Property};
+use stateright::Property;
 
+use crate::frame::model;
 use crate::observed::{has_each_record_once, logs_agree};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::log::Log;
@@ -41,55 +42,47 @@ use kraft_model::{ErrorCode, LeaderEpoch};
 
 use state::{AlterMessage, BROKERS, Broker, node};
 
-impl Model for ReplicaModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
+model!(ReplicaModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: |model, before, action| {
         let mut state = before.clone();
-        self.act(&mut state, action);
-        self.send_waiting_requests(&mut state);
+        model.act(&mut state, action);
+        model.send_waiting_requests(&mut state);
         Some(state)
-    }
+    },
+    properties: properties,
+});
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        let mut all = vec![
-            Property::always(ACKNOWLEDGED, |_, state: &State| {
-                electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
-            }),
-            Property::always(COMPLETE, |_, state: &State| {
-                electable(state).all(|broker| state.history.observed.shown_are_on(broker))
-            }),
-            Property::always(SAME, |_, state: &State| {
-                state.history.observed.agrees_with(&state.brokers)
-            }),
-            Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
-            Property::always(ACTIVE, |_, state: &State| {
-                invariant::isr_is_active(&state.controller.partition, &*state.controller)
-            }),
-            Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
-            Property::always(TIMELY, |_, state: &State| !state.history.appended_late),
-            Property::always(ONCE, |_, state: &State| {
-                state.brokers.iter().all(|it| has_each_record_once(&it.log))
-            }),
-            Property::always(FOLLOW, |model: &Self, state: &State| {
-                model.left.resends == 0 || producers_follow_the_log(state)
-            }),
-            Property::always(STABLE, |model: &Self, state: &State| {
-                !model.is_transaction || last_stable_follows_the_log(state)
-            }),
-        ];
-        all.extend(self.witnesses());
-        all
-    }
+fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {
+    let mut all = vec![
+        Property::always(ACKNOWLEDGED, |_, state: &State| {
+            electable(state).all(|broker| state.history.observed.acknowledged_are_on(broker))
+        }),
+        Property::always(COMPLETE, |_, state: &State| {
+            electable(state).all(|broker| state.history.observed.shown_are_on(broker))
+        }),
+        Property::always(SAME, |_, state: &State| {
+            state.history.observed.agrees_with(&state.brokers)
+        }),
+        Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
+        Property::always(ACTIVE, |_, state: &State| {
+            invariant::isr_is_active(&state.controller.partition, &*state.controller)
+        }),
+        Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
+        Property::always(TIMELY, |_, state: &State| !state.history.appended_late),
+        Property::always(ONCE, |_, state: &State| {
+            state.brokers.iter().all(|it| has_each_record_once(&it.log))
+        }),
+        Property::always(FOLLOW, |model: &ReplicaModel, state: &State| {
+            model.left.resends == 0 || producers_follow_the_log(state)
+        }),
+        Property::always(STABLE, |model: &ReplicaModel, state: &State| {
+            !model.is_transaction || last_stable_follows_the_log(state)
+        }),
+    ];
+    all.extend(model.witnesses());
+    all
 }
 
 pub(crate) const ACKNOWLEDGED: &str = "an acknowledged record is on every electable replica";

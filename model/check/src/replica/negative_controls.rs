@@ -6,16 +6,12 @@ use super::{
     ACKNOWLEDGED, ACTIVE, AGREE, COMPLETE, FOLLOW, HIGH_WATERMARK, ONCE, PRODUCER, ReplicaModel,
     SAME, STABLE, TIMELY, electable,
 };
-use crate::Mutated;
 use crate::negative_control::{
-    Check, assert_detects, assert_detects_in, finds_violation, invariants_of, untested,
+    Check, assert_misses, by_bug, finds_violation, in_model, in_state, invariants_of,
+    negative_controls, with_bug,
 };
 use kraft_model::Bug;
 use kraft_model::invariant::replica as invariant;
-
-fn with_bug(bug: Bug, model: ReplicaModel) -> ReplicaModel {
-    ReplicaModel { rules: Mutated(Some(bug)), ..model }
-}
 
 /// A follower without a committed record joins the ISR, and can be elected.
 fn joins_early() -> ReplicaModel {
@@ -36,60 +32,29 @@ fn sends_twice() -> ReplicaModel {
     )
 }
 
-#[test]
-fn an_acknowledged_record_that_can_be_lost_is_detected() {
-    assert_detects(joins_early(), ACKNOWLEDGED);
+negative_controls! {
+    invariants_of(&PRODUCER);
+
+    an_acknowledged_record_that_can_be_lost_is_detected: ACKNOWLEDGED => in_model(joins_early()),
+    a_read_record_that_can_be_lost_is_detected: COMPLETE => in_model(joins_early()),
+    a_transaction_that_is_read_too_early_is_detected:
+        STABLE => by_bug(Bug::StableBeforeCommit, TRANSACTION),
+    a_replaced_record_that_was_read_is_detected: SAME => in_model(ignores_divergence()),
+    logs_that_differ_below_the_high_watermark_are_detected: AGREE => in_model(ignores_divergence()),
+    a_fenced_member_of_the_isr_is_detected: ACTIVE => by_bug(Bug::FencedJoinsIsr, small(2, 1, 1)),
+    /// No single bug lowers a leader's high watermark, so the history is set by hand.
+    /// `leaders_high_watermark_never_falls` has its own tests.
+    a_leaders_falling_high_watermark_is_detected: HIGH_WATERMARK =>
+        in_state(small(1, 1, 0), |state| state.history.high_watermark_fell = true),
+    a_coordinators_record_in_a_later_epoch_is_detected: TIMELY => append_in_later_epoch(),
+    a_record_that_appears_twice_is_detected: ONCE => in_model(sends_twice()),
+    a_producer_state_without_its_records_is_detected:
+        FOLLOW => by_bug(Bug::KeepProducerState, PRODUCER),
 }
 
-#[test]
-fn a_read_record_that_can_be_lost_is_detected() {
-    assert_detects(joins_early(), COMPLETE);
-}
-
-#[test]
-fn a_transaction_that_is_read_too_early_is_detected() {
-    assert_detects(with_bug(Bug::StableBeforeCommit, TRANSACTION), STABLE);
-}
-
-#[test]
-fn a_replaced_record_that_was_read_is_detected() {
-    assert_detects(ignores_divergence(), SAME);
-}
-
-#[test]
-fn logs_that_differ_below_the_high_watermark_are_detected() {
-    assert_detects(ignores_divergence(), AGREE);
-}
-
-#[test]
-fn a_fenced_member_of_the_isr_is_detected() {
-    assert_detects(with_bug(Bug::FencedJoinsIsr, small(2, 1, 1)), ACTIVE);
-}
-
-/// No single bug lowers a leader's high watermark, so the history is set by hand.
-/// `leaders_high_watermark_never_falls` has its own tests.
-#[test]
-fn a_leaders_falling_high_watermark_is_detected() {
-    let model = small(1, 1, 0);
-    let mut state = model.initial();
-    state.history.high_watermark_fell = true;
-    assert_detects_in(&model, &state, HIGH_WATERMARK);
-}
-
-#[test]
-fn a_coordinators_record_in_a_later_epoch_is_detected() {
-    assert!(!finds_violation(COORDINATOR, Check::Invariant(TIMELY)));
-    assert_detects(with_bug(Bug::AppendInLaterEpoch, COORDINATOR), TIMELY);
-}
-
-#[test]
-fn a_record_that_appears_twice_is_detected() {
-    assert_detects(sends_twice(), ONCE);
-}
-
-#[test]
-fn a_producer_state_without_its_records_is_detected() {
-    assert_detects(with_bug(Bug::KeepProducerState, PRODUCER), FOLLOW);
+fn append_in_later_epoch(invariant: &'static str) {
+    assert!(!finds_violation(COORDINATOR, Check::Invariant(invariant)));
+    by_bug(invariant, Bug::AppendInLaterEpoch, COORDINATOR);
 }
 
 /// Whether sequence numbers never fall. Equal ones are allowed by mistake.
@@ -102,8 +67,7 @@ fn once_or_twice_and_in_order(_: &ReplicaModel, state: &State) -> bool {
 
 #[test]
 fn a_check_that_allows_equal_sequences_misses_a_duplicate() {
-    assert!(finds_violation(sends_twice(), Check::Invariant(ONCE)));
-    assert!(!finds_violation(sends_twice(), Check::Weakened(once_or_twice_and_in_order)));
+    assert_misses(sends_twice(), ONCE, Check::Weakened(once_or_twice_and_in_order));
 }
 
 /// Whether at least one electable replica has the read records. All of them must.
@@ -117,8 +81,7 @@ fn shown_is_somewhere(_: &ReplicaModel, state: &State) -> bool {
 
 #[test]
 fn a_check_of_one_electable_replica_misses_a_loss() {
-    assert!(finds_violation(joins_early(), Check::Invariant(COMPLETE)));
-    assert!(!finds_violation(joins_early(), Check::Weakened(shown_is_somewhere)));
+    assert_misses(joins_early(), COMPLETE, Check::Weakened(shown_is_somewhere));
 }
 
 /// Whether the offsets of acknowledged records exist, whatever record is there.
@@ -131,8 +94,7 @@ fn acknowledged_offsets_exist(_: &ReplicaModel, state: &State) -> bool {
 
 #[test]
 fn a_check_of_offsets_alone_misses_a_replaced_record() {
-    assert!(finds_violation(ignores_divergence(), Check::Invariant(ACKNOWLEDGED)));
-    assert!(!finds_violation(ignores_divergence(), Check::Weakened(acknowledged_offsets_exist)));
+    assert_misses(ignores_divergence(), ACKNOWLEDGED, Check::Weakened(acknowledged_offsets_exist));
 }
 
 #[test]
@@ -143,14 +105,5 @@ fn a_fingerprint_without_the_fenced_brokers_hides_a_loss() {
         state.controller.change(|it| it.registrations.iter_mut().for_each(unfence));
         state
     };
-    assert!(finds_violation(joins_early(), Check::Invariant(ACKNOWLEDGED)));
-    assert!(!finds_violation(joins_early(), Check::Without(ACKNOWLEDGED, without_fencing)));
-}
-
-#[test]
-fn every_invariant_has_a_test_here() {
-    let invariants = invariants_of(&PRODUCER);
-    let untested =
-        untested(invariants, include_str!("mod.rs"), include_str!("negative_controls.rs"));
-    assert!(untested.is_empty(), "{untested:?} have no test");
+    assert_misses(joins_early(), ACKNOWLEDGED, Check::Without(ACKNOWLEDGED, without_fencing));
 }

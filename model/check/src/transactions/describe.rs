@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use crate::Checked;
+use crate::frame::rule_of;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::transaction::{self, Outcome, TransactionVersion};
 
@@ -74,8 +75,7 @@ impl Checked for TransactionModel {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        let invariant = INVARIANTS.iter().find(|(name, ..)| *name == property);
-        invariant.map_or("", |(.., rule)| rule)
+        rule_of(INVARIANTS, property)
     }
 }
 

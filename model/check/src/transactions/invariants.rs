@@ -2,6 +2,8 @@
 
 use kraft_model::transaction::{self, Outcome, hanging};
 
+use crate::frame::{self, Invariant};
+
 use super::actions::has;
 use super::answer::Written;
 use super::bounds::{ID, PARTITIONS, partitions, producer};
@@ -9,8 +11,6 @@ use super::config::{TransactionModel, Witness};
 use super::state::{Broken, Client, Phase, State, Transaction};
 
 /// A condition on a state. It may depend on the bounds of the configuration.
-pub type Condition = fn(&TransactionModel, &State) -> bool;
-
 pub const OWN: &str = "the coordinator reports no violation";
 pub const ANSWERED: &str = "the coordinator keeps every open request";
 pub const ATOMIC: &str = "a transaction has the same outcome in all partitions";
@@ -28,7 +28,7 @@ pub const REPEATED: &str = "a commit is repeated only for committed records";
 pub const UNIQUE: &str = "no two producers get the same epoch";
 
 /// Every invariant with its rule.
-pub const INVARIANTS: &[(&str, Condition, &str)] = &[
+pub const INVARIANTS: &[Invariant<TransactionModel>] = &[
     (OWN, |_, state| state.broken != Some(Broken::Own), "K1: every record fits the log"),
     (
         ANSWERED,
@@ -91,7 +91,7 @@ pub const INVARIANTS: &[(&str, Condition, &str)] = &[
 ];
 
 /// The name of a condition, and whether a state meets it.
-pub fn witness(witness: Witness) -> (&'static str, Condition) {
+pub fn witness(witness: Witness) -> frame::Witness<TransactionModel> {
     match witness {
         Witness::Committed => {
             ("two transactions are committed", |_, state| known(state, Outcome::Commit) > 1)

@@ -41,28 +41,15 @@ pub use bounds::Budget;
 pub use config::{TransactionModel, configurations, mutations};
 pub use state::State;
 
-use stateright::{Model, Property};
+use crate::frame::{model, properties};
+use invariants::INVARIANTS;
 
-impl Model for TransactionModel {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.list_actions(state, actions);
-    }
-
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
-        self.act(before, action)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        let invariants = invariants::INVARIANTS.iter();
-        let invariants = invariants.map(|&(name, holds, _)| Property::always(name, holds));
-        let reached = self.reaches.iter().copied().map(invariants::witness);
-        invariants.chain(reached.map(|(name, holds)| Property::sometimes(name, holds))).collect()
-    }
-}
+model!(TransactionModel {
+    initial: Self::initial,
+    actions: Self::list_actions,
+    next: Self::act,
+    properties: |model| properties(
+        INVARIANTS,
+        model.reaches.iter().copied().map(invariants::witness)
+    ),
+});
