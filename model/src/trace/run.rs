@@ -173,9 +173,7 @@ struct Place {
 /// Builds with little optimisation reuse the generic code that a dependency has compiled. This
 /// compiles the replay, and with it all shipped machines, once here instead of in each program.
 #[cfg(all(debug_assertions, not(test)))]
-static _COMPILED_ONCE: Advance = Replay::advance;
-#[cfg(all(debug_assertions, not(test)))]
-type Advance = fn(&mut Replay) -> Result<Option<Replayed>, RunError>;
+static _COMPILED_ONCE: fn(&mut Replay) = |replay| drop(replay.advance());
 
 impl Replay<Shipped> {
     /// Replays with the rules as shipped.
