@@ -10,24 +10,23 @@ mod renumbering;
 mod replay;
 mod traces;
 
-use kraft_check::{SearchLimits, Tier, models};
+use kraft_check::{Configuration, SearchLimits, Tier, models};
 
 /// According to model/check/results/proof.md.
 const MAX_SECONDS: f64 = 2.5;
 
-/// Explores the quick models whose names begin with `family`.
+/// Explores the quick models whose names begin with `family`: the fastest, and all others below [`MAX_SECONDS`].
 fn hold(family: &str) {
     let is_all = std::env::var_os("KRAFT_TEST_ALL_MODELS").is_some();
-    let mut explored = 0;
-    for model in models() {
-        let is_own = model.tier == Tier::Quick && model.name.split('-').next() == Some(family);
-        let seconds = documented::seconds(model.name);
-        if is_own && (is_all || seconds.is_none_or(|seconds| seconds < MAX_SECONDS)) {
+    let mut own = models();
+    own.retain(|model| model.tier == Tier::Quick && model.name.split('-').next() == Some(family));
+    let seconds = |model: &Configuration| documented::seconds(model.name).unwrap_or_default();
+    let fastest = own.iter().map(seconds).reduce(f64::min).expect("a model of the family");
+    for model in &own {
+        if is_all || seconds(model) < MAX_SECONDS || seconds(model) <= fastest {
             documented::holds(&(model.explore)(&SearchLimits::default()));
-            explored += 1;
         }
     }
-    assert!(explored > 0, "no model of the {family} is explored");
 }
 
 #[test]
