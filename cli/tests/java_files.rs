@@ -9,8 +9,8 @@ use std::process::Command;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use kraft_config::{NodeConfig, Sources, parse_properties, read_properties};
 use kraft_model::Secret;
-use kraft_node::config::{NodeConfig, Sources, parse_properties, read_properties};
 use kraft_sasl::oauth::{self, TokenError, unsigned};
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, OAUTH_MODULE, PLAIN_MODULE};
 use serde_json::{Map, Value, json};

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use kraft_client::{ClientOptions, Invalid, Login, Security};
-use kraft_node::config::{PeerTls, parse_properties, read_properties};
-use kraft_node::peer::Credentials;
+use kraft_config::{PeerTls, parse_properties, read_properties};
+use kraft_peer::Credentials;
 use kraft_sasl::oauth::unsigned;
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
 

@@ -2,8 +2,8 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use kraft_node::date::iso;
-use kraft_node::date::{DAY_MS, SECOND_MS, date_of};
+pub use kraft_base::date::iso;
+use kraft_base::date::{DAY_MS, SECOND_MS, date_of};
 
 /// Milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {

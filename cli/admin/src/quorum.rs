@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_model::NodeId;
 use kraft_model::raft::VoterChange;
-use kraft_node::peer::{
-    Admit, LinkEvent, Links, LocalPeer, Message, QuorumView, Timing, VoterView, identify,
-};
-use kraft_node::storage::VoterEndpoint;
+use kraft_peer::{Admit, LinkEvent, Links, LocalPeer, Message, Timing, identify};
+use kraft_storage::VoterEndpoint;
 use serde::Serialize;
 use tokio::sync::mpsc;
 

@@ -1,6 +1,6 @@
 //! Records of the metadata log as text.
 
-use kraft_node::peer::record::decode;
+use kraft_peer::record::decode;
 use kraft_records::Record;
 
 /// The controller's decision, or the quorum's own record.

@@ -4,12 +4,12 @@ use kraft_admin::block_on;
 use kraft_admin::moment::duration_ms;
 use kraft_admin::output::line;
 use kraft_admin::report::{Context, Failure};
+use kraft_base::faults::{Answer, FaultyApi};
 use kraft_client::Client;
 use kraft_local::cluster;
 use kraft_local::cluster::{cut_off, order};
 use kraft_local::target::Dir;
 use kraft_model::ErrorCode;
-use kraft_node::faults::{Answer, FaultyApi};
 
 use super::select::Select;
 

@@ -9,8 +9,8 @@ use kraft_admin::moment::iso;
 use kraft_admin::output::{Format, OutputArgs, line};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::visible::visible;
-use kraft_node::storage::METADATA_LOG;
 use kraft_records::{BatchIter, BatchView, Record};
+use kraft_storage::METADATA_LOG;
 use serde::Serialize;
 
 use super::decision::decision;

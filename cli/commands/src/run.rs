@@ -12,7 +12,7 @@ use kraft_local::cluster::{Ephemeral, ProcessId, Shape, Signal, SupervisorState}
 use kraft_local::docker::StandIn;
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
-use kraft_node::storage::Depth;
+use kraft_storage::Depth;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 

@@ -9,7 +9,7 @@ use kraft_local::cluster::{Cluster, LastExit};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::Dir;
 use kraft_local::verify::{ClusterRef, verify};
-use kraft_node::storage::Depth;
+use kraft_storage::Depth;
 
 /// Show the nodes of the cluster in --dir: their state, their uptime, and the reason if one is down
 ///

@@ -10,7 +10,7 @@ use kraft_local::format::{FormatArgs, format_all};
 use kraft_local::joining::new_token;
 use kraft_local::storage::info;
 use kraft_model::{Epoch, NodeId};
-use kraft_node::storage::set_quorum_epoch;
+use kraft_storage::set_quorum_epoch;
 
 /// Format a node's directories, and show which node they belong to
 ///

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use kraft_admin::report::Failure;
-use kraft_node::config::{ConfigErrors, Directories, NodeConfig, Sources, Warning};
+use kraft_config::{ConfigErrors, Directories, NodeConfig, Sources, Warning};
 
 use crate::container;
 

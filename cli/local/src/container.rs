@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use kraft_admin::ids::random_id;
 use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
+use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_model::ReplicaKey;
-use kraft_node::config::{NodeConfig, Voter, parse_voter};
-use kraft_node::storage::{VoterEndpoint, VoterNode};
+use kraft_storage::{VoterEndpoint, VoterNode};
 
 use crate::storage::{Identity, format, read};
 

@@ -8,8 +8,8 @@ use kraft_admin::moment::now_ms;
 use kraft_admin::quorum;
 use kraft_admin::report::Failure;
 use kraft_admin::requests::topics;
+use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions};
-use kraft_node::faults::Orders;
 use serde::Serialize;
 
 use crate::cluster::{

@@ -6,7 +6,7 @@ use std::time::Duration;
 use kraft_client::{Client, VoterListener};
 use kraft_model::ReplicaKey;
 use kraft_model::raft::VoterChange;
-use kraft_node::storage::VoterEndpoint;
+use kraft_storage::VoterEndpoint;
 use serde::Serialize;
 
 use crate::access::Access;

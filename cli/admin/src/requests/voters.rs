@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use kraft_model::raft::VoterChange;
 use kraft_model::{DirectoryId, NodeId, ReplicaKey};
-use kraft_node::storage::VoterEndpoint;
+use kraft_storage::VoterEndpoint;
 use serde::Serialize;
 
 use super::quorum::QuorumAccess;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::report::{Context, Failure};
-use kraft_node::faults::{Orders, not_yet_seen};
+use kraft_base::faults::{Orders, not_yet_seen};
 
 use super::create::lock_directory;
 use super::layout::Cluster;

@@ -7,7 +7,7 @@ use kraft_admin::access::Access;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::ClientOptions;
 use kraft_model::{NodeId, ReplicaKey};
-use kraft_node::storage::{VoterEndpoint, VoterNode};
+use kraft_storage::{VoterEndpoint, VoterNode};
 use serde::{Deserialize, Serialize};
 
 use super::files::CLUSTER;

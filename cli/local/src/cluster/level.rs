@@ -7,7 +7,7 @@ use kraft_admin::output::notice;
 use kraft_client::Client;
 use kraft_model::ErrorCode;
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
-use kraft_node::storage::read_level;
+use kraft_storage::read_level;
 
 use super::layout::Cluster;
 

@@ -9,7 +9,7 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::report::{Context, Failure};
-use kraft_node::config::{parse_properties, read_properties};
+use kraft_config::{parse_properties, read_properties};
 
 use super::files::{STATE, is_cluster, is_supervised};
 use super::secure::{self, escaped};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use kraft_admin::report::{Context, Failure};
-use kraft_node::config::{is_secret, variable_of_key};
+use kraft_config::{is_secret, variable_of_key};
 
 use super::files::is_supervised;
 use super::layout::{Cluster, Node};

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use kraft_admin::moment::now_ms;
 use kraft_admin::report::{Context, Failure};
-use kraft_node::faults::Orders;
+use kraft_base::faults::Orders;
 use rustix::fs::{FlockOperation, flock};
 use tokio::signal::unix::{Signal as SignalStream, SignalKind, signal};
 

@@ -6,8 +6,8 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::report::Failure;
-use kraft_node::config::{NodeConfig, PeerTls};
-use kraft_node::storage::{read_if_there, sync_parent};
+use kraft_config::{NodeConfig, PeerTls};
+use kraft_storage::{read_if_there, sync_parent};
 use kraft_tls::{Key, Secret};
 
 /// The modes of files.

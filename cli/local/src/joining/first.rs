@@ -3,9 +3,9 @@
 use std::time::SystemTime;
 
 use kraft_admin::report::Failure;
+use kraft_config::{NodeConfig, PeerTls};
 use kraft_model::ClusterId;
-use kraft_node::config::{NodeConfig, PeerTls};
-use kraft_node::issuing::{NodeName, Signer};
+use kraft_peer::issuing::{NodeName, Signer};
 use kraft_tls::issue::Authority;
 
 use super::files::{self, PRIVATE, PUBLIC};

@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::{self, Read};
 
 use kraft_admin::report::Failure;
-use kraft_node::config::NodeConfig;
-use kraft_node::issuing::{self, Token};
-use kraft_node::limits::ISSUER_REQUEST;
+use kraft_base::limits::ISSUER_REQUEST;
+use kraft_config::NodeConfig;
+use kraft_peer::issuing::{self, Token};
 use kraft_tls::verified;
 
 use super::files::{self, PUBLIC};

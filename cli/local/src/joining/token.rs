@@ -3,10 +3,10 @@
 use std::time::SystemTime;
 
 use kraft_admin::report::Failure;
+use kraft_config::NodeConfig;
 use kraft_model::NodeId;
-use kraft_node::config::NodeConfig;
-use kraft_node::issuing::{Signer, Token};
-use kraft_node::storage::read_meta;
+use kraft_peer::issuing::{Signer, Token};
+use kraft_storage::read_meta;
 
 use super::files;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kraft_model::{NodeId, TopicPartition};
-use kraft_node::storage::{
+use kraft_storage::{
     Checkpoint, DataView, Depth, PartitionOffsets, StorageError, find_replica, is_intact,
 };
 

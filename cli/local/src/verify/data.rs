@@ -4,7 +4,7 @@ use kraft_model::Offset;
 use kraft_model::invariant::replica::{
     ReplicaLog, agree_below_high_watermark, has_acknowledged_records,
 };
-use kraft_node::storage::{BatchView, DataView, StorageError};
+use kraft_storage::{BatchView, DataView, StorageError};
 
 use super::report::{Report, Row, by_content};
 

@@ -2,7 +2,7 @@
 
 use kraft_model::Offset;
 use kraft_model::invariant::quorum;
-use kraft_node::storage::{BatchView, MetadataView};
+use kraft_storage::{BatchView, MetadataView};
 
 /// A record, identified by its batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,9 +7,9 @@ use kraft_model::invariant::metadata::{IMAGE, PROGRESS};
 use kraft_model::invariant::quorum::snapshot_is_committed;
 use kraft_model::invariant::steps::Steps;
 use kraft_model::metadata::{Image, Record};
-use kraft_node::peer::record::decode_batch;
-use kraft_node::storage::MetadataBatch;
+use kraft_peer::record::decode_batch;
 use kraft_records::RecordBatch;
+use kraft_storage::MetadataBatch;
 
 use super::quorum::reference;
 use super::report::{Report, Row};

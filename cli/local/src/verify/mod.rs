@@ -24,7 +24,7 @@ mod snapshot;
 mod watermarks;
 
 use kraft_model::Offset;
-use kraft_node::storage::Depth;
+use kraft_storage::Depth;
 
 pub use first_names::with_first_names;
 pub use history::{Decision, history};

@@ -14,7 +14,7 @@ use kraft_admin::report::Failure;
 use kraft_model::invariant::replica::{electable, isr_is_active};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::{NodeId, Offset, TopicPartition};
-use kraft_node::storage::Depth;
+use kraft_storage::Depth;
 
 use super::broker_dirs::{Brokers, brokers, replica};
 use super::data::{ACTIVE, Checked, Subject};

@@ -1,8 +1,8 @@
 use std::path::Path;
 
 use kraft_model::LeaderEpoch;
-use kraft_node::storage::Depth;
 use kraft_records::{RecordBatch, Records};
+use kraft_storage::Depth;
 
 use super::*;
 

@@ -4,9 +4,9 @@ use kraft_model::metadata::{
     Broker, BrokerRegistrationChange, Partition, PartitionRecord, Record, RegisterBroker,
 };
 use kraft_model::{BrokerEpoch, DirectoryId, Incarnation, NodeId, TopicId, TopicPartition};
-use kraft_node::peer::record::encode;
-use kraft_node::storage::BatchView;
+use kraft_peer::record::encode;
 use kraft_records::{RecordBatch, Records};
+use kraft_storage::BatchView;
 
 use super::*;
 use crate::verify::report::Verdict;

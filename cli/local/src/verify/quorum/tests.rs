@@ -1,6 +1,6 @@
+use kraft_base::quorum_view::QuorumView;
 use kraft_model::DirectoryId;
 use kraft_model::raft::StoredState;
-use kraft_node::peer::QuorumView;
 
 use super::*;
 use crate::verify::entry::tests::log;
