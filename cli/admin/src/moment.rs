@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 pub use kraft_base::date::iso;
-use kraft_base::date::{DAY_MS, SECOND_MS, date_of};
+use kraft_base::date::{DAY_MS, SECOND_MS, days_until};
 
 /// Milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {
@@ -37,11 +37,8 @@ pub fn parse(text: &str, now_ms: i64) -> Option<i64> {
     let mut parts = date.splitn(3, '-').map(str::parse::<i64>);
     let mut part = || parts.next()?.ok();
     let (year, month, day) = (part()?, part()?, part()?);
-    let days = days_until(year, month, day);
-    if date_of(days) != (year, month, day) {
-        return None;
-    }
-    Some(days * DAY_MS + time_ms(time.trim_end_matches('Z'))?)
+    let midnight = days_until(year, month, day)?.checked_mul(DAY_MS)?;
+    midnight.checked_add(time_ms(time.trim_end_matches('Z'))?)
 }
 
 /// `01:55` or `01:55:02.123`.
@@ -55,14 +52,6 @@ fn time_ms(text: &str) -> Option<i64> {
     let second: f64 = parts.next().unwrap_or("0").parse().ok()?;
     let second = Some(second).filter(|second| (0.0..60.0).contains(second))?;
     Some((hour * 60 + minute) * 60 * SECOND_MS + (second * SECOND_MS as f64).round() as i64)
-}
-
-/// Days from 1970-01-01 to a date. Years begin in March here, so that the leap day is the last one.
-fn days_until(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
 }
 
 #[cfg(test)]

@@ -1,16 +1,12 @@
 //! The HTTP server of the page, with its limits.
 
-use std::collections::VecDeque;
-use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::rc::Rc;
-use std::time::Duration;
 
 use hyper::body::Incoming;
-use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
-use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::{JoinHandle, spawn_local};
+use kraft_base::http::{self, Limits};
+use tokio::net::TcpListener;
 
 use super::content::{Content, Refusal, response};
 use super::guard;
@@ -18,46 +14,18 @@ use super::limits::{CONNECTIONS, REQUEST_TIME};
 use super::routes::route;
 use super::stage::Stage;
 
-/// The pause after a connection could not be accepted for lack of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
 /// Serves until it is dropped.
 pub async fn serve(listener: TcpListener, stage: Rc<Stage>) {
-    let mut open: VecDeque<JoinHandle<()>> = VecDeque::new();
-    loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            tokio::time::sleep(ACCEPT_PAUSE).await;
-            continue;
-        };
-        open.retain(|connection| !connection.is_finished());
-        if open.len() >= CONNECTIONS
-            && let Some(oldest) = open.pop_front()
-        {
-            oldest.abort();
-        }
-        let stage = Rc::clone(&stage);
-        open.push_back(spawn_local(async move {
-            // A browser may close its connections at any time.
-            let _ = answer(stream, stage).await;
-        }));
-    }
-}
-
-/// Handles one request, then closes the connection.
-async fn answer(stream: TcpStream, stage: Rc<Stage>) -> hyper::Result<()> {
-    // Events are small, and must not wait for each other.
-    let _ = stream.set_nodelay(true);
-    let service = service_fn(move |request| {
-        let stage = Rc::clone(&stage);
-        async move { Ok::<_, Infallible>(response(respond(&stage, request).await)) }
-    });
-    hyper::server::conn::http1::Builder::new()
-        .keep_alive(false)
-        .timer(TokioTimer::new())
-        .header_read_timeout(REQUEST_TIME)
-        .max_buf_size(16 * 1024)
-        .serve_connection(TokioIo::new(stream), service)
-        .await
+    let limits =
+        Limits { connections: CONNECTIONS, head_time: Some(REQUEST_TIME), total_time: None };
+    let accept = async || {
+        let (stream, peer) = listener.accept().await?;
+        // Events are small, and must not wait for each other.
+        let _ = stream.set_nodelay(true);
+        Ok((stream, peer))
+    };
+    let answer = async move |request, _: &SocketAddr| response(respond(&stage, request).await);
+    http::serve("the page", Some(limits), accept, answer).await;
 }
 
 async fn respond(stage: &Stage, request: Request<Incoming>) -> Result<Content, Refusal> {

@@ -9,6 +9,7 @@ pub mod coordinators;
 pub mod date;
 pub mod failed_logins;
 pub mod faults;
+pub mod http;
 pub mod limits;
 pub mod loggers;
 pub mod mailbox;

@@ -1,19 +1,19 @@
 //! The node's metrics, and the endpoint that serves them: `/metrics` in Prometheus' text format, and
 //! the probes `/live`, `/ready` and `/settled`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::{Body, Bytes, Frame, Incoming};
 use hyper::header::CONTENT_TYPE;
-use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use kraft_base::http::{self, Limits};
 use kraft_base::limits::{METRICS_CONNECTIONS, METRICS_TIME};
 use kraft_broker::shard;
 use kraft_config::Roles;
@@ -23,10 +23,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinHandle;
-use tokio::time::timeout;
-use tracing::{debug, warn};
+use tokio::net::TcpListener;
 
 use crate::monitoring::held_back::HeldBack;
 use crate::monitoring::hosts::settled::{Settled, Unsettled};
@@ -279,9 +276,6 @@ fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
 
 const TEXT: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// The pause after a connection could not be accepted for lack of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
 /// Serves the endpoint until the task is dropped. If there are more connections than
 /// [`METRICS_CONNECTIONS`], the oldest are closed: a probe gets its response at once, even if
 /// others never complete their request.
@@ -289,47 +283,16 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// There is no login. So other hosts get the metrics with names of topics, groups and transactions only
 /// with `allow_plaintext`.
 pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>, allow_plaintext: bool) {
-    let mut open: VecDeque<JoinHandle<()>> = VecDeque::new();
-    loop {
-        let (stream, peer) = match listener.accept().await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                warn!(%error, "cannot accept a connection for metrics");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            }
-        };
-        open.retain(|connection| !connection.is_finished());
-        if open.len() >= METRICS_CONNECTIONS
-            && let Some(oldest) = open.pop_front()
-        {
-            oldest.abort();
-        }
+    let limits = Limits {
+        connections: METRICS_CONNECTIONS,
+        head_time: None,
+        total_time: Some(METRICS_TIME),
+    };
+    let answer = async move |request, peer: &SocketAddr| {
         let shows_names = allow_plaintext || peer.ip().to_canonical().is_loopback();
-        let answer = answer(stream, metrics.clone(), shows_names);
-        open.push_back(actix_rt::spawn(async move {
-            match timeout(METRICS_TIME, answer).await {
-                Ok(Ok(())) => {}
-                Ok(Err(error)) => {
-                    debug!(%peer, %error, "a connection for metrics was closed early")
-                }
-                Err(_) => debug!(%peer, "a request for metrics took too long"),
-            }
-        }));
-    }
-}
-
-/// Handles one request, then closes the connection.
-async fn answer(stream: TcpStream, metrics: Arc<Metrics>, shows_names: bool) -> hyper::Result<()> {
-    let answer = service_fn(move |request| {
-        let metrics = Arc::clone(&metrics);
-        async move { Ok::<_, Infallible>(respond(&request, &metrics, shows_names).await) }
-    });
-    hyper::server::conn::http1::Builder::new()
-        .keep_alive(false)
-        .max_buf_size(16 * 1024)
-        .serve_connection(TokioIo::new(stream), answer)
-        .await
+        respond(&request, &metrics, shows_names).await
+    };
+    http::serve("metrics", Some(limits), async || listener.accept().await, answer).await;
 }
 
 async fn respond(
@@ -377,6 +340,7 @@ fn probed(verdict: Result<(), Unsettled>) -> (StatusCode, &'static str, String) 
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
     use tokio::task::LocalSet;
 
     use super::*;

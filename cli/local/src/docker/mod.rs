@@ -19,11 +19,11 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
 use kraft_admin::ids::random_id;
 use kraft_admin::report::{Context, Failure};
+use kraft_base::http;
 use tokio::net::UnixListener;
+use tokio::net::unix::SocketAddr;
 use tokio::task::spawn_local;
 
 use self::engine::Engine;
@@ -70,14 +70,9 @@ impl Drop for StandIn {
 }
 
 async fn serve(listener: UnixListener, engine: Rc<RefCell<Engine>>) {
-    while let Ok((stream, _)) = listener.accept().await {
-        let engine = Rc::clone(&engine);
-        let service = service_fn(move |request| api::answer(Rc::clone(&engine), request));
-        let http = hyper::server::conn::http1::Builder::new();
-        let connection = http.serve_connection(TokioIo::new(stream), service).with_upgrades();
-        spawn_local(async move {
-            // A client may close its connection at any time.
-            let _ = connection.await;
-        });
-    }
+    let answer = async move |request, _: &SocketAddr| {
+        let Ok(answer) = api::answer(Rc::clone(&engine), request).await;
+        answer
+    };
+    http::serve("Docker's API", None, async || listener.accept().await, answer).await;
 }
