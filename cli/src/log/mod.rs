@@ -16,7 +16,7 @@ use self::fields::VisibleFields;
 use self::file::LogFile;
 use self::sparse::Sparse;
 
-/// Starts logging. `KRAFT_LOG` sets levels like `RUST_LOG` elsewhere (`info`, `debug`, `kraft_peer=trace`).
+/// Starts logging. `KRAFT_LOG` sets levels like `RUST_LOG` elsewhere (`info`, `debug`, `info,kraft_peer=trace`).
 /// `file`: the file behind standard error, which this process then keeps small.
 pub fn start(file: Option<&Path>, loggers: &Loggers) {
     let given = std::env::var("KRAFT_LOG").ok().filter(|text| EnvFilter::try_new(text).is_ok());

@@ -52,6 +52,7 @@ const REEXPORTED: &[(&str, &str)] = &[
     ("issuing", "kraft_peer::issuing"),
     ("kafka", "kraft_protocol"),
     ("metrics", "kraft_node::monitoring::metrics"),
+    ("metrics", "kraft_base::http"),
     ("peer", "kraft_peer"),
     ("quota", "kraft_protocol::quota"),
     ("secure", "kraft_base::secure"),
