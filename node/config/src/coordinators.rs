@@ -8,15 +8,24 @@ use super::reader::Reader;
 
 const MINUTE_MS: i64 = 60_000;
 
-/// The kind of a coordinator.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum CoordinatorKind {
-    Group,
-    Transaction,
+/// Declares the kinds together with their list, which therefore lacks none.
+macro_rules! kinds {
+    ($($kind:ident),*) => {
+        /// The kind of a coordinator.
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+        pub enum CoordinatorKind { $($kind),* }
+
+        const KINDS: &[CoordinatorKind] = &[$(CoordinatorKind::$kind),*];
+    };
 }
 
+kinds!(Group, Transaction);
+
 impl CoordinatorKind {
-    pub const ALL: &[CoordinatorKind] = &[CoordinatorKind::Group, CoordinatorKind::Transaction];
+    /// Whether a topic has the records of coordinators.
+    pub fn is_internal(topic: &str) -> bool {
+        KINDS.iter().any(|kind| kind.topic() == topic)
+    }
 
     /// The internal topic with its records.
     pub fn topic(self) -> &'static str {

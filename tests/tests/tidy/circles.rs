@@ -45,26 +45,43 @@ fn inline_paths(line: &str) -> impl Iterator<Item = Names> {
     paths.map(|path| path.split(':').filter(|name| !name.is_empty()).map(str::to_owned).collect())
 }
 
-/// The imports of a file, and its re-exports. Its unit tests do not count.
+/// A line without its comment.
+fn code(line: &str) -> &str {
+    let is_outside_text = |at: &usize| line[..*at].matches('"').count().is_multiple_of(2);
+    let comment = line.match_indices("//").map(|(at, _)| at).find(is_outside_text);
+    line[..comment.unwrap_or(line.len())].trim()
+}
+
+/// The imports of a file, and its re-exports. One that the file itself uses is both. Its unit tests do not count.
 fn uses(text: &str) -> (Vec<Names>, Vec<Names>) {
-    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    let lines: Vec<_> =
-        code.lines().map(|line| line.split("//").next().unwrap_or_default().trim()).collect();
-    let (mut imports, mut exports) = (Vec::new(), Vec::new());
-    for (at, line) in lines.iter().enumerate() {
-        let Some((visibility, _)) = line.split_once("use ") else {
-            imports.extend(inline_paths(line));
-            continue;
+    let (before, tests) = text.split_once("#[cfg(test)]\nmod tests {").unwrap_or((text, ""));
+    let after = tests.split_once("\n}\n").unwrap_or_default().1;
+    let mut lines = before.lines().chain(after.lines()).map(code);
+    let (mut imports, mut exports, mut words) = (Vec::new(), Vec::new(), BTreeSet::new());
+    while let Some(line) = lines.next() {
+        let (found, tree) = match line.split_once("use ") {
+            Some(("", tree)) => (&mut imports, tree),
+            Some(("pub " | "pub(super) " | "pub(crate) ", tree)) => (&mut exports, tree),
+            _ => {
+                imports.extend(inline_paths(line));
+                if !line.contains("mod ") {
+                    words.extend(
+                        line.split(|letter: char| !letter.is_alphanumeric() && letter != '_'),
+                    );
+                }
+                continue;
+            }
         };
-        let found = match visibility.trim_end() {
-            "" => &mut imports,
-            "pub" | "pub(super)" | "pub(crate)" => &mut exports,
-            _ => continue,
-        };
-        let rest = lines[at..].join(" ");
-        let (statement, _) = rest.split_once(';').expect("a whole statement");
-        paths(&statement[visibility.len() + "use ".len()..], &[], found);
+        let mut tree = tree.to_owned();
+        while !tree.contains(';') {
+            tree += lines.next().expect("a whole statement");
+        }
+        paths(tree.split(';').next().unwrap_or_default(), &[], found);
     }
+    // What a module re-exports from its own children is no arrow to another one.
+    let leaves = |path: &&Names| matches!(path[0].as_str(), "crate" | "super");
+    let is_used = |path: &&Names| path.last().is_some_and(|name| words.contains(name.as_str()));
+    imports.extend(exports.iter().filter(leaves).filter(is_used).cloned());
     (imports, exports)
 }
 
@@ -248,4 +265,16 @@ fn a_use_tree_is_read_as_its_paths() {
     let imports: Vec<_> = imports.iter().map(|path| path.join("::")).collect();
     assert_eq!(imports, ["super::a::self", "super::a::B", "super::d", "crate::f::*", "super::I"]);
     assert_eq!(exports, [["g", "H"]]);
+}
+
+#[test]
+fn no_form_of_a_line_hides_an_import() {
+    for text in [
+        "pub(crate) use crate::b::c;\nfn a() { c() }\n",
+        "let cause = crate::b::c();\n",
+        "let a = (\"http://host\", crate::b::c());\n",
+        "#[cfg(test)]\nmod tests {\n    use crate::d;\n}\nuse crate::b::c;\n",
+    ] {
+        assert_eq!(uses(text).0, [["crate", "b", "c"]], "{text}");
+    }
 }

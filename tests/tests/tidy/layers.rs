@@ -1,6 +1,6 @@
 //! The crates of the workspace depend on each other as ARCHITECTURE.md draws it.
 
-use super::{members, read};
+use super::read;
 
 /// From the bottom. A crate uses only those of lower layers.
 const LAYERS: &[&[&str]] = &[
@@ -23,6 +23,7 @@ const USERS: &[(&str, &[&str])] = &[
     ("kraft-check", &["kraft-commands", "kraft-simulation"]),
     ("kraft-protocol", &["kraft-node", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
+    ("kraft-tools", &["kraft"]),
     ("kraft-node", &["kraft", "kraft-simulation"]),
     (
         "kraft-client",
@@ -43,39 +44,43 @@ fn layer(name: &str) -> usize {
     found.unwrap_or_else(|| panic!("give {name} a layer here and in ARCHITECTURE.md"))
 }
 
-/// The dependencies in a manifest that are against the layers. Those for tests count, too.
-fn violations(manifest: &str) -> Vec<String> {
-    let name = manifest.split("\nname = \"").nth(1).and_then(|rest| rest.split('"').next());
-    let name = name.expect("a package has a name");
-    let own = layer(name);
-    let keys = manifest.lines().filter_map(|line| line.split([' ', '.']).next());
-    let is_allowed = |used: &str| {
-        let users = USERS.iter().find(|(only, _)| *only == used);
-        layer(used) < own && users.is_none_or(|(_, users)| users.contains(&name))
-    };
-    let wrong = keys.filter(|key| key.starts_with("kraft") && !is_allowed(key));
-    wrong.map(|used| format!("{name} uses {used}")).collect()
+/// The dependencies in a `Cargo.lock` that are against the layers. It has them in one form, whatever their manifests
+/// say, and also those for tests.
+fn violations(lock: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for package in lock.split("[[package]]\n").skip(1) {
+        let mut texts = package.split('"').skip(1).step_by(2);
+        let Some(name) = texts.next().filter(|name| name.starts_with("kraft")) else { continue };
+        let own = layer(name);
+        let is_allowed = |used: &str| {
+            let users = USERS.iter().find(|(only, _)| *only == used);
+            layer(used) < own && users.is_none_or(|(_, users)| users.contains(&name))
+        };
+        let wrong = texts.filter(|used| used.starts_with("kraft") && !is_allowed(used));
+        found.extend(wrong.map(|used| format!("{name} uses {used}")));
+    }
+    found
 }
 
 #[test]
 fn no_crate_depends_on_one_above_or_beside_it() {
-    let manifests = members().into_iter().map(|folder| read(&format!("{folder}/Cargo.toml")));
-    let found: Vec<_> = manifests.flat_map(|manifest| violations(&manifest)).collect();
-    assert!(found.is_empty(), "{found:#?}");
+    let lock = read("Cargo.lock");
+    assert!(lock.contains("[[package]]\nname = \"kraft-node\""), "the file has another form");
+    assert_eq!(violations(&lock), [""; 0]);
 }
 
 #[test]
 fn a_dependency_against_the_layers_is_found() {
-    let manifest = |name: &str, used: &str| {
-        format!("[package]\nname = \"{name}\"\n[dependencies]\n{used}.workspace = true\n")
+    let lock = |name: &str, used: &str| {
+        format!("[[package]]\nname = \"{name}\"\ndependencies = [\n \"{used}\",\n]\n")
     };
-    assert!(violations(&manifest("kraft-broker", "kraft-peer")).is_empty());
+    assert!(violations(&lock("kraft-broker", "kraft-peer")).is_empty());
     for (name, used) in [
         ("kraft-base", "kraft-broker"),
         ("kraft-protocol", "kraft-peer"),
         ("kraft-broker", "kraft-protocol"),
         ("kraft-node", "kraft-client"),
     ] {
-        assert_eq!(violations(&manifest(name, used)), [format!("{name} uses {used}")]);
+        assert_eq!(violations(&lock(name, used)), [format!("{name} uses {used}")]);
     }
 }

@@ -112,7 +112,7 @@ impl<K: Kind> Coordinators<K> {
     }
 
     /// For each thread, a future that is ready when its runner has ended.
-    fn ends(&self) -> Vec<impl Future<Output = ()> + use<K>> {
+    pub fn ends(&self) -> Vec<impl Future<Output = ()> + use<K>> {
         let queues = self.threads.iter().map(|thread| thread.inspectors.clone());
         queues.map(|queue| async move { queue.closed().await }).collect()
     }

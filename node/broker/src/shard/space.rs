@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_config::CoordinatorKind;
 use kraft_model::TopicPartition;
-use kraft_model::group::OFFSETS_TOPIC;
 use kraft_model::metadata::{Finding, LogReport, Partition};
 use kraft_model::replica::{FetchOutcome, Origin};
-use kraft_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::Shard;
 use super::hosted::HostedReplica;
@@ -64,7 +63,7 @@ impl Shard {
             && !records.is_empty()
             && let Some(slot) = self.slots.get(&id)
             && !self.metrics.space.admits_follower(&slot.directory, records.bytes.len())
-            && !matches!(&*slot.topic, OFFSETS_TOPIC | TRANSACTIONS_TOPIC)
+            && !CoordinatorKind::is_internal(&slot.topic)
         {
             *records = Records::empty(slot.end(), -1);
             self.fetch_later(id, LOOK);

@@ -125,7 +125,7 @@ pub fn named_twice() -> Refusal {
 }
 
 pub fn is_internal(name: &str) -> bool {
-    CoordinatorKind::ALL.iter().any(|kind| kind.topic() == name)
+    CoordinatorKind::is_internal(name)
 }
 
 /// The results for the parts of a request, in their order. Only a few are in progress at a time.
