@@ -256,7 +256,7 @@ pub struct LogDirectory {
     pub intact: Option<BrokerEpoch>,
     /// A later process that has ended while it registered.
     pub unfinished: Option<Incarnation>,
-    _lock: File,
+    _lock: Lock,
 }
 
 impl LogDirectory {
@@ -352,8 +352,22 @@ impl LogDirectory {
     }
 }
 
-/// Locks the directory for this process, as long as the returned file is open.
-pub(super) fn lock(dir: &Path) -> Result<File, StorageError> {
+/// The lock of a directory.
+#[derive(Debug)]
+pub(super) struct Lock(File);
+
+/// Closing the file is not enough: a process that another thread is starting has a copy of it for a moment.
+impl Drop for Lock {
+    fn drop(&mut self) {
+        if let File::Linux(file) = &self.0 {
+            // Then the lock ends with the last copy.
+            let _ = file.unlock();
+        }
+    }
+}
+
+/// Locks the directory for this process.
+pub(super) fn lock(dir: &Path) -> Result<Lock, StorageError> {
     let path = dir.join(LOCK);
     let opened = fs::open_with(Mode::Create, &path);
     let file = opened.map_err(|source| match source.kind() {
@@ -373,6 +387,22 @@ pub(super) fn lock(dir: &Path) -> Result<File, StorageError> {
     match written.and_then(|()| file.set_len(pid.len() as u64)) {
         Err(source) if is_disk_full(&source) => Err(source).context("write", &path),
         Err(source) => Err(StorageError::NotWritable { dir: dir.to_owned(), source }),
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(Lock(file)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_ends_although_a_child_process_still_has_its_file() {
+        let dir = tempfile::tempdir().expect("a directory for the test");
+        let first = lock(dir.path()).expect("it is free");
+        let File::Linux(file) = &first.0 else { panic!("no simulation runs") };
+        let _of_child = file.try_clone().expect("a descriptor is free");
+        assert!(lock(dir.path()).is_err());
+        drop(first);
+        lock(dir.path()).expect("it is free again");
     }
 }
