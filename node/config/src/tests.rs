@@ -280,7 +280,8 @@ fn a_listener_can_have_its_own_keys_and_no_secret_is_shown() {
     let (config, warnings) = loaded(&set).expect("sound");
     let auth = |listener: &str| config.tls[listener].settings.client_auth;
     assert_eq!((auth("INSIDE"), auth("OUTSIDE")), (ClientAuth::Required, ClientAuth::None));
-    assert_eq!(warnings, []);
+    let warned: Vec<_> = warnings.iter().map(|warning| &*warning.key).collect();
+    assert_eq!(warned, ["peer.tls.ca"], "nodes need no certificate here");
     assert!(!format!("{config:?}").contains("marked"));
     let both = ["ssl.keystore.key=marked", "ssl.keystore.certificate.chain=marked"];
     let refused = loaded(&[&set[..], &both].concat()).expect_err("there are two keys").to_string();
