@@ -241,8 +241,9 @@ impl Text {
 
     fn write(&self, cluster: &Cluster) -> PathBuf {
         let path = cluster.dir.path().join("text");
-        let mut bytes = self.lines.join(&b'\n');
-        bytes.push(b'\n');
+        // Only the last carriage return belongs to the end of a line.
+        let mut bytes = self.lines.join(&b"\r\n"[..]);
+        bytes.extend_from_slice(b"\r\n");
         fs::write(&path, bytes).expect("room for the text");
         path
     }
