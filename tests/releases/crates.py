@@ -113,6 +113,8 @@ class Workspace:
                 yield from self.entries(crate, member, f"{path}::{member['name']}", above)
             elif block["trait"] is None:
                 yield from self.members(crate, member, path, above)
+            elif is_of_another_type(crate, block, item):
+                continue
             elif block["blanket_impl"] is None and not block["is_negative"] and is_stable(block):
                 yield f"{path} (impl {rendered(block['trait'])} for {rendered(block['for'])})", ""
 
@@ -127,6 +129,12 @@ class Workspace:
             yield from self.entries(*found, f"{path}::{use['name']}", above)
         elif id(found[1]) not in above:
             yield from self.members(*found, path, (*above, id(found[1])))
+
+
+def is_of_another_type(crate: Json, block: Json, item: Json) -> bool:
+    """rustdoc lists `impl From<A> for B` under B, and also under A as long as both are in one crate."""
+    number = block["for"].get("resolved_path", {}).get("id")
+    return number != item["id"] and str(number) in crate["index"]
 
 
 def is_stable(block: Json) -> bool:
