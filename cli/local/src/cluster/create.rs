@@ -133,7 +133,7 @@ pub fn lock_directory(dir: &Path) -> Result<File, Failure> {
 /// Refuses a directory that is not empty: it may hold the user's data.
 fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
     let failed = || format!("cannot make a cluster in '{}'", dir.display());
-    place::check_name(&std::path::absolute(dir).doing(failed)?, || Failure::new(failed()))?;
+    let is_new = !dir.exists();
     match std::fs::read_dir(dir) {
         Ok(mut entries) => {
             if entries.next().is_some() {
@@ -147,7 +147,13 @@ fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
         }
         Err(error) => return Err(error).doing(failed),
     }
-    std::fs::canonicalize(dir).doing(failed)
+    // `log.dirs` gets this path, not the one that the user has typed.
+    let path = std::fs::canonicalize(dir).doing(failed)?;
+    let checked = place::check_name(&path, || Failure::new(failed()));
+    if checked.is_err() && is_new {
+        let _ = std::fs::remove_dir(&path);
+    }
+    checked.map(|()| path)
 }
 
 fn make_node(
@@ -324,5 +330,15 @@ mod tests {
         assert!(failure.to_string().contains("not empty"));
         let left = std::fs::read_dir(dir.path()).expect("it is still there").count();
         assert_eq!(left, 1);
+    }
+
+    #[test]
+    fn only_a_comma_in_the_resolved_path_is_refused() {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        let (comma, link) = (home.path().join("x,y"), home.path().join("link"));
+        std::fs::create_dir(&comma).expect("it is new");
+        std::os::unix::fs::symlink(&comma, &link).expect("it is new");
+        assert!(prepare(&comma.join("../z")).is_ok());
+        assert!(prepare(&link.join("z")).is_err() && !comma.join("z").exists());
     }
 }
