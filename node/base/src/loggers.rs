@@ -36,26 +36,32 @@ const MODULES: &[(&str, &[&str])] = &[
     ("state.change.logger", &["kraft_broker::shard"]),
 ];
 
-/// The paths in `kraft_node`, by which users may name the targets of log lines, each with the module that it re-exports.
+/// The paths in `kraft_node`, by which users may name the targets of log lines, each with the module that has those lines.
 const REEXPORTED: &[(&str, &str)] = &[
     ("actor::controller_client", "kraft_controller::client"),
     ("actor::lifecycle", "kraft_broker::lifecycle"),
+    ("actor::post", "kraft_base::mailbox"),
     ("actor::quorum", "kraft_controller::quorum"),
     ("actor::replication", "kraft_broker::replication"),
     ("actor::shard", "kraft_broker::shard"),
     ("audit", "kraft_base::audit"),
     ("config", "kraft_config"),
     ("coordinator", "kraft_broker::coordinator"),
+    ("disk_space", "kraft_broker::disk_space"),
     ("faults", "kraft_base::faults"),
     ("held_back", "kraft_node::monitoring::held_back"),
     ("hosts", "kraft_node::monitoring::hosts"),
     ("issuing", "kraft_peer::issuing"),
+    ("issuing::renewal", "kraft_peer::renewal"),
     ("kafka", "kraft_protocol"),
     ("metrics", "kraft_node::monitoring::metrics"),
     ("metrics", "kraft_base::http"),
     ("peer", "kraft_peer"),
     ("quota", "kraft_protocol::quota"),
     ("secure", "kraft_base::secure"),
+    ("supervisor::broker", "kraft_node::routing::metadata"),
+    ("supervisor::dispatcher", "kraft_node::routing::peers"),
+    ("supervisor::quorum_events", "kraft_node::routing::quorum"),
     ("trace", "kraft_base::trace"),
 ];
 
@@ -193,6 +199,8 @@ mod tests {
         let filter = with_reexports("warn,kraft_node::peer::life=trace");
         assert_eq!(filter, "warn,kraft_peer::life=trace,kraft_node::peer::life=trace");
         assert!(with_reexports("kraft_node::actor=debug").contains("kraft_broker::shard=debug"));
+        assert!(with_reexports("kraft_node::supervisor=debug").contains("routing::peers=debug"));
+        assert!(with_reexports("kraft_node::issuing=debug").contains("kraft_peer::renewal=debug"));
         assert!(with_reexports("kraft_node=off").contains("kraft_protocol=off"));
         assert_eq!(with_reexports("kraft_storage=debug"), "kraft_storage=debug");
     }
