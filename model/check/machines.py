@@ -1,0 +1,88 @@
+"""What reach.py and mutants.py share: the files of the machines, and the program that explores models."""
+
+import fnmatch
+import os
+import pathlib
+import re
+import subprocess
+from typing import NamedTuple
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SOURCE = pathlib.Path("model/src")
+PAGE = ROOT / "model/check/results/proof.md"
+
+MACHINES = ["raft", "metadata", "broker", "replica", "coordinator", "group", "transaction", "cleaner"]
+
+# Files in the machines' folders that decide nothing in a step of a machine.
+NO_DECISIONS = [
+    "*/tests.rs", "*/tests/*",
+    # The checker's own view of a machine.
+    "*/checked.rs", "*/projected.rs", "raft/packed/*", "replica/small_log.rs",
+    # The forms of events in traces, and of records in logs. Tests with stored bytes and fuzz targets cover them.
+    "*/traced.rs", "metadata/conceal.rs", "*/codec/*",
+    # The tables and parsers of configuration keys, which are compared with Kafka's.
+    "metadata/config/*",
+]
+
+
+class Verdict(NamedTuple):
+    """A line of the example `explore`."""
+
+    model: str
+    said: str
+    states: int
+    steps: int
+    seconds: float
+
+    @staticmethod
+    def of(line: str) -> "Verdict":
+        model, said, states, steps, seconds = line.rstrip("\n").split("\t")
+        return Verdict(model, said, int(states), int(steps), float(seconds))
+
+
+def matches(name: str, patterns: list[str]) -> bool:
+    return any(fnmatch.fnmatch(name, pattern) for pattern in patterns)
+
+
+def files(patterns: list[str]) -> list[str]:
+    """The files of the machines that match a pattern, relative to model/src."""
+    found = (path for machine in MACHINES for path in (ROOT / SOURCE / machine).rglob("*.rs"))
+    names = (str(path.relative_to(ROOT / SOURCE)) for path in found)
+    return sorted(name for name in names if matches(name, patterns) and not matches(name, NO_DECISIONS))
+
+
+def shipped(name: str) -> str:
+    """The text of a file without its unit tests."""
+    return re.split(r"^#\[cfg\(test\)\]\nmod \w+ \{", (ROOT / SOURCE / name).read_text(), flags=re.MULTILINE)[0]
+
+
+def cargo_environment(**more: str) -> dict[str, str]:
+    """Without Clippy, which has seen the original source."""
+    return {name: value for name, value in os.environ.items() if name != "RUSTC_WORKSPACE_WRAPPER"} | more
+
+
+def build(tree: pathlib.Path, target: pathlib.Path, **variables: str) -> pathlib.Path:
+    """Builds the example `explore` from the source in `tree`."""
+    command = ["cargo", "build", "--quiet", "-p", "kraft-check", "--example", "explore", "--target-dir", str(target)]
+    subprocess.run(command, cwd=tree, env=cargo_environment(**variables), check=True)
+    return target / "debug/examples/explore"
+
+
+def write_section(title: str, text: str) -> None:
+    """Replaces a section of the page of results. A new one stands before the mutations."""
+    page, section = PAGE.read_text(), f"## {title}\n\n{text}\n\n"
+    old = re.search(rf"^## {title}$.*?(?=^## |\Z)", page, re.MULTILINE | re.DOTALL)
+    PAGE.write_text(page.replace(old[0], section) if old else page.replace("## Mutations\n", section + "## Mutations\n"))
+
+
+def reasons(folder: pathlib.Path) -> dict[str, str]:
+    """Reads lists in which a comment gives the reason for the lines below it, up to the next empty line."""
+    found = {}
+    for path in sorted(folder.glob("*.txt")):
+        for block in re.split(r"\n{2,}", path.read_text().strip()):
+            lines = block.splitlines()
+            reason = " ".join(line.lstrip("# ") for line in lines if line.startswith("#"))
+            if lines and not reason:
+                raise SystemExit(f"{path}: '{lines[0]}' needs a comment with its reason above it")
+            found |= {line: reason for line in lines if not line.startswith("#")}
+    return found

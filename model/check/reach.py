@@ -1,0 +1,209 @@
+#!/usr/bin/env python3
+"""Lists the branches of the machines that no state of the quick models reaches.
+
+A branch is each outcome of a condition (`if`, `while`, `let else`, a guard, an operand of `&&` and `||`), each arm of a
+`match`, and each early return by `?`. A question for a named bug (`injects`) is none.
+
+A branch that no model should reach is listed in a file of model/check/results/unreached, as it is printed here after its line, below a
+comment with the reason. The exit code is 1 if a branch is neither reached nor listed, or if a model does not hold. With all
+models it is also 1 if a listed branch is reached or gone, or if less than 95% are reached.
+
+Needs LLVM's tools in the compiler's version: `rustup component add llvm-tools`, or conda-forge's `rust`.
+"""
+
+import argparse
+import bisect
+import collections
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, NamedTuple
+
+import machines
+from machines import ROOT, SOURCE
+
+TARGET = ROOT / "target/reach"
+LISTS = ROOT / "model/check/results/unreached"
+LEAST_PERCENT = 95
+
+# Where a piece of code begins and ends, in bytes of its file.
+Span = tuple[int, int]
+
+
+class Branch(NamedTuple):
+    file: str
+    line: int
+    # Without the line, so that lists stay right when code moves.
+    name: str
+    is_reached: bool
+
+
+class Counts:
+    """How often the pieces of one file have run, in all instances of its generic functions together."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.text = machines.shipped(name).encode()
+        self.lines = [0, *(found.end() for found in re.finditer(b"\n", (ROOT / SOURCE / name).read_bytes()))]
+        self.regions: collections.Counter[Span] = collections.Counter()
+        self.outcomes: collections.Counter[tuple[Span, bool]] = collections.Counter()
+
+    def span(self, entry: list[int]) -> Span:
+        return self.lines[entry[0] - 1] + entry[1] - 1, self.lines[entry[2] - 1] + entry[3] - 1
+
+    def add(self, function: dict[str, Any]) -> None:
+        for region in function["regions"]:
+            self.regions[self.span(region)] += region[4]
+        for branch in function["branches"]:
+            self.outcomes[self.span(branch), True] += branch[4]
+            self.outcomes[self.span(branch), False] += branch[5]
+
+    def line_at(self, at: int) -> int:
+        return bisect.bisect_right(self.lines, at)
+
+    def words(self, begin: int, end: int) -> str:
+        return " ".join(self.text[begin:end].decode().split())[:80].strip()
+
+    def line_before(self, at: int) -> str:
+        return self.words(self.lines[self.line_at(at) - 1], at)
+
+    def conditions(self) -> Iterator[tuple[int, str, int]]:
+        for ((begin, end), outcome), count in self.outcomes.items():
+            if b"injects(" not in self.text[begin:end]:
+                yield begin, f"`{self.words(begin, end)}` is {str(outcome).lower()}", count
+
+    def arms(self) -> Iterator[tuple[int, str, int]]:
+        """An arm has run as often as the first region in it. With a guard it is the outcome of a condition."""
+        regions, guards = sorted(self.regions), {end for (_, end), _ in self.outcomes}
+        for arrow in re.finditer(rb"\s+=>\s", self.text):
+            pattern, next_one = self.line_before(arrow.start()), bisect.bisect_left(regions, (arrow.end(), 0))
+            if arrow.start() in guards or next_one == len(regions) or "//" in pattern:
+                continue
+            gap = self.text[arrow.end():regions[next_one][0]]
+            subject = self.text[:arrow.start()].rpartition(b"match ")[2].partition(b"{")[0]
+            is_bug = pattern in ("true", "false") and b"injects(" in subject
+            if b"=>" not in gap and b"}" not in gap and not is_bug:
+                yield arrow.start(), f"the arm `{pattern}`", self.regions[regions[next_one]]
+
+    def returns(self) -> Iterator[tuple[int, str, int]]:
+        for (begin, end), count in self.regions.items():
+            if self.text[begin:end] == b"?":
+                yield begin, f"`{self.line_before(begin)}?` returns", count
+
+    def branches(self) -> Iterator[Branch]:
+        seen: collections.Counter[str] = collections.Counter()
+        for at, what, count in sorted([*self.conditions(), *self.arms(), *self.returns()]):
+            if at < len(self.text):
+                functions = re.findall(rb"\bfn (\w+)", self.text[:at]) or [b"-"]
+                name = f"{self.name} {functions[-1].decode()}: {what}"
+                seen[name] += 1
+                yield Branch(self.name, self.line_at(at), name + (f" ({seen[name]})" if seen[name] > 1 else ""), count > 0)
+
+
+def llvm(tool: str) -> str:
+    libraries = subprocess.check_output(["rustc", "--print", "target-libdir"], text=True).strip()
+    path = pathlib.Path(libraries).parent / "bin" / tool
+    if not path.exists():
+        sys.exit(f"{path} is missing: run 'rustup component add llvm-tools', or use conda-forge's rust")
+    return str(path)
+
+
+def explore(program: pathlib.Path, patterns: list[str], profiles: pathlib.Path, jobs: int) -> bool:
+    """Leaves a profile of each model. Returns whether all hold."""
+    def run(*arguments: str, profile: str) -> subprocess.CompletedProcess[str]:
+        variables = os.environ | {"LLVM_PROFILE_FILE": profile}
+        return subprocess.run([program, *arguments], env=variables, stdout=subprocess.PIPE, text=True, check=False)
+
+    def holds(model: str) -> bool:
+        ran = run(model, profile=str(profiles / f"{model}.profraw"))
+        print(ran.stdout, end="", file=sys.stderr)
+        return ran.returncode == 0
+
+    listed = run("--list", *patterns, profile=os.devnull)
+    if listed.returncode != 0:
+        sys.exit(listed.returncode)
+    with ThreadPoolExecutor(jobs) as pool:
+        return all(list(pool.map(holds, listed.stdout.split())))
+
+
+def measured(program: pathlib.Path, profiles: pathlib.Path, files: list[str]) -> list[Branch]:
+    merged = profiles / "all.profdata"
+    subprocess.run([llvm("llvm-profdata"), "merge", "-sparse", *profiles.glob("*.profraw"), "-o", merged], check=True)
+    counts = {f"{SOURCE}/{name}": Counts(name) for name in files}
+    command = [llvm("llvm-cov"), "export", "--skip-expansions", f"--instr-profile={merged}", str(program)]
+    exported = subprocess.check_output([*command, "--sources", *(str(ROOT / path) for path in counts)])
+    for function in json.loads(exported)["data"][0]["functions"]:
+        if of_file := counts.get(os.path.relpath(ROOT / function["filenames"][0], ROOT)):
+            of_file.add(function)
+    return [branch for of_file in counts.values() for branch in of_file.branches()]
+
+
+def table(branches: list[Branch], listed: dict[str, str]) -> str:
+    rows = ["| machine | branches | reached | % | not reached, with a reason |", "| --- | --- | --- | --- | --- |"]
+    parts = {machine: [it for it in branches if it.file.startswith(machine + "/")] for machine in machines.MACHINES}
+    for name, part in {**parts, "all": branches}.items():
+        if part:
+            reached = sum(it.is_reached for it in part)
+            explained = sum(not it.is_reached and it.name in listed for it in part)
+            rows.append(f"| {name} | {len(part):,} | {reached:,} | {100 * reached / len(part):.1f} | {explained} |")
+    return "\n".join(rows)
+
+
+def faults_of_all(branches: list[Branch], listed: dict[str, str]) -> Iterator[str]:
+    """What only a run of all models over all files can show."""
+    unreached = {it.name for it in branches if not it.is_reached}
+    for name in listed.keys() - unreached:
+        yield f"reached or gone, so remove it from its list: {name}"
+    if 100 * len(unreached) > (100 - LEAST_PERCENT) * len(branches):
+        yield f"less than {LEAST_PERCENT}% of the branches are reached"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--models", nargs="+", default=["*"], help="such as 'group*' or consumers-late")
+    parser.add_argument("--files", nargs="+", default=["*"], help="in model/src, such as 'group/*'")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="models at once")
+    parser.add_argument("--keep", action="store_true", help="the earlier results of other models count too")
+    parser.add_argument("--record", action="store_true", help="write the table into model/check/results/proof.md")
+    asked = parser.parse_args()
+    is_all = asked.models == ["*"] and asked.files == ["*"]
+    files = machines.files(asked.files)
+    if not files:
+        parser.error(f"no file of a machine in model/src matches {asked.files}")
+    if asked.record and not is_all:
+        parser.error("--record needs all models and files")
+    listed = machines.reasons(LISTS)
+    llvm("llvm-cov")
+
+    # The compiler counts branches only with an unstable option.
+    program = machines.build(ROOT, TARGET, RUSTC_BOOTSTRAP="1", LLVM_PROFILE_FILE=os.devnull,
+                             RUSTFLAGS="-Cinstrument-coverage -Zcoverage-options=branch")
+    profiles = TARGET / "profiles"
+    if not asked.keep:
+        shutil.rmtree(profiles, ignore_errors=True)
+    profiles.mkdir(exist_ok=True)
+    faults = [] if explore(program, asked.models, profiles, asked.jobs) else ["a model does not hold"]
+    branches = measured(program, profiles, files)
+
+    missing = [it for it in branches if not it.is_reached and it.name not in listed]
+    for branch in missing:
+        print(f"{branch.line:4} {branch.name}")
+    print(table(branches, listed))
+    if missing:
+        faults.append(f"{len(missing)} branches are not reached: extend a model, or list them in {LISTS.relative_to(ROOT)}")
+    if is_all:
+        faults += sorted(faults_of_all(branches, listed))
+    if asked.record:
+        machines.write_section("Branches that the quick models reach", "`reach.py --record` writes this table; "
+                               "[unreached](unreached) has the reasons.\n\n" + table(branches, listed))
+    sys.exit("\n".join(faults) or None)
+
+
+if __name__ == "__main__":
+    main()
