@@ -362,4 +362,8 @@ bugs! {
     StandInIsTrusted = "stand-in-is-trusted",
     /// D3: a leader that resigns drops the uncommitted records of its epoch.
     ResignedKeepsTail = "resigned-keeps-tail",
+    /// K4: a node stops if a read of the metadata log lacks records.
+    ReplayOverGap = "replay-over-gap",
+    /// L1: a follower with a new broker epoch sends all its positions again.
+    SessionOutlivesEpoch = "session-outlives-epoch",
 }

@@ -10,6 +10,7 @@
 //! and network. [`models`] lists the configurations that must hold. [`mutations`] lists the known
 //! bugs, each with the configuration that must find it.
 
+pub mod broker;
 pub mod cluster;
 pub mod consumers;
 pub mod controller;
@@ -261,6 +262,7 @@ pub fn models() -> Vec<Configuration> {
         transactions::configurations(),
         damage::configurations(),
         levels::configurations(),
+        broker::configurations(),
     ];
     families.into_iter().flatten().collect()
 }
@@ -279,6 +281,7 @@ pub fn mutations() -> Vec<Mutation> {
         transactions::mutations(),
         damage::mutations(),
         levels::mutations(),
+        broker::mutations(),
     ];
     families.into_iter().flatten().collect()
 }

@@ -5,6 +5,7 @@
 
 mod broker;
 mod controller;
+mod fetchers;
 mod group;
 mod quorum;
 mod round_trip;

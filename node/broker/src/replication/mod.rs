@@ -19,7 +19,7 @@
 //! * An idle session sends one empty [`kraft_peer::ReplicaFetch`] every `max_wait_ms`, for any
 //!   number of partitions. It shows the leader that the follower is alive.
 //!
-//! Read on: `Fetchers` (follower), `Sequences` and `Sessions` (leader).
+//! Read on: `Fetchers` (follower) and `Sequences` (leader) in [`kraft_model::broker`], then `Sessions` (leader).
 
 mod activity;
 mod fetcher;
@@ -27,6 +27,7 @@ mod request;
 mod session;
 
 pub(crate) use activity::FollowerActivity;
-pub(crate) use fetcher::Fetchers;
-pub(crate) use request::{Sequences, split};
-pub(crate) use session::{SessionKey, SessionPart, Sessions};
+pub(crate) use fetcher::{Fetchers, fetch_message};
+pub(crate) use kraft_model::broker::{Sequences, SessionKey};
+pub(crate) use request::split;
+pub(crate) use session::{SessionPart, Sessions};

@@ -6,19 +6,13 @@ mod tests;
 
 use std::collections::{HashMap, VecDeque};
 
+use kraft_model::broker::SessionKey;
 use kraft_model::replica::{Fetch, FetchOutcome, FetchPosition};
 use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
 
 use kraft_base::limits::{MESSAGE_PARTITIONS, REPLICA_ANSWER, SESSION_PARTITIONS};
 use kraft_peer::{FetchedPartition, PartitionFetch, ReplicaFetched};
 use kraft_records::Records;
-
-/// Identifies a fetcher of a follower.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct SessionKey {
-    pub peer: NodeId,
-    pub fetcher: u32,
-}
 
 /// The part of a request for one shard.
 #[derive(Debug)]

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Instant;
 
+use kraft_base::limits::MESSAGE_PARTITIONS;
 use kraft_base::trace::Recorder;
 use kraft_config::NodeConfig;
 use kraft_model::metadata::Image;
-use kraft_model::{BrokerEpoch, TopicPartition};
+use kraft_model::{BrokerEpoch, Shipped, TopicPartition};
 use kraft_storage::{FoundLog, LogManager};
 use tokio::sync::Semaphore;
 
@@ -67,13 +68,10 @@ impl ShardBuilder {
         handle: ShardHandle,
     ) -> Shard {
         let (config, now) = (&self.config, Instant::now());
-        let fetchers = Fetchers::new(
-            index as u32,
-            config.replica_fetch_wait_max,
-            config.replica_fetch_response_max_bytes,
-        );
+        let fetchers = Fetchers::new(Shipped, MESSAGE_PARTITIONS);
         Shard {
             me: config.node_id,
+            index: index as u32,
             is_first: index == 0,
             config: Arc::clone(config),
             live: LiveSettings::of(&Image::default(), config),

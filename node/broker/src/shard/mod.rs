@@ -101,6 +101,8 @@ pub use threads::ShardThreads;
 /// Many partitions on one thread.
 struct Shard {
     me: NodeId,
+    /// It also identifies this shard's fetchers.
+    index: u32,
     /// The first shard also does the work that concerns whole directories.
     is_first: bool,
     config: Arc<NodeConfig>,

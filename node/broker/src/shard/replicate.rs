@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use kraft_base::limits::LINK_FULL_BACKOFF;
 use kraft_model::replica::{Event, FetchOutcome, FetchPosition, Fetched};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 
@@ -10,7 +11,7 @@ use super::Shard;
 use super::command::{Command, Read};
 use super::hosted::HostedReplica;
 use super::metrics::add;
-use crate::replication::{SessionKey, SessionPart};
+use crate::replication::{SessionKey, SessionPart, fetch_message};
 use kraft_peer::{FetchedPartition, Message, verify};
 use kraft_records::Records;
 use kraft_storage::ReadPlan;
@@ -188,10 +189,12 @@ impl Shard {
 
     /// Sends the positions that have changed in this turn to the leaders.
     pub(super) fn send_fetches(&mut self) {
-        for (leader, request) in self.fetchers.requests(self.now, self.broker_epoch()) {
+        let next = self.now + self.config.replica_fetch_wait_max;
+        for (leader, request) in self.fetchers.requests(self.now, next, self.broker_epoch()) {
+            let request = fetch_message(self.index, &self.config, request);
             add(&self.metrics.peer_messages, 1);
             if self.outside.peers.send(leader, Message::ReplicaFetch(request)).is_err() {
-                self.fetchers.unsent(leader, self.now);
+                self.fetchers.unsent(leader, self.now + LINK_FULL_BACKOFF);
             }
         }
     }

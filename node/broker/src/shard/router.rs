@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use kraft_base::limits::FETCHERS_PER_PEER;
 use kraft_model::{NodeId, TopicPartition};
 use kraft_peer::{
     CleanPoint, LinkId, PartitionFetch, Repair, ReplicaFetch, ReplicaFetched, Supply,
@@ -50,7 +51,7 @@ impl ReplicationRouter {
         let count = self.shards.len();
         let parts = split(peer, request, count, |id| shard_of(id, count));
         let mut state = self.state();
-        let mut is_known = state.sequences.advance(key, sequence);
+        let mut is_known = state.sequences.advance(key, sequence, FETCHERS_PER_PEER);
         if is_known {
             self.activity.note(peer, Instant::now());
             for (shard, part) in self.shards.iter().zip(parts) {

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
+use kraft_model::broker::NextBatch;
 use kraft_model::log::Extent;
 use kraft_model::metadata::{Event, Image, Record};
 use kraft_model::raft::{self, RaftLog, SnapshotId};
-use kraft_model::{Epoch, Offset};
+use kraft_model::{Epoch, Offset, Shipped};
 use tracing::{debug, info, warn};
 
 use super::{QuorumActor, Work};
@@ -32,17 +33,14 @@ impl QuorumActor {
                 return self.fatal(format!("the metadata log ends before offset {end}"));
             }
             for batch in split(&batches) {
-                if batch.end() <= self.replayed {
-                    continue;
-                }
-                // The image would differ from that of the other nodes from here on.
-                if batch.base() > self.replayed {
-                    let (from, to) = (self.replayed, batch.base());
-                    return self
-                        .fatal(format!("the metadata log lacks the offsets from {from} to {to}"));
-                }
-                if batch.base() >= end {
-                    break;
+                match NextBatch::of(Shipped, batch.base()..batch.end(), self.replayed, end) {
+                    NextBatch::Skip => continue,
+                    NextBatch::Wait => break,
+                    NextBatch::Gap { from, to } => {
+                        let why = format!("the metadata log lacks the offsets from {from} to {to}");
+                        return self.fatal(why);
+                    }
+                    NextBatch::Replay => {}
                 }
                 if let Err(problem) = self.replay_batch(&batch, context) {
                     return self.fatal(problem);
