@@ -159,6 +159,8 @@ impl<T: Copy + Ord, R: Rules> Fetchers<T, R> {
         let mut requests = Vec::new();
         for (&leader, fetcher) in &mut self.by_leader {
             if !fetcher.has_request(now) {
+                // A pause can end without a position to send. The shard must not wake up for it again.
+                fetcher.due.take_if(|due| *due <= now);
                 continue;
             }
             loop {

@@ -107,3 +107,15 @@ fn another_leader_takes_a_partition_from_the_first_one() {
     assert_eq!(of(LEADER).expect("it has a request").forgotten, vec![id(0)]);
     assert_eq!(of(NodeId(3)).expect("it has a request").positions.len(), 1);
 }
+
+#[test]
+fn a_pause_that_ends_without_positions_is_not_due_for_ever() {
+    let (mut fetchers, now) = linked();
+    request(&mut fetchers, now);
+    fetchers.stop(id(0));
+    fetchers.stop(id(1));
+    assert_eq!(request(&mut fetchers, now), Some((1, 0, 2)));
+    fetchers.unsent(LEADER, now + 20);
+    assert_eq!((request(&mut fetchers, now + 19), fetchers.next_due()), (None, Some(now + 20)));
+    assert_eq!((request(&mut fetchers, now + 20), fetchers.next_due()), (None, None));
+}
