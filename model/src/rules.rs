@@ -366,4 +366,20 @@ bugs! {
     ReplayOverGap = "replay-over-gap",
     /// L1: a follower with a new broker epoch sends all its positions again.
     SessionOutlivesEpoch = "session-outlives-epoch",
+    /// C5: a tombstone outlasts the first cleaning that reads it.
+    TombstoneAtOnce = "tombstone-at-once",
+    /// C12: a tombstone waits for the other replicas, and not only for `delete.retention.ms`.
+    TombstoneByTime = "tombstone-by-time",
+    /// C12: a replica reports how far it has cleaned its log, not how far it has received it.
+    ReportLogEnd = "report-log-end",
+    /// C12: a report from before a change of the replicas does not count.
+    ReportOutlivesReplica = "report-outlives-replica",
+    /// C12: a report of a broker's earlier process does not count.
+    ReportOutlivesProcess = "report-outlives-process",
+    /// C6: an aborted record replaces no other.
+    AbortedReplaces = "aborted-replaces",
+    /// C6: a marker stays as long as its transaction has data.
+    MarkerBeforeData = "marker-before-data",
+    /// C7: the last batches of a producer stay, if only as headers.
+    DropLastBatches = "drop-last-batches",
 }

@@ -11,6 +11,7 @@
 //! bugs, each with the configuration that must find it.
 
 pub mod broker;
+pub mod cleaner;
 pub mod cluster;
 pub mod consumers;
 pub mod controller;
@@ -263,6 +264,7 @@ pub fn models() -> Vec<Configuration> {
         damage::configurations(),
         levels::configurations(),
         broker::configurations(),
+        cleaner::configurations(),
     ];
     families.into_iter().flatten().collect()
 }
@@ -282,6 +284,7 @@ pub fn mutations() -> Vec<Mutation> {
         damage::mutations(),
         levels::mutations(),
         broker::mutations(),
+        cleaner::mutations(),
     ];
     families.into_iter().flatten().collect()
 }

@@ -7,11 +7,12 @@
 //! version i16 | producer id i64 | first offset i64 | offset of the marker i64 | last stable offset i64
 //! ```
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut};
+use kraft_model::cleaner::Aborts;
 use kraft_model::replica::{BatchHeader, EndedTransaction};
 use kraft_model::{Offset, ProducerId};
 
@@ -23,7 +24,6 @@ use super::log::SegmentedLog;
 use super::producers::SnapshotSource;
 use super::segment::LogFiles;
 use crate::fs::File;
-use kraft_records::RecordBatch;
 
 const VERSION: i16 = 0;
 
@@ -171,8 +171,6 @@ impl SegmentedLog {
 pub(super) struct AbortedRanges {
     /// By the offsets of the markers.
     entries: BTreeMap<Offset, Aborted>,
-    /// The first offset of each producer's transactions, and the offset of the marker.
-    by_producer: HashMap<ProducerId, Vec<(Offset, Offset)>>,
 }
 
 impl AbortedRanges {
@@ -183,20 +181,15 @@ impl AbortedRanges {
             let bytes = checksum.read(&*log.open(FileKind::Aborted, base)?)?;
             for entry in bytes.chunks_exact(Aborted::SIZE).map(Aborted::take) {
                 ranges.entries.insert(entry.marker, entry);
-                let of_producer = ranges.by_producer.entry(entry.producer).or_default();
-                of_producer.push((entry.first, entry.marker));
             }
         }
         Ok(ranges)
     }
 
-    /// Whether the batch belongs to an aborted transaction.
-    pub fn contains(&self, batch: &RecordBatch) -> bool {
-        let ranges = self.by_producer.get(&batch.producer_id).filter(|_| batch.is_transactional());
-        ranges.is_some_and(|ranges| {
-            let next = ranges.partition_point(|(_, marker)| *marker <= batch.base);
-            ranges.get(next).is_some_and(|(first, _)| *first <= batch.base)
-        })
+    pub fn aborts(&self) -> Aborts {
+        let mut aborts = Aborts::default();
+        self.entries.values().for_each(|it| aborts.add(it.producer, it.first, it.marker));
+        aborts
     }
 
     /// The entry of an abort marker.

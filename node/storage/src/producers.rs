@@ -147,13 +147,7 @@ pub(super) fn last_batches(
     source.visit(from, |header| {
         producers.replay(&header);
     })?;
-    let known = producers.entries().filter(|entry| known.contains(&entry.id));
-    // A marker is the last batch if the producer's epoch began with it.
-    let bases = |entry: &ProducerEntry| {
-        let marker = entry.batches.is_empty().then(|| entry.end.plus(-1));
-        entry.batches.iter().map(|batch| batch.base).chain(marker).collect::<Vec<_>>()
-    };
-    Ok(known.flat_map(bases).collect())
+    Ok(kraft_model::cleaner::last_batches(&producers, known))
 }
 
 /// Retention or a truncation may have removed data in the meantime, or it is damaged. No snapshot

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kraft_base::limits::{CLEANER_REST, MESSAGE_PARTITIONS};
-use kraft_model::cleaner::{ReportedEnd, clean_everywhere};
-use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
+use kraft_model::cleaner::{ReportedEnd, Reports, reportable_end};
+use kraft_model::{NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::{CleanPoint, Message};
 use kraft_storage::{CleanJob, Cleaned, CleaningOrder};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -33,13 +33,13 @@ pub(super) struct Cleaner {
     is_busy: bool,
     /// Logs that could not be compacted, and when to try again.
     resting: HashMap<TopicPartition, Instant>,
-    /// C12: how far other replicas have compacted their logs, and the registration of the broker at that time.
-    others: HashMap<(TopicPartition, NodeId), (BrokerEpoch, ReportedEnd)>,
+    /// C12: how far other replicas have compacted their logs.
+    others: Reports,
 }
 
 impl Cleaner {
     pub fn new(turns: Arc<Semaphore>) -> Cleaner {
-        let (resting, others) = (HashMap::new(), HashMap::new());
+        let (resting, others) = (HashMap::new(), Reports::default());
         Cleaner { turns, look_at: None, is_busy: false, resting, others }
     }
 
@@ -74,7 +74,7 @@ impl Shard {
         }
         let now = self.now;
         self.cleaner.resting.retain(|_, until| *until > now);
-        self.cleaner.others.retain(|(id, _), _| self.slots.contains_key(id));
+        self.cleaner.others.retain(|id| self.slots.contains_key(&id));
         let is_expected = self.slots.values().any(|slot| slot.settings.cleaning.is_some());
         let interval = self.live.cleaner.interval;
         let is_on = self.live.cleaner.threads > 0;
@@ -212,7 +212,7 @@ impl Shard {
     fn send_clean_points(&mut self) {
         let mut messages: BTreeMap<NodeId, Vec<CleanPoint>> = BTreeMap::new();
         for (&id, slot) in &self.slots {
-            let end = slot.log.clean_point();
+            let end = reportable_end(Shipped, slot.log.clean_point(), slot.end());
             if slot.is_offline || slot.settings.cleaning.is_none() {
                 continue;
             }
@@ -237,20 +237,16 @@ impl Shard {
             let slot = self.slots.get(&point.id);
             if slot.is_some_and(|slot| slot.partition.replicas.contains(&peer)) {
                 let CleanPoint { id, partition_epoch, end } = *point;
-                let report = (broker.epoch, ReportedEnd { partition_epoch, end });
-                self.cleaner.others.insert((id, peer), report);
+                let report = ReportedEnd { partition_epoch, end };
+                self.cleaner.others.note(id, peer, broker.epoch, report);
             }
         }
     }
 
-    /// How far all other replicas of a partition have compacted their logs. A broker that has registered again may have
-    /// another disk.
+    /// How far all other replicas of a partition have compacted their logs.
     fn clean_everywhere(&self, id: TopicPartition) -> Offset {
         let Some(slot) = self.slots.get(&id) else { return Offset::ZERO };
-        clean_everywhere(&slot.partition, self.me, |replica| {
-            let (epoch, report) = *self.cleaner.others.get(&(id, replica))?;
-            let broker = self.image.brokers.get(&replica)?;
-            (broker.epoch == epoch).then_some(report)
-        })
+        let epoch_of = |replica| self.image.brokers.get(&replica).map(|broker| broker.epoch);
+        self.cleaner.others.everywhere(Shipped, id, &slot.partition, self.me, epoch_of)
     }
 }

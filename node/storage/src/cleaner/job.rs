@@ -1,12 +1,14 @@
 //! One cleaning of a log, on a thread that may wait for the disk.
 
-use std::collections::{BTreeSet, HashSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::ops::ControlFlow;
 use std::time::{Instant, SystemTime};
 
-use kraft_model::cleaner::{CleanPoints, Cleaning, CleaningPolicy};
-use kraft_model::{Offset, ProducerId};
+use kraft_model::cleaner::{
+    BatchOutline, CleanPoints, CleaningPolicy, Fate, Reading, Survey, Sweep,
+};
+use kraft_model::{Offset, ProducerId, Shipped};
 
 use super::batches::{Input, Pace, visit};
 use super::keys::KeyMap;
@@ -71,16 +73,12 @@ pub struct CleanJob {
     pub(super) plan: Option<Plan>,
     /// The segments with abort markers.
     pub(super) with_aborted: Vec<(Offset, Checksum)>,
-    /// The producers with a transaction of which the cleaned log has data, but no marker yet (C6).
-    pub(super) unended: HashSet<ProducerId>,
 }
 
 /// The result of reading the dirty part of the log.
 pub(super) struct Plan {
-    cleaning: Cleaning,
+    sweep: Sweep,
     keys: KeyMap,
-    /// C7: the first offsets of the batches from which a producer's state is restored.
-    producers: BTreeSet<Offset>,
     aborted: AbortedRanges,
 }
 
@@ -105,16 +103,16 @@ impl CleanJob {
     }
 
     fn next_group(&mut self) -> io::Result<Option<Group>> {
-        let plan = match self.plan.take() {
+        let mut plan = match self.plan.take() {
             Some(plan) => plan,
             None => self.plan()?,
         };
-        let end = plan.cleaning.end;
+        let end = plan.sweep.end();
         let mut group = None;
         while group.is_none()
             && let Some(first) = self.take_if(|input| input.segment.base < end)
         {
-            group = self.rewrite(first, &plan)?;
+            group = self.rewrite(first, &mut plan)?;
         }
         self.plan = Some(plan);
         Ok(group)
@@ -126,7 +124,7 @@ impl CleanJob {
 
     /// Everything below the end of the dirty part is clean now.
     fn note_end(&mut self) -> io::Result<()> {
-        let end = self.plan.as_ref().map_or(Offset::ZERO, |plan| plan.cleaning.end);
+        let end = self.plan.as_ref().map_or(Offset::ZERO, |plan| plan.sweep.end());
         if end <= self.points.end() {
             return Ok(());
         }
@@ -141,8 +139,9 @@ impl CleanJob {
     fn plan(&mut self) -> io::Result<Plan> {
         let CleaningOrder { policy, now_ms, everywhere, .. } = self.order;
         let (clean, mut scratch) = (self.points.end(), Vec::new());
-        let (mut keys, mut end) = (KeyMap::new(self.order.memory), clean);
+        let mut keys = KeyMap::new(self.order.memory);
         let aborted = AbortedRanges::read(&self.log, &self.with_aborted)?;
+        let mut survey = Survey::new(Shipped, &self.points, aborted.aborts());
         for input @ Input { segment, .. } in self.inputs.iter().filter(|input| input.end > clean) {
             let newest = segment.largest(&self.log)?.map_or(i64::MIN, |newest| newest.timestamp);
             if !policy.is_old_enough(newest, now_ms) {
@@ -151,28 +150,25 @@ impl CleanJob {
             let file = self.log.open(FileKind::Log, segment.base)?;
             let from = locate(&file, segment.size, Floor::START, clean.max(segment.base))?;
             let is_read = visit(&file, input, from, &mut self.pace, |batch, bytes| {
-                if keys.is_full() {
-                    return Ok(ControlFlow::Break(()));
+                match survey.read(&outline(batch), keys.is_full()) {
+                    Reading::Stop => return Ok(ControlFlow::Break(())),
+                    Reading::Keys => keys.add(batch, bytes, &mut scratch)?,
+                    Reading::Skip => {}
                 }
-                // C3: aborted records replace nothing.
-                if !batch.is_control() && !aborted.contains(batch) {
-                    keys.add(batch, bytes, &mut scratch)?;
-                }
-                end = batch.end();
                 Ok(ControlFlow::Continue(()))
             })?;
             if !is_read {
                 break;
             }
         }
-        let removable_tombstones = policy.removable_tombstones(&self.points, everywhere, now_ms);
         let last = self.inputs.back().map_or(clean, |last| last.end);
         let producers = last_batches(&self.producers, last, &self.order.producers)?;
-        Ok(Plan { cleaning: Cleaning { end, removable_tombstones }, keys, producers, aborted })
+        let sweep = survey.finish(&policy, &self.points, everywhere, now_ms, producers);
+        Ok(Plan { sweep, keys, aborted })
     }
 
     /// C9: writes a segment and those after it as one, as long as they fit. `None` if nothing changes.
-    fn rewrite(&mut self, first: Input, plan: &Plan) -> io::Result<Option<Group>> {
+    fn rewrite(&mut self, first: Input, plan: &mut Plan) -> io::Result<Option<Group>> {
         let base = first.segment.base;
         let staging = Staging::new(&self.log, base)?;
         let mut output = Output::new(staging.files(), base, self.interval_bytes)?;
@@ -185,7 +181,7 @@ impl CleanJob {
             last = input;
             let room = self.segment_bytes.saturating_sub(output.size());
             next = self.take_if(|next| {
-                next.segment.base < plan.cleaning.end
+                next.segment.base < plan.sweep.end()
                     && next.segment.size <= room
                     && next.end.since(base) <= i64::from(i32::MAX)
             });
@@ -200,36 +196,27 @@ impl CleanJob {
     }
 
     /// Copies the remaining records of a segment. Returns whether any were removed.
-    fn copy(&mut self, from: Input, plan: &Plan, to: &mut Output) -> io::Result<bool> {
+    fn copy(&mut self, from: Input, plan: &mut Plan, to: &mut Output) -> io::Result<bool> {
         let file = self.log.open(FileKind::Log, from.segment.base)?;
         let (mut is_changed, mut scratch) = (false, Vec::new());
-        let unended = &mut self.unended;
         visit(&file, &from, 0, &mut self.pace, |batch, bytes| {
-            let has_data = batch.marker.is_some() && unended.remove(&batch.producer_id);
-            let is_kept = match plan.retain(batch, bytes, has_data, &mut scratch)? {
-                Retained::All => {
+            match plan.fate(batch, bytes, &mut scratch) {
+                Fate::Whole => {
                     to.push(bytes)?;
                     to.note_aborted(plan.aborted.entry(batch.base));
-                    true
                 }
-                Retained::Some(left) => {
+                Fate::Rest(left) => {
                     is_changed = true;
                     to.push(&left)?;
-                    true
                 }
-                Retained::None if plan.producers.contains(&batch.base) => {
+                Fate::Header => {
                     is_changed |= batch.record_count > 0;
                     to.push(&batch.without_records())?;
-                    true
                 }
-                Retained::None => {
+                Fate::Gap => {
                     is_changed |= !batch.is_gap();
                     to.leave_out(batch)?;
-                    false
                 }
-            };
-            if is_kept && batch.is_transactional() && !batch.is_control() {
-                unended.insert(batch.producer_id);
             }
             Ok(ControlFlow::Continue(()))
         })?;
@@ -238,37 +225,27 @@ impl CleanJob {
 }
 
 impl Plan {
-    /// The remaining records of a batch.
-    fn retain(
-        &self,
-        batch: &RecordBatch,
-        bytes: &[u8],
-        has_data: bool,
-        scratch: &mut Vec<u8>,
-    ) -> io::Result<Retained> {
-        if batch.base >= self.cleaning.end {
-            return Ok(Retained::All);
-        }
-        if batch.is_control() {
-            // C6: a marker is needed as long as its transaction has data in this log, or may have some in
-            // that of another replica. It also shows the producer's epoch.
-            let is_needed = has_data
-                || batch.marker.is_none()
-                || batch.base >= self.cleaning.removable_tombstones
-                || self.producers.contains(&batch.base);
-            return Ok(if is_needed { Retained::All } else { Retained::None });
-        }
-        if batch.record_count == 0 || self.aborted.contains(batch) {
-            return Ok(Retained::None);
-        }
-        let left = batch.retain(bytes, scratch, |record| match record.key {
-            Some(key) => {
-                let newest = self.keys.newest(key);
-                self.cleaning.keeps(record.offset, record.value.is_none(), newest)
+    /// What is left of the next batch.
+    fn fate(&mut self, batch: &RecordBatch, bytes: &[u8], scratch: &mut Vec<u8>) -> Fate<Vec<u8>> {
+        self.sweep.fate(&outline(batch), |cleaning| {
+            let left = batch.retain(bytes, scratch, |record| match record.key {
+                Some(key) => {
+                    let newest = self.keys.newest(key);
+                    cleaning.keeps(record.offset, record.value.is_none(), newest)
+                }
+                None => cleaning.keeps_without_key(record.offset),
+            });
+            match left {
+                // Earlier versions accepted batches that consumers cannot read. They are kept.
+                Ok(Retained::All) | Err(_) => Fate::Whole,
+                Ok(Retained::Some(left)) => Fate::Rest(left),
+                Ok(Retained::None) => Fate::Gap,
             }
-            None => self.cleaning.keeps_without_key(record.offset),
-        });
-        // Earlier versions accepted batches that consumers cannot read. They are kept.
-        Ok(left.unwrap_or(Retained::All))
+        })
     }
+}
+
+fn outline(batch: &RecordBatch) -> BatchOutline {
+    let (header, is_control) = (batch.header(), batch.is_control());
+    BatchOutline { header, is_control, has_records: batch.record_count != 0 }
 }

@@ -1,12 +1,11 @@
 //! The log's part of a cleaning: it starts the job, and puts new segments in place.
 
-use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use kraft_model::Offset;
-use kraft_model::cleaner::Dirt;
+use kraft_model::cleaner::{Dirt, is_cleanable};
 
 use super::batches::{Input, Pace};
 use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
@@ -27,10 +26,11 @@ pub(crate) const REPLACED: &str = ".replaced.deleted";
 impl SegmentedLog {
     /// C2: the segments that may be cleaned. Their records are on disk, and their transactions have ended.
     fn cleanable(&self, last_stable: Offset) -> impl Iterator<Item = Input> + '_ {
-        let limit = last_stable.min(self.flushed);
         let ends = self.sealed.iter().skip(1).map(|next| next.base).chain([self.active.base]);
         let inputs = self.sealed.iter().zip(ends);
-        inputs.map(|(&segment, end)| Input { segment, end }).take_while(move |it| it.end <= limit)
+        inputs
+            .map(|(&segment, end)| Input { segment, end })
+            .take_while(move |it| is_cleanable(it.end, last_stable, self.flushed))
     }
 
     pub(crate) fn dirt(&self, last_stable: Offset) -> Dirt {
@@ -80,7 +80,6 @@ impl SegmentedLog {
             inputs,
             producers: SnapshotSource::below(self, end),
             with_aborted: self.with_aborted.iter().map(|(base, it)| (*base, it.checksum)).collect(),
-            unended: HashSet::new(),
             segment_bytes: self.config.segment_bytes.min(i32::MAX as u64),
             interval_bytes: self.config.index_interval_bytes,
             pace,

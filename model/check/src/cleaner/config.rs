@@ -1,0 +1,189 @@
+//! The configurations of the model, and the known bugs that they must find.
+
+use kraft_model::cleaner::CleaningPolicy;
+
+use crate::frame::Witness;
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
+
+use super::state::State;
+use super::times::TIMES;
+use super::written::Record::{self, Delete, Keyless, Put};
+use super::written::Write::{
+    self, Abort, Commit, Control, Fence, Idempotent, Plain, Transactional,
+};
+
+/// One configuration of the model.
+#[derive(Clone, Debug)]
+pub struct CleanerModel {
+    pub name: &'static str,
+    pub rules: Mutated,
+    /// Its times are ticks.
+    pub policy: CleaningPolicy,
+    /// The first batches of the log.
+    pub script: &'static [Write],
+    /// Any of these follow, until the log has `batches`.
+    pub writes: &'static [Write],
+    pub batches: usize,
+    /// So many batches at the end are not on disk.
+    pub unflushed: usize,
+    pub ticks: i64,
+    /// How far the clients' clocks are ahead.
+    pub clients_ahead: i64,
+    /// Whether the map of keys can be full, and a cleaning can be interrupted.
+    pub has_partial_cleanings: bool,
+    /// Whether the first producer can expire.
+    pub expires: bool,
+    /// The last one of several can lose its log.
+    pub replicas: usize,
+    /// Whether the second replica can become the leader.
+    pub elects: bool,
+    pub witness: Witness<CleanerModel>,
+}
+
+const A: &[Record] = &[Put('a')];
+const B: &[Record] = &[Put('b')];
+const NO_A: &[Record] = &[Delete('a')];
+
+const POLICY: CleaningPolicy = CleaningPolicy {
+    min_dirty_ratio: 500_000,
+    min_lag_ms: 0,
+    max_lag_ms: 1,
+    delete_retention_ms: 1,
+};
+
+/// Whether the last replica has a gap in the place of such a batch.
+fn has_removed(state: &State, is_wanted: fn(Write) -> bool) -> bool {
+    let log = &state.replicas[state.replicas.len() - 1].log;
+    log.batches(&state.written).any(|(batch, slot)| slot.is_gap && is_wanted(batch.write))
+}
+
+const TOMBSTONE: Witness<CleanerModel> = ("a key's last tombstone is removed", |_, state| {
+    has_removed(state, |write| write.records() == NO_A)
+        && state.written.iter().filter(|it| it.write.records().contains(&Put('a'))).count() == 1
+        && state.written[0].write.records() == A
+});
+
+const MARKER: Witness<CleanerModel> =
+    ("a marker is removed", |_, state| has_removed(state, Write::is_marker));
+
+/// Records without producers.
+pub(super) const KEYS: CleanerModel = CleanerModel {
+    name: "cleaner",
+    rules: Mutated(None),
+    policy: POLICY,
+    script: &[],
+    writes: &[Plain(A), Plain(NO_A), Plain(&[Put('b'), Put('a')]), Plain(&[Keyless]), Control],
+    batches: 3,
+    unflushed: 0,
+    ticks: 2,
+    clients_ahead: 9,
+    has_partial_cleanings: true,
+    expires: false,
+    replicas: 1,
+    elects: false,
+    witness: TOMBSTONE,
+};
+
+/// `min.compaction.lag.ms`, and a batch that is not on disk.
+const LAG: CleanerModel = CleanerModel {
+    name: "cleaner-lag",
+    policy: CleaningPolicy { min_lag_ms: 1, ..POLICY },
+    writes: &[Plain(A), Plain(NO_A)],
+    batches: 4,
+    unflushed: 1,
+    clients_ahead: 0,
+    has_partial_cleanings: false,
+    ..KEYS
+};
+
+/// The transactions of one producer, beside plain records.
+pub(super) const TRANSACTIONS: CleanerModel = CleanerModel {
+    name: "cleaner-transactions",
+    writes: &[Transactional(0, A), Transactional(0, NO_A), Commit(0), Abort(0), Plain(A)],
+    batches: 4,
+    ticks: 1,
+    expires: true,
+    witness: MARKER,
+    ..KEYS
+};
+
+/// The transactions of two producers overlap.
+const OVERLAP: CleanerModel = CleanerModel {
+    name: "cleaner-overlap",
+    script: &[Transactional(0, A)],
+    writes: &[Transactional(0, B), Transactional(1, A), Commit(0), Fence(0), Commit(1), Abort(1)],
+    batches: 5,
+    has_partial_cleanings: false,
+    ..TRANSACTIONS
+};
+
+/// A producer has more batches than its state, and gets new epochs.
+pub(super) const PRODUCERS: CleanerModel = CleanerModel {
+    name: "cleaner-producers",
+    script: &[Idempotent(0, A); 4],
+    writes: &[Idempotent(0, &[Put('b'), Put('a')]), Fence(0), Plain(A)],
+    batches: 7,
+    has_partial_cleanings: false,
+    ..TRANSACTIONS
+};
+
+/// A replica copies the log anew, from two leaders.
+const REPLICAS: CleanerModel = CleanerModel {
+    name: "cleaner-replicas",
+    script: &[Plain(A), Plain(NO_A)],
+    writes: &[],
+    batches: 2,
+    ticks: 1,
+    has_partial_cleanings: false,
+    replicas: 3,
+    elects: true,
+    ..KEYS
+};
+
+/// A replica copies a committed transaction anew, from one leader. C12 says what remains with two.
+pub(super) const MARKERS: CleanerModel = CleanerModel {
+    name: "cleaner-markers",
+    script: &[Transactional(0, A), Commit(0), Plain(A)],
+    batches: 3,
+    expires: true,
+    replicas: 2,
+    elects: false,
+    witness: MARKER,
+    ..REPLICAS
+};
+
+/// The same with an aborted transaction.
+pub(super) const ABORTS: CleanerModel = CleanerModel {
+    name: "cleaner-aborts",
+    script: &[Plain(A), Transactional(0, A), Abort(0)],
+    ..MARKERS
+};
+
+/// The configurations that must hold.
+pub fn configurations() -> Vec<Configuration> {
+    vec![
+        configuration!(KEYS, Tier::Quick),
+        configuration!(LAG, Tier::Quick),
+        configuration!(TRANSACTIONS, Tier::Quick),
+        configuration!(OVERLAP, Tier::Quick),
+        configuration!(PRODUCERS, Tier::Quick),
+        configuration!(REPLICAS, Tier::Quick),
+        configuration!(MARKERS, Tier::Quick),
+        configuration!(ABORTS, Tier::Quick),
+        configuration!(TIMES, Tier::Quick),
+    ]
+}
+
+/// Known bugs, each with a configuration that must find it.
+pub fn mutations() -> Vec<Mutation> {
+    vec![
+        mutation!(TombstoneAtOnce, KEYS),
+        mutation!(TombstoneByTime, REPLICAS),
+        mutation!(ReportLogEnd, REPLICAS),
+        mutation!(ReportOutlivesReplica, REPLICAS),
+        mutation!(ReportOutlivesProcess, REPLICAS),
+        mutation!(AbortedReplaces, TRANSACTIONS),
+        mutation!(MarkerBeforeData, TRANSACTIONS),
+        mutation!(DropLastBatches, PRODUCERS),
+    ]
+}

@@ -1,0 +1,76 @@
+//! The model's name, its bounds and its steps in words.
+
+use std::fmt::Write;
+
+use crate::Checked;
+use crate::frame::rule_of;
+
+use super::config::CleanerModel;
+use super::invariants::INVARIANTS;
+use super::log::Log;
+use super::state::{ALL_KEYS, Action, State};
+
+impl Checked for CleanerModel {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn bounds(&self) -> String {
+        let CleanerModel { replicas, batches, ticks, .. } = self;
+        let mut text = format!("replicas: {replicas}, batches: {batches}, ticks: {ticks}");
+        let options = [
+            (self.has_partial_cleanings, ", full maps and interruptions"),
+            (self.policy.min_lag_ms > 0, ", a lag"),
+            (self.expires, ", a producer expires"),
+            (*replicas > 1, ", a log is lost"),
+            (self.elects, ", an election"),
+        ];
+        text.extend(options.into_iter().filter(|(is_on, _)| *is_on).map(|(_, words)| words));
+        text
+    }
+
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = sentence(*action, after);
+        for (at, (old, new)) in before.replicas.iter().zip(&after.replicas).enumerate() {
+            if old.log != new.log {
+                let _ = write!(text, "\nreplica {at}: {}", contents(&new.log, after));
+            }
+        }
+        text
+    }
+
+    fn rule_of(&self, property: &str) -> &'static str {
+        rule_of(INVARIANTS, property)
+    }
+}
+
+fn contents(log: &Log, state: &State) -> String {
+    let batches = log.batches(&state.written).map(|(batch, slot)| match batch.write {
+        _ if slot.is_gap => "gap".to_owned(),
+        _ if slot.left == 0 => "header".to_owned(),
+        control if control.is_control() => format!("{control:?}"),
+        _ => format!("{:?}", slot.records(batch).map(|(_, it)| it).collect::<Vec<_>>()),
+    });
+    format!("{}; clean below {}", batches.collect::<Vec<_>>().join(" "), log.points.end())
+}
+
+fn sentence(action: Action, after: &State) -> String {
+    match action {
+        Action::Write(write) => format!("{write:?} is written"),
+        Action::Clean { replica, batches, keys, interrupted } => {
+            let how = match interrupted {
+                Some(done) => format!(", and is interrupted at {}", after.end_of(done)),
+                None if keys < ALL_KEYS => ", with room for one key".to_owned(),
+                None => String::new(),
+            };
+            format!("replica {replica} cleans below {}{how}", after.end_of(batches))
+        }
+        Action::Tick => "delete.retention.ms pass".to_owned(),
+        Action::Expire => "producer 0 expires".to_owned(),
+        Action::Fetch(replica) => format!("replica {replica} fetches a batch"),
+        Action::Report(replica) => format!("replica {replica} reports how far it is clean"),
+        Action::Elect(replica) => format!("replica {replica} becomes the leader"),
+        Action::ReplaceDisk => "the last replica restarts with an empty disk".to_owned(),
+        Action::AddAgain => "the last replica is removed, and added again".to_owned(),
+    }
+}
