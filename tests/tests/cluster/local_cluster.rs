@@ -252,6 +252,7 @@ fn controllers_alone_are_ready_when_they_have_a_leader() {
     let local = Local::up(&["--brokers", "0"]);
     let quorum = local.json(&["quorum", "status"]);
     assert!(quorum["leader"].is_i64(), "{quorum}");
+    assert!(quorum["high_watermark"].as_i64() > Some(0), "{quorum}");
     assert_eq!(quorum["voters"], json!([1, 2, 3]));
     let listener = node(&local, 1)["listeners"][0].as_str().expect("a text").to_owned();
     let address = listener.trim_start_matches("CONTROLLER://");

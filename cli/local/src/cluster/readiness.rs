@@ -1,11 +1,12 @@
 //! Waits until a cluster is ready. It is ready when all brokers list all brokers, because then
 //! these are registered and unfenced. Their answers must have the cluster's id: another cluster may
-//! listen at the same addresses. A cluster without brokers is ready when its controllers know a
-//! leader.
+//! listen at the same addresses. A cluster without brokers is ready when all its controllers follow
+//! one leader, and know that it has committed a record.
 
 use std::time::{Duration, Instant};
 
 use kraft_admin::quorum;
+use kraft_base::quorum_view::QuorumView;
 use kraft_client::{Client, ClientOptions};
 use tokio::task::JoinSet;
 
@@ -21,7 +22,7 @@ const QUESTION: Duration = Duration::from_secs(1);
 pub async fn wait_until_ready(cluster: &Cluster, deadline: Instant) -> bool {
     let brokers = cluster.brokers().count();
     if brokers == 0 {
-        let led = leader_is_known(cluster);
+        let led = election_is_over(cluster);
         return tokio::time::timeout_at(deadline.into(), led).await.is_ok();
     }
     let mut waits = JoinSet::new();
@@ -48,12 +49,25 @@ pub async fn wait_until_ready(cluster: &Cluster, deadline: Instant) -> bool {
     tokio::time::timeout_at(deadline.into(), all).await.is_ok()
 }
 
-async fn leader_is_known(cluster: &Cluster) {
+async fn election_is_over(cluster: &Cluster) {
     let controllers = cluster.controllers();
-    while !quorum::ask(&controllers, &cluster.access)
-        .await
-        .is_ok_and(|quorum| quorum.leader.is_some())
-    {
+    loop {
+        let views = quorum::views(&controllers, &cluster.access, QUESTION).await;
+        if views.len() == controllers.len() && agree(views.values()) {
+            return;
+        }
         tokio::time::sleep(POLL).await;
     }
+}
+
+/// The controllers start together, so their first election is often contested. One that has not yet fetched from the
+/// winner may have the pre-votes to depose it.
+fn agree<'a>(mut views: impl Iterator<Item = &'a QuorumView>) -> bool {
+    let mut first = None;
+    views.all(|view| {
+        let leadership = (view.leader, view.epoch);
+        view.leader.is_some()
+            && view.high_watermark.0 > 0
+            && *first.get_or_insert(leadership) == leadership
+    })
 }
