@@ -61,10 +61,10 @@ def cargo_environment(**more: str) -> dict[str, str]:
     return {name: value for name, value in os.environ.items() if name != "RUSTC_WORKSPACE_WRAPPER"} | more
 
 
-def build(tree: pathlib.Path, target: pathlib.Path, **variables: str) -> pathlib.Path:
+def build(tree: pathlib.Path, target: pathlib.Path, *options: str, **variables: str) -> pathlib.Path:
     """Builds the example `explore` from the source in `tree`."""
     command = ["cargo", "build", "--quiet", "-p", "kraft-check", "--example", "explore", "--target-dir", str(target)]
-    subprocess.run(command, cwd=tree, env=cargo_environment(**variables), check=True)
+    subprocess.run([*command, *options], cwd=tree, env=cargo_environment(**variables), check=True)
     return target / "debug/examples/explore"
 
 

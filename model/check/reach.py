@@ -114,6 +114,18 @@ def llvm(tool: str) -> str:
     return str(path)
 
 
+def instrumented() -> pathlib.Path:
+    """Counters are slow, so only kraft-model gets them. kraft-check needs the option for the generic code that it compiles.
+
+    The compiler counts branches only with unstable options.
+    """
+    counted = ["-Cinstrument-coverage", "-Zcoverage-options=branch"]
+    flags = {"kraft-model": counted,
+             "kraft-check": [*counted, "-Zcrate-attr=feature(coverage_attribute)", "-Zcrate-attr=coverage(off)"]}
+    options = [f"--config=profile.dev.package.{name}.rustflags={json.dumps(its)}" for name, its in flags.items()]
+    return machines.build(ROOT, TARGET, "-Zprofile-rustflags", *options, RUSTC_BOOTSTRAP="1")
+
+
 def explore(program: pathlib.Path, patterns: list[str], profiles: pathlib.Path, jobs: int) -> bool:
     """Leaves a profile of each model. Returns whether all hold."""
     def run(*arguments: str, profile: str) -> subprocess.CompletedProcess[str]:
@@ -181,9 +193,7 @@ def main() -> None:
     listed = machines.reasons(LISTS)
     llvm("llvm-cov")
 
-    # The compiler counts branches only with an unstable option.
-    program = machines.build(ROOT, TARGET, RUSTC_BOOTSTRAP="1", LLVM_PROFILE_FILE=os.devnull,
-                             RUSTFLAGS="-Cinstrument-coverage -Zcoverage-options=branch")
+    program = instrumented()
     profiles = TARGET / "profiles"
     if not asked.keep:
         shutil.rmtree(profiles, ignore_errors=True)
