@@ -77,7 +77,7 @@ def write_section(title: str, text: str) -> None:
 
 def reasons(folder: pathlib.Path) -> dict[str, str]:
     """Reads lists in which a comment gives the reason for the lines below it, up to the next empty line."""
-    found = {}
+    found: dict[str, str] = {}
     for path in sorted(folder.glob("*.txt")):
         for block in re.split(r"\n{2,}", path.read_text().strip()):
             lines = block.splitlines()

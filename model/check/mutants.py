@@ -1,0 +1,220 @@
+#!/usr/bin/env python3
+"""Judges a random sample of mechanical mutants by the models alone: by no unit test, and by no count of states.
+
+cargo-mutants lists the mutants. All of the sample are compiled into one program, in which a variable chooses one of them, so
+that there is one build and not one for each. Functions that return `impl Trait` cannot have two bodies, and are left out.
+
+A survivor is listed in a file of model/check/results/survivors, as it is printed here, below a comment with the reason. If
+the reason begins with "Invisible:", no client and no log can see the change, and the mutant does not count. The exit code is
+1 if a survivor has no reason, or if less than 85% are found.
+"""
+
+import argparse
+import collections
+import hashlib
+import json
+import os
+import pathlib
+import re
+import resource
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, NamedTuple
+
+import machines
+from machines import ROOT, SOURCE, Verdict
+
+TARGET = ROOT / "target/mutants"
+TREE = TARGET / "tree"
+LISTS = ROOT / "model/check/results/survivors"
+VERSION = "27.1.0"
+LEAST_PERCENT = 85
+FILES = ["group/*", "transaction/*", "cleaner/*"]
+MODELS = ("group", "consumers", "migration", "transactions", "cleaner")
+
+# Without a mutant, the program prints those whose functions run. Only models that run one can find it.
+SWITCH = """
+#[inline]
+pub fn is_mutant(id: usize) -> bool {
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+    static CHOSEN: std::sync::LazyLock<Option<usize>> = std::sync::LazyLock::new(|| std::env::var("MUTANT").ok()?.parse().ok());
+    static HAS_RUN: [AtomicBool; 1 << 16] = [const { AtomicBool::new(false) }; 1 << 16];
+    if CHOSEN.is_none() && !HAS_RUN[id].load(Relaxed) {
+        HAS_RUN[id].store(true, Relaxed);
+        eprintln!("runs {id}");
+    }
+    *CHOSEN == Some(id)
+}
+"""
+
+
+class Mutant(NamedTuple):
+    id: int
+    # Without the line, so that lists and samples stay the same when code moves.
+    name: str
+    file: str
+    # Where the body of its function begins, and the changed body.
+    at: int
+    body: str
+
+
+class Run(NamedTuple):
+    """What a model does without a mutant."""
+
+    verdict: Verdict
+    mutants: set[int]
+
+
+def listed_by_tool() -> list[dict[str, Any]]:
+    tool = shutil.which("cargo-mutants") or str(TARGET / "bin/cargo-mutants")
+    if not os.path.exists(tool):
+        install = ["cargo", "install", "--quiet", "--debug", "--locked", f"--root={TARGET}", f"cargo-mutants@{VERSION}"]
+        subprocess.run(install, env=machines.cargo_environment(), check=True)
+    return list(json.loads(subprocess.check_output([tool, "mutants", "--list", "--json", "-p", "kraft-model"], cwd=ROOT)))
+
+
+def mutants(files: list[str]) -> Iterator[Mutant]:
+    texts = {name: (ROOT / SOURCE / name).read_text() for name in files}
+    seen: collections.Counter[str] = collections.Counter()
+    for number, entry in enumerate(listed_by_tool()):
+        file = os.path.relpath(entry["file"], SOURCE)
+        if file not in texts or not entry["function"] or "impl " in entry["function"]["return_type"]:
+            continue
+        text = texts[file]
+        starts = [0, *(found.end() for found in re.finditer("\n", text))]
+        begin, end, first, last = (starts[span[side]["line"] - 1] + span[side]["column"] - 1
+                                   for span in (entry["span"], entry["function"]["span"]) for side in ("start", "end"))
+        at = text.index("{\n", text.index("fn ", first)) + 1
+        name = f"{file}: {entry['name'].split(': ', 1)[1]}"
+        if entry["genre"] != "FnValue":
+            name += f": `{text.splitlines()[entry['span']['start']['line'] - 1].strip()}`"
+        seen[name] += 1
+        body = text[at:begin] + entry["replacement"] + text[end:last - 1]
+        yield Mutant(number, name + (f" ({seen[name]})" if seen[name] > 1 else ""), file, at, body)
+
+
+def copy_source() -> None:
+    for name in subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True).splitlines():
+        if name.endswith((".rs", ".toml", "Cargo.lock")) and (ROOT / name).exists():
+            (TREE / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(ROOT / name, TREE / name)
+    with (TREE / SOURCE / "lib.rs").open("a") as library:
+        library.write(SWITCH)
+
+
+def plant(chosen: list[Mutant], files: list[str]) -> dict[tuple[str, int], Mutant]:
+    """Writes the mutants into the copy. Returns the mutant of each line that is one's."""
+    owners: dict[tuple[str, int], Mutant] = {}
+    for file in files:
+        text, written, done = (ROOT / SOURCE / file).read_text(), "", 0
+        for mutant in sorted((it for it in chosen if it.file == file), key=lambda it: it.at):
+            written += text[done:mutant.at] + "\n"
+            first, done = written.count("\n") + 1, mutant.at
+            written += f"if crate::is_mutant({mutant.id}) {{ return {{{mutant.body}}}; }}"
+            owners |= {(f"{SOURCE}/{file}", line): mutant for line in range(first, written.count("\n") + 2)}
+        (TREE / SOURCE / file).write_text(written + text[done:])
+    return owners
+
+
+def compiling(candidates: list[Mutant], files: list[str]) -> list[Mutant]:
+    """Takes out what the compiler refuses, until it refuses nothing."""
+    command = ["cargo", "check", "--quiet", "-p", "kraft-model", "--message-format=short", f"--target-dir={TARGET}"]
+    while True:
+        owners = plant(candidates, files)
+        checked = subprocess.run(command, cwd=TREE, env=machines.cargo_environment(RUSTFLAGS="--cap-lints=allow"),
+                                 capture_output=True, text=True, check=False)
+        if checked.returncode == 0:
+            return candidates
+        errors = re.findall(r"^(\S+\.rs):(\d+):\d+: error", checked.stderr, re.MULTILINE)
+        refused = {owners.get((file, int(line))) for file, line in errors} - {None}
+        if not refused:
+            sys.exit(f"{checked.stderr}\nno mutant explains these errors in {TREE}")
+        candidates = [it for it in candidates if it not in refused]
+
+
+def unchanged(program: pathlib.Path, model: str) -> Run:
+    ran = subprocess.run([program, model], capture_output=True, text=True, check=False)
+    if ran.returncode != 0:
+        sys.exit(f"{model} does not hold without a mutant: {ran.stdout}")
+    return Run(Verdict.of(ran.stdout), {int(it) for it in re.findall(r"^runs (\d+)$", ran.stderr, re.MULTILINE)})
+
+
+def judged(program: pathlib.Path, mutant: Mutant, normal: Verdict) -> str | None:
+    """How one model finds the mutant. It may have endlessly many states, which does not count."""
+    command = [str(program), "--states", str(3 * normal.steps + 10_000), normal.model]
+    with subprocess.Popen(command, env=os.environ | {"MUTANT": str(mutant.id), "RUST_BACKTRACE": "0"},
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        seconds = int(20 * normal.seconds) + 10
+        resource.prlimit(process.pid, resource.RLIMIT_CPU, (seconds, seconds + 1))
+        resource.prlimit(process.pid, resource.RLIMIT_AS, (6 << 30, 6 << 30))
+        output, errors = process.communicate()
+    if output:
+        said = Verdict.of(output).said
+        return None if said in ("holds", "incomplete") else said
+    if process.returncode == -signal.SIGXCPU or "memory allocation" in errors:
+        return "endless: a step does not end"
+    return "panic: " + " ".join(errors.split())[:160]
+
+
+def finder(program: pathlib.Path, mutant: Mutant, runs: list[Run]) -> str | None:
+    for run in runs:
+        if mutant.id in run.mutants and (said := judged(program, mutant, run.verdict)):
+            print(f"{mutant.name}\n    {run.verdict.model}: {said}", file=sys.stderr)
+            return said
+    print(f"{mutant.name}\n    survives", file=sys.stderr)
+    return None
+
+
+def summary(results: dict[Mutant, str | None], invisible: int, seed: int) -> str:
+    kinds = collections.Counter(said.partition(":")[0] for said in results.values() if said)
+    found, visible = kinds.total(), len(results) - invisible
+    return (f"Of {len(results)} mutants (seed {seed}), {visible} change what a client or a log can see. The models find "
+            f"{found} of these, **{100 * found / max(visible, 1):.0f}%**: {kinds['violated']} by an invariant, "
+            f"{kinds['never met']} because something never happens that must be possible, {kinds['panic']} by an assertion, "
+            f"and {kinds['endless']} because a step does not end.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--files", nargs="+", default=FILES, help=f"in model/src; default: {' '.join(FILES)}")
+    parser.add_argument("--sample", type=int, default=200)
+    parser.add_argument("--seed", type=int, default=1, help="chooses the sample")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="mutants at once")
+    parser.add_argument("--record", action="store_true", help="write the result into model/check/results/proof.md")
+    asked = parser.parse_args()
+    files, reasons = machines.files(asked.files), machines.reasons(LISTS)
+    if not files:
+        parser.error(f"no file of a machine in model/src matches {asked.files}")
+
+    shuffled = sorted(mutants(files), key=lambda it: hashlib.sha256(f"{asked.seed} {it.name}".encode()).digest())
+    copy_source()
+    # Between a third and a half of the mutants do not compile.
+    sample = compiling(shuffled[:3 * asked.sample], files)[:asked.sample]
+    plant(sample, files)
+    program = machines.build(TREE, TARGET, RUSTFLAGS="--cap-lints=allow")
+
+    models = [it for it in subprocess.check_output([program, "--list"], text=True).split() if it.startswith(MODELS)]
+    with ThreadPoolExecutor(asked.jobs) as pool:
+        runs = sorted(pool.map(lambda model: unchanged(program, model), models), key=lambda run: run.verdict.seconds)
+        results = dict(zip(sample, pool.map(lambda mutant: finder(program, mutant, runs), sample), strict=True))
+
+    survivors = sorted(mutant.name for mutant, said in results.items() if not said)
+    invisible = sum(reasons.get(name, "").startswith("Invisible:") for name in survivors)
+    unexplained = [name for name in survivors if name not in reasons]
+    text = summary(results, invisible, asked.seed)
+    print(*unexplained, text, sep="\n")
+    if asked.record:
+        machines.write_section("Mechanical mutants", f"{text} `mutants.py --record` writes this; [survivors](survivors) "
+                               "has the reasons.")
+    if 100 * (len(sample) - len(survivors)) < LEAST_PERCENT * (len(sample) - invisible):
+        sys.exit(f"less than {LEAST_PERCENT}% are found: add invariants that notice the survivors")
+    if unexplained:
+        sys.exit(f"{len(unexplained)} survivors have no reason: add an invariant, or list them in {LISTS.relative_to(ROOT)}")
+
+
+if __name__ == "__main__":
+    main()
