@@ -41,6 +41,8 @@ pub mod time;
 pub mod trace;
 mod traced;
 pub mod transaction;
+#[doc(hidden)]
+pub mod variants;
 
 pub use error::ErrorCode;
 pub use ids::*;

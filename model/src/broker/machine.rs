@@ -1,7 +1,7 @@
 //! Registration, heartbeats and controlled shutdown.
 
 use crate::metadata::{BrokerHeartbeat, HeartbeatReply};
-use crate::{BrokerEpoch, ErrorCode, NodeId, Offset};
+use crate::{BrokerEpoch, ErrorCode, NodeId, Offset, variants};
 
 use super::{Effect, Effects, Event, PreviousEpoch, Timer};
 
@@ -103,6 +103,7 @@ impl Broker {
         if self.state == State::Stopped {
             return;
         }
+        variants::note(&event);
         match event {
             Event::Started => {
                 self.ready = true;
@@ -127,6 +128,7 @@ impl Broker {
                 self.send_request(fx);
             }
         }
+        variants::note_each(fx);
     }
 
     /// Requests to the previous controller are abandoned.
@@ -268,6 +270,7 @@ impl Broker {
     }
 
     fn on_timeout(&mut self, timer: Timer, fx: &mut Effects) {
+        variants::note(&timer);
         match timer {
             Timer::Shutdown | Timer::ControllerTimeout if self.want_shutdown => {
                 self.stop(Effect::ExitUncontrolled(self.epoch), fx);

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
-use crate::{Bug, Epoch, Machine, Offset, Rules, Shipped};
+use crate::{Bug, Epoch, Machine, Offset, Rules, Shipped, variants};
 
 use super::fold::Fold;
 use super::service::{Effect, Event, RecordOf, RequestId, Service, Step, Unfinished, Waiting};
@@ -79,6 +79,7 @@ impl<S: Service, R: Rules> Coordinator<S, R> {
 
     /// Handles an event, and appends its effects to `fx`.
     pub fn step(&mut self, event: Event<S>, fx: &mut Vec<Effect<S>>) {
+        variants::note(&event);
         match event {
             Event::Committed { base, records, end } => self.on_committed(base, &records, end, fx),
             Event::Loaded(state) => self.on_loaded(*state, fx),
@@ -87,22 +88,26 @@ impl<S: Service, R: Rules> Coordinator<S, R> {
             Event::LostLeadership => self.on_lost_leadership(fx),
             Event::Request { id, request, entropy } => match self.decide(fx) {
                 Some((service, active, mut step)) => {
+                    variants::note(&request);
                     service.request(active, id, request, entropy, &mut step);
                 }
                 None => fx.push(Effect::Reply { id, response: S::not_active() }),
             },
             Event::Timeout(timer) => {
                 if let Some((service, active, mut step)) = self.decide(fx) {
+                    variants::note(&timer);
                     service.timeout(active, timer, &mut step);
                 }
             }
             Event::Notice(notice) => {
                 self.service.note(&notice);
                 if let Some((service, active, mut step)) = self.decide(fx) {
+                    variants::note(&notice);
                     service.notice(active, notice, &mut step);
                 }
             }
         }
+        variants::note_each(fx);
     }
 
     /// The arguments for the decisions of an active coordinator.

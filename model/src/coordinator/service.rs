@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH};
-use crate::{Bug, Epoch, Offset, Rules};
+use crate::{Bug, Epoch, Offset, Rules, variants};
 
 use super::fold::Fold;
 
@@ -229,11 +229,13 @@ impl<S: Service, R: Rules> Step<'_, S, R> {
     /// committed. If the leadership is lost before that, it is not carried out. The next
     /// coordinator must find the remaining work in its state.
     pub fn act(&mut self, effect: S::Effect) {
+        variants::note(&effect);
         self.when_committed(Effect::Service(effect));
     }
 
     /// Reports something to this node's logs and metrics at once.
     pub fn report(&mut self, effect: S::Effect) {
+        variants::note(&effect);
         self.fx.push(Effect::Service(effect));
     }
 

@@ -1,7 +1,7 @@
 //! Calls the operation for each request, timer and notice.
 
 use crate::coordinator::{RequestId, Service, Unfinished};
-use crate::{Epoch, Rules};
+use crate::{Epoch, Rules, variants};
 
 use super::active::Active;
 use super::config::OwnTimes;
@@ -130,6 +130,7 @@ impl Service for GroupService {
     }
 
     fn timeout<R: Rules>(&self, active: &mut Active, timer: Timer, step: &mut Step<'_, R>) {
+        variants::note(&timer.key);
         match timer.key {
             TimerKey::Session { group, member } | TimerKey::Revocation { group, member }
                 if active.sessions.get(&group, &member).is_some() =>

@@ -8,7 +8,7 @@ use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, Store
 use crate::inline::InlineVec;
 use crate::limits::MAX_VOTERS;
 use crate::log::{Voters, is_covered};
-use crate::{Bug, Epoch, NodeId, Offset, ReplicaKey, Rules};
+use crate::{Bug, Epoch, NodeId, Offset, ReplicaKey, Rules, variants};
 
 /// One node of the controller quorum, voter or observer.
 ///
@@ -172,6 +172,7 @@ impl<R: Rules> Quorum<R> {
         event: Event<L::Batch>,
         fx: &mut Effects<L::Batch>,
     ) {
+        variants::note(&event);
         let io = &mut Io { log, fx };
         match event {
             Event::Started => self.on_started(io),
@@ -191,6 +192,7 @@ impl<R: Rules> Quorum<R> {
             Event::ChangeVoters { id, change } => self.change_voters(io, id, change),
             Event::Resign => self.resign(io),
         }
+        variants::note_each(fx);
     }
 
     fn on_started<L: RaftLog>(&mut self, io: &mut Io<'_, L>) {
@@ -214,6 +216,7 @@ impl<R: Rules> Quorum<R> {
     }
 
     fn on_timeout<L: RaftLog>(&mut self, io: &mut Io<'_, L>, timer: Timer) {
+        variants::note(&timer);
         match timer {
             Timer::Election(_) => self.on_election_timeout(io),
             Timer::Fetch => self.on_fetch_timeout(io),
@@ -236,6 +239,7 @@ impl<R: Rules> Quorum<R> {
         if !self.may_send(from, &message) {
             return;
         }
+        variants::note(&message);
         match message {
             Message::Vote(vote) => self.on_vote(io, from, vote),
             Message::VoteResponse(answer) => self.on_vote_response(io, from, answer),

@@ -4,7 +4,8 @@ use crate::inline::{InlineVec, Nodes};
 use crate::limits::MAX_REPLICAS;
 use crate::metadata::{Partition, effective_min_isr};
 use crate::{
-    BrokerEpoch, Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules, TopicPartition,
+    BrokerEpoch, Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules,
+    TopicPartition, variants,
 };
 
 use super::progress::Progress;
@@ -108,6 +109,10 @@ impl<R: Rules> Replica<R> {
 
     /// Handles one event, and appends the resulting effects to `fx`.
     pub fn step<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
+        variants::note(&event);
+        if let Event::Timeout(timer) = &event {
+            variants::note(timer);
+        }
         let before = self.mark(log);
         match event {
             Event::View(view) => {
@@ -160,6 +165,7 @@ impl<R: Rules> Replica<R> {
         if self.mark(log) != before {
             fx.push(Effect::WakeFetches);
         }
+        variants::note_each(fx);
     }
 
     fn mark<L: DataLog>(&self, log: &L) -> Mark {

@@ -1,0 +1,87 @@
+//! Each variant of the machines' events and effects occurs in some model. `reach.py` measures the same for each branch, but
+//! takes minutes.
+//!
+//! A program of its own, because the machines of other tests would report to the observer too.
+#![cfg(debug_assertions)]
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use kraft_check::{SearchLimits, Tier, models};
+
+/// By their paths in kraft-model.
+const ENUMS: [&str; 22] = [
+    "raft::event::Event",
+    "raft::event::Effect",
+    "raft::event::Timer",
+    "raft::message::Message",
+    "broker::event::Event",
+    "broker::event::Effect",
+    "broker::event::Timer",
+    "replica::event::Event",
+    "replica::event::Effect",
+    "replica::event::Timer",
+    "coordinator::service::Event",
+    "coordinator::service::Effect",
+    "metadata::request::Request",
+    "metadata::event::Notice",
+    "metadata::event::Timer",
+    "group::request::Request",
+    "group::event::Notice",
+    "group::event::TimerKey",
+    "group::event::Report",
+    "transaction::request::Request",
+    "transaction::event::Notice",
+    "transaction::event::Action",
+];
+
+/// Variants that no model has, and why.
+const ABSENT: &[(&str, &str)] = &[];
+
+/// The first steps of each model are enough.
+const STEPS: usize = 5_000;
+
+/// A bit for each variant that has occurred.
+static SEEN: [AtomicU64; ENUMS.len()] = [const { AtomicU64::new(0) }; ENUMS.len()];
+
+fn note(name: &'static str, position: usize) {
+    let path = name.trim_start_matches("kraft_model::").split('<').next();
+    if let Some(at) = ENUMS.iter().position(|known| Some(*known) == path) {
+        SEEN[at].fetch_or(1 << position, Relaxed);
+    }
+}
+
+/// The variants of an enum in their order, from its source.
+fn variants(path: &str) -> Vec<String> {
+    let (module, name) = path.rsplit_once("::").expect("a path");
+    let file = format!("{}/../src/{}.rs", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
+    let source = std::fs::read_to_string(&file).expect("the enum's file");
+    let title = format!("pub enum {name}");
+    let is_title =
+        |line: &str| line.strip_prefix(&title).is_some_and(|it| it.starts_with([' ', '<']));
+    let body = source.lines().skip_while(|line| !is_title(line)).take_while(|line| *line != "}");
+    let entries = body.filter_map(|line| line.strip_prefix("    "));
+    let names = entries.filter(|entry| entry.starts_with(char::is_uppercase));
+    let names = names.filter_map(|entry| entry.split(|it: char| !it.is_alphanumeric()).next());
+    let variants: Vec<_> = names.map(|variant| format!("{path}::{variant}")).collect();
+    assert!(!variants.is_empty(), "{file} has no enum {name}");
+    variants
+}
+
+#[test]
+fn each_variant_of_events_and_effects_occurs_in_some_model() {
+    kraft_model::variants::observe(note);
+    for model in models().iter().filter(|model| model.tier == Tier::Quick) {
+        (model.explore)(&SearchLimits { states: STEPS, ..SearchLimits::default() });
+    }
+    let mut missing = Vec::new();
+    for (path, seen) in ENUMS.iter().zip(&SEEN) {
+        let numbered = variants(path).into_iter().enumerate();
+        let unseen = numbered.filter(|(position, _)| seen.load(Relaxed) & (1 << position) == 0);
+        missing.extend(unseen.map(|(_, variant)| variant));
+    }
+    let absent: Vec<&str> = ABSENT.iter().map(|(variant, _)| *variant).collect();
+    assert_eq!(
+        missing, absent,
+        "the first {STEPS} steps of no model have these: extend a small one"
+    );
+}
