@@ -9,9 +9,13 @@ The files are the JSON of `kraft check --report`, `kraft check --mutate all --re
 mutations in these files are replaced, because the largest models take an hour. The first steps of the quick models go
 to model/check/results/first-steps.txt, so that a test can name the behaviour that has changed. With --compare nothing is written: the
 exit code is 1 if model/check/results/proof.md lacks a model or a mutation of these files.
+
+A quick model with other states within the same bounds behaves differently. Its row is written only with
+--because 'MODEL: the decision that has changed, and why that is right'; MODEL may end with *.
 """
 
 import argparse
+import fnmatch
 import json
 import pathlib
 import re
@@ -206,6 +210,23 @@ def page(asked):
     return "\n".join(parts)
 
 
+def explained(outcomes, reasons):
+    """The reasons for the quick models that behave differently, for the commit's message. Ends the program if one has none."""
+    rows, said, unexplained = rows_of(PAGE.read_text()), [], []
+    for it in outcomes:
+        cells = rows.get(f"`{it['model']}`", "").strip("| ").split(" | ")
+        if it["tier"] == "quick" and cells[-1] == it["bounds"] and cells[2] != f"{it['unique']:,}":
+            change = f"{it['model']} has {it['unique']:,} states instead of {cells[2]}"
+            why = [text for name, _, text in (reason.partition(": ") for reason in reasons)
+                   if text.strip() and fnmatch.fnmatch(it["model"], name)]
+            said += [f"{change}: {text}" for text in why]
+            unexplained += [] if why else [change]
+    if unexplained:
+        sys.exit("\n".join([*unexplained, "Nothing is written. Find the first step that differs: KRAFT_TEST_ALL_MODELS=1 cargo test "
+                            "--workspace --test models. If its decision is right, add --because 'MODEL: REASON'."]))
+    return said
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--check", default=[], nargs="+")
@@ -213,12 +234,15 @@ def main():
     parser.add_argument("--sim")
     parser.add_argument("--sim-mutations")
     parser.add_argument("--update", action="store_true")
+    parser.add_argument("--because", default=[], action="append", metavar="'MODEL: REASON'")
     parser.add_argument("--compare", action="store_true")
     asked = parser.parse_args()
     if not asked.update and not (asked.check and asked.mutations):
         parser.error("--check and --mutations are required without --update")
     text = page(asked)
     if not asked.compare:
+        if reasons := explained(checked(asked), asked.because):
+            print("For the commit's message:", *reasons, sep="\n")
         STEPS.write_text(first_steps(checked(asked)))
         PAGE.write_text(updated(PAGE.read_text(), text) if asked.update else text)
         return

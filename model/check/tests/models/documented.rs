@@ -21,7 +21,8 @@ pub fn holds(outcome: &Outcome) {
     assert!(
         outcome.unique_states == states,
         "{}: {} states instead of {states}. A machine behaves differently than when results/proof.md was \
-         written. {}. If this is intended, update the page with model/check/results/tables.py (docs/internals/recipes.md)",
+         written, and no invariant has noticed. {}. Treat this as a bug until you can say which decision has \
+         changed, and why that is right (docs/internals/recipes.md, \"Changing a protocol rule\")",
         outcome.model,
         outcome.unique_states,
         changed_behaviour(outcome.model)
