@@ -132,7 +132,7 @@ impl Checked for ReplayModel {
 }
 
 #[cfg(test)]
-mod negative_controls {
+mod tests {
     use kraft_model::Bug;
 
     use super::{COMPLETE, PREFIX, REPLAY};

@@ -2,10 +2,8 @@
 
 use kraft_model::cleaner::CleaningPolicy;
 
-use crate::frame::Witness;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
-use super::state::State;
 use super::times::TIMES;
 use super::written::Record::{self, Delete, Keyless, Put};
 use super::written::Write::{
@@ -37,7 +35,6 @@ pub struct CleanerModel {
     pub replicas: usize,
     /// Whether the second replica can become the leader.
     pub elects: bool,
-    pub witness: Witness<CleanerModel>,
 }
 
 const A: &[Record] = &[Put('a')];
@@ -50,21 +47,6 @@ const POLICY: CleaningPolicy = CleaningPolicy {
     max_lag_ms: 1,
     delete_retention_ms: 1,
 };
-
-/// Whether the last replica has a gap in the place of such a batch.
-fn has_removed(state: &State, is_wanted: fn(Write) -> bool) -> bool {
-    let log = &state.replicas[state.replicas.len() - 1].log;
-    log.batches(&state.written).any(|(batch, slot)| slot.is_gap && is_wanted(batch.write))
-}
-
-const TOMBSTONE: Witness<CleanerModel> = ("a key's last tombstone is removed", |_, state| {
-    has_removed(state, |write| write.records() == NO_A)
-        && state.written.iter().filter(|it| it.write.records().contains(&Put('a'))).count() == 1
-        && state.written[0].write.records() == A
-});
-
-const MARKER: Witness<CleanerModel> =
-    ("a marker is removed", |_, state| has_removed(state, Write::is_marker));
 
 /// Records without producers.
 pub(super) const KEYS: CleanerModel = CleanerModel {
@@ -81,7 +63,6 @@ pub(super) const KEYS: CleanerModel = CleanerModel {
     expires: false,
     replicas: 1,
     elects: false,
-    witness: TOMBSTONE,
 };
 
 /// `min.compaction.lag.ms`, and a batch that is not on disk.
@@ -103,7 +84,6 @@ pub(super) const TRANSACTIONS: CleanerModel = CleanerModel {
     batches: 4,
     ticks: 1,
     expires: true,
-    witness: MARKER,
     ..KEYS
 };
 
@@ -148,7 +128,6 @@ pub(super) const MARKERS: CleanerModel = CleanerModel {
     expires: true,
     replicas: 2,
     elects: false,
-    witness: MARKER,
     ..REPLICAS
 };
 

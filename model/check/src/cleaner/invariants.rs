@@ -7,7 +7,7 @@ use kraft_model::cleaner::Dirt;
 use kraft_model::limits::PRODUCER_BATCHES;
 use kraft_model::replica::Producers;
 
-use crate::frame::Invariant;
+use crate::frame::{Invariant, Witness};
 
 use super::config::CleanerModel;
 use super::log::Log;
@@ -210,4 +210,24 @@ fn is_due_in_time(model: &CleanerModel, state: &State, log: &Log) -> bool {
     is_due(oldest) == (is_dirty || is_late)
         && is_due(None) == is_dirty
         && is_due(Some(i64::MIN)) == oldest.is_some()
+}
+
+/// The condition that some state must meet.
+pub fn witness(model: &CleanerModel) -> Witness<CleanerModel> {
+    if model.expires {
+        return ("a marker is removed", |_, state| removed(state).any(Write::is_marker));
+    }
+    ("the last tombstone of a key is removed", |_, state| {
+        let records = || state.written.iter().flat_map(|batch| batch.write.records());
+        records().next() == Some(&Record::Put('a'))
+            && records().filter(|it| **it == Record::Put('a')).count() == 1
+            && removed(state).filter(|write| write.records() == [Record::Delete('a')]).count()
+                == records().filter(|it| **it == Record::Delete('a')).count().max(1)
+    })
+}
+
+/// The batches in whose place the last replica has a gap.
+fn removed(state: &State) -> impl Iterator<Item = Write> {
+    let log = &state.replicas[state.replicas.len() - 1].log;
+    log.batches(&state.written).filter(|(_, slot)| slot.is_gap).map(|(batch, _)| batch.write)
 }

@@ -20,7 +20,7 @@ pub use config::{CleanerModel, configurations, mutations};
 pub use state::{Action, State};
 
 use crate::frame::{model, properties};
-use invariants::INVARIANTS;
+use invariants::{INVARIANTS, witness};
 
 model!(CleanerModel {
     initial: State::initial,
@@ -30,5 +30,5 @@ model!(CleanerModel {
         state.apply(model, action);
         (state != *before).then_some(state)
     },
-    properties: |model| properties(INVARIANTS, [model.witness]),
+    properties: |model| properties(INVARIANTS, [witness(model)]),
 });

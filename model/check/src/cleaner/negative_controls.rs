@@ -5,8 +5,10 @@ use kraft_model::cleaner::CleaningPolicy;
 
 use super::config::{self, ABORTS, CleanerModel, KEYS, MARKERS, TRANSACTIONS};
 use super::invariants::{COMMITTED, DUE, KEPT, PRODUCERS, REMOVED, VALUES};
+use super::state::Action::{Clean, Elect, Expire, Fetch, ReplaceDisk, Tick};
+use super::state::{ALL_KEYS, State};
 use crate::negative_control::{
-    Check, by_bug, finds_violation, in_model, in_state, invariants_of, negative_controls,
+    assert_detects_in, by_bug, in_model, in_state, invariants_of, negative_controls,
 };
 
 negative_controls! {
@@ -33,5 +35,11 @@ fn with(policy: CleaningPolicy) -> CleanerModel {
 #[test]
 fn a_new_replica_with_two_leaders_can_miss_a_marker() {
     let model = CleanerModel { replicas: 3, elects: true, ..MARKERS };
-    assert!(finds_violation(model, Check::Invariant(PRODUCERS)));
+    let clean = |replica, batches| Clean { replica, batches, keys: ALL_KEYS, interrupted: None };
+    // Only replica 1 has seen that the transaction's record is replaced.
+    let removal = [Expire, clean(0, 2), clean(2, 2), clean(1, 3), Tick, clean(1, 3)];
+    let copy = [ReplaceDisk, Fetch(2), Elect(1), Fetch(2), Fetch(2)];
+    let mut state = State::initial(&model);
+    removal.into_iter().chain(copy).for_each(|action| state.apply(&model, action));
+    assert_detects_in(&model, &state, PRODUCERS);
 }

@@ -170,7 +170,7 @@ impl Checked for TimesModel {
 }
 
 #[cfg(test)]
-mod negative_controls {
+mod tests {
     use super::{EARLY, FEW, LATE, Offset, RETENTION_MS, State, TIMES};
     use crate::negative_control::{in_state, invariants_of, negative_controls};
 

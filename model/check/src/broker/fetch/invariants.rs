@@ -55,7 +55,13 @@ fn rests(state: &State) -> bool {
 fn asks_for_links(state: &State) -> bool {
     let is_linked = |leader: usize| state.leaders[leader].is_linked;
     let needed = (0..LEADERS).filter(|&leader| state.follows(leader) && !is_linked(leader));
-    needed.map(node).eq(state.fetchers.unlinked())
+    // A link to a broker from which it fetches nothing does not concern it.
+    let (mut copy, stranger) = (state.fetchers.clone(), node(LEADERS));
+    copy.link_down(stranger);
+    copy.unknown_session(stranger, 0);
+    copy.unsent(stranger, LATER);
+    copy == state.fetchers
+        && needed.map(node).eq(state.fetchers.unlinked())
         && (0..LEADERS).all(|leader| {
             let asks = state.fetchers.clone().fetch(node(leader), id(PARTITIONS), position(0));
             asks == (!state.follows(leader) && !is_linked(leader))
