@@ -103,7 +103,12 @@ fn with_own_epochs<R: Rules>(
     end: &End,
     rules: R,
 ) -> Result<Decision, ErrorCode> {
-    if transaction.is_current(end.producer) {
+    // T6: after an abort in the last epoch the owner needs another producer id. It cannot commit any more.
+    let is_current = match end.outcome {
+        Outcome::Abort => transaction.is_current(end.producer),
+        Outcome::Commit => end.producer == transaction.current(),
+    };
+    if is_current {
         return match (transaction.phase, end.outcome) {
             (Phase::Ongoing, _) => Ok(Decision::Decide),
             (Phase::Prepare(_), _) => Ok(Decision::Park),

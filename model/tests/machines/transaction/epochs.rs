@@ -78,3 +78,14 @@ fn the_last_epoch_only_fences() {
     assert_eq!(broker.init(Some(old)), Ok(producer(1_002, 0)));
     assert_eq!(broker.init(Some(old)), Ok(producer(1_002, 0)), "a repeated request");
 }
+
+#[test]
+fn a_commit_after_a_timeout_in_the_last_epoch_is_fenced_as_in_any_other() {
+    let mut broker = Broker::new();
+    let old = age(&mut broker);
+    broker.add(old, 0).expect("a partition joins");
+    broker.set_clock(TIMEOUT.into());
+    assert_eq!(broker.end(old, Outcome::Commit), Err(ErrorCode::ProducerFenced));
+    broker.write_markers();
+    assert_eq!(broker.end(old, Outcome::Commit), Err(ErrorCode::ProducerFenced));
+}
