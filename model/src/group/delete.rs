@@ -34,7 +34,8 @@ pub fn delete_offsets<R: Rules>(
         if subscription.as_ref().is_some_and(|it| it.may_contain(topic)) {
             return Err(ErrorCode::GroupSubscribedToTopic);
         }
-        if step.latest().offset(group, topic, *partition).is_some() {
+        let is_pending = step.latest().transactions().contains(group, topic, *partition);
+        if is_pending || step.latest().offset(group, topic, *partition).is_some() {
             records.push(tombstone(group, topic, *partition));
         }
         Ok(())
@@ -70,6 +71,12 @@ pub fn delete_group<R: Rules>(
     let mut records = Vec::new();
     for (topic, partitions) in step.latest().offsets(group).into_iter().flatten() {
         records.extend(partitions.keys().map(|&partition| tombstone(group, topic, partition)));
+    }
+    // Otherwise the group would return when their transactions are committed.
+    for (topic, partition) in step.latest().transactions().partitions(group) {
+        if step.latest().offset(group, topic, partition).is_none() {
+            records.push(tombstone(group, topic, partition));
+        }
     }
     // If this takes several batches, and the coordinator fails between them, the group remains with
     // fewer offsets. It can then be deleted again.

@@ -97,6 +97,13 @@ impl OpenTransactions {
         self.by_group.contains_key(group)
     }
 
+    /// The partitions in which a transaction may still change an offset of the group.
+    pub(super) fn partitions(&self, group: &str) -> BTreeSet<(&str, i32)> {
+        let producers = self.by_group.get(group).into_iter().flatten();
+        let keys = producers.filter_map(|id| self.pending.get(id)).flat_map(BTreeMap::keys);
+        keys.filter(|key| key.0 == group).map(|(_, topic, at)| (topic.as_str(), *at)).collect()
+    }
+
     /// Each offset is like a batch with the first sequence number, because nothing recognises repeated
     /// ones.
     fn note(&mut self, at: Offset, producer: Producer, kind: BatchKind) {

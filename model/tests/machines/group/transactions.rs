@@ -108,3 +108,17 @@ fn a_group_can_be_deleted_after_a_later_commit_has_replaced_the_offset_of_a_tran
     broker.ask(Request::DeleteGroup { group: GROUP.to_owned() });
     assert_eq!(broker.phase(), None);
 }
+
+#[test]
+fn a_deleted_offset_does_not_return_when_its_transaction_is_committed() {
+    let (group, partitions) = (GROUP.to_owned(), vec![("orders".to_owned(), 0)]);
+    let offset = Request::DeleteOffsets { group: group.clone(), partitions };
+    for deletion in [offset, Request::DeleteGroup { group }] {
+        let mut broker = Broker::new();
+        broker.commit_in(PRODUCER, 5).expect("it is the owner");
+        broker.ask(deletion);
+        assert!(broker.is_stable());
+        broker.end(PRODUCER, true).expect("it is open");
+        assert_eq!(broker.fetch_offset(), None);
+    }
+}
