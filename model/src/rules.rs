@@ -302,6 +302,8 @@ bugs! {
     NoCoordinatorEpoch = "no-coordinator-epoch",
     /// T24: a marker also fences a producer that has written nothing here.
     MarkerNeedsState = "marker-needs-state",
+    /// T25: the first batch of a forgotten producer is appended only when it has arrived twice.
+    FirstBatchAtOnce = "first-batch-at-once",
     /// T26: an answer of the coordinator counts only until the next marker.
     LateAnswerJoins = "late-answer-joins",
     /// T27: consumers read a transaction when its marker is committed.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::limits::MAX_PRODUCERS;
-use crate::{ProducerEpoch, ProducerId};
+use crate::{Bug, ProducerEpoch, ProducerId, Rules};
 
 use super::ProducerBatch;
 
@@ -44,9 +44,11 @@ impl FirstBatches {
     }
 
     /// Whether the client has no earlier batch that waits for its acknowledgement.
-    pub fn is_next(&self, batch: &ProducerBatch) -> bool {
-        let next = Lowest { epoch: batch.epoch, sequence: batch.first_sequence, is_repeated: true };
-        self.0.get(&batch.id) == Some(&next)
+    pub fn is_next(&self, rules: impl Rules, batch: &ProducerBatch) -> bool {
+        self.0.get(&batch.id).is_some_and(|lowest| {
+            (lowest.epoch, lowest.sequence) == (batch.epoch, batch.first_sequence)
+                && (lowest.is_repeated || rules.injects(Bug::FirstBatchAtOnce))
+        })
     }
 
     /// A batch or a marker of the producer is in the log.

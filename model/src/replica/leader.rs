@@ -1,14 +1,15 @@
 //! The leader: appending, answering fetches, moving the high watermark, acknowledging.
 
 use crate::metadata::Partition;
+use crate::producer::Producer;
 use crate::{Bug, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rules};
 
 use super::producer_checks::SequenceCheck;
 use super::progress::Progress;
 use super::role::Role;
 use super::{
-    Acks, Appended, BatchHeader, DataLog, Effect, Effects, Fetch, FetchOutcome, Origin, Replica,
-    RequestId,
+    Acks, Appended, BatchHeader, DataLog, Effect, Effects, Event, Fetch, FetchOutcome, Origin,
+    Replica, RequestId,
 };
 
 /// A batch that is in the log, whether new or a duplicate.
@@ -75,7 +76,8 @@ impl<R: Rules> Replica<R> {
             return Ok(Written { appended, end: original.end });
         }
         if let (Role::Leader(leader), Some(batch)) = (&mut self.role, producer) {
-            if checked == Ok(Some(SequenceCheck::Unknown)) && !leader.first_batches.is_next(&batch)
+            if checked == Ok(Some(SequenceCheck::Unknown))
+                && !leader.first_batches.is_next(self.rules, &batch)
             {
                 // T25: all clients send a batch again after this error.
                 return Err(ErrorCode::NotEnoughReplicas);
@@ -115,11 +117,22 @@ impl<R: Rules> Replica<R> {
         }
     }
 
+    /// T25: the event for a batch of transaction version 1 that has arrived, before the transaction's coordinator
+    /// is asked. `None` if the log shows which batch is the producer's next one.
+    pub fn announcement<B>(&self, producer: Producer, sequence: i32) -> Option<Event<B>> {
+        let Producer { id, epoch } = producer;
+        let event = Event::Announced { producer: id, epoch, sequence };
+        self.may_be_first(id, epoch, sequence).then_some(event)
+    }
+
+    fn may_be_first(&self, id: ProducerId, epoch: ProducerEpoch, sequence: i32) -> bool {
+        sequence >= 0 && self.producers.lacks_sequence(id, epoch)
+    }
+
     /// T25
     pub(super) fn on_announced(&mut self, id: ProducerId, epoch: ProducerEpoch, sequence: i32) {
-        if let Role::Leader(leader) = &mut self.role
-            && sequence >= 0
-            && self.producers.lacks_sequence(id, epoch)
+        if self.may_be_first(id, epoch, sequence)
+            && let Role::Leader(leader) = &mut self.role
         {
             leader.first_batches.note(id, epoch, sequence);
         }

@@ -92,6 +92,12 @@ impl Joining {
         Joining { version, producer: None, waiting: Vec::new() }
     }
 
+    /// T25: the sequence number that the partition's leader must learn when a batch with this first one arrives
+    /// ([`Replica::announcement`](crate::replica::Replica::announcement)). In version two each transaction begins with 0.
+    pub fn announced(&self, first_sequence: i32) -> Option<i32> {
+        (self.version == TransactionVersion::One).then_some(first_sequence)
+    }
+
     /// Adds a batch of a transaction. `standing` is what the partition's leader knows of its producer, which
     /// has to be read before the coordinator is asked (T26). `partition` is `None` if this broker does not know
     /// its name.

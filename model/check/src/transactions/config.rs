@@ -4,6 +4,7 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::transaction::TransactionVersion;
 
 use super::bounds::Budget;
+use super::{batches, forgotten, ids, pair};
 
 /// A condition that some state must meet; see `invariants.rs`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -184,7 +185,13 @@ pub const LONG: TransactionModel = TransactionModel {
 
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
-    vec![
+    let small = [
+        forgotten::configurations(),
+        batches::configurations(),
+        ids::configurations(),
+        pair::configurations(),
+    ];
+    let races = [
         configuration!(CALM, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(OWNERS, Tier::Quick),
@@ -199,12 +206,13 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(LONG, Tier::Full),
         configuration!(WIDE, Tier::Full),
-    ]
+    ];
+    small.into_iter().flatten().chain(races).collect()
 }
 
 /// Known bugs of transactions, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
-    vec![
+    let races = [
         mutation!(ReplyBeforeCommit, FAILOVER),
         mutation!(ReplyBeforeCommit, OFFSETS),
         mutation!(DeposedResponds, FAILOVER),
@@ -228,5 +236,6 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(AbortKnownTransaction, BY_HAND),
         mutation!(LateRepair, BY_HAND),
         mutation!(GuessLostCommit, BY_HAND),
-    ]
+    ];
+    races.into_iter().chain(forgotten::mutations()).collect()
 }

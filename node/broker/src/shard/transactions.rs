@@ -2,7 +2,7 @@
 
 use kraft_base::partitions::Question;
 use kraft_model::metadata::Endpoint;
-use kraft_model::replica::{Event, Marker, Origin, ProducerEntry, ProducerStanding};
+use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use kraft_peer::{Message, TransactionAnswer, TransactionQuestion};
@@ -119,10 +119,11 @@ impl Shard {
 
     pub(super) fn producer(&mut self, question: Asked<(Producer, Option<i32>), ProducerStanding>) {
         let led = self.led(question.id, None);
-        let (Producer { id, epoch }, announced) = question.asked;
-        let standing = led.map(|slot| slot.replica.producers().standing(id, epoch));
-        if let Some(sequence) = announced.filter(|_| standing.is_ok_and(|it| it.opens)) {
-            self.step(question.id, Event::Announced { producer: id, epoch, sequence });
+        let (producer, announced) = question.asked;
+        let replica = led.map(|slot| &slot.replica);
+        let standing = replica.map(|it| it.producers().standing(producer.id, producer.epoch));
+        if let Some(event) = replica.ok().and_then(|it| it.announcement(producer, announced?)) {
+            self.step(question.id, event);
         }
         // The client may no longer wait.
         let _ = question.answer.send(standing);

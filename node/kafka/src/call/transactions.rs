@@ -122,15 +122,15 @@ impl Call {
         version: TransactionVersion,
     ) -> Vec<Option<ErrorCode>> {
         let backend = &self.context.backend;
+        let (mut joining, mut refused) = (Joining::new(version), vec![None; items.len()]);
         let standings = items.iter().map(|item| async {
             let batch = RecordBatch::read(&item.batch).ok();
             let batch = batch.filter(RecordBatch::is_transactional)?;
             let producer = Producer { id: batch.producer_id, epoch: batch.producer_epoch };
-            let announced = (version == TransactionVersion::One).then_some(batch.base_sequence);
+            let announced = joining.announced(batch.base_sequence);
             Some((producer, backend.producer(item.partition, producer, announced).await))
         });
         let standings = join_all(standings).await;
-        let (mut joining, mut refused) = (Joining::new(version), vec![None; items.len()]);
         for (index, standing) in standings.into_iter().enumerate() {
             let Some((producer, standing)) = standing else { continue };
             let name = self.name(items[index].partition);

@@ -1,0 +1,190 @@
+//! The coordinator of two groups without members, and its log. Records are committed at once.
+
+use kraft_model::cleaner::Cleaning;
+use kraft_model::group::{
+    Caller, Effect, Event, FetchOffsets, GroupConfig, GroupCoordinator, Notice, OffsetToCommit,
+    Record, Request, Response, Timer, TimerKey, TopicToFetch, codec,
+};
+use kraft_model::replica::{BatchHeader, BatchKind};
+use kraft_model::{Epoch, ErrorCode, Offset, TopicId, coordinator::Fold};
+
+use super::coordinator::BEGINNING;
+use super::log::{Batch, marker, records};
+use crate::Mutated;
+
+/// The group and the partition of an offset.
+pub type Key = (&'static str, i32);
+
+pub const TOPIC: &str = "t";
+const TOPIC_ID: TopicId = TopicId(7);
+
+/// The most characters of the text beside an offset.
+pub const MAX_TEXT: usize = 2;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Groups {
+    pub machine: GroupCoordinator<Mutated>,
+    pub log: Vec<(Offset, Record)>,
+}
+
+/// The answer for each partition that has an offset or an error.
+pub type Fetched = Vec<(i32, Result<i64, ErrorCode>)>;
+
+impl Groups {
+    /// A coordinator that has loaded these records of a log with this end.
+    pub fn load(rules: Mutated, log: Vec<(Offset, Record)>, end: Offset) -> Groups {
+        let config = GroupConfig { max_offset_metadata: MAX_TEXT, ..GroupConfig::default() };
+        let mut machine = GroupCoordinator::with_rules(config, BEGINNING, rules);
+        let mut step = |event| machine.step(event, &mut Vec::new());
+        for (base, record) in log.iter().cloned() {
+            step(Event::Committed { base, records: vec![record], end: base.plus(1) });
+        }
+        step(Event::Committed { base: end, records: Vec::new(), end });
+        step(Event::Lead { epoch: Epoch(0), next: end });
+        Groups { machine, log }
+    }
+
+    pub fn end(&self) -> Offset {
+        self.machine.committed().end()
+    }
+
+    pub fn ask(&mut self, request: Request) -> Option<Response> {
+        self.step(Event::Request { id: 0, request, entropy: 0 })
+    }
+
+    /// The coordinator looks for expired offsets at this time.
+    pub fn expire(&mut self, now: i64) {
+        self.step(Event::Notice(Notice::Clock(now)));
+        self.step(Event::Timeout(Timer { key: TimerKey::Expiry, after: 0 }));
+    }
+
+    fn step(&mut self, event: Event) -> Option<Response> {
+        let (mut effects, mut answer) = (Vec::new(), None);
+        self.machine.step(event, &mut effects);
+        for effect in effects {
+            match effect {
+                Effect::Append { base, records } => {
+                    self.log.extend((base.0..).map(Offset).zip(records.clone()));
+                    let end = base.plus(records.len() as i64);
+                    answer = answer.or(self.step(Event::Committed { base, records, end }));
+                }
+                Effect::Reply { response, .. } => answer = Some(response),
+                _ => {}
+            }
+        }
+        answer
+    }
+
+    /// OffsetFetch for these partitions, or for all.
+    pub fn fetch(
+        &mut self,
+        group: &str,
+        partitions: Option<Vec<i32>>,
+        require_stable: bool,
+    ) -> Option<Fetched> {
+        let topic =
+            |partitions| vec![TopicToFetch { topic: TOPIC.to_owned(), id: TOPIC_ID, partitions }];
+        let fetch =
+            FetchOffsets { caller: caller(group), topics: partitions.map(topic), require_stable };
+        let Response::FetchOffsets(topics) = self.ask(Request::FetchOffsets(fetch))? else {
+            return None;
+        };
+        let partitions = topics.ok()?.into_iter().flat_map(|topic| topic.partitions);
+        let told = partitions.filter_map(|it| Some((it.partition, it.committed.transpose()?)));
+        Some(told.map(|(partition, it)| (partition, it.map(|it| it.offset.0))).collect())
+    }
+
+    /// The log as the leader of its partition sees it.
+    pub fn headers(&self) -> impl Iterator<Item = BatchHeader> + '_ {
+        self.log.iter().map(|&(base, ref record)| {
+            let producer = match *record {
+                Record::PendingOffset { producer, .. } => {
+                    Some(records(producer, 0, 1, BatchKind::Transactional))
+                }
+                Record::Ended { producer, marker: it } => {
+                    Some(marker(producer, it.commits, it.coordinator_epoch))
+                }
+                _ => None,
+            };
+            BatchHeader { base, end: base.plus(1), ..Batch::new(producer, None).header }
+        })
+    }
+
+    /// The log after a cleaning, which must not reach an open transaction (C3 to C6).
+    pub fn compacted(&self, cleaning: Cleaning) -> Vec<(Offset, Record)> {
+        let is_aborted = |at: Offset, record: &Record| {
+            let Record::PendingOffset { producer: own, .. } = record else { return false };
+            let mut later = self.log.iter().filter(|(offset, _)| *offset > at);
+            let commits = later.find_map(|(_, record)| match record {
+                Record::Ended { producer, marker } if producer.id == own.id => Some(marker.commits),
+                _ => None,
+            });
+            at < cleaning.end && commits == Some(false)
+        };
+        let live = self.log.iter().filter(|(at, record)| !is_aborted(*at, record));
+        let live: Vec<_> = live.map(|(at, record)| (*at, record, codec::encode(record))).collect();
+        let (mut kept, mut unended) = (Vec::new(), Vec::new());
+        for (at, record, encoded) in &live {
+            let stays = match (record, encoded) {
+                (Record::Ended { producer, .. }, _) => {
+                    let is_needed = unended.extract_if(.., |id| *id == producer.id).count() > 0;
+                    cleaning.keeps(*at, !is_needed, None)
+                }
+                (_, None) => cleaning.keeps_without_key(*at),
+                (_, Some(own)) => {
+                    let dirty = live.iter().filter(|(at, ..)| *at < cleaning.end);
+                    let mut same =
+                        dirty.filter(|(.., it)| it.as_ref().is_some_and(|it| it.key == own.key));
+                    cleaning.keeps(*at, own.value.is_none(), same.next_back().map(|(at, ..)| *at))
+                }
+            };
+            if let (true, Record::PendingOffset { producer, .. }) = (stays, record) {
+                unended.push(producer.id);
+            }
+            kept.extend(stays.then(|| (*at, (*record).clone())));
+        }
+        kept
+    }
+
+    pub fn in_words(&self) -> String {
+        let records = self.log.iter().map(|(_, record)| match record {
+            Record::Offset { group, partition, stored, .. } => {
+                format!(
+                    "{group}/{partition} = {:?}",
+                    stored.as_ref().map(|it| it.committed.offset.0)
+                )
+            }
+            Record::PendingOffset { producer, group, partition, stored, .. } => {
+                format!(
+                    "{group}/{partition} = {} of producer {}",
+                    stored.committed.offset.0, producer.id.0
+                )
+            }
+            Record::Ended { producer, marker } => {
+                format!(
+                    "{} of producer {}",
+                    if marker.commits { "commit" } else { "abort" },
+                    producer.id.0
+                )
+            }
+            _ => "group".to_owned(),
+        });
+        format!("[{}]", records.collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// A client that is not a member.
+pub fn caller(group: &str) -> Caller {
+    Caller { group: group.to_owned(), member: String::new(), instance: None, generation: -1 }
+}
+
+pub fn offset_to_commit(partition: i32, offset: i64) -> OffsetToCommit {
+    OffsetToCommit {
+        topic: TOPIC.to_owned(),
+        topic_id: TOPIC_ID,
+        partition,
+        offset: Offset(offset),
+        leader_epoch: None,
+        metadata: String::new(),
+    }
+}
