@@ -21,10 +21,10 @@ use super::state::{Batch, Broken, Client, Phase, Sent, State};
 const TOPIC: TopicId = TopicId(1);
 
 /// The partition of `__transaction_state`.
-const COORDINATOR: TopicPartition = TopicPartition { topic: TopicId(2), partition: 0 };
+pub const COORDINATOR: TopicPartition = TopicPartition { topic: TopicId(2), partition: 0 };
 
 /// The broker of the coordinator. All partitions have the same one.
-const BROKER: NodeId = NodeId(0);
+pub const BROKER: NodeId = NodeId(0);
 
 /// The state during an action.
 pub(super) struct Turn<'a> {
@@ -255,7 +255,7 @@ impl TransactionModel {
 }
 
 /// The metadata of the coordinator's broker.
-fn image(knows_all: bool) -> &'static Image {
+pub fn image(knows_all: bool) -> &'static Image {
     static IMAGES: OnceLock<[Image; 2]> = OnceLock::new();
     let images = IMAGES.get_or_init(|| {
         [PARTITIONS as i32 - 1, PARTITIONS as i32].map(|partitions| {

@@ -1,13 +1,16 @@
 //! A Produce request with several batches, whose broker asks the coordinator about them (T20, T21).
 
 use kraft_model::replica::{Origin, ProducerStanding};
-use kraft_model::transaction::{Joining, Producer, Request, Response, TransactionVersion};
-use kraft_model::{ErrorCode, Offset, ProducerEpoch};
+use kraft_model::transaction::{
+    Add, Joining, Producer, Request, Response, TransactionVersion, check_partitions,
+};
+use kraft_model::{ErrorCode, NodeId, Offset, ProducerEpoch, Shipped};
 
 use super::super::bounds::name;
 use super::super::parts::Wrong;
 use super::super::parts::coordinator::{Coordinator, IDS, Responses};
 use super::super::parts::specification::{Owned, Stage};
+use super::super::turn::{BROKER, COORDINATOR, image};
 use super::actions::add;
 use super::invariants::JOINS;
 
@@ -45,13 +48,15 @@ pub fn produce(
         joining.request(IDS[id]).as_ref(),
         Some(&request),
     );
+    check_brokers(&mut coordinator.wrong, add(id, producer, 0..2));
     let responses = coordinator.ask(id, request);
 
     let origins = |response: Response| -> Vec<_> {
         joining.clone().origins(Ok(response)).map(|(index, it)| (index, it.ok())).collect()
     };
-    let deposed = origins(Response::NotCoordinator);
-    Wrong::compare(&mut coordinator.wrong, JOINS, deposed, vec![(0, None), (1, None)]);
+    for other in [Response::NotCoordinator, Response::NeedsProducerId] {
+        Wrong::compare(&mut coordinator.wrong, JOINS, origins(other), vec![(0, None), (1, None)]);
+    }
     if let Some((.., response)) = responses.first() {
         let expected = [0, 1].map(|index| {
             let origin = Origin::Joined { since: standing(index).end, version };
@@ -60,6 +65,18 @@ pub fn produce(
         Wrong::compare(&mut coordinator.wrong, JOINS, origins(response.clone()), expected.into());
     }
     responses
+}
+
+/// T9: only the elected coordinator adds partitions, and only those that its broker knows.
+fn check_brokers(wrong: &mut Option<Wrong>, add: Add) {
+    let check = |broker, add| {
+        check_partitions(Shipped, image(true), broker, COORDINATOR, &Request::Add(add))
+    };
+    let unknown = Add { partitions: [name(0), ("other".to_owned(), 0)].into(), ..add.clone() };
+    let got = [check(BROKER, add.clone()), check(NodeId(1), add), check(BROKER, unknown)];
+    let expected =
+        [Ok(()), Err(ErrorCode::NotCoordinator), Err(ErrorCode::CoordinatorNotAvailable)];
+    Wrong::compare(wrong, JOINS, got, expected);
 }
 
 fn has_joined(owned: Option<&Owned>, caller: Producer, partition: usize) -> bool {

@@ -204,7 +204,9 @@ impl Turn<'_> {
             Event::Reload => {
                 let end = self.state.cleanable();
                 self.reload_groups(
-                    self.state.groups.compacted(Cleaning { end, removable_tombstones: end }),
+                    self.state
+                        .groups
+                        .compacted(self.model.rules, Cleaning { end, removable_tombstones: end }),
                 );
                 let responses = self.state.coordinator.fail_over(self.model.rules);
                 self.receive(responses);
@@ -229,7 +231,7 @@ impl Turn<'_> {
         match probe {
             Probe::Zombie { id } => self.haunt(id),
             Probe::Compact(cleaning) => {
-                let log = self.state.groups.compacted(cleaning);
+                let log = self.state.groups.compacted(self.model.rules, cleaning);
                 (log.len() < self.state.groups.log.len()).then(|| self.reload_groups(log))?;
             }
             Probe::Expire { now } => self.expire(now),

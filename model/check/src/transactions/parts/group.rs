@@ -1,11 +1,15 @@
 //! The coordinator of two groups without members, and its log. Records are committed at once.
 
-use kraft_model::cleaner::Cleaning;
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_model::cleaner::{
+    Aborts, BatchOutline, CleanPoints, Cleaning, CleaningPolicy, Fate, Reading, Survey,
+};
 use kraft_model::group::{
     Caller, Effect, Event, FetchOffsets, GroupConfig, GroupCoordinator, Notice, OffsetToCommit,
     Record, Request, Response, Timer, TimerKey, TopicToFetch, codec,
 };
-use kraft_model::replica::{BatchHeader, BatchKind};
+use kraft_model::replica::{BatchHeader, BatchKind, Producers};
 use kraft_model::{Epoch, ErrorCode, Offset, TopicId, coordinator::Fold};
 
 use super::coordinator::BEGINNING;
@@ -20,6 +24,10 @@ const TOPIC_ID: TopicId = TopicId(7);
 
 /// The most characters of the text beside an offset.
 pub const MAX_TEXT: usize = 2;
+
+/// Tombstones and markers do not stay for any time.
+const AT_ONCE: CleaningPolicy =
+    CleaningPolicy { min_dirty_ratio: 0, min_lag_ms: 0, max_lag_ms: 0, delete_retention_ms: 0 };
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Groups {
@@ -111,39 +119,38 @@ impl Groups {
     }
 
     /// The log after a cleaning, which must not reach an open transaction (C3 to C6).
-    pub fn compacted(&self, cleaning: Cleaning) -> Vec<(Offset, Record)> {
-        let is_aborted = |at: Offset, record: &Record| {
-            let Record::PendingOffset { producer: own, .. } = record else { return false };
-            let mut later = self.log.iter().filter(|(offset, _)| *offset > at);
-            let commits = later.find_map(|(_, record)| match record {
-                Record::Ended { producer, marker } if producer.id == own.id => Some(marker.commits),
-                _ => None,
-            });
-            at < cleaning.end && commits == Some(false)
-        };
-        let live = self.log.iter().filter(|(at, record)| !is_aborted(*at, record));
-        let live: Vec<_> = live.map(|(at, record)| (*at, record, codec::encode(record))).collect();
-        let (mut kept, mut unended) = (Vec::new(), Vec::new());
-        for (at, record, encoded) in &live {
-            let stays = match (record, encoded) {
-                (Record::Ended { producer, .. }, _) => {
-                    let is_needed = unended.extract_if(.., |id| *id == producer.id).count() > 0;
-                    cleaning.keeps(*at, !is_needed, None)
-                }
-                (_, None) => cleaning.keeps_without_key(*at),
-                (_, Some(own)) => {
-                    let dirty = live.iter().filter(|(at, ..)| *at < cleaning.end);
-                    let mut same =
-                        dirty.filter(|(.., it)| it.as_ref().is_some_and(|it| it.key == own.key));
-                    cleaning.keeps(*at, own.value.is_none(), same.next_back().map(|(at, ..)| *at))
-                }
-            };
-            if let (true, Record::PendingOffset { producer, .. }) = (stays, record) {
-                unended.push(producer.id);
-            }
-            kept.extend(stays.then(|| (*at, (*record).clone())));
+    pub fn compacted(&self, rules: Mutated, cleaning: Cleaning) -> Vec<(Offset, Record)> {
+        let mut aborts = Aborts::default();
+        for ended in Producers::default().ended_in(self.headers()).iter().filter(|it| !it.commits) {
+            aborts.add(ended.producer, ended.first, ended.marker);
         }
-        kept
+        let batches = self.headers().zip(&self.log).map(|(header, (_, record))| {
+            let encoded = codec::encode(record);
+            (BatchOutline { header, is_control: encoded.is_none(), has_records: true }, encoded)
+        });
+        let batches: Vec<_> = batches.collect();
+        let (mut points, mut newest) = (CleanPoints::default(), BTreeMap::new());
+        let mut survey = Survey::new(rules, &points, aborts);
+        for (batch, encoded) in &batches {
+            if survey.read(batch, batch.header.base >= cleaning.end) == Reading::Keys {
+                newest.extend(encoded.as_ref().map(|it| (&it.key, batch.header.base)));
+            }
+        }
+        points.note(cleaning.end, 0, 0);
+        let mut sweep =
+            survey.finish(&AT_ONCE, &points, cleaning.removable_tombstones, 1, BTreeSet::new());
+        let kept = batches.iter().zip(&self.log).filter(|((batch, encoded), (at, _))| {
+            let retain = |cleaning: &Cleaning| match encoded {
+                Some(it)
+                    if !cleaning.keeps(*at, it.value.is_none(), newest.get(&it.key).copied()) =>
+                {
+                    Fate::Gap
+                }
+                _ => Fate::<()>::Whole,
+            };
+            sweep.fate(batch, retain) == Fate::Whole
+        });
+        kept.map(|(_, record)| record.clone()).collect()
     }
 
     pub fn in_words(&self) -> String {
