@@ -37,6 +37,7 @@ mod config;
 mod describe;
 mod forgotten;
 mod ids;
+mod image;
 mod invariants;
 #[cfg(test)]
 mod negative_controls;

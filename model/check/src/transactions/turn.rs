@@ -1,30 +1,19 @@
 //! One step: events for the coordinator, and their effects.
 
-use std::sync::{Arc, OnceLock};
-
 use crate::Mutated;
 use crate::shared::Shared;
 use kraft_model::coordinator::Fold;
-use kraft_model::metadata::{self, Image, Topic};
 use kraft_model::replica::ProducerStanding;
 use kraft_model::transaction::{
     self, Action, Effect, Event, Joining, Marker, Notice, Partitions, Producer, Request, Response,
     TransactionConfig, TransactionCoordinator, TransactionVersion, check_partitions, destination,
 };
-use kraft_model::{Bug, Epoch, ErrorCode, NodeId, Rules, TopicId, TopicPartition};
+use kraft_model::{Bug, Epoch, ErrorCode, Rules};
 
 use super::bounds::{CLIENTS, ID, PARTITIONS, TRANSACTIONS, name, partitions, producer};
 use super::config::TransactionModel;
+use super::image::{BROKER, COORDINATOR, image};
 use super::state::{Batch, Broken, Client, Phase, Sent, State};
-
-/// The topic of the partitions, which has no name here.
-const TOPIC: TopicId = TopicId(1);
-
-/// The partition of `__transaction_state`.
-pub const COORDINATOR: TopicPartition = TopicPartition { topic: TopicId(2), partition: 0 };
-
-/// The broker of the coordinator. All partitions have the same one.
-pub const BROKER: NodeId = NodeId(0);
 
 /// The state during an action.
 pub(super) struct Turn<'a> {
@@ -252,27 +241,6 @@ impl TransactionModel {
         debug_assert!(added.is_ok(), "there is only one batch");
         joining
     }
-}
-
-/// The metadata of the coordinator's broker.
-pub fn image(knows_all: bool) -> &'static Image {
-    static IMAGES: OnceLock<[Image; 2]> = OnceLock::new();
-    let images = IMAGES.get_or_init(|| {
-        [PARTITIONS as i32 - 1, PARTITIONS as i32].map(|partitions| {
-            let mut image = Image::default();
-            for (id, name, partitions) in
-                [(TOPIC, "", partitions), (COORDINATOR.topic, transaction::TRANSACTIONS_TOPIC, 1)]
-            {
-                let partition = metadata::Partition { leader: Some(BROKER), ..Default::default() };
-                let partitions = (0..partitions).map(|number| (number, partition)).collect();
-                let topic = Topic { id, name: name.into(), partitions };
-                image.topics.insert(id, Arc::new(topic));
-                image.topic_ids.insert(name.into(), id);
-            }
-            image
-        })
-    });
-    &images[usize::from(knows_all)]
 }
 
 impl State {

@@ -1,8 +1,14 @@
 //! The configurations of the model.
 
-use super::invariants::{FORGOTTEN, LAST_EPOCH, WRAPPED};
-use crate::frame::Witness;
 use crate::{Configuration, Mutated, Tier, configuration};
+
+/// A condition that some state must meet; see `invariants.rs`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Witness {
+    LastEpoch,
+    Wrapped,
+    Forgotten,
+}
 
 #[derive(Clone, Debug)]
 pub struct BatchesModel {
@@ -19,7 +25,7 @@ pub struct BatchesModel {
     pub batches: usize,
     /// How often the leader looks for idle producers.
     pub checks: u8,
-    pub reaches: &'static [Witness<BatchesModel>],
+    pub reaches: &'static [Witness],
 }
 
 /// One producer with plain batches, transactions and markers in the last epochs.
@@ -33,7 +39,7 @@ pub const EPOCHS: BatchesModel = BatchesModel {
     has_transactions: true,
     batches: 4,
     checks: 0,
-    reaches: &[LAST_EPOCH],
+    reaches: &[Witness::LastEpoch],
 };
 
 /// More batches than the leader remembers, while the sequence numbers reach their end.
@@ -44,7 +50,7 @@ pub const SEQUENCES: BatchesModel = BatchesModel {
     has_epochs: false,
     has_transactions: false,
     batches: 7,
-    reaches: &[WRAPPED],
+    reaches: &[Witness::Wrapped],
     ..EPOCHS
 };
 
@@ -56,7 +62,7 @@ pub const IDLE: BatchesModel = BatchesModel {
     has_epochs: false,
     batches: 3,
     checks: 2,
-    reaches: &[FORGOTTEN],
+    reaches: &[Witness::Forgotten],
     ..EPOCHS
 };
 

@@ -5,12 +5,10 @@ use kraft_model::replica::Producers;
 use kraft_model::{Offset, ProducerEpoch};
 
 use super::super::parts::spares;
-use super::config::BatchesModel;
-use super::state::{PRODUCERS, State};
-use crate::frame::{Invariant, Witness};
+use super::config::{BatchesModel, Witness};
+use super::state::{JUDGED, PRODUCERS, State};
+use crate::frame::{self, Invariant};
 
-pub const JUDGED: &str =
-    "the leader appends exactly the next batches, and recognises repeated ones";
 pub const REMEMBERED: &str = "the leader knows each producer until it has been idle for long";
 pub const LIMITED: &str = "too many producers displace only idle ones, the oldest first";
 
@@ -29,24 +27,26 @@ pub const INVARIANTS: &[Invariant<BatchesModel>] = &[
     ),
 ];
 
-pub const LAST_EPOCH: Witness<BatchesModel> =
-    ("a transaction is open in the last epoch", |_, state| {
-        let history = state.history(0);
-        history.epoch() == Some(ProducerEpoch(i16::MAX)) && history.open().is_some()
-    });
-pub const WRAPPED: Witness<BatchesModel> =
-    ("the sequence numbers wrap inside a batch", |_, state| {
-        state
-            .host
-            .log
-            .all()
-            .filter_map(|it| it.producer)
-            .any(|it| it.last_sequence < it.first_sequence)
-    });
-pub const FORGOTTEN: Witness<BatchesModel> =
-    ("a producer is forgotten beside an open one", |_, state| {
-        state.idle[0].forgotten > Offset::ZERO && state.history(1).open().is_some()
-    });
+/// The name of a condition, and whether a state meets it.
+pub fn witness(witness: Witness) -> frame::Witness<BatchesModel> {
+    match witness {
+        Witness::LastEpoch => ("a transaction is open in the last epoch", |_, state| {
+            let history = state.history(0);
+            history.epoch() == Some(ProducerEpoch(i16::MAX)) && history.open().is_some()
+        }),
+        Witness::Wrapped => ("the sequence numbers wrap inside a batch", |_, state| {
+            state
+                .host
+                .log
+                .all()
+                .filter_map(|it| it.producer)
+                .any(|it| it.last_sequence < it.first_sequence)
+        }),
+        Witness::Forgotten => ("a producer is forgotten beside an open one", |_, state| {
+            state.idle[0].forgotten > Offset::ZERO && state.history(1).open().is_some()
+        }),
+    }
+}
 
 /// As DescribeProducers, a Produce request, a consumer and a snapshot see it.
 fn is_remembered(_: &BatchesModel, state: &State) -> bool {

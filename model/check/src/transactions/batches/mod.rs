@@ -24,5 +24,8 @@ model!(BatchesModel {
     initial: Self::initial,
     actions: Self::list_actions,
     next: Self::act,
-    properties: |model| properties(invariants::INVARIANTS, model.reaches.iter().copied()),
+    properties: |model| properties(
+        invariants::INVARIANTS,
+        model.reaches.iter().copied().map(invariants::witness)
+    ),
 });

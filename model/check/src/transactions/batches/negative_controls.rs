@@ -3,7 +3,8 @@
 use kraft_model::Bug;
 
 use super::config::{EPOCHS, IDLE};
-use super::invariants::{JUDGED, LIMITED, REMEMBERED};
+use super::invariants::{LIMITED, REMEMBERED};
+use super::state::JUDGED;
 use crate::negative_control::{by_bug, invariants_of, negative_controls};
 
 negative_controls! {

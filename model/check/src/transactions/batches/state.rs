@@ -9,13 +9,15 @@ use super::super::parts::history::History;
 use super::super::parts::log::Batch;
 use super::super::parts::partition::Host;
 use super::config::BatchesModel;
-use super::invariants::JUDGED;
 use crate::shared::Shared;
 
 pub const PRODUCERS: [ProducerId; 2] = [ProducerId(1), ProducerId(2)];
 
 /// `producer.id.expiration.ms`
 pub const EXPIRATION: i64 = 10;
+
+pub const JUDGED: &str =
+    "the leader appends exactly the next batches, and recognises repeated ones";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {

@@ -6,11 +6,9 @@ use kraft_model::transaction::Producer;
 
 use super::super::parts::spares;
 use super::config::ForgottenModel;
-use super::state::State;
+use super::state::{IN_ORDER, RETRIABLE, State};
 use crate::frame::{Invariant, Witness};
 
-pub const IN_ORDER: &str = "no batch overtakes an earlier one";
-pub const RETRIABLE: &str = "a batch gets only errors after which its producer repeats it";
 pub const CONTINUES: &str = "the producer continues when it has repeated its batches once";
 
 /// Every invariant with its rule.

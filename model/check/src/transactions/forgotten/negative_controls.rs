@@ -3,7 +3,8 @@
 use kraft_model::Bug;
 
 use super::config::FORGOTTEN;
-use super::invariants::{CONTINUES, IN_ORDER, RETRIABLE};
+use super::invariants::CONTINUES;
+use super::state::{IN_ORDER, RETRIABLE};
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
 
 negative_controls! {

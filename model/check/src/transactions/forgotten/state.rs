@@ -9,8 +9,10 @@ use super::super::parts::Wrong;
 use super::super::parts::log::{Batch, records};
 use super::super::parts::partition::Host;
 use super::config::ForgottenModel;
-use super::invariants::{IN_ORDER, RETRIABLE};
 use crate::shared::Shared;
+
+pub const IN_ORDER: &str = "no batch overtakes an earlier one";
+pub const RETRIABLE: &str = "a batch gets only errors after which its producer repeats it";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {

@@ -2,15 +2,13 @@
 
 use kraft_model::ErrorCode;
 use kraft_model::limits::{MAX_BATCH_BYTES, MAX_PARKED_REQUESTS_OF_ONE};
-use kraft_model::transaction::{
-    Add, End, Init, Notice, Outcome, Producer, Request, TransactionVersion,
-};
+use kraft_model::transaction::{Add, Notice, Outcome, Producer, Request, TransactionVersion};
 
 use super::super::bounds::name;
-use super::super::parts::coordinator::IDS;
 use super::super::parts::specification::EXPIRATION;
 use super::config::{IdsModel, SHORT};
 use super::invariants::INVARIANTS;
+use super::requests::{add, end, init};
 use super::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -171,21 +169,4 @@ impl IdsModel {
         };
         state.receive(responses);
     }
-}
-
-pub fn init(id: usize, timeout_ms: i32, expected: Option<Producer>) -> Request {
-    Request::Init(Init { id: IDS[id].to_owned(), timeout_ms, expected, fresh: None })
-}
-
-pub fn add(id: usize, producer: Producer, partitions: std::ops::Range<usize>) -> Add {
-    Add { id: IDS[id].to_owned(), producer, partitions: partitions.map(name).collect() }
-}
-
-pub fn end(
-    id: usize,
-    producer: Producer,
-    outcome: Outcome,
-    version: TransactionVersion,
-) -> Request {
-    Request::End(End { id: IDS[id].to_owned(), producer, outcome, version, fresh: None })
 }

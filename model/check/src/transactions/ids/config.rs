@@ -3,12 +3,21 @@
 use kraft_model::transaction::TransactionVersion::{self, One, Two};
 
 use super::super::parts::specification::MAX_TIMEOUT;
-use super::invariants::{BOTH_END, CORRECTED, EXPIRED, NEW_PRODUCER_ID, TIMER_RUNS, WAITS};
-use crate::frame::Witness;
 use crate::{Configuration, Mutated, Tier, configuration};
 
 /// The time that passes in one step, and the shorter timeout of transactions.
 pub const SHORT: i32 = 3_000;
+
+/// A condition that some state must meet; see `invariants.rs`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Witness {
+    BothEnd,
+    Waits,
+    Expired,
+    NewProducerId,
+    TimerRuns,
+    Corrected,
+}
 
 #[derive(Clone, Debug)]
 pub struct IdsModel {
@@ -25,7 +34,7 @@ pub struct IdsModel {
     /// Whether the clock can also be unconfirmed or set back.
     pub has_bad_clocks: bool,
     pub left: Budget,
-    pub reaches: &'static [Witness<IdsModel>],
+    pub reaches: &'static [Witness],
 }
 
 /// The remaining part of each bound.
@@ -54,7 +63,7 @@ pub const TWO_IDS: IdsModel = IdsModel {
     timeouts: &[MAX_TIMEOUT],
     has_bad_clocks: false,
     left: Budget { requests: 4, refusals: 1, ..NOTHING },
-    reaches: &[BOTH_END],
+    reaches: &[Witness::BothEnd],
 };
 
 /// Processes replace each other with other timeouts and versions, and the id expires.
@@ -65,7 +74,7 @@ pub const OWNERS: IdsModel = IdsModel {
     versions: &[One, Two],
     timeouts: &[SHORT, MAX_TIMEOUT],
     left: Budget { requests: 4, starts: 3, clocks: 1, ..NOTHING },
-    reaches: &[WAITS, EXPIRED],
+    reaches: &[Witness::Waits, Witness::Expired],
     ..TWO_IDS
 };
 
@@ -75,7 +84,7 @@ pub const LAST_EPOCHS: IdsModel = IdsModel {
     epoch: Some(i16::MAX - 2),
     timeouts: &[SHORT],
     left: Budget { requests: 4, starts: 2, clocks: 1, ..NOTHING },
-    reaches: &[NEW_PRODUCER_ID],
+    reaches: &[Witness::NewProducerId],
     ..OWNERS
 };
 
@@ -86,7 +95,7 @@ pub const MARKERS: IdsModel = IdsModel {
     partitions: 2,
     versions: &[One],
     left: Budget { requests: 4, refusals: 2, failovers: 1, ..NOTHING },
-    reaches: &[TIMER_RUNS],
+    reaches: &[Witness::TimerRuns],
     ..TWO_IDS
 };
 
@@ -96,7 +105,7 @@ pub const CLOCKS: IdsModel = IdsModel {
     partitions: 2,
     has_bad_clocks: true,
     left: Budget { requests: 2, clocks: 2, failovers: 1, ..NOTHING },
-    reaches: &[CORRECTED],
+    reaches: &[Witness::Corrected],
     ..TWO_IDS
 };
 

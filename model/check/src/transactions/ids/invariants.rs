@@ -12,11 +12,10 @@ use super::super::bounds::name;
 use super::super::parts::coordinator::{BEGINNING, IDS, SPECIFIED};
 use super::super::parts::spares;
 use super::super::parts::specification::{Owned, Stage};
-use super::config::IdsModel;
-use super::state::State;
-use crate::frame::{Invariant, Witness};
+use super::config::{IdsModel, Witness};
+use super::state::{REPLACED, State};
+use crate::frame::{self, Invariant};
 
-pub const REPLACED: &str = "a replaced process is refused";
 pub const JOINS: &str = "exactly the batches of partitions in the transaction may be appended";
 pub const TIMERS: &str = "a timer runs exactly while a refused marker waits";
 pub const DESCRIBED: &str = "administrators see each transaction as its client has left it";
@@ -46,29 +45,32 @@ pub const INVARIANTS: &[Invariant<IdsModel>] = &[
     (RELOADED, is_reloaded, "T14: a new coordinator continues where the last one has stopped"),
 ];
 
-pub const BOTH_END: Witness<IdsModel> = ("the markers of two ids are on their way", |_, state| {
-    owned(state).filter_map(Owned::ending).count() == 2
-});
-pub const WAITS: Witness<IdsModel> = ("two requests wait for the same transaction", |_, state| {
-    owned(state).filter_map(Owned::ending).any(|ending| ending.waiting.len() > 1)
-});
-pub const EXPIRED: Witness<IdsModel> = ("the id of a living process has expired", |_, state| {
-    state.clients[0].owner.is_some() && state.coordinator.owned(0).is_none()
-});
-pub const NEW_PRODUCER_ID: Witness<IdsModel> =
-    ("a commit leads to a new producer id", |_, state| {
-        owned(state)
-            .any(|it| it.ending().is_some_and(|end| end.decision.producer.id != it.producer.id))
-    });
-pub const TIMER_RUNS: Witness<IdsModel> = ("two partitions have refused a marker", |_, state| {
-    owned(state).filter_map(Owned::ending).any(|ending| ending.refused.len() > 1)
-});
-pub const CORRECTED: Witness<IdsModel> =
-    ("a transaction has begun in the future", |model, state| {
-        let is_earlier =
-            |it: &Owned| matches!(it.stage, Stage::Open { since, .. } if since < BEGINNING);
-        state.left.clocks < model.left.clocks && owned(state).any(is_earlier)
-    });
+/// The name of a condition, and whether a state meets it.
+pub fn witness(witness: Witness) -> frame::Witness<IdsModel> {
+    match witness {
+        Witness::BothEnd => ("the markers of two ids are on their way", |_, state| {
+            owned(state).filter_map(Owned::ending).count() == 2
+        }),
+        Witness::Waits => ("two requests wait for the same transaction", |_, state| {
+            owned(state).filter_map(Owned::ending).any(|ending| ending.waiting.len() > 1)
+        }),
+        Witness::Expired => ("the id of a living process has expired", |_, state| {
+            state.clients[0].owner.is_some() && state.coordinator.owned(0).is_none()
+        }),
+        Witness::NewProducerId => ("a commit leads to a new producer id", |_, state| {
+            owned(state)
+                .any(|it| it.ending().is_some_and(|end| end.decision.producer.id != it.producer.id))
+        }),
+        Witness::TimerRuns => ("two partitions have refused a marker", |_, state| {
+            owned(state).filter_map(Owned::ending).any(|ending| ending.refused.len() > 1)
+        }),
+        Witness::Corrected => ("a transaction has begun in the future", |model, state| {
+            let is_earlier =
+                |it: &Owned| matches!(it.stage, Stage::Open { since, .. } if since < BEGINNING);
+            state.left.clocks < model.left.clocks && owned(state).any(is_earlier)
+        }),
+    }
+}
 
 fn owned(state: &State) -> impl Iterator<Item = &Owned> {
     state.coordinator.ids.iter().filter_map(|id| id.owned.as_ref())

@@ -7,12 +7,12 @@ use kraft_model::transaction::{
 use kraft_model::{ErrorCode, NodeId, Offset, ProducerEpoch, Shipped};
 
 use super::super::bounds::name;
+use super::super::image::{BROKER, COORDINATOR, image};
 use super::super::parts::Wrong;
 use super::super::parts::coordinator::{Coordinator, IDS, Responses};
 use super::super::parts::specification::{Owned, Stage};
-use super::super::turn::{BROKER, COORDINATOR, image};
-use super::actions::add;
 use super::invariants::JOINS;
+use super::requests::add;
 
 /// The batches 0 and 1 would open the transaction in the partitions with these numbers. Batch 2 continues it
 /// elsewhere. Batch 3 has another epoch, and the broker does not know the partition of batch 4.

@@ -16,6 +16,7 @@ mod joining;
 #[cfg(test)]
 mod negative_controls;
 mod probes;
+mod requests;
 mod state;
 
 pub use config::configurations;
@@ -29,5 +30,8 @@ model!(IdsModel {
     initial: Self::initial,
     actions: Self::list_actions,
     next: Self::act,
-    properties: |model| properties(invariants::INVARIANTS, model.reaches.iter().copied()),
+    properties: |model| properties(
+        invariants::INVARIANTS,
+        model.reaches.iter().copied().map(invariants::witness)
+    ),
 });

@@ -5,10 +5,10 @@ use kraft_model::transaction::{Request, Response};
 
 use super::super::parts::Wrong;
 use super::super::parts::coordinator::SPECIFIED;
-use super::actions::add;
 use super::config::{CLOCKS, MARKERS, OWNERS, TWO_IDS};
-use super::invariants::{DESCRIBED, HANGING, JOINS, RELOADED, REPLACED, TIMERS};
-use super::state::State;
+use super::invariants::{DESCRIBED, HANGING, JOINS, RELOADED, TIMERS};
+use super::requests::add;
+use super::state::{REPLACED, State};
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
 
 fn accept_a_replaced_process(state: &mut State) {

@@ -8,8 +8,9 @@ use kraft_model::transaction::{Add, Init, Notice, Producer, Request};
 use kraft_model::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::super::parts::specification::{EXPIRATION, FENCING_EPOCH, MAX_TIMEOUT, Owned, Stage};
-use super::actions::{Event, add, end, init};
+use super::actions::Event;
 use super::config::{IdsModel, SHORT};
+use super::requests::{add, end, init};
 use super::state::State;
 
 /// Later than every deadline.

@@ -5,7 +5,8 @@ use kraft_model::transaction::{Init, Producer, Request, Response};
 use super::super::parts::Wrong;
 use super::super::parts::coordinator::{Coordinator, IDS, Responses};
 use super::config::{Budget, IdsModel, SHORT};
-use super::invariants::REPLACED;
+
+pub const REPLACED: &str = "a replaced process is refused";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {

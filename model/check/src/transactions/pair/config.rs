@@ -3,9 +3,17 @@
 use kraft_model::transaction::TransactionVersion::{self, One, Two};
 
 use super::super::parts::group::Key;
-use super::invariants::{COMPACTED, INTERLEAVED, OVERTAKEN, REPLACED_OPEN, TRUNCATED};
-use crate::frame::Witness;
 use crate::{Configuration, Mutated, Tier, configuration};
+
+/// A condition that some state must meet; see `invariants.rs`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Witness {
+    Interleaved,
+    Truncated,
+    Overtaken,
+    Compacted,
+    ReplacedOpen,
+}
 
 #[derive(Clone, Debug)]
 pub struct PairModel {
@@ -22,7 +30,7 @@ pub struct PairModel {
     /// Whether the groups' coordinator also gets wrong requests, on a copy of each state.
     pub has_strays: bool,
     pub left: Budget,
-    pub reaches: &'static [Witness<PairModel>],
+    pub reaches: &'static [Witness],
 }
 
 /// The remaining part of each bound.
@@ -62,7 +70,7 @@ pub const PAIR: PairModel = PairModel {
     fetches_at_once: true,
     has_strays: false,
     left: Budget { batches: 1, offsets: 1, replacements: 1, reloads: 1, ..NOTHING },
-    reaches: &[REPLACED_OPEN],
+    reaches: &[Witness::ReplacedOpen],
 };
 
 /// Both producers have records and offsets.
@@ -70,7 +78,7 @@ pub const BOTH: PairModel = PairModel {
     name: "transactions-pair-both",
     marks_at_once: true,
     left: Budget { batches: 2, offsets: 2, ..NOTHING },
-    reaches: &[INTERLEAVED, OVERTAKEN],
+    reaches: &[Witness::Interleaved, Witness::Overtaken],
     ..PAIR
 };
 
@@ -80,7 +88,7 @@ pub const RECORDS: PairModel = PairModel {
     keys: &[],
     marks_at_once: true,
     left: Budget { batches: 3, plain_batches: 1, ..NOTHING },
-    reaches: &[INTERLEAVED],
+    reaches: &[Witness::Interleaved],
     ..PAIR
 };
 
@@ -89,7 +97,7 @@ pub const ELECTION: PairModel = PairModel {
     name: "transactions-pair-election",
     fetches_at_once: false,
     left: Budget { batches: 3, elections: 1, ..NOTHING },
-    reaches: &[INTERLEAVED, TRUNCATED],
+    reaches: &[Witness::Interleaved, Witness::Truncated],
     ..RECORDS
 };
 
@@ -99,7 +107,7 @@ pub const OFFSET: PairModel = PairModel {
     marks_at_once: true,
     has_strays: true,
     left: Budget { offsets: 3, plain_offsets: 1, ..NOTHING },
-    reaches: &[OVERTAKEN],
+    reaches: &[Witness::Overtaken],
     ..PAIR
 };
 
@@ -117,7 +125,7 @@ pub const COMPACTION: PairModel = PairModel {
     name: "transactions-pair-compaction",
     has_strays: false,
     left: Budget { offsets: 2, plain_offsets: 2, reloads: 1, ..NOTHING },
-    reaches: &[COMPACTED],
+    reaches: &[Witness::Compacted],
     ..OFFSET
 };
 

@@ -11,9 +11,9 @@ use super::super::parts::group::Fetched;
 use super::super::parts::log::Batch;
 use super::super::parts::partition::Host;
 use super::super::parts::spares;
-use super::config::PairModel;
+use super::config::{PairModel, Witness};
 use super::state::State;
-use crate::frame::{Invariant, Witness};
+use crate::frame::{self, Invariant};
 
 pub const ACCEPTED: &str = "no right request and no right marker is refused";
 pub const REFUSED: &str = "the coordinator of groups refuses exactly the wrong offsets and markers";
@@ -61,37 +61,39 @@ pub const INVARIANTS: &[Invariant<PairModel>] = &[
     (ENDED, is_nothing_left_open, "T17, T31: every partition gets its marker"),
 ];
 
-pub const INTERLEAVED: Witness<PairModel> =
-    ("an aborted and a committed transaction overlap", |_, state| {
-        let outcomes = state.replicas.leader.log.batches.0.iter().take(2).filter_map(|it| it.tag);
-        outcomes
-            .map(|tag| state.transaction(tag).outcome)
-            .eq([Outcome::Abort, Outcome::Commit].map(Some))
-    });
-pub const TRUNCATED: Witness<PairModel> =
-    ("the follower has a marker that the leader lacks", |_, state| {
-        let [leader, follower] = state.replicas.hosts();
-        let mut lost = follower
-            .log
-            .all()
-            .filter(|it| it.base >= leader.log.end())
-            .filter_map(|it| it.producer);
-        lost.any(|batch| matches!(batch.kind, BatchKind::Marker(_)))
-    });
-pub const OVERTAKEN: Witness<PairModel> =
-    ("two transactions may change the same offset", |_, state| {
-        [0, 1]
-            .iter()
-            .all(|id| state.commits.iter().any(|it| it.pending.is_some_and(|tag| tag.0 == *id)))
-    });
-pub const COMPACTED: Witness<PairModel> =
-    ("an offset is pending in a compacted log", |model, state| {
-        state.groups.log.len() < state.groups.end().0 as usize && state.is_unstable(model.keys[0])
-    });
-pub const REPLACED_OPEN: Witness<PairModel> =
-    ("a new owner has begun a transaction", |_, state| {
-        state.clients.iter().any(|it| it.replaced.is_some() && it.is_open())
-    });
+/// The name of a condition, and whether a state meets it.
+pub fn witness(witness: Witness) -> frame::Witness<PairModel> {
+    match witness {
+        Witness::Interleaved => ("an aborted and a committed transaction overlap", |_, state| {
+            let outcomes =
+                state.replicas.leader.log.batches.0.iter().take(2).filter_map(|it| it.tag);
+            outcomes
+                .map(|tag| state.transaction(tag).outcome)
+                .eq([Outcome::Abort, Outcome::Commit].map(Some))
+        }),
+        Witness::Truncated => ("the follower has a marker that the leader lacks", |_, state| {
+            let [leader, follower] = state.replicas.hosts();
+            let mut lost = follower
+                .log
+                .all()
+                .filter(|it| it.base >= leader.log.end())
+                .filter_map(|it| it.producer);
+            lost.any(|batch| matches!(batch.kind, BatchKind::Marker(_)))
+        }),
+        Witness::Overtaken => ("two transactions may change the same offset", |_, state| {
+            [0, 1]
+                .iter()
+                .all(|id| state.commits.iter().any(|it| it.pending.is_some_and(|tag| tag.0 == *id)))
+        }),
+        Witness::Compacted => ("an offset is pending in a compacted log", |model, state| {
+            state.groups.log.len() < state.groups.end().0 as usize
+                && state.is_unstable(model.keys[0])
+        }),
+        Witness::ReplacedOpen => ("a new owner has begun a transaction", |_, state| {
+            state.clients.iter().any(|it| it.replaced.is_some() && it.is_open())
+        }),
+    }
+}
 
 /// A response may end anywhere up to the last stable offset.
 fn is_consumed(state: &State, host: &Host) -> bool {

@@ -32,5 +32,8 @@ model!(PairModel {
     initial: Self::initial,
     actions: Self::list_actions,
     next: Self::act,
-    properties: |model| properties(invariants::INVARIANTS, model.reaches.iter().copied()),
+    properties: |model| properties(
+        invariants::INVARIANTS,
+        model.reaches.iter().copied().map(invariants::witness)
+    ),
 });
