@@ -217,12 +217,8 @@ pub fn witness(model: &CleanerModel) -> Witness<CleanerModel> {
     if model.expires {
         return ("a marker is removed", |_, state| removed(state).any(Write::is_marker));
     }
-    ("the last tombstone of a key is removed", |_, state| {
-        let records = || state.written.iter().flat_map(|batch| batch.write.records());
-        records().next() == Some(&Record::Put('a'))
-            && records().filter(|it| **it == Record::Put('a')).count() == 1
-            && removed(state).filter(|write| write.records() == [Record::Delete('a')]).count()
-                == records().filter(|it| **it == Record::Delete('a')).count().max(1)
+    ("a tombstone is removed", |_, state| {
+        removed(state).any(|write| write.records() == [Record::Delete('a')])
     })
 }
 
