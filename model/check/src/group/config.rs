@@ -136,7 +136,7 @@ pub const WIDE: GroupModel = GroupModel {
 
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
-    vec![
+    let with_clients = [
         configuration!(MEMBERS, Tier::Quick),
         configuration!(BREAKS, Tier::Quick),
         configuration!(LATE_REQUESTS, Tier::Quick),
@@ -146,7 +146,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(STATIC_FAILOVER, Tier::Full),
         configuration!(STATIC_LATE, Tier::Full),
         configuration!(WIDE, Tier::Full),
-    ]
+    ];
+    super::contract::configurations().into_iter().chain(with_clients).collect()
 }
 
 /// A configuration for a single bug.

@@ -17,11 +17,15 @@
 //! * *Timers* expire if the members for which they wait can do nothing, or, within the bounds, if a
 //!   member is slow.
 //! * *Member ids* are used again when no client, message or record contains them.
+//!
+//! The models in `contract` have no such clients. They compare each response, timer and record with
+//! a specification of the rules.
 
 mod actions;
 mod apply;
 mod client;
 mod config;
+mod contract;
 mod describe;
 mod invariants;
 pub(super) mod names;
