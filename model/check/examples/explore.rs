@@ -48,9 +48,11 @@ fn names(pattern: &str, name: &str, tier: Tier) -> bool {
     }
 }
 
-/// The runs that a pattern names. Each returns whether it has ended as it should.
-fn runs<'a>(asked: &'a Asked, pattern: &str) -> Vec<(&'static str, Box<dyn Fn() -> bool + 'a>)> {
-    let mut runs: Vec<(_, Box<dyn Fn() -> bool>)> = Vec::new();
+/// The name of a model or bug, and its search, which returns whether it has ended as it should.
+type Run<'a> = (&'static str, Box<dyn Fn() -> bool + 'a>);
+
+fn runs<'a>(asked: &'a Asked, pattern: &str) -> Vec<Run<'a>> {
+    let mut runs: Vec<Run<'a>> = Vec::new();
     if asked.mutates {
         for it in mutations() {
             if [it.bug.name(), it.model].iter().any(|name| names(pattern, name, Tier::Quick)) {

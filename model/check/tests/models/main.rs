@@ -29,52 +29,38 @@ fn hold(family: &str) {
     }
 }
 
-#[test]
-fn the_quorum_holds() {
-    hold("quorum");
+/// A test for each family, so that they run beside each other.
+macro_rules! families {
+    ($($family:ident),*) => {
+        mod hold {
+            $(#[test]
+            fn $family() {
+                super::hold(stringify!($family));
+            })*
+        }
+
+        #[test]
+        fn each_family_has_its_test() {
+            for model in models() {
+                let family = model.name.split('-').next().unwrap_or_default();
+                assert!([$(stringify!($family)),*].contains(&family), "{family}");
+            }
+        }
+    };
 }
 
-#[test]
-fn the_controller_holds() {
-    hold("controller");
-}
-
-#[test]
-fn the_replica_holds() {
-    hold("replica");
-}
-
-#[test]
-fn the_cluster_holds() {
-    hold("cluster");
-}
-
-#[test]
-fn the_group_holds() {
-    hold("group");
-}
-
-#[test]
-fn the_migration_holds() {
-    hold("migration");
-}
-
-#[test]
-fn the_transactions_hold() {
-    hold("transactions");
-}
-
-#[test]
-fn the_consumers_hold() {
-    hold("consumers");
-}
-
-#[test]
-fn the_levels_hold() {
-    hold("levels");
-}
-
-#[test]
-fn the_damage_models_hold() {
-    hold("damage");
-}
+families!(
+    quorum,
+    controller,
+    metadata,
+    levels,
+    broker,
+    replica,
+    cluster,
+    damage,
+    cleaner,
+    group,
+    consumers,
+    migration,
+    transactions
+);
