@@ -27,6 +27,7 @@ mod frame;
 pub mod group;
 pub mod levels;
 mod memo;
+pub mod metadata;
 pub mod migration;
 #[cfg(test)]
 mod negative_control;
@@ -263,6 +264,7 @@ pub fn models() -> Vec<Configuration> {
         transactions::configurations(),
         damage::configurations(),
         levels::configurations(),
+        metadata::configurations(),
         broker::configurations(),
         cleaner::configurations(),
     ];

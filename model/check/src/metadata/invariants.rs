@@ -1,0 +1,23 @@
+//! The invariants, and the conditions that some state must meet.
+
+use super::state::{ANSWER, CHANGES, PLACED, REPORTED, SNAPSHOT, TIMERS, TOLD};
+use super::{MetadataModel, State};
+use crate::frame::{Invariant, Witness};
+
+/// Every invariant with its rule.
+pub const INVARIANTS: &[Invariant<MetadataModel>] = &[
+    (ANSWER, |_, it| keeps(it, ANSWER), "K1: each request gets one response, by its rules"),
+    (TOLD, |_, it| keeps(it, TOLD), "K1: a refused or validating request changes nothing"),
+    (PLACED, |_, it| keeps(it, PLACED), "P1: a rack's failure takes as few replicas as possible"),
+    (TIMERS, |_, it| keeps(it, TIMERS), "K2, K3, B3, P8: sessions and sweeps have timers"),
+    (REPORTED, |_, it| keeps(it, REPORTED), "K1, B3: records are valid, and fencings are logged"),
+    (SNAPSHOT, |_, it| keeps(it, SNAPSHOT), "K4: an image depends only on its records"),
+    (CHANGES, |_, it| keeps(it, CHANGES), "K4: a broker acts on all that it has replayed"),
+];
+
+pub const WITNESSES: &[Witness<MetadataModel>] =
+    &[("all steps are taken", |model, state| state.steps == model.steps)];
+
+fn keeps(state: &State, invariant: &str) -> bool {
+    state.broken.as_ref().is_none_or(|(name, _)| *name != invariant)
+}
