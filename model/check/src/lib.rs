@@ -25,6 +25,7 @@ mod fingerprints;
 mod first_steps;
 mod frame;
 pub mod group;
+mod judged;
 pub mod levels;
 mod memo;
 pub mod metadata;

@@ -210,8 +210,22 @@ pub(super) const LIES: Bounds =
 
 const LIES_FULL: Bounds = Bounds { name: "quorum-lies-wide", lies: 1, ..NO_FAULTS };
 
+/// Small enough for the probes: a static quorum in which a follower fetches a snapshot.
+pub(super) const PROBED: Bounds =
+    Bounds { name: "quorum-probed", epochs: 1, timeouts: 1, snapshots: 1, resigns: 1, ..NO_FAULTS };
+
+/// The same for a second election.
+const PROBED_ELECTIONS: Bounds =
+    Bounds { name: "quorum-probed-elections", records: 0, ..NO_FAULTS };
+
+/// The same for two voters, which are changed.
+pub(super) const PROBED_VOTERS: Bounds = Bounds { name: "quorum-probed-voters", ..RECONFIG };
+
 pub(crate) fn configurations() -> Vec<Configuration> {
     vec![
+        configuration!(QuorumModel::<3>::probed(PROBED), Tier::Quick),
+        configuration!(QuorumModel::<3>::probed(PROBED_ELECTIONS), Tier::Quick),
+        configuration!(QuorumModel::<3>::probed(PROBED_VOTERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(CRASH), Tier::Quick),
         configuration!(QuorumModel::<3>::new(IN_ORDER), Tier::Quick),
         configuration!(QuorumModel::<3>::new(ANY_ORDER), Tier::Quick),

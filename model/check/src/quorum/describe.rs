@@ -27,6 +27,13 @@ pub(super) const COVERED: &str = "a snapshot covers all records before the log's
 pub(super) const VOTERS_FOLLOW: &str = "a node uses the latest voter set of its log";
 pub(super) const ONE_UNCOMMITTED: &str = "a log has at most one uncommitted voter set";
 pub(super) const LEADER_LOADS: &str = "a leader never loads a snapshot";
+pub(super) const TIMERS: &str = "the timers run that a node's role calls for";
+pub(super) const CHANGES: &str =
+    "voter changes and proposals are accepted exactly when they are safe";
+pub(super) const REQUESTS: &str = "a wrong request is refused, and changes nothing";
+pub(super) const RESPONSES: &str = "an impossible response leaves the log as it is";
+pub(super) const LIMITS: &str =
+    "a node stops at the last epoch, and for a wrong snapshot of its own";
 
 pub(crate) fn rule_of(property: &str) -> &'static str {
     match property {
@@ -60,6 +67,15 @@ pub(crate) fn rule_of(property: &str) -> &'static str {
             "Q12: voters change one at a time, so any two majorities have a voter in common"
         }
         LEADER_LOADS => "Q3, Q11: a leader has every committed record, so it needs no snapshot",
+        TIMERS => "Q1, Q5, Q9: a role has its own timers, and leaves none behind",
+        CHANGES => {
+            "Q12: an active leader changes one voter at a time, and responds to each request"
+        }
+        REQUESTS => {
+            "Q3, Q6, Q11, Q13: a request needs the right epoch, sender, receiver and snapshot"
+        }
+        RESPONSES => "Q8, Q11: a follower takes only what continues its log, and asks again later",
+        LIMITS => "Q11, Q13: epochs do not wrap around, and a snapshot has only committed records",
         _ => "",
     }
 }
@@ -70,7 +86,9 @@ impl<const N: usize> Checked for QuorumModel<N> {
     }
 
     fn bounds(&self) -> String {
-        self.bounds.in_words(N)
+        let probes =
+            if self.is_probed { "; wrong messages and requests in each state" } else { "" };
+        self.bounds.in_words(N) + probes
     }
 
     fn describe_step(&self, before: &State<N>, action: &Action, after: &State<N>) -> String {

@@ -45,6 +45,7 @@ mod negative_controls;
 mod network;
 mod packet;
 mod packing;
+mod probes;
 mod properties;
 mod record;
 #[cfg(test)]
@@ -84,6 +85,8 @@ pub struct QuorumModel<const N: usize> {
     /// The machines after their first start, with the first disk and with the second. A state
     /// contains only what changes later.
     new_machines: [[Quorum<Mutated>; 2]; N],
+    /// Whether the invariants of [`probes`] are checked too.
+    is_probed: bool,
 }
 
 impl<const N: usize> QuorumModel<N> {
@@ -95,7 +98,11 @@ impl<const N: usize> QuorumModel<N> {
         let (stored, log) = (StoredState::default(), DiskLog::formatted(formatted));
         let machine = |key| Quorum::new(bounds.rules, key, &configured, stored, &log);
         let new_machines = std::array::from_fn(|at| [machine(key(at)), machine(second_key(at))]);
-        QuorumModel { bounds, configured, formatted, new_machines }
+        QuorumModel { bounds, configured, formatted, new_machines, is_probed: false }
+    }
+
+    fn probed(bounds: Bounds) -> Self {
+        QuorumModel { is_probed: true, ..Self::new(bounds) }
     }
 
     fn new_machine(&self, at: usize, wiped: bool) -> &Quorum<Mutated> {
@@ -148,6 +155,9 @@ impl<const N: usize> Model for QuorumModel<N> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         let mut properties = properties::invariants(&self.bounds);
+        if self.is_probed {
+            properties.extend(probes::invariants());
+        }
         properties.extend(properties::witnesses(&self.bounds));
         properties
     }

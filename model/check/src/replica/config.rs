@@ -127,7 +127,7 @@ pub const FAULTS: ReplicaModel = ReplicaModel {
 
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
-    vec![
+    let clusters = [
         configuration!(PRODUCER, Tier::Quick),
         configuration!(TRANSACTION, Tier::Quick),
         configuration!(IN_FLIGHT, Tier::Quick),
@@ -140,7 +140,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(STOPS, Tier::Full),
         configuration!(STOPS_FLUSHED, Tier::Deep),
         configuration!(FAULTS, Tier::Deep),
-    ]
+    ];
+    super::alone::configurations().into_iter().chain(clusters).collect()
 }
 
 /// A configuration with small bounds, for one bug.

@@ -13,6 +13,7 @@
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
 
 mod actions;
+mod alone;
 mod apply;
 mod checked;
 mod config;

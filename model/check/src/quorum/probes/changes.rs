@@ -1,0 +1,92 @@
+//! Requests to change the voters, and the controller's proposals.
+
+use kraft_model::log::Log;
+use kraft_model::raft::{Effect, Event, RaftLog, Timer, VoterChange, VoterChangeError};
+use kraft_model::{DirectoryId, ReplicaKey};
+
+use super::probe::Probe;
+use crate::quorum::keys::{key, second_key};
+use crate::quorum::record::{Record, Run};
+
+/// The id of all requests, because the model's states do not keep another.
+const ID: u64 = 0;
+
+pub(super) fn are_decided_rightly(node: &Probe) -> bool {
+    let (voter, other) = (key(0), key(4));
+    let without_directory = ReplicaKey { directory: DirectoryId::ZERO, ..other };
+    let changes = [
+        VoterChange::Add(other),
+        VoterChange::Add(without_directory),
+        VoterChange::Add(second_key(0)),
+        VoterChange::Remove(voter),
+        VoterChange::Remove(node.machine.me()),
+        VoterChange::Remove(second_key(0)),
+        VoterChange::Update(voter),
+        VoterChange::Update(other),
+    ];
+    let asked = if node.machine.is_leader() { &changes[..] } else { &changes[..1] };
+    // A change that has timed out may still be uncommitted.
+    let expired = node
+        .timers
+        .runs(Timer::VoterChange)
+        .then(|| node.after(Event::Timeout(Timer::VoterChange)));
+    let mut nodes = expired.iter().chain([node]);
+    nodes.all(|node| asked.iter().all(|&change| decides(node, change))) && takes_proposals(node)
+}
+
+fn refusal(node: &Probe, change: VoterChange) -> Option<VoterChangeError> {
+    use VoterChangeError::*;
+    let (machine, voters) = (&node.machine, node.machine.voters());
+    let record = node.log.voters_below(node.log.end());
+    Some(match change {
+        _ if !machine.is_leader() => NotLeader,
+        _ if node.timers.runs(Timer::VoterChange) => ChangePending,
+        _ if !node.is_active => EpochNotCommitted,
+        _ if record.is_none() => Static,
+        _ if record.is_some_and(|it| it.offset >= machine.high_watermark()) => SetNotCommitted,
+        VoterChange::Add(key) if key.directory == DirectoryId::ZERO => NoDirectory,
+        VoterChange::Add(key) if voters.iter().any(|it| it.id == key.id) => Duplicate,
+        VoterChange::Remove(key) | VoterChange::Update(key) if !voters.contains(&key) => NotFound,
+        VoterChange::Remove(_) if voters.len() == 1 => Last,
+        _ => return None,
+    })
+}
+
+fn decides(node: &Probe, change: VoterChange) -> bool {
+    let next = node.after(Event::ChangeVoters { id: ID, change });
+    let failure = |error| Effect::ChangeVotersResponse { id: ID, result: Err(error) };
+    if let Some(error) = refusal(node, change) {
+        return next.effects == [failure(error)] && next.is_like(node);
+    }
+    // A new voter has to catch up first.
+    let (removed, appended, late) = match change {
+        VoterChange::Add(_) => (None, 0, VoterChangeError::Lagging),
+        VoterChange::Remove(key) => (Some(key), 1, VoterChangeError::NotCommitted),
+        VoterChange::Update(_) => (None, 1, VoterChangeError::NotCommitted),
+    };
+    let voters = node.machine.voters().iter().filter(|&&it| Some(it) != removed);
+    let fails_with = |event, error| {
+        let last = next.after(event);
+        last.effects.contains(&failure(error)) && !last.timers.runs(Timer::VoterChange)
+    };
+    next.machine.voters().iter().eq(voters)
+        && next.log.end() == node.log.end().plus(appended)
+        && next.timers.runs(Timer::VoterChange)
+        && next.effects.contains(&Effect::WakeFetches)
+        && !next.effects.iter().any(|it| matches!(it, Effect::ChangeVotersResponse { .. }))
+        && fails_with(Event::Timeout(Timer::VoterChange), late)
+        && fails_with(Event::Resign, VoterChangeError::LostLeadership)
+}
+
+/// Only an active controller's batch is appended, and only at the offset for which it was made.
+fn takes_proposals(node: &Probe) -> bool {
+    let end = node.log.end();
+    let proposal = |base| Event::Propose(Run::one(base, Record::data(node.machine.epoch(), 0)));
+    if !node.is_active {
+        return node.ignores(proposal(end));
+    }
+    let next = node.after(proposal(end));
+    next.log.end() == end.plus(1)
+        && next.effects == [Effect::Flush, Effect::WakeFetches]
+        && [-1, 1].into_iter().all(|distance| node.ignores(proposal(end.plus(distance))))
+}
