@@ -189,7 +189,7 @@ impl GroupService {
         let current = Current { epoch: PAUSE, previous: PAUSE, assigned, ..Current::default() };
         draft.set_current(id, current);
         if let Some(session) = sessions.get_mut(group, id) {
-            session.held.pause();
+            session.held.pause(heartbeat.accepted);
         }
         step.cancel_timer(revocation(group, id).after(0));
         step.set_timer(timer);

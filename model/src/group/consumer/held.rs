@@ -35,9 +35,10 @@ impl Held {
     }
 
     /// A static member that has stopped reads nothing. Others get the partitions that it had to give up, so keeping them
-    /// here would let each member of a group take the memory for all partitions.
-    pub fn pause(&mut self) {
-        *self = Held { accepted: self.accepted, is_asked: self.is_asked, ..Held::default() };
+    /// here would let each member of a group take the memory for all partitions. `accepted` is the connection on which it
+    /// has stopped: a heartbeat on an earlier one must not make it run again (N4).
+    pub fn pause(&mut self, accepted: u64) {
+        *self = Held { accepted, is_asked: self.is_asked, ..Held::default() };
     }
 
     pub fn accepted(&self) -> u64 {

@@ -60,6 +60,12 @@ impl GroupService {
             draft.write(ConsumerRecord::Target { member: id.clone(), partitions });
             draft.set_subscriber(id, subscriber);
         }
+        // N14: a member that gives partitions up twice needs an epoch between its generation and
+        // that of the first targets.
+        if draft.group.members().any(|(_, it)| it.current.phase == MemberPhase::Unrevoked) {
+            let epoch = epoch.saturating_add(1);
+            draft.write(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics: 0 })));
+        }
         // A failover between two batches would remove some of the members.
         match draft.is_atomic() {
             true => Ok(draft),

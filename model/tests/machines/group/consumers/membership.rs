@@ -150,6 +150,17 @@ fn the_next_process_of_a_static_member_takes_the_place_of_one_that_has_stopped()
 }
 
 #[test]
+fn a_late_heartbeat_does_not_make_a_static_member_run_again() {
+    let mut broker = Broker::with_orders();
+    let alice = Client::new("alice");
+    broker.beat(named(&alice, "a-1")).expect("a new member");
+    let pause = ConsumerHeartbeat { epoch: -2, accepted: 2, ..named(&alice, "a-1") };
+    broker.beat(pause).expect("it stops on another connection");
+    assert_eq!(broker.beat(named(&alice, "a-1")), Err(ErrorCode::NotCoordinator));
+    broker.beat(named(&alice, "a-2")).expect("the next process");
+}
+
+#[test]
 fn a_static_member_that_has_stopped_keeps_no_memory_for_the_partitions_of_others() {
     let mut broker = Broker::with_orders();
     let mut alice = Client::new("alice");

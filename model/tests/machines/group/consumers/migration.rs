@@ -151,6 +151,22 @@ fn a_classic_member_may_read_what_it_has_reported_until_it_joins_again() {
 }
 
 #[test]
+fn a_classic_member_cannot_commit_what_it_has_given_up_during_an_upgrade() {
+    let mut broker = Broker::with_orders();
+    let [alice] = broker.classic(["alice"]);
+    let request = broker.send(join_with("alice", &alice.member, &[0, 1, 2]));
+    let alice = broker.joined(request);
+    let fewer = Assignment { member: alice.member.clone(), assignment: assignment(&[1, 2]) };
+    broker.ask(sync_of(&alice, vec![fewer]));
+    let bob = Client::new("bob");
+    let join = ConsumerHeartbeat { assignor: Some("range".to_owned()), ..bob.full() };
+    broker.beat(join).expect("a new member");
+    let (again, own) = broker.rejoins("alice", &alice.member, &[1, 2]);
+    assert_eq!((again.generation, own), (alice.generation + 1, assignment(&[1])));
+    assert_eq!(broker.commit_offset(&alice, 5), Err(ErrorCode::IllegalGeneration));
+}
+
+#[test]
 fn only_partitions_that_exist_are_taken_over() {
     let mut broker = Broker::new();
     broker.know("orders", 7, 2);
