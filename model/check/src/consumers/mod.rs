@@ -7,10 +7,10 @@
 //! * *Heartbeats arrive at once*: until then a client does nothing else. The exception is a
 //!   heartbeat that arrives after a later one, and there is a budget for those. A response may take
 //!   any time.
-//! * *The time to give partitions up* is never over: that removes a member, as the end of its
-//!   session does.
+//! * *Members, topics and timers* change in the models of the folder `changes`.
 
 mod actions;
+pub(crate) mod changes;
 mod client;
 mod config;
 mod describe;

@@ -1,5 +1,6 @@
 //! The configurations of the model, and the known bugs that they must find.
 
+use crate::consumers::changes::of_migration;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
@@ -33,7 +34,8 @@ pub(super) const COOPERATIVE: MigrationModel =
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
-    vec![configuration!(EAGER, Tier::Quick), configuration!(COOPERATIVE, Tier::Quick)]
+    let own = vec![configuration!(EAGER, Tier::Quick), configuration!(COOPERATIVE, Tier::Quick)];
+    [own, of_migration()].concat()
 }
 
 /// Known bugs, each with a configuration that must find it.

@@ -1,0 +1,246 @@
+//! The coordinator in its shell: the timers that run, its log, and what it was told of the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_model::coordinator::Fold;
+use kraft_model::group::{
+    ClassicGroup, ConsumerGroup, Effect, Event, GroupCoordinator, GroupState, KnownTopic, OwnTimes,
+    Partitions, Record, Request, Response, Timer, TimerKey, codec,
+};
+use kraft_model::{ErrorCode, Offset, TopicId, TopicPartition};
+
+use super::verdict::{ANSWERS, OWN, RELOAD, Verdict, require};
+use crate::Mutated;
+use crate::consumers::GROUP;
+use crate::shared::Shared;
+
+/// Another group of the same coordinator. It comes first wherever groups are sorted.
+pub const NEIGHBOUR: &str = "another";
+
+/// The id of a request that no process has sent.
+pub const ANONYMOUS: u64 = u64::MAX;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Broker {
+    pub machine: Shared<GroupCoordinator<Mutated>>,
+    pub timers: Shared<BTreeSet<TimerKey>>,
+    pub log: Shared<Log>,
+    pub topics: Shared<BTreeMap<String, KnownTopic>>,
+    /// The configuration of the group.
+    pub times: OwnTimes,
+    pub now: i64,
+}
+
+/// A completely compacted log: the bytes of the last value of each key.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Log(pub BTreeMap<Vec<u8>, Vec<u8>>);
+
+/// What the coordinator has done in one step.
+#[derive(Default)]
+pub struct Effects {
+    pub replies: Vec<(u64, Response)>,
+    pub records: Vec<Record>,
+    pub started: Vec<Timer>,
+    pub cancelled: Vec<TimerKey>,
+}
+
+impl Log {
+    pub fn append(&mut self, records: &[Record]) {
+        for codec::Encoded { key, value } in records.iter().filter_map(codec::encode) {
+            match value {
+                Some(value) => self.0.insert(key, value),
+                None => self.0.remove(&key),
+            };
+        }
+    }
+
+    pub fn load(&self) -> Verdict<GroupState> {
+        let mut state = GroupState::default();
+        for (key, value) in &self.0 {
+            let record = codec::decode(key, Some(value));
+            require!(RELOAD, record.is_ok(), "the log cannot be loaded: {record:?}");
+            record.iter().for_each(|record| _ = state.replay(state.end(), record));
+        }
+        state.skip_to(Offset::ZERO);
+        Ok(state)
+    }
+}
+
+impl Broker {
+    /// Offsets only grow, and nothing depends on how far: the log begins anew after each event.
+    pub fn run(&mut self, event: Event) -> Verdict<Effects> {
+        let mut all = Vec::new();
+        self.machine.change(|machine| {
+            machine.step(event, &mut all);
+            let appended = all.iter().filter_map(|effect| match effect {
+                Effect::Append { base, records } => Some((*base, records.clone())),
+                _ => None,
+            });
+            for (base, records) in appended.collect::<Vec<_>>() {
+                let end = base.plus(records.len() as i64);
+                machine.step(Event::Committed { base, records, end }, &mut all);
+            }
+            machine.states_mut().for_each(|state| state.skip_to(Offset::ZERO));
+        });
+        let mut effects = Effects::default();
+        for effect in all {
+            match effect {
+                Effect::Append { records, .. } => {
+                    self.log.change(|log| log.append(&records));
+                    effects.records.extend(records);
+                }
+                Effect::Reply { id, response } => effects.replies.push((id, response)),
+                Effect::SetTimer(timer) => {
+                    self.set_timer(&timer.key, true);
+                    effects.started.push(timer);
+                }
+                Effect::CancelTimer(Timer { key, .. }) => {
+                    self.set_timer(&key, false);
+                    effects.cancelled.push(key);
+                }
+                Effect::Violation(why) => require!(OWN, false, "{why}"),
+                Effect::Service(_) => {}
+            }
+        }
+        Ok(effects)
+    }
+
+    pub fn set_timer(&mut self, key: &TimerKey, runs: bool) {
+        if self.timers.contains(key) != runs {
+            self.timers.change(|all| if runs { all.insert(key.clone()) } else { all.remove(key) });
+        }
+    }
+
+    /// Sends a request that needs no other member for its response.
+    pub fn ask(&mut self, request: Request) -> Verdict<(Response, Effects)> {
+        let mut effects = self.run(Event::Request { id: ANONYMOUS, request, entropy: 0 })?;
+        Ok((effects.response(ANONYMOUS)?, effects))
+    }
+
+    /// Sends a request that must be refused with this error, without records and timers.
+    pub fn refuses(&mut self, what: &str, request: Request, code: ErrorCode) -> Verdict {
+        let (response, effects) = self.ask(request)?;
+        let error = error_of(&response);
+        require!(ANSWERS, error == Some(code), "{what} gets {error:?} instead of {code:?}");
+        require!(ANSWERS, effects.is_empty(), "{what} is refused, and has effects");
+        Ok(())
+    }
+
+    /// The group, if its records are those of the consumer protocol.
+    pub fn group(&self) -> Option<&ConsumerGroup> {
+        self.machine.latest().consumer_group(GROUP)
+    }
+
+    /// The same if it has members.
+    pub fn consumers(&self) -> Option<&ConsumerGroup> {
+        self.group().filter(|group| group.has_members())
+    }
+
+    /// The group, if it has members and speaks the classic protocol.
+    pub fn classic(&self) -> Option<&ClassicGroup> {
+        self.machine.live(GROUP).filter(|group| !group.members.is_empty())
+    }
+
+    /// The ids of the members in either protocol, each with its instance id.
+    pub fn members(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
+        let consumers = self.group().into_iter().flat_map(ConsumerGroup::members);
+        let consumers = consumers.map(|(id, it)| (id, it.subscriber.instance.as_deref()));
+        let classic = self.classic().into_iter().flat_map(|group| &group.members);
+        consumers.chain(classic.map(|(id, it)| (id.as_str(), it.instance.as_deref())))
+    }
+
+    pub fn is_member(&self, id: &str) -> bool {
+        self.members().any(|(member, _)| member == id)
+    }
+
+    /// The member other than `id` that has this instance id.
+    pub fn holder(&self, instance: Option<&str>, id: &str) -> Option<&str> {
+        let mut others = self.members().filter(|(member, _)| *member != id);
+        others.find(|(_, own)| own.is_some() && *own == instance).map(|(member, _)| member)
+    }
+
+    /// N2, N23: the error for a client that is no member. A replaced process must not join again.
+    pub fn error_for_stranger(&self, instance: Option<&str>, id: &str) -> ErrorCode {
+        match self.holder(instance, id) {
+            Some(_) => ErrorCode::FencedInstanceId,
+            None => ErrorCode::UnknownMemberId,
+        }
+    }
+
+    pub fn name_of(&self, topic: TopicId) -> Option<&str> {
+        self.topics.values().find(|it| it.id == topic).map(|it| it.name.as_str())
+    }
+
+    /// All partitions of the topics with these names.
+    pub fn partitions(&self, is_wanted: impl Fn(&str) -> bool) -> Partitions {
+        let topics = self.topics.values().filter(|topic| is_wanted(&topic.name));
+        let of = |it: &KnownTopic| {
+            let topic = it.id;
+            (0..it.partitions).map(move |partition| TopicPartition { topic, partition })
+        };
+        topics.flat_map(of).collect()
+    }
+
+    /// N1: the group epoch cannot grow, so no further targets are computed.
+    pub fn is_at_last_epoch(&self) -> bool {
+        self.group().is_some_and(|group| group.epoch().epoch == i32::MAX)
+    }
+}
+
+impl Effects {
+    /// Takes out the response to a request.
+    pub fn take(&mut self, id: u64) -> Option<Response> {
+        let at = self.replies.iter().position(|(own, _)| *own == id)?;
+        Some(self.replies.remove(at).1)
+    }
+
+    /// The same for a request that must have one.
+    pub fn response(&mut self, id: u64) -> Verdict<Response> {
+        let response = self.take(id);
+        require!(ANSWERS, response.is_some(), "a request gets no response");
+        Ok(response.unwrap_or(Response::NotCoordinator))
+    }
+
+    pub fn has_started(&self, key: &TimerKey) -> bool {
+        self.started.iter().any(|timer| timer.key == *key)
+    }
+
+    fn is_empty(&self) -> bool {
+        let has_no_timer = self.started.is_empty() && self.cancelled.is_empty();
+        has_no_timer && self.records.is_empty() && self.replies.is_empty()
+    }
+}
+
+/// The error of a response, or else the first one of its parts.
+pub fn error_of(response: &Response) -> Option<ErrorCode> {
+    match response {
+        Response::NotCoordinator => Some(ErrorCode::NotCoordinator),
+        Response::Join(Err(error)) => Some(error.code),
+        Response::Leave(Ok(parts))
+        | Response::CommitOffsets(Ok(parts))
+        | Response::DeleteOffsets(Ok(parts)) => parts.iter().find_map(|part| part.err()),
+        Response::Sync(Err(code))
+        | Response::Heartbeat(Err(code))
+        | Response::Leave(Err(code))
+        | Response::CommitOffsets(Err(code))
+        | Response::FetchOffsets(Err(code))
+        | Response::DeleteOffsets(Err(code))
+        | Response::DeleteGroup(Err(code))
+        | Response::DescribeGroup(Err(code))
+        | Response::ConsumerHeartbeat(Err(code))
+        | Response::DescribeConsumerGroup(Err(code)) => Some(*code),
+        _ => None,
+    }
+}
+
+pub fn session(member: &str) -> TimerKey {
+    TimerKey::Session { group: GROUP.to_owned(), member: member.to_owned() }
+}
+
+pub fn revocation(member: &str) -> TimerKey {
+    TimerKey::Revocation { group: GROUP.to_owned(), member: member.to_owned() }
+}
+
+pub fn quiet() -> TimerKey {
+    TimerKey::Quiet { group: GROUP.to_owned() }
+}
