@@ -35,7 +35,24 @@ const ENUMS: [&str; 22] = [
 ];
 
 /// Variants that no model has, and why.
-const ABSENT: &[(&str, &str)] = &[];
+const ABSENT: [(&str, &str); 2] = [
+    ("replica::event::Effect::Violation", "only the shell creates it"),
+    ("coordinator::service::Effect::Violation", "a model in which it occurs does not hold"),
+];
+
+/// The families of models, and the machines for which they are explored. Those with the cheapest steps come first.
+const FAMILIES: [(&str, &[&str]); 10] = [
+    ("quorum", &["raft"]),
+    ("broker", &["broker"]),
+    ("replica", &["replica"]),
+    ("damage", &["replica"]),
+    ("metadata", &["metadata"]),
+    ("controller", &["metadata"]),
+    ("cluster", &["broker", "metadata"]),
+    ("transactions", &["transaction", "replica"]),
+    ("group", &["group", "coordinator"]),
+    ("consumers", &["group", "coordinator"]),
+];
 
 /// The first steps of each model are enough.
 const STEPS: usize = 5_000;
@@ -67,21 +84,29 @@ fn variants(path: &str) -> Vec<String> {
     variants
 }
 
-#[test]
-fn each_variant_of_events_and_effects_occurs_in_some_model() {
-    kraft_model::variants::observe(note);
-    for model in models().iter().filter(|model| model.tier == Tier::Quick) {
-        (model.explore)(&SearchLimits { states: STEPS, ..SearchLimits::default() });
-    }
+fn missing() -> Vec<String> {
     let mut missing = Vec::new();
     for (path, seen) in ENUMS.iter().zip(&SEEN) {
         let numbered = variants(path).into_iter().enumerate();
         let unseen = numbered.filter(|(position, _)| seen.load(Relaxed) & (1 << position) == 0);
         missing.extend(unseen.map(|(_, variant)| variant));
     }
-    let absent: Vec<&str> = ABSENT.iter().map(|(variant, _)| *variant).collect();
-    assert_eq!(
-        missing, absent,
-        "the first {STEPS} steps of no model have these: extend a small one"
-    );
+    missing.retain(|variant| ABSENT.iter().all(|(absent, _)| absent != variant));
+    missing
+}
+
+#[test]
+fn each_variant_of_events_and_effects_occurs_in_some_model() {
+    kraft_model::variants::observe(note);
+    let limits = SearchLimits { states: STEPS, ..SearchLimits::default() };
+    for (family, machines) in FAMILIES {
+        for model in models().iter().filter(|it| it.tier == Tier::Quick) {
+            let is_own = |variant: &String| machines.iter().any(|it| variant.starts_with(it));
+            if model.name.starts_with(family) && missing().iter().any(is_own) {
+                (model.explore)(&limits);
+            }
+        }
+    }
+    let missing = missing();
+    assert!(missing.is_empty(), "no model has {missing:?} in its first {STEPS} steps");
 }
