@@ -40,7 +40,7 @@ const ABSENT: [(&str, &str); 2] = [
     ("coordinator::service::Effect::Violation", "a model in which it occurs does not hold"),
 ];
 
-/// The families of models, and the machines for which they are explored. Those with the cheapest steps come first.
+/// The families of models, and how the variants begin for which they are explored.
 const FAMILIES: [(&str, &[&str]); 10] = [
     ("quorum", &["raft"]),
     ("broker", &["broker"]),
@@ -49,7 +49,7 @@ const FAMILIES: [(&str, &[&str]); 10] = [
     ("metadata", &["metadata"]),
     ("controller", &["metadata"]),
     ("cluster", &["broker", "metadata"]),
-    ("transactions", &["transaction", "replica"]),
+    ("transactions", &["transaction", "replica", "group::request::Request::EndTransaction"]),
     ("group", &["group", "coordinator"]),
     ("consumers", &["group", "coordinator"]),
 ];
