@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use kraft_check::{SearchLimits, Tier, models};
+use kraft_check::{SearchLimits, models};
 
 /// By their paths in kraft-model.
 const ENUMS: [&str; 22] = [
@@ -40,18 +40,35 @@ const ABSENT: [(&str, &str); 2] = [
     ("coordinator::service::Effect::Violation", "a model in which it occurs does not hold"),
 ];
 
-/// The families of models, and how the variants begin for which they are explored.
-const FAMILIES: [(&str, &[&str]); 10] = [
-    ("quorum", &["raft"]),
-    ("broker", &["broker"]),
-    ("replica", &["replica"]),
-    ("damage", &["replica"]),
-    ("metadata", &["metadata"]),
-    ("controller", &["metadata"]),
-    ("cluster", &["broker", "metadata"]),
-    ("transactions", &["transaction", "replica", "group::request::Request::EndTransaction"]),
-    ("group", &["group", "coordinator"]),
-    ("consumers", &["group", "coordinator"]),
+/// Small models that together have all other variants.
+const MODELS: [&str; 27] = [
+    "quorum-described",
+    "quorum-probed",
+    "quorum-probed-elections",
+    "broker-unfinished",
+    "cluster-crashes",
+    "damage-deletion",
+    "damage-failover",
+    "replica-alone-doubts",
+    "replica-alone-follower",
+    "metadata-access",
+    "metadata-brokers",
+    "metadata-features",
+    "metadata-leaders",
+    "metadata-links",
+    "metadata-topics",
+    "group-lagging",
+    "group-last-generation",
+    "consumers-limits",
+    "consumers-matches",
+    "consumers-timers",
+    "migration-disabled",
+    "transactions-by-hand",
+    "transactions-forgotten-wrap",
+    "transactions-ids",
+    "transactions-ids-clocks",
+    "transactions-new-partition",
+    "transactions-offsets",
 ];
 
 /// The first steps of each model are enough.
@@ -99,14 +116,14 @@ fn missing() -> Vec<String> {
 fn each_variant_of_events_and_effects_occurs_in_some_model() {
     kraft_model::variants::observe(note);
     let limits = SearchLimits { states: STEPS, ..SearchLimits::default() };
-    for (family, machines) in FAMILIES {
-        for model in models().iter().filter(|it| it.tier == Tier::Quick) {
-            let is_own = |variant: &String| machines.iter().any(|it| variant.starts_with(it));
-            if model.name.starts_with(family) && missing().iter().any(is_own) {
-                (model.explore)(&limits);
-            }
-        }
+    let models = models();
+    for name in MODELS {
+        let model = models.iter().find(|model| model.name == name).expect(name);
+        (model.explore)(&limits);
     }
     let missing = missing();
-    assert!(missing.is_empty(), "no model has {missing:?} in its first {STEPS} steps");
+    assert!(
+        missing.is_empty(),
+        "{missing:?}: in the first {STEPS} steps of none of MODELS. Extend one of them, or add the model that has it"
+    );
 }
