@@ -163,9 +163,9 @@ def judged(program: pathlib.Path, mutant: Mutant, normal: Verdict) -> str | None
 def finder(program: pathlib.Path, mutant: Mutant, runs: list[Run]) -> str | None:
     for run in runs:
         if mutant.id in run.mutants and (said := judged(program, mutant, run.verdict)):
-            print(f"{mutant.name}\n    {run.verdict.model}: {said}", file=sys.stderr)
+            sys.stderr.write(f"{mutant.name}\n    {run.verdict.model}: {said}\n")
             return said
-    print(f"{mutant.name}\n    survives", file=sys.stderr)
+    sys.stderr.write(f"{mutant.name}\n    survives\n")
     return None
 
 
