@@ -172,8 +172,8 @@ def finder(program: pathlib.Path, mutant: Mutant, runs: list[Run]) -> str | None
 def summary(results: dict[Mutant, str | None], invisible: int, seed: int) -> str:
     kinds = collections.Counter(said.partition(":")[0] for said in results.values() if said)
     found, visible = kinds.total(), len(results) - invisible
-    return (f"Of {len(results)} mutants (seed {seed}), {visible} change what a client or a log can see. The models find "
-            f"{found} of these, **{100 * found / max(visible, 1):.0f}%**: {kinds['violated']} by an invariant, "
+    return (f"Of {len(results)} mutants (seed {seed}), {invisible} are listed as invisible to clients and logs. The models find "
+            f"{found} of the others, **{100 * found / max(visible, 1):.0f}%**: {kinds['violated']} by an invariant, "
             f"{kinds['never met']} because something never happens that must be possible, {kinds['panic']} by an assertion, "
             f"and {kinds['endless']} because a step does not end.")
 
