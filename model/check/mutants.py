@@ -155,8 +155,10 @@ def judged(program: pathlib.Path, mutant: Mutant, normal: Verdict) -> str | None
     if output:
         said = Verdict.of(output).said
         return None if said in ("holds", "incomplete") else said
-    if process.returncode == -signal.SIGXCPU or "memory allocation" in errors:
+    if process.returncode == -signal.SIGXCPU or re.search("memory allocation|overflowed its stack", errors):
         return "endless: a step does not end"
+    if "panicked at" not in errors:
+        sys.exit(f"{normal.model} has ended with {process.returncode} and no verdict on {mutant.name}\n{errors}")
     return "panic: " + " ".join(errors.split())[:160]
 
 
