@@ -382,6 +382,8 @@ bugs! {
     AbortedReplaces = "aborted-replaces",
     /// C6: a marker stays as long as its transaction has data.
     MarkerBeforeData = "marker-before-data",
+    /// C13: a cleaned batch is no longer a part of a transaction.
+    BatchNeedsMarker = "batch-needs-marker",
     /// C7: the last batches of a producer stay, if only as headers.
     DropLastBatches = "drop-last-batches",
 }

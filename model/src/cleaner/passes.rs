@@ -31,7 +31,7 @@ pub struct Sweep<R = Shipped> {
     aborts: Aborts,
     /// C7: the first offsets of the batches from which a producer's state is restored.
     last_batches: BTreeSet<Offset>,
-    /// C6: the producers with a transaction of which the cleaned log has data, but no marker yet.
+    /// C6: the producers of which the cleaned log has data after their last marker.
     unended: BTreeSet<ProducerId>,
 }
 
@@ -104,8 +104,9 @@ impl<R: Rules> Sweep<R> {
         let fate = if base >= self.cleaning.end {
             Fate::Whole
         } else if batch.is_control {
-            // C6: a marker is needed as long as its transaction has data in this log, or may have some in
-            // that of another replica. It also shows the producer's epoch.
+            // C6: a marker is needed as long as another replica may have a batch that waits for it. One that
+            // an earlier release has cleaned has such batches as long as this log has data of the
+            // transaction. The marker also shows the producer's epoch.
             let is_needed = has_data && !self.rules.injects(Bug::MarkerBeforeData)
                 || batch.ends().is_none()
                 || base >= self.cleaning.removable_tombstones
@@ -121,7 +122,14 @@ impl<R: Rules> Sweep<R> {
             Fate::Gap => return Fate::Gap,
             kept => kept,
         };
-        self.unended.extend(batch.transaction());
+        self.unended.extend(batch.header.producer.filter(|_| !batch.is_control).map(|it| it.id));
         fate
+    }
+
+    /// C13: whether what is left of the batch loses its transactional flag. Its transaction has
+    /// ended, and aborted records are gone, so it then needs no marker.
+    pub fn settles(&self, batch: &BatchOutline) -> bool {
+        let is_cleaned = batch.transaction().is_some() && batch.header.base < self.cleaning.end;
+        is_cleaned && !self.rules.injects(Bug::BatchNeedsMarker)
     }
 }

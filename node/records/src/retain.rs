@@ -4,7 +4,7 @@
 use bytes::{BufMut, BytesMut};
 use kraft_model::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-use super::batch::{CRC_FROM, HEADER, LENGTH_END, RecordBatch};
+use super::batch::{CRC_FROM, HEADER, LENGTH_END, RecordBatch, TRANSACTIONAL};
 use super::codec::{Codec, Compression};
 use super::read::{MAX_INFLATED, RecordError, RecordReader, Step};
 use super::record::Record;
@@ -87,6 +87,11 @@ impl RecordBatch {
         let attributes = self.attributes & !7;
         RecordBatch { size: HEADER, record_count: 0, attributes, ..*self }.write_over(&mut bytes);
         bytes
+    }
+
+    /// Makes `whole`, which is this batch, one of a producer without transactions.
+    pub fn clear_transactional(&self, whole: &mut [u8]) {
+        RecordBatch { attributes: self.attributes & !TRANSACTIONAL, ..*self }.write_over(whole);
     }
 
     /// The batch at the start of `bytes`, whose header this is, without the records that `keep`

@@ -4,6 +4,7 @@ use kraft_model::cleaner::CleaningPolicy;
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
+use super::state::{ALL_KEYS, Action};
 use super::times::TIMES;
 use super::written::Record::{self, Delete, Keyless, Put};
 use super::written::Write::{
@@ -19,6 +20,8 @@ pub struct CleanerModel {
     pub policy: CleaningPolicy,
     /// The first batches of the log.
     pub script: &'static [Write],
+    /// What has happened to them when the search begins.
+    pub prelude: &'static [Action],
     /// Any of these follow, until the log has `batches`.
     pub writes: &'static [Write],
     pub batches: usize,
@@ -35,6 +38,8 @@ pub struct CleanerModel {
     pub replicas: usize,
     /// Whether the second replica can become the leader.
     pub elects: bool,
+    /// Whether the first replica has a release without C13.
+    pub has_older_leader: bool,
 }
 
 const A: &[Record] = &[Put('a')];
@@ -54,6 +59,7 @@ pub(super) const KEYS: CleanerModel = CleanerModel {
     rules: Mutated(None),
     policy: POLICY,
     script: &[],
+    prelude: &[],
     writes: &[Plain(A), Plain(NO_A), Plain(&[Put('b'), Put('a')]), Plain(&[Keyless]), Control],
     batches: 3,
     unflushed: 0,
@@ -63,6 +69,7 @@ pub(super) const KEYS: CleanerModel = CleanerModel {
     expires: false,
     replicas: 1,
     elects: false,
+    has_older_leader: false,
 };
 
 /// `min.compaction.lag.ms`, and a batch that is not on disk.
@@ -120,7 +127,7 @@ const REPLICAS: CleanerModel = CleanerModel {
     ..KEYS
 };
 
-/// A replica copies a committed transaction anew, from one leader. C12 says what remains with two.
+/// A replica copies a committed transaction anew, from one leader.
 pub(super) const MARKERS: CleanerModel = CleanerModel {
     name: "cleaner-markers",
     script: &[Transactional(0, A), Commit(0), Plain(A)],
@@ -138,6 +145,31 @@ pub(super) const ABORTS: CleanerModel = CleanerModel {
     ..MARKERS
 };
 
+/// A replica copies a committed transaction from two leaders.
+const ANY_LEADERS: CleanerModel =
+    CleanerModel { name: "cleaner-any-leaders", replicas: 3, elects: true, ..MARKERS };
+
+/// Only the second leader has seen that the transaction's record is replaced.
+pub(super) const LEADERS: CleanerModel = CleanerModel {
+    name: "cleaner-leaders",
+    prelude: &[Action::Expire, clean(0, 2), clean(2, 2), clean(1, 3), Action::Tick],
+    ..ANY_LEADERS
+};
+
+pub(super) const fn clean(replica: usize, batches: usize) -> Action {
+    Action::Clean { replica, batches, keys: ALL_KEYS, interrupted: None }
+}
+
+/// The first leader has an earlier release, and the transaction's record is not replaced.
+const OLDER: CleanerModel = CleanerModel {
+    name: "cleaner-older",
+    script: &[Transactional(0, A), Commit(0)],
+    batches: 2,
+    prelude: &[Action::Expire],
+    has_older_leader: true,
+    ..ANY_LEADERS
+};
+
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
     vec![
@@ -149,7 +181,10 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(REPLICAS, Tier::Quick),
         configuration!(MARKERS, Tier::Quick),
         configuration!(ABORTS, Tier::Quick),
+        configuration!(LEADERS, Tier::Quick),
+        configuration!(OLDER, Tier::Quick),
         configuration!(TIMES, Tier::Quick),
+        configuration!(ANY_LEADERS, Tier::Full),
     ]
 }
 
@@ -162,7 +197,8 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ReportOutlivesReplica, REPLICAS),
         mutation!(ReportOutlivesProcess, REPLICAS),
         mutation!(AbortedReplaces, TRANSACTIONS),
-        mutation!(MarkerBeforeData, TRANSACTIONS),
+        mutation!(MarkerBeforeData, OLDER),
+        mutation!(BatchNeedsMarker, LEADERS),
         mutation!(DropLastBatches, PRODUCERS),
     ]
 }

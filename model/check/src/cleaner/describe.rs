@@ -7,7 +7,7 @@ use crate::frame::rule_of;
 
 use super::config::CleanerModel;
 use super::invariants::INVARIANTS;
-use super::log::Log;
+use super::log::{Log, Slot};
 use super::state::{ALL_KEYS, Action, State};
 
 impl Checked for CleanerModel {
@@ -45,11 +45,13 @@ impl Checked for CleanerModel {
 }
 
 fn contents(log: &Log, state: &State) -> String {
+    let records = |batch, slot: Slot| slot.records(batch).map(|(_, it)| it).collect::<Vec<_>>();
     let batches = log.batches(&state.written).map(|(batch, slot)| match batch.write {
         _ if slot.is_gap => "gap".to_owned(),
         _ if slot.left == 0 => "header".to_owned(),
+        _ if slot.is_settled => format!("settled {:?}", records(batch, slot)),
         control if control.is_control() => format!("{control:?}"),
-        _ => format!("{:?}", slot.records(batch).map(|(_, it)| it).collect::<Vec<_>>()),
+        _ => format!("{:?}", records(batch, slot)),
     });
     format!("{}; clean below {}", batches.collect::<Vec<_>>().join(" "), log.points.end())
 }

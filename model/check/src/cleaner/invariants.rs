@@ -163,7 +163,11 @@ fn becomes_minimal(model: &CleanerModel, state: &State) -> bool {
         log.batches(stable).enumerate().filter(|(_, (_, it))| !it.is_gap).all(
             |(index, (batch, slot))| {
                 let has_data = || {
-                    log.batches(stable).any(|(it, slot)| it.marker == Some(index) && !slot.is_gap)
+                    let own = (0..index)
+                        .rev()
+                        .filter(|&at| stable[at].write.producer() == batch.write.producer());
+                    own.take_while(|&at| !stable[at].write.is_marker())
+                        .any(|at| !log.slots[at].is_gap)
                 };
                 match batch.write {
                     Write::Control => true,
@@ -214,6 +218,15 @@ fn is_due_in_time(model: &CleanerModel, state: &State, log: &Log) -> bool {
 
 /// The condition that some state must meet.
 pub fn witness(model: &CleanerModel) -> Witness<CleanerModel> {
+    if model.has_older_leader {
+        return ("a new replica has the batch as the first leader has it", |_, state| {
+            let settled =
+                |replica: usize| state.replicas[replica].log.slots.first().map(|it| it.is_settled);
+            state.has_emptied
+                && state.leader == 1
+                && [1, 2].map(settled) == [Some(true), Some(false)]
+        });
+    }
     if model.expires {
         return ("a marker is removed", |_, state| removed(state).any(Write::is_marker));
     }

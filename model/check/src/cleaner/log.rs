@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_model::cleaner::{
     Aborts, BatchOutline, CleanPoints, CleaningPolicy, Fate, Reading, Survey, Sweep, last_batches,
 };
-use kraft_model::replica::{BatchHeader, Producers};
+use kraft_model::replica::{BatchHeader, BatchKind, Producers};
 use kraft_model::{Offset, ProducerId};
 
 use super::written::{Batch, Record};
@@ -23,6 +23,8 @@ pub struct Slot {
     /// A bit for each record that is left.
     pub left: u8,
     pub is_gap: bool,
+    /// Whether a cleaning has taken the batch out of its transaction.
+    pub is_settled: bool,
     /// For a marker, its entry in the index of aborted transactions.
     pub aborts_from: Option<Offset>,
 }
@@ -40,13 +42,15 @@ pub struct Order {
     pub keys: usize,
     /// The cleaning is interrupted after so many batches.
     pub interrupted: Option<usize>,
+    /// The replica has an earlier release, which leaves batches in their transactions.
+    pub is_older: bool,
 }
 
 impl Slot {
-    pub const GAP: Slot = Slot { left: 0, is_gap: true, aborts_from: None };
+    pub const GAP: Slot = Slot { left: 0, is_gap: true, is_settled: false, aborts_from: None };
 
     pub fn whole(batch: &Batch) -> Slot {
-        Slot { left: (1 << batch.write.records().len()) - 1, is_gap: false, aborts_from: None }
+        Slot { left: (1 << batch.write.records().len()) - 1, is_gap: false, ..Slot::GAP }
     }
 
     pub fn has(self, batch: &Batch, offset: Offset) -> bool {
@@ -58,7 +62,10 @@ impl Slot {
     }
 
     fn outline(self, batch: &Batch) -> BatchOutline {
-        let header = batch.header();
+        let mut header = batch.header();
+        if let Some(producer) = header.producer.as_mut().filter(|_| self.is_settled) {
+            producer.kind = BatchKind::Plain;
+        }
         BatchOutline {
             header: BatchHeader { producer: header.producer.filter(|_| !self.is_gap), ..header },
             is_control: batch.write.is_control() && !self.is_gap,
@@ -99,6 +106,7 @@ impl Log {
             marker.write.producer() == batch.write.producer()
                 && slot.aborts_from.is_some_and(|first| first <= batch.base())
         });
+        let is_aborted = is_aborted && !self.slots[index].is_settled;
         self.slots[index].records(batch).filter(move |_| !is_aborted && !batch.write.is_control())
     }
 
@@ -120,6 +128,7 @@ impl Log {
                     left => Fate::Rest(left),
                 }
             });
+            slot.is_settled |= sweep.settles(&slot.outline(batch)) && !order.is_older;
             *slot = match fate {
                 Fate::Whole => *slot,
                 Fate::Rest(left) => Slot { left, aborts_from: None, ..*slot },

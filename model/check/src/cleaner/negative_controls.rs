@@ -1,15 +1,14 @@
 //! Tests that each invariant of the model can fail: see [`crate::negative_control`].
 
-use kraft_model::Bug;
 use kraft_model::cleaner::CleaningPolicy;
+use kraft_model::{Bug, Offset};
 
-use super::config::{self, ABORTS, CleanerModel, KEYS, MARKERS, TRANSACTIONS};
+use super::config::{self, ABORTS, CleanerModel, KEYS, LEADERS, TRANSACTIONS, clean};
 use super::invariants::{COMMITTED, DUE, KEPT, PRODUCERS, REMOVED, VALUES};
-use super::state::Action::{Clean, Elect, Expire, Fetch, ReplaceDisk, Tick};
-use super::state::{ALL_KEYS, State};
-use crate::negative_control::{
-    assert_detects_in, by_bug, in_model, in_state, invariants_of, negative_controls,
-};
+use super::state::Action::{Elect, Fetch, ReplaceDisk};
+use super::state::State;
+use crate::Mutated;
+use crate::negative_control::{by_bug, in_model, in_state, invariants_of, negative_controls};
 
 negative_controls! {
     invariants_of(&KEYS);
@@ -31,15 +30,16 @@ fn with(policy: CleaningPolicy) -> CleanerModel {
     CleanerModel { policy, ..KEYS }
 }
 
-/// The limit that C12 names. When it is gone, this configuration belongs to those that hold.
+/// Only replica 1 has seen that the transaction's record is replaced, and has removed its marker.
 #[test]
-fn a_new_replica_with_two_leaders_can_miss_a_marker() {
-    let model = CleanerModel { replicas: 3, elects: true, ..MARKERS };
-    let clean = |replica, batches| Clean { replica, batches, keys: ALL_KEYS, interrupted: None };
-    // Only replica 1 has seen that the transaction's record is replaced.
-    let removal = [Expire, clean(0, 2), clean(2, 2), clean(1, 3), Tick, clean(1, 3)];
-    let copy = [ReplaceDisk, Fetch(2), Elect(1), Fetch(2), Fetch(2)];
-    let mut state = State::initial(&model);
-    removal.into_iter().chain(copy).for_each(|action| state.apply(&model, action));
-    assert_detects_in(&model, &state, PRODUCERS);
+fn a_new_replica_with_two_leaders_needs_no_marker() {
+    let steps = [clean(1, 3), ReplaceDisk, Fetch(2), Elect(1), Fetch(2), Fetch(2)];
+    let first_open = |bug| {
+        let model = CleanerModel { rules: Mutated(bug), ..LEADERS };
+        let mut state = State::initial(&model);
+        steps.into_iter().for_each(|action| state.apply(&model, action));
+        state.replicas[2].log.producers(&state.written).first_open()
+    };
+    assert_eq!(first_open(None), None);
+    assert_eq!(first_open(Some(Bug::BatchNeedsMarker)), Some(Offset::ZERO));
 }

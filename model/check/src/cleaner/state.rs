@@ -68,6 +68,7 @@ impl State {
         let mut state = State { replicas, ..State::default() };
         model.script.iter().for_each(|&write| state.apply(model, Action::Write(write)));
         (0..model.replicas).for_each(|replica| state.report(model, replica));
+        model.prelude.iter().for_each(|&action| state.apply(model, action));
         state
     }
 
@@ -146,8 +147,18 @@ impl State {
                 let CleanerModel { rules, policy, .. } = *model;
                 let (now, everywhere) = (self.now, self.everywhere(model, replica));
                 let producers = self.known_producers().collect();
-                let order =
-                    Order { rules, policy, now, everywhere, producers, batches, keys, interrupted };
+                let is_older = model.has_older_leader && replica == 0;
+                let order = Order {
+                    rules,
+                    policy,
+                    now,
+                    everywhere,
+                    producers,
+                    batches,
+                    keys,
+                    interrupted,
+                    is_older,
+                };
                 self.replicas[replica].log.clean(&self.written, &order);
                 self.report(model, replica);
             }

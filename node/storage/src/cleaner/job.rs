@@ -195,12 +195,12 @@ impl CleanJob {
         Ok(Some(Group { swap, segment, aborted }))
     }
 
-    /// Copies the remaining records of a segment. Returns whether any were removed.
+    /// Copies the remaining records of a segment. Returns whether anything has changed.
     fn copy(&mut self, from: Input, plan: &mut Plan, to: &mut Output) -> io::Result<bool> {
         let file = self.log.open(FileKind::Log, from.segment.base)?;
         let (mut is_changed, mut scratch) = (false, Vec::new());
         visit(&file, &from, 0, &mut self.pace, |batch, bytes| {
-            match plan.fate(batch, bytes, &mut scratch) {
+            match plan.fate(batch, bytes, &mut scratch)? {
                 Fate::Whole => {
                     to.push(bytes)?;
                     to.note_aborted(plan.aborted.entry(batch.base));
@@ -226,8 +226,14 @@ impl CleanJob {
 
 impl Plan {
     /// What is left of the next batch.
-    fn fate(&mut self, batch: &RecordBatch, bytes: &[u8], scratch: &mut Vec<u8>) -> Fate<Vec<u8>> {
-        self.sweep.fate(&outline(batch), |cleaning| {
+    fn fate(
+        &mut self,
+        batch: &RecordBatch,
+        bytes: &[u8],
+        scratch: &mut Vec<u8>,
+    ) -> io::Result<Fate<Vec<u8>>> {
+        let outline = outline(batch);
+        let fate = self.sweep.fate(&outline, |cleaning| {
             let left = batch.retain(bytes, scratch, |record| match record.key {
                 Some(key) => {
                     let newest = self.keys.newest(key);
@@ -241,7 +247,18 @@ impl Plan {
                 Ok(Retained::Some(left)) => Fate::Rest(left),
                 Ok(Retained::None) => Fate::Gap,
             }
-        })
+        });
+        if !self.sweep.settles(&outline) {
+            return Ok(fate);
+        }
+        let mut left = match fate {
+            Fate::Whole => bytes.to_vec(),
+            Fate::Rest(left) => left,
+            Fate::Header => batch.without_records().to_vec(),
+            Fate::Gap => return Ok(Fate::Gap),
+        };
+        RecordBatch::read(&left).map_err(io::Error::other)?.clear_transactional(&mut left);
+        Ok(Fate::Rest(left))
     }
 }
 

@@ -176,6 +176,7 @@ fn compaction_removes_aborted_records_and_their_markers_and_changes_no_committed
         assert!(after < before / 2, "{after} of {before} batches are left");
         let state = log.producers_at(log.end());
         assert_eq!(state.first_open(), None);
+        assert_eq!(in_transactions_below(&log, log.clean_point()), 0);
         // More data, so that there is something to clean again.
         for number in 300..400 {
             write(&mut log, &mut producers, keyed(9, number - 300, "last", Some("x")));
@@ -187,6 +188,18 @@ fn compaction_removes_aborted_records_and_their_markers_and_changes_no_committed
     }
     let markers = bases(&log).len() - table(&log).1;
     assert!(markers < 300, "{markers} markers are left");
+}
+
+/// C13: the number of batches that wait for a marker.
+fn in_transactions_below(log: &PartitionLog, end: Offset) -> usize {
+    let (mut from, mut count) = (log.start(), 0);
+    while let Some(records) = read_all(log, from) {
+        let headers = BatchIter::new(records.bytes.clone()).map(|view| view.unwrap().header);
+        count +=
+            headers.filter(|it| it.base < end && it.is_transactional() && !it.is_control()).count();
+        from = records.end;
+    }
+    count
 }
 
 fn reopened(home: &Home, log: PartitionLog) -> PartitionLog {
