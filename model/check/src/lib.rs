@@ -11,6 +11,7 @@
 //! bugs, each with the configuration that must find it.
 
 pub mod broker;
+mod charges;
 pub mod cleaner;
 pub mod cluster;
 pub mod consumers;

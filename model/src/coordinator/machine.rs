@@ -1,7 +1,6 @@
 //! The coordinator machine.
 
 use std::collections::VecDeque;
-use std::hash::{Hash, Hasher};
 
 use crate::{Bug, Epoch, Machine, Offset, Rules, Shipped, variants};
 
@@ -58,23 +57,6 @@ impl<S: Service, R: Rules> Coordinator<S, R> {
 
     pub fn is_active(&self) -> bool {
         self.leading.is_some()
-    }
-
-    /// Hashes everything except the rules, for the digests of a trace. Without `thorough` it leaves
-    /// out the two states except for their ends, and what the service keeps while it is active: all
-    /// of these can be large.
-    pub(crate) fn hash_state(&self, thorough: bool, hasher: &mut impl Hasher) {
-        let Coordinator { service, rules: _, committed, leading } = self;
-        (service, committed.end(), leading.is_some()).hash(hasher);
-        if thorough {
-            committed.hash(hasher);
-        }
-        if let Some(Leading { latest, waiting, active }) = leading {
-            (latest.end(), waiting).hash(hasher);
-            if thorough {
-                (latest, active).hash(hasher);
-            }
-        }
     }
 
     /// Handles an event, and appends its effects to `fx`.

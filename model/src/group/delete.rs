@@ -1,6 +1,6 @@
 //! Deletes offsets and groups: on request, with their topic, or when they expire.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::time::is_future;
 use crate::{ErrorCode, Rules, TopicId};
@@ -68,21 +68,28 @@ pub fn delete_group<R: Rules>(
     if !step.latest().contains(group) {
         return Err(ErrorCode::GroupIdNotFound);
     }
-    let mut records = Vec::new();
-    for (topic, partitions) in step.latest().offsets(group).into_iter().flatten() {
-        records.extend(partitions.keys().map(|&partition| tombstone(group, topic, partition)));
-    }
-    // Otherwise the group would return when their transactions are committed.
-    for (topic, partition) in step.latest().transactions().partitions(group) {
-        if step.latest().offset(group, topic, partition).is_none() {
-            records.push(tombstone(group, topic, partition));
-        }
-    }
+    let mut records = offset_tombstones(step.latest(), group, |_, _| true);
     // If this takes several batches, and the coordinator fails between them, the group remains with
     // fewer offsets. It can then be deleted again.
     records.extend(tombstones(group, step.latest()));
     step.append(records);
     Ok(())
+}
+
+/// The records that delete these offsets of a group. Pending ones are among them: otherwise they
+/// would return when their transactions are committed.
+fn offset_tombstones(
+    state: &GroupState,
+    group: &str,
+    is_meant: impl Fn(&str, &StoredOffset) -> bool,
+) -> Vec<Record> {
+    let committed = state.offsets(group).into_iter().flatten().flat_map(|(topic, partitions)| {
+        partitions.iter().map(move |(&partition, stored)| (topic.as_str(), partition, stored))
+    });
+    let all = committed.chain(state.transactions().offsets(group));
+    let meant = all.filter(|(topic, _, stored)| is_meant(topic, stored));
+    let keys: BTreeSet<_> = meant.map(|(topic, partition, _)| (topic, partition)).collect();
+    keys.into_iter().map(|(topic, partition)| tombstone(group, topic, partition)).collect()
 }
 
 /// The records that delete a group without members.
@@ -104,14 +111,12 @@ pub fn topics_deleted<R: Rules>(
     let state = step.latest();
     let mut records = Vec::new();
     for (group, _) in state.groups() {
-        let first = records.len();
-        for (topic, partitions) in state.offsets(group).into_iter().flatten() {
-            let Some(&id) = deleted.get(topic) else { continue };
-            let own = partitions.iter().filter(|(_, stored)| stored.is_of(id));
-            records.extend(own.map(|(&partition, _)| tombstone(group, topic, partition)));
-        }
-        if records.len() > first {
-            records.splice(first..first, remainder(active, state, group));
+        let own = offset_tombstones(state, group, |topic, stored| {
+            deleted.get(topic).is_some_and(|&id| stored.is_of(id))
+        });
+        if !own.is_empty() {
+            records.extend(remainder(active, state, group));
+            records.extend(own);
         }
     }
     step.append(records);
@@ -170,7 +175,7 @@ impl GroupService {
     }
 
     /// O9: the age of an offset begins with its last commit. Offsets of a topic that the group
-    /// reads do not expire. Returns whether the group still has offsets.
+    /// reads do not expire. Returns whether the group still has offsets, pending ones included.
     fn expire_offsets(
         &self,
         state: &GroupState,
@@ -186,7 +191,7 @@ impl GroupService {
             },
         };
         let used = readers.map(|readers| readers.used_topics());
-        let mut is_left = false;
+        let mut is_left = state.transactions().contains_group(group);
         for (topic, partitions) in state.offsets(group).into_iter().flatten() {
             let is_used = used.as_ref().is_some_and(|used| used.may_contain(topic));
             for (&partition, stored) in partitions {

@@ -7,7 +7,7 @@ use crate::{Bug, ErrorCode, Rules, TopicId};
 use super::active::Active;
 use super::classic::{ClassicGroup, Phase};
 use super::member::Member;
-use super::record::Record;
+use super::record::{GroupMetadata, Record};
 use super::request::{Join, JoinError, Joined, JoinedMember, Response};
 use super::service::{GroupService, Step};
 
@@ -55,12 +55,14 @@ impl GroupService {
     }
 }
 
-/// N20: a group of the consumer protocol without members becomes a classic one.
+/// N20: a group of the consumer protocol without members becomes a classic one. It keeps the time
+/// since which it was empty, for a coordinator that takes over before the first assignment (O9).
 fn leave_consumer_protocol<R: Rules>(group: &str, step: &mut Step<'_, R>) {
     let Some(consumers) = step.latest().consumer_group(group) else { return };
     let records = consumers.tombstones().into_iter();
     let records = records.map(|record| Record::Consumer { group: group.to_owned(), record });
-    step.append(records.collect());
+    let metadata = Some(GroupMetadata { since: consumers.emptied(), ..GroupMetadata::default() });
+    step.append(records.chain([Record::Group { group: group.to_owned(), metadata }]).collect());
 }
 
 fn refuse<R: Rules>(request: RequestId, code: ErrorCode, member: String, step: &mut Step<'_, R>) {

@@ -97,11 +97,17 @@ impl OpenTransactions {
         self.by_group.contains_key(group)
     }
 
-    /// The partitions in which a transaction may still change an offset of the group.
-    pub(super) fn partitions(&self, group: &str) -> BTreeSet<(&str, i32)> {
+    /// The groups with pending offsets.
+    pub(super) fn groups(&self) -> impl Iterator<Item = &String> {
+        self.by_group.keys()
+    }
+
+    /// The pending offsets of a group, each with its topic and partition.
+    pub(super) fn offsets(&self, group: &str) -> impl Iterator<Item = (&str, i32, &StoredOffset)> {
         let producers = self.by_group.get(group).into_iter().flatten();
-        let keys = producers.filter_map(|id| self.pending.get(id)).flat_map(BTreeMap::keys);
-        keys.filter(|key| key.0 == group).map(|(_, topic, at)| (topic.as_str(), *at)).collect()
+        let all = producers.filter_map(|id| self.pending.get(id)).flatten();
+        let own = all.filter(move |(key, _)| key.0 == group);
+        own.map(|((_, topic, partition), it)| (topic.as_str(), *partition, &it.stored))
     }
 
     /// Each offset is like a batch with the first sequence number, because nothing recognises repeated

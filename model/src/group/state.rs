@@ -74,7 +74,9 @@ impl GroupState {
     /// All groups by name. Those of the classic protocol have metadata.
     pub fn groups(&self) -> impl Iterator<Item = (&str, Option<&GroupMetadata>)> {
         let groups = self.groups.iter().map(|(name, metadata)| (name.as_str(), Some(&**metadata)));
-        let only_offsets = self.offsets.keys().filter(|&name| !self.consumers.contains_key(name));
+        let pending = self.transactions.groups().filter(|&name| !self.offsets.contains_key(name));
+        let with_offsets = self.offsets.keys().chain(pending);
+        let only_offsets = with_offsets.filter(|&name| !self.consumers.contains_key(name));
         let others = self.consumers.keys().chain(only_offsets);
         let others = others.filter(|&name| !self.groups.contains_key(name));
         groups.chain(others.map(|name| (name.as_str(), None)))

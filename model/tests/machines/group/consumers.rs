@@ -104,7 +104,7 @@ impl Broker {
         clients
     }
 
-    fn listed(&mut self) -> ListedGroup {
+    pub(super) fn listed(&mut self) -> ListedGroup {
         match self.ask(Request::ListGroups) {
             Response::ListGroups(mut groups) => groups.remove(0),
             other => panic!("{other:?}"),

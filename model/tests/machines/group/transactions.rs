@@ -122,3 +122,23 @@ fn a_deleted_offset_does_not_return_when_its_transaction_is_committed() {
         assert_eq!(broker.fetch_offset(), None);
     }
 }
+
+#[test]
+fn the_offset_of_a_deleted_topic_does_not_return_when_its_transaction_is_committed() {
+    let mut broker = Broker::new();
+    broker.commit_in(PRODUCER, 5).expect("it is the owner");
+    broker.step(Event::Notice(Notice::TopicsDeleted([("orders".to_owned(), TopicId(7))].into())));
+    broker.end(PRODUCER, true).expect("it is open");
+    assert_eq!(broker.fetch_offset(), None);
+}
+
+#[test]
+fn a_group_with_only_pending_offsets_is_listed_and_does_not_expire() {
+    let mut broker = Broker::new();
+    broker.commit_in(PRODUCER, 5).expect("it is the owner");
+    assert_eq!(broker.listed().protocol_type, "");
+    let alice = broker.join_alone("alice");
+    broker.time_out(TimerKey::Session { group: GROUP.to_owned(), member: alice.member });
+    broker.time_out(TimerKey::Expiry);
+    assert_eq!(broker.listed().protocol_type, "consumer");
+}

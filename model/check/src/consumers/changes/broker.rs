@@ -9,8 +9,9 @@ use kraft_model::group::{
 };
 use kraft_model::{ErrorCode, Offset, TopicId, TopicPartition};
 
-use super::verdict::{ANSWERS, OWN, RELOAD, Verdict, require};
+use super::verdict::{ANSWERS, LIMITS, OWN, RELOAD, Verdict, broken, require};
 use crate::Mutated;
+use crate::charges;
 use crate::consumers::GROUP;
 use crate::shared::Shared;
 
@@ -70,8 +71,8 @@ impl Broker {
     /// Offsets only grow, and nothing depends on how far: the log begins anew after each event.
     pub fn run(&mut self, event: Event) -> Verdict<Effects> {
         let mut all = Vec::new();
-        self.machine.change(|machine| {
-            machine.step(event, &mut all);
+        let charged = self.machine.change(|machine| {
+            let charged = charges::step(machine, event, &mut all);
             let appended = all.iter().filter_map(|effect| match effect {
                 Effect::Append { base, records } => Some((*base, records.clone())),
                 _ => None,
@@ -81,7 +82,9 @@ impl Broker {
                 machine.step(Event::Committed { base, records, end }, &mut all);
             }
             machine.states_mut().for_each(|state| state.skip_to(Offset::ZERO));
+            charged
         });
+        charged.map_err(|how| broken(LIMITS, how))?;
         let mut effects = Effects::default();
         for effect in all {
             match effect {

@@ -206,6 +206,19 @@ pub const FAILOVER: ChangeModel = ChangeModel {
     ..CALM
 };
 
+/// A group that has long had members becomes empty, changes its protocol, and has a failover.
+const EMPTY: ChangeModel = ChangeModel {
+    name: "migration-empty",
+    roles: &[ALICE, EAGER],
+    given: 1,
+    topics: &[("t", 1)],
+    changes: &[Wait],
+    left: Budget { stops: 1, failovers: 1, ..NOTHING },
+    probes: &[Probe::Housekeeping],
+    reaches: &[Mixed],
+    ..CALM
+};
+
 const ELSEWHERE_CLASSIC: Wish = Wish { assignor: None, ..ELSEWHERE };
 
 /// Two classic members are in any phase of a rebalance when the protocol changes.
@@ -324,6 +337,7 @@ pub fn of_migration() -> Vec<Configuration> {
     quick![
         OFFSETS,
         FAILOVER,
+        EMPTY,
         REBALANCE,
         SUBSCRIPTIONS,
         REPLACED,

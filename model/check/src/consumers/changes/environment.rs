@@ -141,11 +141,6 @@ impl Turn<'_> {
         meanwhile(self)?;
         let cause = Cause { is_takeover: true, ..Cause::default() };
         self.run_from(&before, Event::Lead { epoch: Epoch(1), next: Offset::ZERO }, &cause)?;
-        // G16: a classic group has no record until its first leader has assigned partitions.
-        let latest = self.state.broker.machine.latest();
-        if latest.group(GROUP).is_none() && latest.consumer_group(GROUP).is_none() {
-            self.state.offsets.change(|offsets| offsets.emptied = None);
-        }
         Ok(())
     }
 }

@@ -6,7 +6,7 @@ use super::bounds::Contract;
 use super::spec::{Group, Phase};
 use super::state::State;
 
-pub const OWN: &str = "the coordinator's records fit its log";
+pub const OWN: &str = "the coordinator's records fit its log, and are charged to their group";
 pub const MEMBERS: &str = "a member is told what the rules say";
 pub const OFFSETS: &str = "a group is told the offsets that it has committed";
 pub const VIEWS: &str = "an administrator is told what the rules say";

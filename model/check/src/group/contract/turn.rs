@@ -9,8 +9,8 @@ use kraft_model::group::{
 };
 use kraft_model::{Epoch, Offset};
 
-use crate::Mutated;
 use crate::shared::Shared;
+use crate::{Mutated, charges};
 
 use super::bounds::Contract;
 use super::invariants::{
@@ -114,7 +114,8 @@ impl<'a> Turn<'a> {
     /// Carries out the effects of an event, and returns its responses.
     fn step(&mut self, event: Event) -> Vec<(RequestId, Response)> {
         let (mut effects, mut replies) = (Vec::new(), Vec::new());
-        self.state.machine.change(|machine| machine.step(event, &mut effects));
+        let charged = self.state.machine.change(|it| charges::step(it, event, &mut effects));
+        charged.unwrap_or_else(|how| self.fault(OWN, how));
         for effect in effects {
             match effect {
                 Effect::Append { base, records } => {
@@ -241,6 +242,7 @@ impl<'a> Turn<'a> {
         self.state.owed.push(refused(0));
         self.tell(Event::Request { id: 0, request: Request::ListGroups, entropy: 0 });
         self.tell(Timer::Expiry.event());
+        self.tell(Event::Appended { end: self.end.plus(1) });
         let running = std::mem::take(&mut self.timers);
         self.expect(TIMERS, "the timers without the leadership", &BTreeMap::new(), &running);
         self.state.tail.truncate(kept);
@@ -260,6 +262,9 @@ impl<'a> Turn<'a> {
             self.committed = BASE.plus(records.len() as i64);
             self.state.machine = self.model.coordinator(max_size);
             self.tell(Event::Committed { base: BASE, records, end: self.committed });
+            // A read may begin below the end of the last one.
+            let records = vec![Record::Group { group: GROUPS[0].to_owned(), metadata: None }];
+            self.tell(Event::Committed { base: BASE, records, end: BASE.plus(1) });
             before.skip_to(self.committed);
             if compares {
                 let loaded = self.state.machine.clone();

@@ -69,6 +69,8 @@ pub enum Probe {
     Compact(Cleaning),
     /// The groups' coordinator looks for expired offsets at this time.
     Expire { now: i64 },
+    /// The topic is deleted, or an earlier one with its name.
+    DeleteTopic { is_present: bool },
     /// The first producer commits two offsets, of which the second has too long a text.
     LongText,
     /// It commits an offset for a member that the group does not have.
@@ -118,6 +120,7 @@ impl PairModel {
         let mut all: Vec<Probe> = replaced.map(|id| Probe::Zombie { id }).collect();
         if self.left.plain_offsets > 0 {
             all.extend([FAR_AHEAD, FAR_BEHIND].map(|now| Probe::Expire { now }));
+            all.extend([true, false].map(|is_present| Probe::DeleteTopic { is_present }));
             for end in (1..=state.cleanable().0).map(Offset) {
                 let cleaning = |removable_tombstones| Cleaning { end, removable_tombstones };
                 all.extend([Offset::ZERO, end].map(cleaning).map(Probe::Compact));
@@ -232,9 +235,10 @@ impl Turn<'_> {
             Probe::Zombie { id } => self.haunt(id),
             Probe::Compact(cleaning) => {
                 let log = self.state.groups.compacted(self.model.rules, cleaning);
-                (log.len() < self.state.groups.log.len()).then(|| self.reload_groups(log))?;
+                (log != self.state.groups.log).then(|| self.reload_groups(log))?;
             }
             Probe::Expire { now } => self.expire(now),
+            Probe::DeleteTopic { is_present } => self.delete_topic(is_present),
             Probe::LongText => self.commit_long_text(),
             Probe::UnknownMember => self.commit_as_unknown_member(),
             Probe::Stray { batch, origin } => {

@@ -86,6 +86,8 @@ fn probe_in_words(probe: Probe) -> String {
             format!("the log of the groups is compacted below {}, and loaded", it.end.0)
         }
         Probe::Expire { now } => format!("the coordinator looks for expired offsets at {now}"),
+        Probe::DeleteTopic { is_present: true } => "the topic is deleted".to_owned(),
+        Probe::DeleteTopic { .. } => "an earlier topic with the name is deleted".to_owned(),
         Probe::LongText => "a commits two offsets, the second with too long a text".to_owned(),
         Probe::UnknownMember => "a commits an offset for an unknown member".to_owned(),
         Probe::Stray { batch, origin } => {

@@ -55,8 +55,8 @@ pub const INVARIANTS: &[Invariant<PairModel>] = &[
     (KEPT, is_every_batch_kept, "I1, I2: a new leader recognises the batches that it has"),
     (
         TOLD,
-        has_right_offsets,
-        "O6 to O9: the order in the log decides, whatever compaction removes",
+        |model, state| spares(&state.wrong, TOLD) && has_right_offsets(model, state),
+        "O6 to O10: the order in the log decides, whatever compaction removes",
     ),
     (ENDED, is_nothing_left_open, "T17, T31: every partition gets its marker"),
 ];
@@ -144,6 +144,7 @@ pub fn has_right_offsets(model: &PairModel, state: &State) -> bool {
         groups.fetch(group, None, false) == Some(told(false))
             && groups.fetch(group, Some(vec![0, 1]), true) == Some(told(true))
             && groups.machine.committed().transactions().contains_group(group) == is_pending
+            && (!is_pending || groups.is_listed(group))
     })
 }
 

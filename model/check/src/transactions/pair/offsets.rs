@@ -11,7 +11,7 @@ use kraft_model::{ErrorCode, Offset, ProducerEpoch};
 use super::super::parts::group::{Groups, Key, MAX_TEXT, TOPIC, caller, offset_to_commit};
 use super::super::parts::history::History;
 use super::super::parts::log::{marker, records};
-use super::invariants::{ACCEPTED, REFUSED};
+use super::invariants::{ACCEPTED, REFUSED, TOLD};
 use super::state::{Commit, OFFSETS, State, Turn};
 use crate::shared::Shared;
 
@@ -89,9 +89,22 @@ impl Turn<'_> {
             Shared::new(Groups::load(self.model.rules, log, self.state.groups.end()));
     }
 
-    /// No offset expires while a transaction may still change it.
+    /// O10: also the offsets that would count later.
+    pub fn delete_topic(&mut self, is_present: bool) {
+        self.state.groups.change(|groups| groups.delete_topic(is_present));
+        self.state.commits.retain(|_| !is_present);
+    }
+
+    /// No offset expires while a transaction may still change it, and its group keeps its record.
     pub fn expire(&mut self, now: i64) {
+        let with_record = |state: &State| {
+            let stored = state.groups.machine.committed();
+            let pending = state.commits.iter().filter(|it| state.is_unstable(it.key));
+            pending.filter(|it| stored.group(it.key.0).is_some()).count()
+        };
+        let before = with_record(&self.state);
         self.state.groups.change(|groups| groups.expire(now));
+        self.expect(TOLD, with_record(&self.state), before);
         let mut commits = self.state.commits.clone();
         commits.retain(|it| now != FAR_AHEAD || self.state.is_unstable(it.key));
         self.state.commits = commits;

@@ -14,8 +14,8 @@ use kraft_model::{Epoch, ErrorCode, Offset, ProducerEpoch, ProducerId};
 
 use super::Wrong;
 use super::specification::{Decision, EXPIRATION, MAX_TIMEOUT, Owned, Specification, Stage, Told};
-use crate::Mutated;
 use crate::shared::Shared;
+use crate::{Mutated, charges};
 
 pub const IDS: [&str; 2] = ["a", "b"];
 
@@ -202,7 +202,8 @@ impl Coordinator {
 
     fn step(&mut self, event: Event, told: &mut Vec<(usize, Told)>) {
         let (mut effects, mut commits) = (Vec::new(), Vec::new());
-        self.machine.change(|machine| machine.step(event, &mut effects));
+        let charged = self.machine.change(|machine| charges::step(machine, event, &mut effects));
+        Wrong::compare(&mut self.wrong, SPECIFIED, charged, Ok(()));
         for effect in effects {
             match effect {
                 Effect::Append { base, records } => {

@@ -14,7 +14,7 @@ use kraft_model::{Epoch, ErrorCode, Offset, TopicId, coordinator::Fold};
 
 use super::coordinator::BEGINNING;
 use super::log::{Batch, marker, records};
-use crate::Mutated;
+use crate::{Mutated, charges};
 
 /// The group and the partition of an offset.
 pub type Key = (&'static str, i32);
@@ -66,9 +66,20 @@ impl Groups {
         self.step(Event::Timeout(Timer { key: TimerKey::Expiry, after: 0 }));
     }
 
+    /// The topic of all offsets is deleted, or an earlier one with its name.
+    pub fn delete_topic(&mut self, is_present: bool) {
+        let id = if is_present { TOPIC_ID } else { TopicId(TOPIC_ID.0 - 1) };
+        self.step(Event::Notice(Notice::TopicsDeleted([(TOPIC.to_owned(), id)].into())));
+    }
+
+    pub fn is_listed(&mut self, group: &str) -> bool {
+        let Some(Response::ListGroups(all)) = self.ask(Request::ListGroups) else { return false };
+        all.iter().filter(|it| it.group == group).count() == 1
+    }
+
     fn step(&mut self, event: Event) -> Option<Response> {
         let (mut effects, mut answer) = (Vec::new(), None);
-        self.machine.step(event, &mut effects);
+        charges::step(&mut self.machine, event, &mut effects).ok()?;
         for effect in effects {
             match effect {
                 Effect::Append { base, records } => {
@@ -118,7 +129,7 @@ impl Groups {
         })
     }
 
-    /// The log after a cleaning, which must not reach an open transaction (C3 to C6).
+    /// The log after a cleaning, which must not reach an open transaction (C3 to C6, C13).
     pub fn compacted(&self, rules: Mutated, cleaning: Cleaning) -> Vec<(Offset, Record)> {
         let mut aborts = Aborts::default();
         for ended in Producers::default().ended_in(self.headers()).iter().filter(|it| !it.commits) {
@@ -139,7 +150,7 @@ impl Groups {
         points.note(cleaning.end, 0, 0);
         let mut sweep =
             survey.finish(&AT_ONCE, &points, cleaning.removable_tombstones, 1, BTreeSet::new());
-        let kept = batches.iter().zip(&self.log).filter(|((batch, encoded), (at, _))| {
+        let kept = batches.iter().zip(&self.log).filter_map(|((batch, encoded), (at, record))| {
             let retain = |cleaning: &Cleaning| match encoded {
                 Some(it)
                     if !cleaning.keeps(*at, it.value.is_none(), newest.get(&it.key).copied()) =>
@@ -148,9 +159,17 @@ impl Groups {
                 }
                 _ => Fate::<()>::Whole,
             };
-            sweep.fate(batch, retain) == Fate::Whole
+            let record = match record.clone() {
+                Record::PendingOffset { group, topic, partition, stored, .. }
+                    if sweep.settles(batch) =>
+                {
+                    Record::Offset { group, topic, partition, stored: Some(stored) }
+                }
+                record => record,
+            };
+            (sweep.fate(batch, retain) == Fate::Whole).then_some((*at, record))
         });
-        kept.map(|(_, record)| record.clone()).collect()
+        kept.collect()
     }
 
     pub fn in_words(&self) -> String {

@@ -107,3 +107,19 @@ fn a_join_request_that_is_refused_does_not_shorten_the_life_of_offsets() {
     broker.time_out(TimerKey::Expiry);
     assert_eq!(broker.fetch_offset(), Some(42));
 }
+
+#[test]
+fn an_empty_group_that_becomes_classic_keeps_the_age_of_its_offsets_through_a_failover() {
+    let mut broker = Broker::with_orders();
+    let [alice] = broker.reconciled(["alice"]);
+    alice.commit(&mut broker, 0, 5).expect("a member commits");
+    broker.step(Event::Notice(Notice::Clock(BEGINNING + 30 * DAY)));
+    alice.leave(&mut broker);
+    broker.begin_join("bob");
+    broker.fail_over();
+    for (days, left) in [(36, Some(5)), (37, None)] {
+        broker.step(Event::Notice(Notice::Clock(BEGINNING + days * DAY)));
+        broker.time_out(TimerKey::Expiry);
+        assert_eq!(broker.fetch_offset(), left);
+    }
+}

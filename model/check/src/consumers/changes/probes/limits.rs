@@ -1,10 +1,10 @@
 //! N6, N17, N21, N23: requests and groups that are too large, or that cannot change their protocol.
 
-use kraft_model::ErrorCode::{self, GroupIdNotFound, GroupMaxSizeReached, InvalidRequest};
+use kraft_model::ErrorCode::{GroupIdNotFound, GroupMaxSizeReached, InvalidRequest};
 use kraft_model::TopicId;
 use kraft_model::group::{
     Assignment, Caller, ConsumerHeartbeat, Event, Join, KnownTopic, Notice, Request, Response,
-    Timer,
+    Timer, write_assignment,
 };
 use kraft_model::limits::{
     HEARTBEAT_MILLISECONDS_PER_MEMBER, MAX_BATCH_BYTES, MAX_GROUP_MEMBERS_BYTES, MAX_SUBSCRIPTIONS,
@@ -132,24 +132,22 @@ impl Broker {
     /// N21: classic groups whose members the consumer protocol cannot take over.
     fn upgrade(&mut self) -> Verdict {
         let plain = self.classic_join("alice", 0);
-        let mut unreadable = plain.clone();
-        unreadable.protocols[0].metadata.clear();
+        let connect = Join { protocol_type: "connect".to_owned(), ..plain.clone() };
+        let far = Join { client_host: "h".repeat(MAX_BATCH_BYTES), ..plain.clone() };
         let with_data = vec![0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 7];
-        let groups: [(Join, Vec<u8>, ErrorCode); 5] = [
-            (
-                Join { protocol_type: "connect".to_owned(), ..plain.clone() },
-                vec![],
-                GroupIdNotFound,
-            ),
-            (unreadable, vec![], GroupIdNotFound),
+        let mut groups = vec![
+            (connect, vec![], GroupIdNotFound),
             (plain.clone(), with_data, GroupIdNotFound),
-            (plain.clone(), vec![0], GroupIdNotFound),
-            (
-                Join { client_host: "h".repeat(MAX_BATCH_BYTES), ..plain },
-                vec![],
-                GroupMaxSizeReached,
-            ),
+            (far, vec![], GroupMaxSizeReached),
         ];
+        // The bytes end anywhere before the end of the topic's name, or of its partition.
+        let whole = write_assignment(0, &vec![("t".to_owned(), vec![0])]);
+        groups.extend((1..17).map(|end| (plain.clone(), whole[..end].to_vec(), GroupIdNotFound)));
+        groups.extend((0..9).map(|end| {
+            let mut join = plain.clone();
+            join.protocols[0].metadata.truncate(end);
+            (join, vec![], GroupIdNotFound)
+        }));
         for (join, assignment, code) in groups {
             let mut broker = self.clone();
             broker.run(Event::Request { id: 0, request: Request::Join(join), entropy: 0 })?;

@@ -1,8 +1,8 @@
 //! What clients and administrators are told of offsets and of the group.
 
 use kraft_model::group::{
-    CommitInTransaction, CommitOffsets, ConsumerGroupDescription, DescribedConsumer, GroupKind,
-    Request, Response,
+    Caller, CommitInTransaction, CommitOffsets, ConsumerGroupDescription, DescribedConsumer,
+    GroupKind, Request, Response,
 };
 use kraft_model::transaction::{Producer, TransactionVersion};
 use kraft_model::{ErrorCode, Offset, ProducerEpoch, ProducerId, TopicPartition};
@@ -20,7 +20,10 @@ impl Turn<'_> {
         let all: Vec<_> = self.state.broker.partitions(|_| true).into_iter().collect();
         for (at, it) in self.state.processes.clone().iter().enumerate() {
             self.commit_late(at)?;
-            let Some(group) = self.state.broker.consumers() else { continue };
+            let Some(group) = self.state.broker.consumers() else {
+                self.commit_in_classic_group(at)?;
+                continue;
+            };
             let own = group.member(&it.id).map(|it| it.current.epoch).filter(|&it| it > 0);
             let epochs = match own {
                 Some(own) => (own - 2).max(1)..=own.saturating_add(1),
@@ -35,18 +38,35 @@ impl Turn<'_> {
                     let version = if self.role(at).is_classic() { 8 } else { commit.version };
                     self.commit(CommitOffsets { version, ..commit })?;
                 }
-                self.commit_in_transaction(self.state.broker.commit(caller, &all, Offset(0)))?;
+                let commit = self.state.broker.commit(caller, &all, Offset(0));
+                let expected = self.state.broker.error_for(&commit).map(|code| match code {
+                    ErrorCode::StaleMemberEpoch => ErrorCode::IllegalGeneration,
+                    code => code,
+                });
+                self.commit_in_transaction(commit, expected)?;
             }
         }
         self.state.judge_fetch(administrator(GROUP))
     }
 
+    /// O5: a member commits in a transaction also while it waits for its assignment. A client that
+    /// names itself must be a member, unless it has no generation and the group is empty.
+    fn commit_in_classic_group(&self, at: usize) -> Verdict {
+        let (it, broker) = (&self.state.processes[at], &self.state.broker);
+        let Some(generation) = broker.classic().map(|group| group.generation) else {
+            let caller = Caller { member: "former".to_owned(), ..administrator(GROUP) };
+            return self.commit_in_transaction(broker.commit(caller, &[], Offset(0)), None);
+        };
+        for named in [generation, -1].into_iter().filter(|_| broker.is_member(&it.id)) {
+            let commit = broker.commit(it.caller(self.role(at), named), &[], Offset(0));
+            let expected = (named != generation).then_some(ErrorCode::IllegalGeneration);
+            self.commit_in_transaction(commit, expected)?;
+        }
+        Ok(())
+    }
+
     /// O5: as other commits, with one error for all outdated epochs.
-    fn commit_in_transaction(&self, commit: CommitOffsets) -> Verdict {
-        let expected = self.state.broker.error_for(&commit).map(|code| match code {
-            ErrorCode::StaleMemberEpoch => ErrorCode::IllegalGeneration,
-            code => code,
-        });
+    fn commit_in_transaction(&self, commit: CommitOffsets, expected: Option<ErrorCode>) -> Verdict {
         let producer = Producer { id: ProducerId(1), epoch: ProducerEpoch(0) };
         let mut request = CommitInTransaction { producer, joined: None, commit };
         let mut broker = self.state.broker.clone();
