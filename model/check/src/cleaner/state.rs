@@ -201,6 +201,7 @@ impl State {
     fn everywhere(&self, model: &CleanerModel, me: usize) -> Offset {
         let partition = Partition {
             replicas: (0..model.replicas).map(node).collect(),
+            isr: (0..model.replicas).filter(|&at| self.is_complete(at)).map(node).collect(),
             partition_epoch: self.partition_epoch,
             ..Partition::default()
         };
