@@ -4,7 +4,7 @@ use kraft_model::cleaner::CleaningPolicy;
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
-use super::state::{ALL_KEYS, Action};
+use super::action::{ALL_KEYS, Action};
 use super::times::TIMES;
 use super::written::Record::{self, Delete, Keyless, Put};
 use super::written::Write::{

@@ -5,10 +5,11 @@ use std::fmt::Write;
 use crate::Checked;
 use crate::frame::rule_of;
 
+use super::action::{ALL_KEYS, Action};
 use super::config::CleanerModel;
 use super::invariants::INVARIANTS;
 use super::log::{Log, Slot};
-use super::state::{ALL_KEYS, Action, State};
+use super::state::State;
 
 impl Checked for CleanerModel {
     fn name(&self) -> &'static str {

@@ -9,9 +9,10 @@ use kraft_model::replica::Producers;
 
 use crate::frame::{Invariant, Witness};
 
+use super::action::{ALL_KEYS, Action};
 use super::config::CleanerModel;
 use super::log::Log;
-use super::state::{ALL_KEYS, Action, State};
+use super::state::State;
 use super::written::{Batch, Record, Write};
 
 pub const VALUES: &str = "a consumer from any position ends with the newest value of each key";

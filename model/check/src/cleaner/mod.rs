@@ -6,6 +6,7 @@
 //!
 //! All records are written before the first cleaning: one that ends earlier is the same as that of a shorter log.
 
+mod action;
 mod config;
 mod describe;
 mod invariants;
@@ -16,8 +17,9 @@ mod state;
 pub mod times;
 mod written;
 
+pub use action::Action;
 pub use config::{CleanerModel, configurations, mutations};
-pub use state::{Action, State};
+pub use state::State;
 
 use crate::frame::{model, properties};
 use invariants::{INVARIANTS, witness};

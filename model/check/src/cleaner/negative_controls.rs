@@ -3,9 +3,9 @@
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::{Bug, Offset};
 
+use super::action::Action::{Elect, Fetch, ReplaceDisk};
 use super::config::{self, ABORTS, CleanerModel, KEYS, LEADERS, TRANSACTIONS, clean};
 use super::invariants::{COMMITTED, DUE, KEPT, PRODUCERS, REMOVED, VALUES};
-use super::state::Action::{Elect, Fetch, ReplaceDisk};
 use super::state::State;
 use crate::Mutated;
 use crate::negative_control::{by_bug, in_model, in_state, invariants_of, negative_controls};

@@ -1,4 +1,4 @@
-//! The state of the model, and its actions.
+//! The state of the model, and how actions change it.
 
 use kraft_model::cleaner::{ReportedEnd, Reports, is_cleanable, reportable_end};
 use kraft_model::metadata::Partition;
@@ -6,14 +6,12 @@ use kraft_model::{
     BrokerEpoch, NodeId, Offset, PartitionEpoch, ProducerId, TopicId, TopicPartition,
 };
 
+use super::action::{ALL_KEYS, Action};
 use super::config::CleanerModel;
 use super::log::{Log, Order, Slot};
-use super::written::{self, Batch, Write};
+use super::written::{self, Batch};
 
 const ID: TopicPartition = TopicPartition { topic: TopicId::drawn(0, 0), partition: 0 };
-
-/// More keys than any log has.
-pub const ALL_KEYS: usize = 9;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct State {
@@ -34,28 +32,6 @@ pub struct Replica {
     pub log: Log,
     pub restarts: u8,
     pub reports: Reports,
-}
-
-/// Replicas and batches are indices.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Action {
-    Write(Write),
-    Clean {
-        replica: usize,
-        batches: usize,
-        keys: usize,
-        interrupted: Option<usize>,
-    },
-    Tick,
-    Expire,
-    Fetch(usize),
-    /// A replica repeats its report. It also reports after each cleaning: a delay only keeps tombstones for longer.
-    Report(usize),
-    Elect(usize),
-    /// The last replica's broker restarts with an empty disk.
-    ReplaceDisk,
-    /// The last replica is removed from the partition, and added again.
-    AddAgain,
 }
 
 fn node(replica: usize) -> NodeId {

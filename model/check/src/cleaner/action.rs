@@ -1,0 +1,28 @@
+//! What can happen to a log and its replicas.
+
+use super::written::Write;
+
+/// More keys than any log has.
+pub const ALL_KEYS: usize = 9;
+
+/// Replicas and batches are indices.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Action {
+    Write(Write),
+    Clean {
+        replica: usize,
+        batches: usize,
+        keys: usize,
+        interrupted: Option<usize>,
+    },
+    Tick,
+    Expire,
+    Fetch(usize),
+    /// A replica repeats its report. It also reports after each cleaning: a delay only keeps tombstones for longer.
+    Report(usize),
+    Elect(usize),
+    /// The last replica's broker restarts with an empty disk.
+    ReplaceDisk,
+    /// The last replica is removed from the partition, and added again.
+    AddAgain,
+}
