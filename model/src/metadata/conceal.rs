@@ -2,10 +2,19 @@
 
 use std::sync::Arc;
 
-use super::{Image, Record, Request, ScramCredential};
+use super::{Event, Image, Record, Request, ScramCredential};
+
+pub(super) fn conceal(event: &mut Event) {
+    match event {
+        Event::Request { request, .. } => request.conceal(),
+        Event::Committed { records, .. } => records.iter_mut().for_each(Record::conceal),
+        Event::Loaded(image) => image.conceal(),
+        _ => {}
+    }
+}
 
 impl Request {
-    pub(super) fn conceal(&mut self) {
+    fn conceal(&mut self) {
         match self {
             Request::AlterUsers(asked) => {
                 asked.salt_secret.conceal();
@@ -19,7 +28,7 @@ impl Request {
 }
 
 impl Record {
-    pub(super) fn conceal(&mut self) {
+    fn conceal(&mut self) {
         match self {
             Record::UserScramCredential { credential, .. } => credential.conceal(),
             Record::SaltSecret { secret } => secret.conceal(),
@@ -29,7 +38,7 @@ impl Record {
 }
 
 impl Image {
-    pub(super) fn conceal(&mut self) {
+    fn conceal(&mut self) {
         self.salt_secret.conceal();
         self.users.update(|_, credential| {
             let mut credential = ScramCredential::clone(credential);

@@ -88,8 +88,8 @@ impl Image {
         default_min_isr: i32,
         flush_before_ack: bool,
     ) -> Option<View> {
-        let partition = *self.partition(id)?;
         let topic = self.topic(id.topic)?;
+        let partition = *topic.partitions.get(&id.partition)?;
         let default = Policy { min_isr: default_min_isr, unclean: false };
         let brokers = partition
             .replicas

@@ -26,6 +26,7 @@ mod replay;
 mod request;
 mod restore;
 mod snapshot;
+mod traced;
 mod users;
 mod view;
 

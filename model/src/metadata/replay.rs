@@ -207,14 +207,10 @@ impl Image {
 
     fn change_partition(&mut self, change: &PartitionChange) -> Result<(), ReplayError> {
         let id = change.id;
-        if self.partition(id).is_none() {
-            return Err(ReplayError::UnknownPartition(id));
-        }
         let topic = self.topics.get_mut(&id.topic).map(Arc::make_mut);
-        match topic.and_then(|it| it.partitions.get_mut(&id.partition)) {
-            Some(partition) => partition.apply(change).ok_or(ReplayError::NoEpochLeft(id)),
-            None => Ok(()),
-        }
+        let partition = topic.and_then(|it| it.partitions.get_mut(&id.partition));
+        let partition = partition.ok_or(ReplayError::UnknownPartition(id))?;
+        partition.apply(change).ok_or(ReplayError::NoEpochLeft(id))
     }
 
     /// A resource without configuration has no entry, so that equal images are equal values.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::limits::MAX_EPOCH_RISE;
 use crate::{Epoch, LeaderEpoch, Offset, PartitionEpoch};
 
-use super::{Image, Partition, Record, ReplayError};
+use super::{Image, Partition, Record, ReplayError, Topic};
 
 /// 10,000 records a second for three years. A broker's epoch is such an offset too.
 const OFFSETS: i64 = 1_000_000_000_000;
@@ -62,14 +62,15 @@ impl Image {
         let epoch = Epoch(epoch.0.checked_add(EPOCHS)?);
         self.end.0 = self.end.0.checked_add(OFFSETS)?;
         self.next_producer_id = self.next_producer_id.checked_add(PRODUCER_IDS)?;
-        for id in self.topics.keys().copied().collect::<Vec<_>>() {
-            let Some(topic) = self.topics.get_mut(&id).map(Arc::make_mut) else { continue };
-            for index in 0..topic.partitions.len() as i32 {
-                let Some(partition) = topic.partitions.get_mut(&index) else { continue };
+        for old in self.topics.clone().values() {
+            let mut topic = Topic::clone(old);
+            for (&index, &(mut partition)) in &old.partitions {
                 let (leader, own) = (partition.leader_epoch.0, partition.partition_epoch.0);
                 partition.leader_epoch = LeaderEpoch(leader.checked_add(LEADER_EPOCHS)?);
                 partition.partition_epoch = PartitionEpoch(own.checked_add(LEADER_EPOCHS)?);
+                topic.partitions.insert(index, partition);
             }
+            self.topics.insert(topic.id, Arc::new(topic));
         }
         Some((self, epoch))
     }
@@ -78,7 +79,6 @@ impl Image {
 #[cfg(test)]
 mod tests {
     use crate::TopicId;
-    use crate::metadata::Topic;
 
     use super::*;
 

@@ -1,8 +1,5 @@
 //! Snapshots: an image as records, which replay to an equal image (K4).
 
-use serde::de::Error;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
 use crate::{BrokerEpoch, NodeId, Offset};
 
 use super::record::{ConfigRecord, PartitionRecord, Record, RegisterBroker};
@@ -98,18 +95,4 @@ fn config(kind: ResourceKind, resource: &str, name: &str, value: &str) -> Record
         name: name.to_owned(),
         value: Some(value.to_owned()),
     })
-}
-
-/// An image is serialised as its end and the records of its snapshot.
-impl Serialize for Image {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (self.end, self.records()).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Image {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (end, records) = <(Offset, Vec<Record>)>::deserialize(deserializer)?;
-        Image::load(end, &records).map_err(D::Error::custom)
-    }
 }

@@ -1,9 +1,8 @@
 //! The controller as a coordinator: the operation for each request and event.
 
 use crate::coordinator::{Service, Unfinished};
-use crate::metadata::{
-    Event, Fenced, Image, Notice, Record, Refusal, Request, RequestId, Response, Timer,
-};
+use crate::metadata::conceal::conceal;
+use crate::metadata::{Event, Fenced, Image, Notice, Refusal, Request, RequestId, Response, Timer};
 use crate::{Epoch, ErrorCode, Rules};
 
 use super::active::Active;
@@ -79,12 +78,7 @@ impl Service for MetadataService {
     }
 
     fn conceal(event: &mut Event) {
-        match event {
-            Event::Request { request, .. } => request.conceal(),
-            Event::Committed { records, .. } => records.iter_mut().for_each(Record::conceal),
-            Event::Loaded(image) => image.conceal(),
-            _ => {}
-        }
+        conceal(event);
     }
 
     /// Each request gets its response in the same step, so none is unfinished.

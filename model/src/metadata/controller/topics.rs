@@ -12,7 +12,7 @@ use crate::metadata::image::metric_name;
 use crate::metadata::partition::Brokers;
 use crate::metadata::{
     ConfigRecord, CreatePartitions, Image, NewTopic, Partition, PartitionRecord, Record, Refusal,
-    ResourceKind, Response, TopicCreated, TopicDeleted, TopicRef,
+    ResourceKind, Response, Topic, TopicCreated, TopicDeleted, TopicRef,
 };
 use crate::{Bug, ErrorCode, NodeId, Rules, TopicId, TopicPartition};
 
@@ -129,13 +129,13 @@ impl<R: Rules> DecisionContext<R> {
                 refuse(ErrorCode::TopicDeletionDisabled, "Topic deletion is disabled.")
             };
             let found = allowed.and_then(|()| find(image, topic));
-            let result = found.and_then(|(id, name)| {
+            let result = found.and_then(|&Topic { id, ref name, .. }| {
                 if !deleted.insert(id) {
                     return refuse(ErrorCode::InvalidRequest, "The topic is in the request twice.");
                 }
                 check_room(&records, 1, MAX_RECORDS_PER_BATCH)?;
                 records.push(Record::RemoveTopic { id });
-                Ok((id, name))
+                Ok((id, name.to_string()))
             });
             results.push((topic.clone(), result));
         }
@@ -207,10 +207,7 @@ impl<R: Rules> DecisionContext<R> {
         before: &[Record],
         placer: &mut Placer,
     ) -> Result<Vec<Record>, Refusal> {
-        let (id, _) = find(image, &TopicRef::Name(asked.topic.clone()))?;
-        let Some(topic) = image.topic(id) else {
-            return refuse(ErrorCode::UnknownTopicOrPartition, "The topic does not exist.");
-        };
+        let topic = find(image, &TopicRef::Name(asked.topic.clone()))?;
         let present = topic.partitions.len() as i32;
         let additional = asked.total.saturating_sub(present);
         if additional <= 0 {
@@ -244,7 +241,7 @@ impl<R: Rules> DecisionContext<R> {
             let check = |replicas: &Vec<NodeId>| check_replicas(image, replicas, Some(factor));
             asked.assignments.iter().map(check).collect::<Result<_, _>>()?
         };
-        self.new_partitions(image, id, present, &assignments)
+        self.new_partitions(image, topic.id, present, &assignments)
     }
 
     /// P1: the ISR consists of the active replicas, and the first of them leads.
@@ -383,13 +380,13 @@ pub(super) fn check_replicas(
     Ok(nodes)
 }
 
-fn find(image: &Image, topic: &TopicRef) -> Result<(TopicId, String), Refusal> {
+fn find<'a>(image: &'a Image, topic: &TopicRef) -> Result<&'a Topic, Refusal> {
     let found = match topic {
         TopicRef::Name(name) => image.topic_named(name),
         TopicRef::Id(id) => image.topic(*id),
     };
     match (found, topic) {
-        (Some(topic), _) => Ok((topic.id, topic.name.to_string())),
+        (Some(topic), _) => Ok(topic),
         (None, TopicRef::Name(_)) => refuse(
             ErrorCode::UnknownTopicOrPartition,
             "This server does not host this topic-partition.",
