@@ -1,40 +1,110 @@
 //! The configurations of the model.
 
-use super::{Action, State, of_brokers, of_operators};
+use super::{Action, State, log, of_brokers, of_limits, of_operators, of_partitions, of_releases};
 use crate::{Configuration, Mutated, Tier, configuration};
+
+type Actions = fn(&State) -> Vec<Action>;
 
 /// One configuration of the model.
 #[derive(Clone, Debug)]
 pub struct MetadataModel {
     pub name: &'static str,
     pub rules: Mutated,
-    /// What `actions` are about, in words.
+    /// The brokers of `start`, in words.
+    pub brokers: &'static str,
+    /// What `actions` and `probes` are about, in words.
     pub about: &'static str,
-    /// The requests and notices in a state. Timers and failovers occur in every model.
-    pub actions: fn(&State) -> Vec<Action>,
+    pub start: fn() -> State,
+    /// The requests and notices in a state.
+    pub actions: Actions,
+    /// What is tried on a copy of each state, also after the last step.
+    pub probes: Actions,
+    /// Timers expire, and the controller fails over.
+    pub has_timeouts: bool,
     /// The number of steps that change something.
     pub steps: u8,
 }
 
-const fn of(
-    name: &'static str,
-    about: &'static str,
-    actions: fn(&State) -> Vec<Action>,
-    steps: u8,
-) -> MetadataModel {
-    MetadataModel { name, rules: Mutated(None), about, actions, steps }
+const fn of(name: &'static str, about: &'static str, actions: Actions, steps: u8) -> MetadataModel {
+    MetadataModel {
+        name,
+        rules: Mutated(None),
+        brokers: "3 brokers in 2 racks",
+        about,
+        start: of_brokers::running,
+        actions,
+        probes: |_| Vec::new(),
+        has_timeouts: true,
+        steps,
+    }
+}
+
+impl MetadataModel {
+    const fn from(self, start: fn() -> State) -> MetadataModel {
+        MetadataModel { start, ..self }
+    }
+
+    const fn probed(self, probes: Actions) -> MetadataModel {
+        MetadataModel { probes, ..self }
+    }
+
+    const fn without_timeouts(self) -> MetadataModel {
+        MetadataModel { has_timeouts: false, ..self }
+    }
 }
 
 pub(super) const TOPICS: MetadataModel = of("metadata-topics", "topics", of_operators::topics, 3);
-const CONFIGS: MetadataModel = of("metadata-configs", "configurations", of_operators::configs, 2);
+const CONFIGS: MetadataModel = of("metadata-configs", "configurations", of_operators::configs, 3);
 const ACCESS: MetadataModel =
-    of("metadata-access", "ACLs, users and quotas", of_operators::access, 2);
+    of("metadata-access", "ACLs, users and quotas", of_operators::access, 2)
+        .probed(of_operators::guarded);
 const FEATURES: MetadataModel = of("metadata-features", "features", of_operators::features, 3);
+pub(super) const UPGRADE: MetadataModel =
+    of("metadata-upgrade", "raises of the format level", of_releases::upgrades, 3)
+        .from(of_releases::upgraded)
+        .probed(of_releases::newer_requests)
+        .without_timeouts();
+const DEFAULTS: MetadataModel =
+    of("metadata-defaults", "other defaults than Kafka's", of_releases::by_default, 4)
+        .from(of_releases::with_other_defaults);
+
 const BROKERS: MetadataModel =
-    of("metadata-brokers", "two processes of a broker", of_brokers::processes, 3);
-const LINKS: MetadataModel = of("metadata-links", "links", of_brokers::links, 3);
+    of("metadata-brokers", "two processes of a broker", of_brokers::processes, 4);
+const RESTARTS: MetadataModel =
+    of("metadata-restarts", "stops, and restarts after losses", of_brokers::stops, 3)
+        .from(of_brokers::with_a_single_replica)
+        .probed(of_brokers::restarts);
+const LINKS: MetadataModel = of("metadata-links", "links", of_brokers::links, 4);
+
 const LEADERS: MetadataModel =
-    of("metadata-leaders", "ISRs, elections and reports of logs", of_brokers::leaders, 3);
+    of("metadata-leaders", "ISRs, elections and reports of logs", of_partitions::leaders, 4)
+        .probed(of_partitions::mistakes);
+const ELECTIONS: MetadataModel =
+    of("metadata-elections", "elections by the longest log", of_partitions::reports, 5)
+        .from(of_partitions::leaderless)
+        .probed(of_partitions::elections);
+const MOVES: MetadataModel = of("metadata-moves", "a reassignment", of_partitions::moves, 5)
+    .from(of_partitions::moving)
+    .probed(of_partitions::retargets);
+
+const RECORDS: MetadataModel =
+    of("metadata-records", "damaged logs and records of other controllers", log::changes, 3)
+        .from(log::with_two_topics)
+        .probed(log::records);
+const ENDS: MetadataModel =
+    of("metadata-ends", "the last epochs and producer ids, and restores", log::ends, 3)
+        .from(log::with_two_topics)
+        .probed(log::restores);
+const LIMITS: MetadataModel =
+    of("metadata-limits", "huge requests and metadata", of_limits::growth, 1)
+        .probed(of_limits::at_limits)
+        .without_timeouts();
+const WIDE: MetadataModel = MetadataModel {
+    brokers: "11 brokers in 3 racks",
+    ..of("metadata-wide", "partitions with many replicas", |_| Vec::new(), 2)
+        .from(of_limits::with_many_brokers)
+        .probed(of_limits::wide)
+};
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
@@ -43,8 +113,17 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(CONFIGS, Tier::Quick),
         configuration!(ACCESS, Tier::Quick),
         configuration!(FEATURES, Tier::Quick),
+        configuration!(UPGRADE, Tier::Quick),
+        configuration!(DEFAULTS, Tier::Quick),
         configuration!(BROKERS, Tier::Quick),
+        configuration!(RESTARTS, Tier::Quick),
         configuration!(LINKS, Tier::Quick),
         configuration!(LEADERS, Tier::Quick),
+        configuration!(ELECTIONS, Tier::Quick),
+        configuration!(MOVES, Tier::Quick),
+        configuration!(RECORDS, Tier::Quick),
+        configuration!(ENDS, Tier::Quick),
+        configuration!(LIMITS, Tier::Quick),
+        configuration!(WIDE, Tier::Quick),
     ]
 }

@@ -1,6 +1,8 @@
 //! The invariants, and the conditions that some state must meet.
 
-use super::state::{ANSWER, CHANGES, PLACED, REPORTED, SNAPSHOT, TIMERS, TOLD};
+use super::state::{
+    ANSWER, CHANGES, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD,
+};
 use super::{MetadataModel, State};
 use crate::frame::{Invariant, Witness};
 
@@ -13,11 +15,18 @@ pub const INVARIANTS: &[Invariant<MetadataModel>] = &[
     (REPORTED, |_, it| keeps(it, REPORTED), "K1, B3: records are valid, and fencings are logged"),
     (SNAPSHOT, |_, it| keeps(it, SNAPSHOT), "K4: an image depends only on its records"),
     (CHANGES, |_, it| keeps(it, CHANGES), "K4: a broker acts on all that it has replayed"),
+    (
+        SENT,
+        |_, it| keeps(it, SENT),
+        "K7, A46: each message and record has its level and its sender",
+    ),
+    (MISFIT, |_, it| keeps(it, MISFIT), "K4: a node stops at a damaged log"),
+    (RESTORED, |_, it| keeps(it, RESTORED), "P2, K6: epochs and producer ids are used once"),
 ];
 
 pub const WITNESSES: &[Witness<MetadataModel>] =
     &[("all steps are taken", |model, state| state.steps == model.steps)];
 
 fn keeps(state: &State, invariant: &str) -> bool {
-    state.broken.as_ref().is_none_or(|(name, _)| *name != invariant)
+    !state.broken.contains_key(invariant)
 }

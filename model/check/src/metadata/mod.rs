@@ -4,11 +4,16 @@
 mod config;
 mod describe;
 mod ghost;
+mod images;
 mod invariants;
+mod log;
 #[cfg(test)]
 mod negative_controls;
 mod of_brokers;
+mod of_limits;
 mod of_operators;
+mod of_partitions;
+mod of_releases;
 mod state;
 
 pub use config::{MetadataModel, configurations};
@@ -18,22 +23,32 @@ use crate::frame::{model, properties};
 
 model!(MetadataModel {
     initial: |model| {
-        let mut state = State::fresh();
-        of_brokers::set_up(&mut state);
+        let mut state = (model.start)();
         state.machine.set_rules(model.rules);
         state
     },
     actions: |model, state, actions| {
+        if state.is_stopped || !state.broken.is_empty() {
+            return;
+        }
         if state.steps < model.steps {
             actions.extend((model.actions)(state));
-            actions.extend(state.timers.iter().copied().map(Action::Expire));
-            actions.push(Action::Failover);
+            if model.has_timeouts {
+                actions.extend(state.timers.iter().copied().map(Action::Expire));
+                actions.push(Action::Failover);
+            }
         }
+        let probe = |action| match action {
+            Action::Probe(_) => action,
+            _ => Action::Probe(vec![action]),
+        };
+        actions.extend((model.probes)(state).into_iter().map(probe));
     },
     next: |_, before, action| {
-        let mut state = before.clone();
-        state.apply(action);
-        (state != *before).then(|| State { steps: before.steps + 1, ..state })
+        let is_probe = matches!(action, Action::Probe(_));
+        let state = before.clone().after([action]);
+        let is_new = if is_probe { !state.broken.is_empty() } else { state != *before };
+        is_new.then(|| State { steps: before.steps + 1, ..state })
     },
     properties: |_| properties(invariants::INVARIANTS, invariants::WITNESSES.iter().copied()),
 });

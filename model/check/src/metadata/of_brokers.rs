@@ -1,30 +1,50 @@
 //! The first cluster, and what brokers and their links do.
 
-use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
-    AlterPartition, BrokerHeartbeat, BrokerRegistration, ElectLeaders, ElectionType, Endpoint,
-    Feature, Finding, FormatLevel, Inventory, IsrProposal, LogReport, Notice, ReassignPartition,
-    ReportLogs, Request, SecurityProtocol,
+    AlterPartition, BrokerHeartbeat, BrokerRegistration, ControllerDefaults, Endpoint, Feature,
+    FormatLevel, Inventory, Notice, ReportLogs, Request, SecurityProtocol, Timer,
 };
-use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, EpochEnd, Incarnation, NodeId, Offset};
+use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId, Offset};
 
 use super::ghost::CLUSTER;
-use super::of_operators::{create, nodes, on};
+use super::of_operators::{asked, create, on};
 use super::{Action, State};
 
 /// That of broker 1: its registration follows the three records of a fresh cluster.
 const FIRST_EPOCH: BrokerEpoch = BrokerEpoch(3);
 
-/// Three active brokers, and a topic on the first two.
-pub fn set_up(state: &mut State) {
-    for id in 1..=3 {
-        state.apply(Action::Ask(Request::RegisterBroker(process(id, 1))));
-        state.apply(beat(state, id, epoch(state, id), false, false));
-    }
-    state.apply(Action::Ask(create(vec![on("a.b", &[&[1, 2]])], false)));
+/// Kafka's, except that a partition can have too few replicas in sync.
+pub fn defaults() -> ControllerDefaults {
+    ControllerDefaults { min_insync_replicas: 2, ..ControllerDefaults::default() }
 }
 
-fn process(id: i32, run: u128) -> BrokerRegistration {
+/// Three active brokers, and a topic on the first two.
+pub fn running() -> State {
+    with_brokers(State::fresh(defaults(), FormatLevel::NEWEST), &[1, 2])
+}
+
+/// Adds three active brokers, and a topic with one partition on `replicas`.
+pub fn with_brokers(mut state: State, replicas: &[i32]) -> State {
+    (1..=3).for_each(|id| join(&mut state, process(id, 1)));
+    state.after([Action::Ask(create(vec![on("a.b", &[replicas])], false))])
+}
+
+/// The process registers and becomes active.
+pub fn join(state: &mut State, process: BrokerRegistration) {
+    let id = process.broker.0;
+    state.apply(Action::Ask(Request::RegisterBroker(process)));
+    state.apply(alive(state, id));
+}
+
+pub fn alive(state: &State, id: i32) -> Action {
+    beat(state, id, epoch(state, id), false, false)
+}
+
+pub fn silent(id: i32) -> Action {
+    Action::Expire(Timer::Session(NodeId(id)))
+}
+
+pub fn process(id: i32, run: u128) -> BrokerRegistration {
     let (listener, host, protocol) = (String::new(), String::new(), SecurityProtocol::Plaintext);
     BrokerRegistration {
         cluster: CLUSTER,
@@ -39,11 +59,11 @@ fn process(id: i32, run: u128) -> BrokerRegistration {
     }
 }
 
-fn epoch(state: &State, id: i32) -> BrokerEpoch {
+pub fn epoch(state: &State, id: i32) -> BrokerEpoch {
     state.ghost.told.epoch(NodeId(id)).unwrap_or(BrokerEpoch::NONE)
 }
 
-fn beat(
+pub fn beat(
     state: &State,
     id: i32,
     epoch: BrokerEpoch,
@@ -91,6 +111,41 @@ pub fn processes(state: &State) -> Vec<Action> {
     actions
 }
 
+/// As [`running`], and broker 1 has the only replica of another topic.
+pub fn with_a_single_replica() -> State {
+    running().after([Action::Ask(create(vec![on("t", &[&[1]])], false))])
+}
+
+/// The first two brokers run, stop and return.
+pub fn stops(state: &State) -> Vec<Action> {
+    let stop = |id| beat(state, id, epoch(state, id), false, true);
+    vec![alive(state, 1), alive(state, 2), stop(1), stop(2)]
+}
+
+/// D1: broker 1 starts again, after each kind of loss.
+pub fn restarts(state: &State) -> Vec<Action> {
+    let image = state.machine.latest();
+    let logs: Vec<_> = image.partitions().map(|(id, _)| id).collect();
+    let inventories = [
+        (&logs[..], image.end),
+        (&logs[..1], image.end),
+        (&logs[1..], image.end),
+        (&logs[..], Offset::ZERO),
+    ];
+    let mut requests = Vec::new();
+    for previous_epoch in [FIRST_EPOCH, BrokerEpoch::NONE] {
+        for (damaged, disks) in [(false, &[1][..]), (true, &[1]), (false, &[1, 9]), (false, &[9])] {
+            let directories = disks.iter().copied().map(DirectoryId).collect();
+            let new = BrokerRegistration { previous_epoch, damaged, directories, ..process(1, 2) };
+            requests.extend(inventories.map(|(logs, end)| {
+                Request::RegisterWithLogs(new.clone(), Inventory::new(logs.iter().copied(), end))
+            }));
+            requests.push(Request::RegisterBroker(new));
+        }
+    }
+    asked(requests)
+}
+
 /// Links open and close, and processes are taken for dead.
 pub fn links(state: &State) -> Vec<Action> {
     let mut actions = vec![beat(state, 1, epoch(state, 1), false, false)];
@@ -102,41 +157,4 @@ pub fn links(state: &State) -> Vec<Action> {
     }
     actions.extend([1, 2].map(|id| Action::Notify(Notice::Disconnected { broker: NodeId(id) })));
     actions
-}
-
-/// Proposals, reassignments, elections and reports for the partition.
-pub fn leaders(state: &State) -> Vec<Action> {
-    let Some((id, it)) = state.machine.latest().partitions().next() else { return Vec::new() };
-    let (broker, own) = (NodeId(1), epoch(state, 1));
-    let (leader_epoch, partition_epoch) = (it.leader_epoch, it.partition_epoch);
-    let mut requests = Vec::new();
-    for members in [&[1][..], &[1, 2], &[1, 2, 3], &[1, 1], &[2]] {
-        let asked: Nodes = nodes(members).into_iter().collect();
-        // The same members keep their order, which the ghost does not know.
-        let isr =
-            if asked.len() == it.isr.len() && it.isr.is_subset(&asked) { it.isr } else { asked };
-        let isr_epochs = isr.iter().map(|member| epoch(state, member.0)).collect();
-        let one =
-            IsrProposal { id, leader_epoch, partition_epoch, isr, isr_epochs, recovering: false };
-        let partitions = vec![one, one];
-        requests.push(Request::AlterPartition(AlterPartition { broker, epoch: own, partitions }));
-    }
-    for target in [None, Some(&[3, 2][..]), Some(&[2]), Some(&[9])] {
-        let one =
-            ReassignPartition { id, replicas: target.map(|it| nodes(it).into_iter().collect()) };
-        requests.push(Request::ReassignPartitions { partitions: vec![one, one] });
-    }
-    for kind in [ElectionType::Preferred, ElectionType::Unclean] {
-        let lists = [None, Some(vec![id, id])];
-        requests.extend(
-            lists.map(|partitions| Request::ElectLeaders(ElectLeaders { kind, partitions })),
-        );
-    }
-    let lacks = Finding::Lacks { holder: NodeId(2), epoch: epoch(state, 2) };
-    let ends = Finding::Ends(EpochEnd::default());
-    for finding in [lacks, ends, Finding::Damaged, Finding::Full, Finding::Offline] {
-        let reports = vec![LogReport { id, leader_epoch, finding }; 2];
-        requests.push(Request::ReportLogs(ReportLogs { broker, epoch: own, reports }));
-    }
-    requests.into_iter().map(Action::Ask).chain([beat(state, 1, own, false, false)]).collect()
 }

@@ -4,6 +4,7 @@ use kraft_model::access::{
     Acl, AclFilter, CLUSTER, Client, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
+use kraft_model::limits::MAX_SALT;
 use kraft_model::metadata::config::{CONSUMER_SESSION_TIMEOUT, MIN_INSYNC_REPLICAS};
 use kraft_model::metadata::{
     AlterUsers, ConfigChange, ConfigOp, CreatePartitions, FORMAT_FEATURE, FeatureUpdate,
@@ -13,6 +14,7 @@ use kraft_model::metadata::{
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 use kraft_model::{NodeId, Secret, TopicId};
 
+use super::of_releases::each_kind;
 use super::{Action, State};
 
 pub fn nodes(ids: &[i32]) -> Vec<NodeId> {
@@ -28,15 +30,15 @@ pub fn create(topics: Vec<NewTopic>, validate_only: bool) -> Request {
     Request::CreateTopics { topics, validate_only }
 }
 
-fn grow(topic: &str, total: i32, assignments: &[&[i32]]) -> CreatePartitions {
+pub fn grow(topic: &str, total: i32, assignments: &[&[i32]]) -> CreatePartitions {
     CreatePartitions { topic: topic.into(), total, assignments: on("", assignments).assignments }
 }
 
-fn delete(names: &[&str]) -> Request {
+pub fn delete(names: &[&str]) -> Request {
     Request::DeleteTopics { topics: names.iter().map(|&it| TopicRef::Name(it.into())).collect() }
 }
 
-fn asked(requests: Vec<Request>) -> Vec<Action> {
+pub fn asked(requests: Vec<Request>) -> Vec<Action> {
     requests.into_iter().map(Action::Ask).collect()
 }
 
@@ -60,6 +62,11 @@ pub fn topics(_: &State) -> Vec<Action> {
         [&[&[3]], &[&[]], &[&[9]], &[&[1, 1]], &[&[1], &[1, 2]], &[&[1; 11]]];
     new.extend(lists.map(|it| on("t", it)));
     new.extend([with("1"), with("x"), NewTopic { partitions: Some(1), ..on("t", &[&[1]]) }]);
+    let lags = [("min.compaction.lag.ms", "9"), ("max.compaction.lag.ms", "5")];
+    new.push(NewTopic {
+        configs: lags.map(|it| (it.0.into(), it.1.into())).into(),
+        ..on("t", &[])
+    });
     let mut requests: Vec<_> = new.into_iter().map(|it| create(vec![it], false)).collect();
     requests.push(create(["c.d", "c_d", "t", "t"].map(|it| on(it, &[])).into(), true));
     requests.extend([delete(&["a.b", "a.b"]), delete(&["t"])]);
@@ -71,12 +78,16 @@ pub fn topics(_: &State) -> Vec<Action> {
     asked(requests)
 }
 
-fn change(kind: ResourceKind, resource: &str, key: &str, op: ConfigOp) -> ConfigChange {
+pub fn change(kind: ResourceKind, resource: &str, key: &str, op: ConfigOp) -> ConfigChange {
     ConfigChange { kind, resource: resource.into(), ops: vec![(key.into(), op)], replace: false }
 }
 
-fn alter(change: ConfigChange) -> Request {
+pub fn alter(change: ConfigChange) -> Request {
     Request::AlterConfigs { changes: vec![change], validate_only: false }
+}
+
+pub fn set_for_topic(key: &str, value: &str) -> Action {
+    Action::Ask(alter(change(ResourceKind::Topic, "a.b", key, ConfigOp::Set(value.into()))))
 }
 
 pub fn configs(_: &State) -> Vec<Action> {
@@ -89,6 +100,8 @@ pub fn configs(_: &State) -> Vec<Action> {
         ConfigChange { ops: [retention().ops, retention().ops].concat(), ..retention() },
         ConfigChange { replace: true, ..change(Broker, "", "log.retention.ms", set("2")) },
         change(Topic, "a.b", "retention.ms", ConfigOp::Append("1".into())),
+        change(Topic, "a.b", "retention.ms", ConfigOp::Subtract("1".into())),
+        change(Topic, "a.b", "retention.ms", set("x")),
         change(Topic, "a.b", "cleanup.policy", ConfigOp::Append("compact,delete".into())),
         change(Topic, "a.b", "cleanup.policy", ConfigOp::Subtract("compact".into())),
         change(Topic, "a.b", "min.compaction.lag.ms", set("9")),
@@ -110,18 +123,40 @@ pub fn configs(_: &State) -> Vec<Action> {
     asked(requests)
 }
 
-pub fn access(_: &State) -> Vec<Action> {
-    let client = Client { principal: Principal::user("ann"), host: "*".into() };
-    let acl = |resource, name: &str, operation, permission| Acl {
+/// An ACL for the client of [`of_client`].
+pub fn acl(
+    resource: ResourceType,
+    name: &str,
+    operation: Operation,
+    permission: Permission,
+) -> Acl {
+    Acl {
         on: Pattern { resource, pattern: PatternType::Literal, name: name.into() },
-        entry: Entry {
-            principal: client.principal.clone(),
-            host: "*".into(),
-            operation,
-            permission,
-        },
-    };
+        entry: Entry { principal: Principal::user("ann"), host: "*".into(), operation, permission },
+    }
+}
+
+pub fn acls_about(resource: Option<ResourceType>) -> AclFilter {
+    let (name, principal, host, operation, permission) = (None, None, None, None, None);
+    AclFilter {
+        resource,
+        pattern: PatternFilter::Any,
+        name,
+        principal,
+        host,
+        operation,
+        permission,
+    }
+}
+
+pub fn of_client(request: Request, allow_without_acl: bool) -> Request {
+    let client = Client { principal: Principal::user("ann"), host: "*".into() };
+    Request::OfClient(Box::new(OfClient { client, allow_without_acl, request }))
+}
+
+pub fn access(_: &State) -> Vec<Action> {
     let mut acls = vec![acl(ResourceType::Topic, "a.b", Operation::All, Permission::Deny)];
+    acls.push(acl(ResourceType::Group, "g", Operation::AlterConfigs, Permission::Allow));
     for name in [CLUSTER, "a.b", ""] {
         for operation in
             [Operation::Create, Operation::Delete, Operation::Alter, Operation::AlterConfigs]
@@ -134,52 +169,65 @@ pub fn access(_: &State) -> Vec<Action> {
     }
     let mut requests: Vec<_> =
         acls.into_iter().map(|it| Request::CreateAcls { acls: vec![it; 2] }).collect();
-    let (name, principal, host, pattern) = (None, None, None, PatternFilter::Any);
-    let (resource, operation, permission) = (Some(ResourceType::Topic), None, None);
-    let filter = AclFilter { resource, pattern, name, principal, host, operation, permission };
-    let delete_acls = Request::DeleteAcls { filters: vec![filter; 2] };
-    let guarded = [
-        create(vec![on("a.b", &[])], true),
-        delete(&["a.b"]),
-        Request::CreatePartitions { topics: vec![grow("a.b", 2, &[])], validate_only: true },
-        alter(change(ResourceKind::Topic, "a.b", "retention.ms", ConfigOp::Delete)),
+    requests.push(Request::DeleteAcls { filters: vec![acls_about(Some(ResourceType::Topic)); 2] });
+    asked([requests, users(), quotas()].concat())
+}
+
+/// A46: the client sends a request of each kind.
+pub fn guarded(state: &State) -> Vec<Action> {
+    let mut requests = each_kind(state);
+    let ids = state.ghost.told.topics.keys().copied().chain([TopicId(1)]);
+    requests.extend(ids.map(|id| Request::DeleteTopics { topics: vec![TopicRef::Id(id)] }));
+    requests.extend([
+        // The permission for one entry is not enough.
+        create(vec![on("a.b", &[]), on("t", &[])], true),
+        delete(&["a.b", "t"]),
+        Request::CreatePartitions {
+            topics: vec![grow("a.b", 2, &[]), grow("t", 2, &[])],
+            validate_only: true,
+        },
         alter(change(ResourceKind::Broker, "", "log.retention.ms", ConfigOp::Delete)),
-        alter(change(ResourceKind::Group, "g", CONSUMER_SESSION_TIMEOUT, ConfigOp::Delete)),
-        Request::AlterQuotas { changes: Vec::new(), validate_only: true },
-        delete_acls.clone(),
-    ];
-    let of_client =
-        |request| OfClient { client: client.clone(), allow_without_acl: false, request };
-    requests.extend(guarded.map(|it| Request::OfClient(Box::new(of_client(it)))));
-    asked([requests, vec![delete_acls], users(), quotas()].concat())
+        alter(change(ResourceKind::ClientMetrics, "m", "metrics", ConfigOp::Delete)),
+        of_client(delete(&["a.b"]), true),
+    ]);
+    let both = |it: Request| [of_client(it.clone(), false), of_client(it, true)];
+    asked(requests.into_iter().flat_map(both).collect())
+}
+
+pub fn password(user: &str, iterations: Option<i32>, salt_bytes: usize) -> UserChange {
+    let credential = iterations.map(|iterations| ScramCredential {
+        salt: vec![0; salt_bytes],
+        iterations,
+        stored_key: Secret::new([1]),
+        server_key: Secret::new([1]),
+    });
+    UserChange { user: user.into(), mechanism: ScramMechanism::Sha256, credential }
+}
+
+pub fn alter_users(changes: Vec<UserChange>) -> Request {
+    Request::AlterUsers(AlterUsers { changes, salt_secret: Secret::new([1]) })
+}
+
+pub fn quota_of(user: &str) -> QuotaChange {
+    let entity = Entity { user: Some(Name::new(Some(user))), ..Entity::default() };
+    QuotaChange { entity, rates: vec![(QuotaKind::Fetch, Some(Rate::new(1.0)))] }
 }
 
 fn users() -> Vec<Request> {
-    let key = || Secret::new([1]);
-    let change = |user: &str, iterations: Option<i32>| UserChange {
-        user: user.into(),
-        mechanism: ScramMechanism::Sha256,
-        credential: iterations.map(|iterations| ScramCredential {
-            salt: Vec::new(),
-            iterations,
-            stored_key: key(),
-            server_key: key(),
-        }),
-    };
+    let change = |user: &str, iterations| password(user, iterations, MAX_SALT);
     let counts = [None, Some(4_095), Some(4_096), Some(16_384), Some(16_385)];
     let mut lists = Vec::from(counts.map(|it| vec![change("ann", it)]));
     lists.push(["", "bob", "bob", &"x".repeat(255)].map(|it| change(it, Some(4_096))).into());
-    lists
-        .into_iter()
-        .map(|changes| Request::AlterUsers(AlterUsers { changes, salt_secret: key() }))
-        .collect()
+    lists.push(vec![password("ann", Some(4_096), MAX_SALT + 1)]);
+    lists.into_iter().map(alter_users).collect()
 }
 
 fn quotas() -> Vec<Request> {
     let user = Entity { user: Some(Name::Default), ..Entity::default() };
     let ip = Entity { ip: Some(Name::Default), ..Entity::default() };
     let (one, zero) = (Some(Rate::new(1.0)), Some(Rate::new(0.0)));
-    let mut requests = Vec::new();
+    let mut requests =
+        vec![Request::AlterQuotas { changes: vec![quota_of("")], validate_only: false }];
     for entity in [user, ip] {
         let (fetch, connect) = (QuotaKind::Fetch, QuotaKind::Connection);
         for rate in [(fetch, one), (fetch, zero), (fetch, None), (connect, one)] {

@@ -1,64 +1,103 @@
 //! The state of the model. Each step of the controller is compared with that of the ghost.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
+use kraft_model::Epoch;
 use kraft_model::metadata::{
-    Controller, ControllerDefaults, Effect, Event, FormatLevel, Image, Notice, Refusal, Request,
-    Response, Timer,
+    Controller, ControllerDefaults, Effect, Event, Fenced, FormatLevel, Image, Notice, Record,
+    Refusal, Request, Response, Timer,
 };
-use kraft_model::{Epoch, NodeId, TopicPartition};
 
-use super::ghost::{CLUSTER, Ghost, ME, Told};
+use super::ghost::{CLUSTER, Ghost, ME, Told, is_cluster_action, level_of};
+use super::images::{endpoints, missed_changes, untouched};
+use super::log::Jump;
 use crate::Mutated;
 
 pub const ANSWER: &str = "a right request is granted, and a wrong one gets its error";
 pub const TOLD: &str = "clients are told what was acknowledged";
 pub const PLACED: &str = "new replicas are spread over racks and active brokers";
 pub const TIMERS: &str = "exactly those timers run that the state calls for";
-pub const REPORTED: &str = "the controller reports every fencing, and no violation";
+pub const REPORTED: &str =
+    "the controller reports every fencing, and stops only without a next epoch";
 pub const SNAPSHOT: &str = "a snapshot and the log give the same image";
 pub const CHANGES: &str = "the changes between two images name every replica that differs";
+pub const SENT: &str = "nodes send only what they may, and what the receiver can read";
+pub const MISFIT: &str = "a record that does not fit is refused, and changes nothing";
+pub const RESTORED: &str = "restored metadata has all that its copy has, and uses no number again";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
     pub(super) machine: Controller<Mutated>,
+    pub(super) defaults: ControllerDefaults,
     pub(super) ghost: Ghost,
     pub(super) timers: BTreeSet<Timer>,
     pub(super) steps: u8,
-    /// The first violated invariant, and how.
-    pub(super) broken: Option<(&'static str, String)>,
+    /// The controller has ended its process.
+    pub(super) is_stopped: bool,
+    /// The violated invariants, and how.
+    pub(super) broken: BTreeMap<&'static str, String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
     Ask(Request),
+    /// A request reaches a node that cannot pass it on, because the active controller is too old for it.
+    AskOlder(Request),
     Notify(Notice),
     Expire(Timer),
     Failover,
+    /// A failover after another controller has written a valid record.
+    Inherit(Record),
+    /// A record that is invalid after the log is offered to all who replay records.
+    Offer(Record),
+    /// A failover to metadata that takes too many steps to reach.
+    Skip(Jump),
+    /// The metadata is restored from a copy that was made in this epoch of the quorum.
+    Restore(Epoch),
+    /// Steps on a copy of the state. They lead to a state only if they violate an invariant.
+    Probe(Vec<Action>),
 }
 
-fn defaults() -> ControllerDefaults {
-    ControllerDefaults { min_insync_replicas: 2, ..ControllerDefaults::default() }
+/// What the controller has done in one step.
+#[derive(Default)]
+struct Done {
+    records: Vec<Record>,
+    responses: Vec<Response>,
+    started: BTreeSet<Timer>,
+    fenced: Vec<Fenced>,
 }
 
 impl State {
-    /// A cluster without brokers.
-    pub(super) fn fresh() -> State {
-        let machine = Controller::with_rules(ME, CLUSTER, defaults(), Mutated(None));
+    /// A cluster without brokers, which a release with the level `newest` has begun.
+    pub(super) fn fresh(defaults: ControllerDefaults, newest: FormatLevel) -> State {
+        let machine = Controller::with_rules(ME, CLUSTER, defaults, Mutated(None));
         let told = Told::of(machine.latest());
         let ghost = Ghost { told, peers: Default::default(), watch: Default::default() };
-        let mut state = State { machine, ghost, timers: BTreeSet::new(), steps: 0, broken: None };
-        state.step(Event::Notice(Notice::Linked { node: ME, newest: FormatLevel::NEWEST }));
+        let (timers, broken) = Default::default();
+        let mut state =
+            State { machine, defaults, ghost, timers, steps: 0, is_stopped: false, broken };
+        state.apply(Action::Notify(Notice::Linked { node: ME, newest }));
         state.apply(Action::Failover);
         state
+    }
+
+    pub(super) fn after(mut self, actions: impl IntoIterator<Item = Action>) -> State {
+        actions.into_iter().for_each(|action| self.apply(action));
+        self
     }
 
     pub(super) fn apply(&mut self, action: Action) {
         let end = self.machine.latest().end;
         match action {
             Action::Ask(request) => {
-                self.step(Event::Request { id: 0, request, entropy: end.0 as u64 })
+                let found = (request.level(), request.speaks_for().is_some());
+                self.compare(SENT, found, (level_of(&request), is_cluster_action(&request)));
+                self.step(Event::Request { id: 0, request, entropy: end.0 as u64 });
+            }
+            Action::AskOlder(request) => {
+                let response = without_messages(self.machine.refuse_for_level(&request));
+                self.compare(ANSWER, response, self.ghost.unreadable(&request, self.defaults));
             }
             Action::Notify(notice) => self.step(Event::Notice(notice)),
             Action::Expire(timer) => {
@@ -66,79 +105,114 @@ impl State {
                 self.step(Event::Timeout(timer));
             }
             Action::Failover => {
-                self.step(Event::LostLeadership);
-                let image = self.machine.committed();
-                let loaded = Image::load(end, &image.records()).unwrap_or_default();
-                self.step(Event::Loaded(Box::new(loaded)));
-                self.step(Event::Lead { epoch: Epoch(1), next: end });
+                let loaded = Image::load(end, &self.machine.committed().records());
+                self.fail_over(Event::Loaded(Box::new(loaded.unwrap_or_default())));
             }
+            Action::Inherit(record) => self.inherit(record),
+            Action::Offer(record) => self.offer(record),
+            Action::Skip(jump) => self.skip(jump),
+            Action::Restore(epoch) => self.restore(epoch),
+            Action::Probe(actions) => actions.into_iter().for_each(|action| self.apply(action)),
         }
+    }
+
+    /// `meanwhile` happens while the controller is not active.
+    pub(super) fn fail_over(&mut self, meanwhile: Event) {
+        self.step(Event::LostLeadership);
+        self.step(meanwhile);
+        self.step(Event::Lead { epoch: Epoch(1), next: self.machine.committed().end });
     }
 
     fn step(&mut self, event: Event) {
         let (before, told) = (self.machine.latest().clone(), self.ghost.told.clone());
-        let (mut effects, mut responses) = (Vec::new(), Vec::new());
-        let (mut started, mut fenced, mut is_stopped) = (BTreeSet::new(), Vec::new(), false);
-        self.machine.step(event.clone(), &mut effects);
-        let expected = self.ghost.step(&event, defaults(), &told, self.machine.latest());
-        while !effects.is_empty() {
+        let done = self.run(event.clone());
+        let expected = self.ghost.step(&event, self.defaults, &told, self.machine.latest());
+        self.compare(REPORTED, self.is_stopped, expected.is_exhausted);
+        if self.is_stopped {
+            self.compare(ANSWER, done.responses, Vec::new());
+            return self.compare(TOLD, Told::of(self.machine.committed()), told);
+        }
+        let mut records = done.records;
+        let highest = expected.level.unwrap_or(FormatLevel::TOPICS);
+        self.compare(SENT, records.iter().find(|it| it.level() > highest), None);
+        if let Event::Request { request, .. } = &event {
+            self.compare(SENT, done.responses.iter().find(|it| it.level() > request.level()), None);
+        }
+        self.compare(ANSWER, done.responses, Vec::from_iter(expected.response));
+        self.compare(PLACED, expected.is_misplaced, false);
+        self.compare(REPORTED, done.fenced, expected.fenced);
+        let is_active = self.machine.is_active();
+        let due = if is_active { self.ghost.watch.timers(self.defaults) } else { BTreeSet::new() };
+        self.compare(TIMERS, (self.timers.clone(), done.started), (due, expected.started));
+        if let Event::Committed { records: inherited, .. } = event {
+            records.extend(inherited);
+        }
+        if *self.machine.committed() != before || self.ghost.told != told {
+            self.compare_image(&before, &records);
+        }
+    }
+
+    /// Runs the event and its effects, as the controller's shell does.
+    fn run(&mut self, event: Event) -> Done {
+        let (mut done, mut effects) = (Done::default(), Vec::new());
+        self.machine.step(event, &mut effects);
+        while !effects.is_empty() && !self.is_stopped {
             match effects.remove(0) {
                 Effect::Append { base, records } => {
                     let end = base.plus(records.len() as i64);
+                    done.records.extend_from_slice(&records);
                     self.machine.step(Event::Committed { base, records, end }, &mut effects);
                 }
-                Effect::Reply { response, .. } => responses.push(without_messages(response)),
+                Effect::Reply { response, .. } => done.responses.push(without_messages(response)),
                 Effect::SetTimer(timer) => {
                     self.timers.insert(timer);
-                    started.insert(timer);
+                    done.started.insert(timer);
                 }
                 Effect::CancelTimer(timer) => drop(self.timers.remove(&timer)),
-                Effect::Service(report) => fenced.push(report),
-                Effect::Violation(_) => is_stopped = true,
+                Effect::Service(report) => done.fenced.push(report),
+                Effect::Violation(_) => self.is_stopped = true,
             }
         }
-        self.compare(ANSWER, responses, Vec::from_iter(expected.response));
-        self.compare(PLACED, expected.is_misplaced, false);
-        let after = self.machine.committed().clone();
-        if after != before || self.ghost.told != told {
-            self.compare(TOLD, Told::of(&after), self.ghost.told.clone());
-            self.compare(SNAPSHOT, Image::load(after.end, &after.records()).as_ref(), Ok(&after));
-            self.compare(CHANGES, missed_changes(&before, &after), Vec::new());
-        }
-        let is_active = self.machine.is_active();
-        let due = if is_active { self.ghost.watch.timers(defaults()) } else { BTreeSet::new() };
-        self.compare(TIMERS, (self.timers.clone(), started), (due, expected.started));
-        self.compare(REPORTED, (fenced, is_stopped), (expected.fenced, expected.is_exhausted));
+        done
     }
 
-    fn compare<T: PartialEq + Debug>(&mut self, invariant: &'static str, found: T, expected: T) {
-        if self.broken.is_none() && found != expected {
-            self.broken = Some((invariant, format!("found:    {found:?}\nexpected: {expected:?}")));
+    /// `records` have led from `before` to the committed image. There are none if it was loaded.
+    fn compare_image(&mut self, before: &Image, records: &[Record]) {
+        let after = self.machine.committed().clone();
+        let found = Told::of(&after);
+        if found != self.ghost.told {
+            self.compare(TOLD, found, self.ghost.told.clone());
+        }
+        let (found, expected) = endpoints(&after, &self.ghost.told);
+        self.compare(TOLD, found, expected);
+        self.compare(SNAPSHOT, Image::load(after.end, &after.records()).as_ref(), Ok(&after));
+        self.compare(CHANGES, missed_changes(before, &after), Vec::new());
+        if !records.is_empty() {
+            self.compare(CHANGES, untouched(before, &after, records), Vec::new());
+        }
+    }
+
+    pub(super) fn compare<T: PartialEq + Debug>(
+        &mut self,
+        invariant: &'static str,
+        found: T,
+        expected: T,
+    ) {
+        if found != expected {
+            let how = || contrast(&format!("{found:?}"), &format!("{expected:?}"));
+            self.broken.entry(invariant).or_insert_with(how);
         }
     }
 }
 
-/// The replicas that have changed or are gone, of which their broker would not learn.
-fn missed_changes(before: &Image, after: &Image) -> Vec<(NodeId, TopicPartition)> {
-    let mut missed = Vec::new();
-    for me in (1..=3).map(NodeId) {
-        let changes = after.changes_since(before, me);
-        for (id, _) in before.partitions().chain(after.partitions()) {
-            let view = |image: &Image| {
-                let view = image.replica_view(id, 1, false)?;
-                let retention =
-                    image.topic_config(&image.topic(id.topic)?.name, "retention.ms", "");
-                view.partition.replicas.contains(&me).then(|| (view, retention.to_owned()))
-            };
-            let (was, is) = (view(before), view(after));
-            let is_gone = was.is_some() && is.is_none();
-            let is_unnamed = is.is_some() && was != is && !changes.present.contains(&id);
-            if is_unnamed || is_gone != changes.gone.contains(&id) {
-                missed.push((me, id));
-            }
-        }
-    }
-    missed
+/// Both texts around their first difference.
+fn contrast(found: &str, expected: &str) -> String {
+    const AROUND: usize = 400;
+    let same = found.chars().zip(expected.chars()).take_while(|(one, other)| one == other).count();
+    let part = |text: &str| -> String {
+        text.chars().skip(same.saturating_sub(AROUND)).take(2 * AROUND).collect()
+    };
+    format!("found:    {}\nexpected: {}", part(found), part(expected))
 }
 
 fn without_messages(mut response: Response) -> Response {

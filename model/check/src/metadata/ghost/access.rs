@@ -19,6 +19,8 @@ use kraft_model::quota::{QuotaChange, QuotaKind};
 use super::{Answer, Decision, counts, has_repeats, unless, worded};
 
 impl Decision<'_> {
+    /// The operations and resources are those of Kafka's `ControllerApis` and `AclApis`. Kafka refuses single entries. Here
+    /// the client's broker has done that, and a denial since then refuses the whole request.
     pub(super) fn permit(&self, asked: &OfClient) -> Answer {
         let needs = |operation, resource, name: &str, code| {
             unless(!self.allows(asked, operation, resource, name), code)
@@ -168,6 +170,19 @@ impl Decision<'_> {
         }
         Ok(())
     }
+}
+
+/// Whether Kafka demands CLUSTER_ACTION for the request. Here only the broker that it names may send it, and no client.
+pub fn is_cluster_action(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::RegisterBroker(_)
+            | Request::RegisterWithLogs(..)
+            | Request::Heartbeat(_)
+            | Request::AlterPartition(_)
+            | Request::AllocateProducerIds { .. }
+            | Request::ReportLogs(_)
+    )
 }
 
 /// Addresses have only quotas of connections, and only addresses have them.

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use kraft_model::ErrorCode::{
     BrokerIdNotRegistered, InvalidConfig, InvalidRequest, PolicyViolation, UnknownTopicOrPartition,
 };
-use kraft_model::NodeId;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES};
 use kraft_model::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use kraft_model::metadata::{ConfigChange, ConfigOp, Configs, Partition, ResourceKind, Response};
+use kraft_model::{NodeId, TopicId};
 
 use super::partition::Occasion;
 use super::{Answer, Decision, counts, has_repeats, unless, worded};
@@ -109,11 +109,18 @@ impl Decision<'_> {
         let ids = self.told.partitions_where(|it| !it.isr.is_empty() && !it.elr.is_empty());
         let is_due =
             |&&id: &&_| self.partition(id).isr.len() >= self.min_isr(id, &self.partition(id));
-        let fits = ids.iter().filter(is_due).count() <= self.room;
+        if ids.iter().filter(is_due).count() > self.room {
+            return self.drop_elrs(None);
+        }
         for id in ids {
-            if fits {
-                self.change(id, Occasion::default());
-            } else {
+            self.change(id, Occasion::default());
+        }
+    }
+
+    /// In one topic or in all. The epochs stay, and so does the ELR of a partition without an ISR.
+    pub(super) fn drop_elrs(&mut self, topic: Option<TopicId>) {
+        for id in self.told.partitions_where(|it| !it.isr.is_empty()) {
+            if topic.is_none_or(|it| it == id.topic) {
                 self.told.set_partition(id, Partition { elr: Nodes::new(), ..self.partition(id) });
             }
         }

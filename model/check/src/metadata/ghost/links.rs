@@ -98,6 +98,7 @@ impl Decision<'_> {
     pub(super) fn lead(&mut self) {
         if self.told.features.is_empty() {
             self.bootstrap();
+            self.expected.level = Some(self.told.level());
         }
         *self.watch = Watch::default();
         for broker in self.told.brokers.values().filter(|it| !it.fenced) {

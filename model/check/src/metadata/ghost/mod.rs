@@ -19,11 +19,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::limits::MAX_RECORDS_PER_BATCH;
 use kraft_model::metadata::{
-    ControllerDefaults, Event, Fenced, Image, Refusal, Request, Response, Timer,
+    ControllerDefaults, Event, Fenced, FormatLevel, Image, Record, Refusal, Request, Response,
+    Timer,
 };
 use kraft_model::{ClusterId, ErrorCode, NodeId};
 
-use features::level_of;
+pub use access::is_cluster_action;
+pub use features::level_of;
 pub use links::{Peers, Watch};
 pub use told::Told;
 
@@ -48,6 +50,8 @@ pub struct Expected {
     /// The timers that begin, or begin again.
     pub started: BTreeSet<Timer>,
     pub fenced: Vec<Fenced>,
+    /// K7: the highest level of the records, if it may be above the first.
+    pub level: Option<FormatLevel>,
     /// The controller has placed replicas against the rules.
     pub is_misplaced: bool,
     /// A partition has no next epoch, so the controller must stop.
@@ -82,10 +86,7 @@ impl Ghost {
         before: &Told,
         chosen: &Image,
     ) -> Expected {
-        let Ghost { told, peers, watch } = self;
-        let (gate, room, expected) = (Ok(()), MAX_RECORDS_PER_BATCH, Expected::default());
-        let mut it =
-            Decision { before, told, peers, watch, defaults, chosen, gate, room, expected };
+        let mut it = self.decision(defaults, before, chosen);
         match event {
             Event::Request { request, entropy, .. } => {
                 it.expected.response = Some(it.authorized(request, *entropy));
@@ -93,9 +94,28 @@ impl Ghost {
             Event::Timeout(timer) => it.timeout(*timer),
             Event::Notice(notice) => it.notice(*notice),
             Event::Lead { .. } => it.lead(),
+            Event::Committed { records, .. } => {
+                records.iter().for_each(|record| it.inherit(record))
+            }
             _ => {}
         }
         it.expected
+    }
+
+    /// K7: the response if the active controller's release cannot read the request.
+    pub fn unreadable(&self, request: &Request, defaults: ControllerDefaults) -> Response {
+        self.clone().decision(defaults, &self.told, &Image::default()).refuse(request)
+    }
+
+    fn decision<'a>(
+        &'a mut self,
+        defaults: ControllerDefaults,
+        before: &'a Told,
+        chosen: &'a Image,
+    ) -> Decision<'a> {
+        let Ghost { told, peers, watch } = self;
+        let (gate, room, expected) = (Ok(()), MAX_RECORDS_PER_BATCH, Expected::default());
+        Decision { before, told, peers, watch, defaults, chosen, gate, room, expected }
     }
 }
 
@@ -110,7 +130,40 @@ impl Decision<'_> {
 
     fn answer(&mut self, request: &Request, entropy: u64) -> Response {
         self.gate = unless(!self.may_use(level_of(request)), ErrorCode::UnsupportedVersion);
-        let response = match request {
+        let response = self.respond(request, entropy);
+        self.expected.level = match request {
+            Request::UpdateFeatures { .. } => Some(self.told.level()),
+            Request::RegisterWithLogs(..) | Request::ReportLogs(_) => None,
+            _ => self.gate.ok().map(|()| level_of(request)),
+        };
+        if let Request::CreateTopics { validate_only: true, .. }
+        | Request::CreatePartitions { validate_only: true, .. }
+        | Request::AlterConfigs { validate_only: true, .. }
+        | Request::AlterQuotas { validate_only: true, .. }
+        | Request::UpdateFeatures { validate_only: true, .. } = request
+        {
+            self.told.clone_from(self.before);
+        }
+        response
+    }
+
+    /// Each entry gets the error, in a response that the sender expects.
+    fn refuse(&mut self, request: &Request) -> Response {
+        let code = ErrorCode::UnsupportedVersion;
+        self.gate = Err(code);
+        match request {
+            Request::OfClient(asked) => self.refuse(&asked.request),
+            Request::UpdateFeatures { .. } => Response::UpdateFeatures(Err(code.into())),
+            Request::RegisterWithLogs(..) => Response::RegisterBroker(Err(code.into())),
+            Request::ReportLogs(_) => Response::ReportLogs(Err(code)),
+            Request::CreateTopics { .. } | Request::AlterConfigs { .. } => self.respond(request, 0),
+            _ if level_of(request) == FormatLevel::TOPICS => Response::Denied(code),
+            _ => self.respond(request, 0),
+        }
+    }
+
+    fn respond(&mut self, request: &Request, entropy: u64) -> Response {
+        match request {
             Request::RegisterBroker(asked) => self.register(asked, None),
             Request::RegisterWithLogs(asked, logs) => self.register(asked, Some(logs)),
             Request::Heartbeat(asked) => Response::Heartbeat(worded(self.heartbeat(asked))),
@@ -136,16 +189,14 @@ impl Decision<'_> {
             Request::AlterQuotas { changes, .. } => self.alter_quotas(changes),
             Request::UpdateFeatures { updates, .. } => self.update_features(updates),
             Request::OfClient(_) => Response::Denied(ErrorCode::ClusterAuthorizationFailed),
-        };
-        if let Request::CreateTopics { validate_only: true, .. }
-        | Request::CreatePartitions { validate_only: true, .. }
-        | Request::AlterConfigs { validate_only: true, .. }
-        | Request::AlterQuotas { validate_only: true, .. }
-        | Request::UpdateFeatures { validate_only: true, .. } = request
-        {
-            self.told.clone_from(self.before);
         }
-        response
+    }
+
+    /// A record that no request of the model causes.
+    fn inherit(&mut self, record: &Record) {
+        if let Record::ClearElr { topic } = *record {
+            self.drop_elrs(topic);
+        }
     }
 
     fn check_room(&self, changes: usize) -> Answer {
