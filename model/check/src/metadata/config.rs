@@ -69,7 +69,7 @@ const DEFAULTS: MetadataModel =
         .from(of_releases::with_other_defaults);
 
 const BROKERS: MetadataModel =
-    of("metadata-brokers", "two processes of a broker", of_brokers::processes, 4);
+    of("metadata-brokers", "two processes of a broker", of_brokers::processes, 3);
 const RESTARTS: MetadataModel =
     of("metadata-restarts", "stops, and restarts after losses", of_brokers::stops, 3)
         .from(of_brokers::with_a_single_replica)

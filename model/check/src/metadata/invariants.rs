@@ -9,7 +9,11 @@ use crate::frame::{Invariant, Witness};
 /// Every invariant with its rule.
 pub const INVARIANTS: &[Invariant<MetadataModel>] = &[
     (ANSWER, |_, it| keeps(it, ANSWER), "K1: each request gets one response, by its rules"),
-    (TOLD, |_, it| keeps(it, TOLD), "K1: a refused or validating request changes nothing"),
+    (
+        TOLD,
+        |_, it| keeps(it, TOLD),
+        "K1: a request changes what its rules say, and a refused one nothing",
+    ),
     (PLACED, |_, it| keeps(it, PLACED), "P1: a rack's failure takes as few replicas as possible"),
     (TIMERS, |_, it| keeps(it, TIMERS), "K2, K3, B3, P8: sessions and sweeps have timers"),
     (REPORTED, |_, it| keeps(it, REPORTED), "K1, B3: records are valid, and fencings are logged"),

@@ -122,7 +122,7 @@ pub fn stops(state: &State) -> Vec<Action> {
     vec![alive(state, 1), alive(state, 2), stop(1), stop(2)]
 }
 
-/// D1: broker 1 starts again, after each kind of loss.
+/// D1: broker 1 starts again, after each kind of loss. B2: or it has replayed the metadata up to its registration.
 pub fn restarts(state: &State) -> Vec<Action> {
     let image = state.machine.latest();
     let logs: Vec<_> = image.partitions().map(|(id, _)| id).collect();
@@ -142,6 +142,11 @@ pub fn restarts(state: &State) -> Vec<Action> {
             }));
             requests.push(Request::RegisterBroker(new));
         }
+    }
+    let (broker, epoch, want_fence, want_shutdown) = (NodeId(1), FIRST_EPOCH, false, false);
+    for metadata_offset in [epoch.0, epoch.0 + 1].map(Offset) {
+        let beat = BrokerHeartbeat { broker, epoch, metadata_offset, want_fence, want_shutdown };
+        requests.push(Request::Heartbeat(beat));
     }
     asked(requests)
 }

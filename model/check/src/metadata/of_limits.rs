@@ -17,7 +17,7 @@ use kraft_model::{NodeId, TopicId, TopicPartition};
 use super::log::later;
 use super::of_brokers::{join, process, running, silent};
 use super::of_operators::{
-    acl, acls_about, alter, alter_users, asked, change, create, nodes, on, password, quota_of,
+    acl, acls_about, alter_users, asked, change, create, nodes, on, password, quota_of,
     set_for_topic,
 };
 use super::of_partitions::{elect, first, reassign};
@@ -130,10 +130,14 @@ fn huge_requests() -> Vec<Action> {
         alter_quotas(many(TOO_MANY, quota_of)),
         alter_users(many(MAX_RECORDS_PER_BATCH, |it| password(it, Some(4_096), 0))),
     ]);
-    let edit = |op| alter(change(ResourceKind::ClientMetrics, "m", "metrics", op));
-    let longest = edit(ConfigOp::Set("x".repeat(MAX_EDITED_BYTES)));
-    let edits = [ConfigOp::Append("y".into()), ConfigOp::Subtract("y".into())].map(edit);
-    actions.push(Action::Probe(asked([longest].into_iter().chain(edits).collect())));
+    const LISTS: usize = 64;
+    let edit = |op: ConfigOp| {
+        let one = |name: &str| change(ResourceKind::ClientMetrics, name, "metrics", op.clone());
+        Request::AlterConfigs { changes: many(LISTS + 1, one), validate_only: false }
+    };
+    let long = ConfigOp::Set("x".repeat(MAX_EDITED_BYTES / LISTS));
+    let edits = [long, ConfigOp::Subtract("y".into()), ConfigOp::Append("y".into())];
+    actions.push(Action::Probe(asked(edits.map(edit).into())));
     actions
 }
 

@@ -124,7 +124,8 @@ impl State {
     }
 
     fn step(&mut self, event: Event) {
-        let (before, told) = (self.machine.latest().clone(), self.ghost.told.clone());
+        // Not the latest image: it shares nothing with the committed one, so everything would count as changed.
+        let (before, told) = (self.machine.committed().clone(), self.ghost.told.clone());
         let done = self.run(event.clone());
         let expected = self.ghost.step(&event, self.defaults, &told, self.machine.latest());
         self.compare(REPORTED, self.is_stopped, expected.is_exhausted);

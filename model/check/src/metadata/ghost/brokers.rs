@@ -194,7 +194,9 @@ impl Decision<'_> {
 
     fn unfence(&mut self, broker: NodeId) {
         self.told.brokers.entry(broker).and_modify(|it| it.fenced = false);
-        for id in self.told.partitions_where(|it| it.replicas.contains(&broker)) {
+        for id in
+            self.told.partitions_where(|it| it.leader.is_none() && it.replicas.contains(&broker))
+        {
             self.change(id, Occasion::default());
         }
     }

@@ -190,7 +190,7 @@ impl Decision<'_> {
             Finding::Offline if counts_on(&was, sender) => {
                 Some(Occasion::leaving(sender, Loss::Log))
             }
-            Finding::Ends(_) | Finding::Offline => Some(Occasion::default()),
+            Finding::Ends(_) | Finding::Offline => was.leader.is_none().then(Occasion::default),
             _ => None,
         }
     }
