@@ -1,6 +1,9 @@
 //! The configurations of the model.
 
-use super::{Action, State, log, of_brokers, of_limits, of_operators, of_partitions, of_releases};
+use super::{
+    Action, State, of_brokers, of_clients, of_history, of_limits, of_operators, of_partitions,
+    of_releases,
+};
 use crate::{Configuration, Mutated, Tier, configuration};
 
 type Actions = fn(&State) -> Vec<Action>;
@@ -57,7 +60,7 @@ pub(super) const TOPICS: MetadataModel = of("metadata-topics", "topics", of_oper
 const CONFIGS: MetadataModel = of("metadata-configs", "configurations", of_operators::configs, 3);
 const ACCESS: MetadataModel =
     of("metadata-access", "ACLs, users and quotas", of_operators::access, 2)
-        .probed(of_operators::guarded);
+        .probed(of_clients::guarded);
 const FEATURES: MetadataModel = of("metadata-features", "features", of_operators::features, 3);
 pub(super) const UPGRADE: MetadataModel =
     of("metadata-upgrade", "raises of the format level", of_releases::upgrades, 3)
@@ -88,13 +91,13 @@ const MOVES: MetadataModel = of("metadata-moves", "a reassignment", of_partition
     .probed(of_partitions::retargets);
 
 const RECORDS: MetadataModel =
-    of("metadata-records", "damaged logs and records of other controllers", log::changes, 3)
-        .from(log::with_two_topics)
-        .probed(log::records);
+    of("metadata-records", "damaged logs and records of other controllers", of_history::changes, 3)
+        .from(of_history::with_two_topics)
+        .probed(of_history::records);
 const ENDS: MetadataModel =
-    of("metadata-ends", "the last epochs and producer ids, and restores", log::ends, 3)
-        .from(log::with_two_topics)
-        .probed(log::restores);
+    of("metadata-ends", "the last epochs and producer ids, and restores", of_history::ends, 3)
+        .from(of_history::with_two_topics)
+        .probed(of_history::restores);
 const LIMITS: MetadataModel =
     of("metadata-limits", "huge requests and metadata", of_limits::growth, 1)
         .probed(of_limits::at_limits)

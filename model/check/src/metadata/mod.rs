@@ -10,6 +10,8 @@ mod log;
 #[cfg(test)]
 mod negative_controls;
 mod of_brokers;
+mod of_clients;
+mod of_history;
 mod of_limits;
 mod of_operators;
 mod of_partitions;

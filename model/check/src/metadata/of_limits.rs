@@ -14,8 +14,8 @@ use kraft_model::metadata::{
 use kraft_model::quota::QuotaChange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 
-use super::log::later;
 use super::of_brokers::{join, process, running, silent};
+use super::of_history::later;
 use super::of_operators::{
     acl, acls_about, alter_users, asked, change, create, nodes, on, password, quota_of,
     set_for_topic,

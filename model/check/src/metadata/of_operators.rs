@@ -14,7 +14,6 @@ use kraft_model::metadata::{
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 use kraft_model::{NodeId, Secret, TopicId};
 
-use super::of_releases::each_kind;
 use super::{Action, State};
 
 pub fn nodes(ids: &[i32]) -> Vec<NodeId> {
@@ -171,27 +170,6 @@ pub fn access(_: &State) -> Vec<Action> {
         acls.into_iter().map(|it| Request::CreateAcls { acls: vec![it; 2] }).collect();
     requests.push(Request::DeleteAcls { filters: vec![acls_about(Some(ResourceType::Topic)); 2] });
     asked([requests, users(), quotas()].concat())
-}
-
-/// A46: the client sends a request of each kind.
-pub fn guarded(state: &State) -> Vec<Action> {
-    let mut requests = each_kind(state);
-    let ids = state.ghost.told.topics.keys().copied().chain([TopicId(1)]);
-    requests.extend(ids.map(|id| Request::DeleteTopics { topics: vec![TopicRef::Id(id)] }));
-    requests.extend([
-        // The permission for one entry is not enough.
-        create(vec![on("a.b", &[]), on("t", &[])], true),
-        delete(&["a.b", "t"]),
-        Request::CreatePartitions {
-            topics: vec![grow("a.b", 2, &[]), grow("t", 2, &[])],
-            validate_only: true,
-        },
-        alter(change(ResourceKind::Broker, "", "log.retention.ms", ConfigOp::Delete)),
-        alter(change(ResourceKind::ClientMetrics, "m", "metrics", ConfigOp::Delete)),
-        of_client(delete(&["a.b"]), true),
-    ]);
-    let both = |it: Request| [of_client(it.clone(), false), of_client(it, true)];
-    asked(requests.into_iter().flat_map(both).collect())
 }
 
 pub fn password(user: &str, iterations: Option<i32>, salt_bytes: usize) -> UserChange {

@@ -11,7 +11,6 @@ use kraft_model::metadata::{
 
 use super::ghost::{CLUSTER, Ghost, ME, Told, is_cluster_action, level_of};
 use super::images::{endpoints, missed_changes, untouched};
-use super::log::Jump;
 use crate::Mutated;
 
 pub const ANSWER: &str = "a right request is granted, and a wrong one gets its error";
@@ -58,6 +57,21 @@ pub enum Action {
     /// Steps on a copy of the state. They lead to a state only if they violate an invariant.
     Probe(Vec<Action>),
 }
+
+/// A change of the metadata that stands for very many steps.
+#[derive(Clone, Copy, Debug)]
+pub struct Jump {
+    pub(super) words: &'static str,
+    pub(super) change: fn(&mut Image),
+}
+
+impl PartialEq for Jump {
+    fn eq(&self, other: &Jump) -> bool {
+        self.words == other.words
+    }
+}
+
+impl Eq for Jump {}
 
 /// What the controller has done in one step.
 #[derive(Default)]
