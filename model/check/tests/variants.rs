@@ -35,13 +35,11 @@ const ENUMS: [&str; 22] = [
 ];
 
 /// Variants that no model has, and why.
-const ABSENT: [(&str, &str); 2] = [
-    ("replica::event::Effect::Violation", "only the shell creates it"),
-    ("coordinator::service::Effect::Violation", "a model in which it occurs does not hold"),
-];
+const ABSENT: [(&str, &str); 1] =
+    [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 27] = [
+const MODELS: [&str; 28] = [
     "quorum-described",
     "quorum-probed",
     "quorum-probed-elections",
@@ -56,6 +54,7 @@ const MODELS: [&str; 27] = [
     "metadata-features",
     "metadata-leaders",
     "metadata-links",
+    "metadata-records",
     "metadata-topics",
     "group-lagging",
     "group-last-generation",

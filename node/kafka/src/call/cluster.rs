@@ -52,7 +52,8 @@ impl Cluster<'_> {
         Ok(self.call.authorize_topic(operation, &topic.name)?.with(topic))
     }
 
-    /// A42: deleting a topic needs DELETE on the cluster, or on the topic. Returns its id, if this broker has it.
+    /// A42: deleting a topic needs DELETE on the cluster, or on the topic. Who may not describe a topic
+    /// cannot name it. Returns its id, if this broker has it.
     ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_ID
@@ -62,6 +63,11 @@ impl Cluster<'_> {
             TopicRef::Id(id) => &self.image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?.name,
         };
         let granted = authorize_cluster_or_topic(self.call.asking(), Operation::Delete, name)?;
+        let is_visible = self.call.may(Operation::Describe, Resource::Topic(name))
+            || self.call.may(Operation::Delete, Resource::Cluster);
+        if !is_visible && matches!(topic, TopicRef::Name(_)) {
+            self.call.authorize_topic(Operation::Describe, name)?;
+        }
         Ok(granted.with(self.by_name(name).map(|topic| topic.id)))
     }
 
