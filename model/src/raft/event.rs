@@ -49,32 +49,6 @@ pub enum Event<B> {
     Resign,
 }
 
-impl<B> Event<B> {
-    /// The same event with `f(batch)` in place of each batch.
-    pub fn map<C>(&self, f: &mut impl FnMut(&B) -> C) -> Event<C> {
-        match self {
-            Event::Started => Event::Started,
-            Event::Timeout(timer) => Event::Timeout(*timer),
-            Event::Received { from, message } => {
-                Event::Received { from: *from, message: message.map(f) }
-            }
-            Event::ParkExpired { from, fetch } => Event::ParkExpired { from: *from, fetch: *fetch },
-            Event::Flushed(end) => Event::Flushed(*end),
-            Event::Connected(node) => Event::Connected(*node),
-            Event::Disconnected(node) => Event::Disconnected(*node),
-            Event::PeerGone(node) => Event::PeerGone(*node),
-            &Event::NotAmongVoters { from, epoch, leader } => {
-                Event::NotAmongVoters { from, epoch, leader }
-            }
-            Event::Propose(batch) => Event::Propose(f(batch)),
-            Event::SnapshotWritten(snapshot) => Event::SnapshotWritten(*snapshot),
-            Event::SnapshotInstalled(snapshot) => Event::SnapshotInstalled(*snapshot),
-            Event::ChangeVoters { id, change } => Event::ChangeVoters { id: *id, change: *change },
-            Event::Resign => Event::Resign,
-        }
-    }
-}
-
 /// Something for the shell to do. The effects of one step are carried out in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Effect<B> {
@@ -144,39 +118,6 @@ pub enum Effect<B> {
     },
     /// This node has broken an invariant by what it did or has stored. The process must stop.
     Violation(&'static str),
-}
-
-impl<B> Effect<B> {
-    /// The same effect with `f(batch)` in place of each batch.
-    pub fn map<C>(&self, f: &mut impl FnMut(&B) -> C) -> Effect<C> {
-        match self {
-            Effect::Store(state) => Effect::Store(*state),
-            Effect::Send { to, message, gate } => {
-                Effect::Send { to: *to, message: message.map(f), gate: *gate }
-            }
-            Effect::Flush => Effect::Flush,
-            Effect::ParkFetch { from, fetch } => Effect::ParkFetch { from: *from, fetch: *fetch },
-            Effect::WakeFetches => Effect::WakeFetches,
-            Effect::SetTimer(timer) => Effect::SetTimer(*timer),
-            Effect::CancelTimer(timer) => Effect::CancelTimer(*timer),
-            Effect::LeaderChanged { leader, epoch } => {
-                Effect::LeaderChanged { leader: *leader, epoch: *epoch }
-            }
-            Effect::Lead { epoch, start } => Effect::Lead { epoch: *epoch, start: *start },
-            Effect::LostLeadership { epoch } => Effect::LostLeadership { epoch: *epoch },
-            Effect::Committed(end) => Effect::Committed(*end),
-            Effect::VotersChanged => Effect::VotersChanged,
-            Effect::ChangeVotersResponse { id, result } => {
-                Effect::ChangeVotersResponse { id: *id, result: *result }
-            }
-            Effect::StoreSnapshotChunk { snapshot, position, bytes, last } => {
-                let (snapshot, position, last) = (*snapshot, *position, *last);
-                Effect::StoreSnapshotChunk { snapshot, position, bytes: f(bytes), last }
-            }
-            Effect::Reject { peer, why } => Effect::Reject { peer: *peer, why },
-            Effect::Violation(invariant) => Effect::Violation(invariant),
-        }
-    }
 }
 
 /// The effects of a step, in order. The shell owns the vector and reuses it.

@@ -1,7 +1,5 @@
 //! The machine: its state, what it does after a restart, and which function handles which event.
 
-use std::hash::{Hash, Hasher};
-
 use super::role::{Contact, FetchState, Follower, Leader, Role};
 use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
@@ -109,30 +107,6 @@ impl<R: Rules> Quorum<R> {
         }
         quorum.restart(stored, Epoch(log.last_epoch()));
         quorum
-    }
-
-    /// Hashes everything except the rules, for the digests of a trace.
-    pub(crate) fn hash_state(&self, hasher: &mut impl Hasher) {
-        // Destructured, so that the compiler finds a field that is missing here.
-        let Quorum {
-            rules: _,
-            me,
-            configured,
-            voters,
-            voters_at,
-            epoch,
-            vote,
-            role,
-            high_watermark,
-            connected,
-            attempts,
-            next_source,
-            bootstrap_controllers,
-            former_leader,
-        } = self;
-        (me, configured, voters, voters_at).hash(hasher);
-        (epoch, vote, role, high_watermark).hash(hasher);
-        (connected, attempts, next_source, bootstrap_controllers, former_leader).hash(hasher);
     }
 
     /// Q2: the role after a restart depends on the stored state.

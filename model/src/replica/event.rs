@@ -93,53 +93,6 @@ pub enum Event<B> {
     },
 }
 
-impl<B> Event<B> {
-    /// The same event with `f(batch)` in place of each batch.
-    pub fn map<C>(&self, f: &mut impl FnMut(&B) -> C) -> Event<C> {
-        match self {
-            Event::View(view) => Event::View(view.clone()),
-            Event::Append { request, batch, acks, origin } => {
-                Event::Append { request: *request, batch: f(batch), acks: *acks, origin: *origin }
-            }
-            Event::RequestExpired(request) => Event::RequestExpired(*request),
-            Event::Fetch(fetch) => Event::Fetch(*fetch),
-            Event::Fetched { leader, answer } => {
-                let Fetched { position, outcome } = answer;
-                let answer = Fetched { position: *position, outcome: outcome.map(f) };
-                Event::Fetched { leader: *leader, answer }
-            }
-            Event::FetchFailed { leader, position } => {
-                Event::FetchFailed { leader: *leader, position: *position }
-            }
-            Event::AlterPartitionResponse { leader_epoch, partition_epoch, answer } => {
-                Event::AlterPartitionResponse {
-                    leader_epoch: *leader_epoch,
-                    partition_epoch: *partition_epoch,
-                    answer: *answer,
-                }
-            }
-            Event::FollowerSilent(follower) => Event::FollowerSilent(*follower),
-            Event::Timeout(timer) => Event::Timeout(*timer),
-            Event::Flushed(end) => Event::Flushed(*end),
-            Event::StartMoved(start) => Event::StartMoved(*start),
-            Event::ProducersChecked { now, expiration } => {
-                Event::ProducersChecked { now: *now, expiration: *expiration }
-            }
-            Event::ReplicaRemoved => Event::ReplicaRemoved,
-            &Event::Announced { producer, epoch, sequence } => {
-                Event::Announced { producer, epoch, sequence }
-            }
-            Event::MayReport => Event::MayReport,
-            Event::Damaged(is_damaged) => Event::Damaged(*is_damaged),
-            Event::Repaired => Event::Repaired,
-            &Event::Objection { follower, broker_epoch, objection } => {
-                Event::Objection { follower, broker_epoch, objection }
-            }
-            &Event::Overruled { leader, objection } => Event::Overruled { leader, objection },
-        }
-    }
-}
-
 /// Something for the shell to do, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Effect {

@@ -1,11 +1,9 @@
 //! The state of a replica that the shell can read.
 
-use std::hash::{Hash, Hasher};
-
 use crate::metadata::Partition;
 use crate::{Bug, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Rules};
 
-use super::role::{FetchState, Follower, Leader, Role};
+use super::role::{FetchState, Follower, Role};
 use super::{DataLog, FetchPosition, Producers, Replica, View};
 
 /// The range that a consumer may read (F2): from `log_start` up to `high_watermark`, exclusively.
@@ -19,39 +17,6 @@ pub struct Readable {
 }
 
 impl<R: Rules> Replica<R> {
-    /// Hashes everything except the rules, for the digests of a trace. Of producers and waiting
-    /// requests it hashes only the number, unless `thorough`.
-    pub(crate) fn hash_state(&self, thorough: bool, hasher: &mut impl Hasher) {
-        let Replica {
-            rules: _,
-            id,
-            me,
-            view,
-            role,
-            high_watermark,
-            producers,
-            ending,
-            followers,
-            health,
-        } = self;
-        (id, me, view, high_watermark, ending, followers, health).hash(hasher);
-        match role {
-            Role::Leader(Leader { epoch_start, proposal, .. }) if !thorough => {
-                (epoch_start, proposal).hash(hasher);
-            }
-            role => role.hash(hasher),
-        }
-        (producers.len(), self.waiting_requests()).hash(hasher);
-        if thorough {
-            producers.hash(hasher);
-        }
-    }
-
-    /// Roughly how much a thorough digest has to hash.
-    pub(crate) fn weight(&self) -> usize {
-        self.producers.len() + self.waiting_requests()
-    }
-
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }

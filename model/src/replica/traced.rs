@@ -1,8 +1,11 @@
 //! How a trace records the replica machine.
 
+use std::hash::{Hash, Hasher};
+
 use serde::{Deserialize, Serialize};
 
-use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Replica};
+use super::role::{Leader, Role};
+use super::{DataLog, Effect, Effects, EndedTransaction, Event, Fetched, Producers, Replica};
 use crate::digest::Digest;
 use crate::machine::Machine;
 use crate::traced::{BatchSummary, ExtentLog, RecordedLog, Replayable, Traced};
@@ -60,5 +63,87 @@ impl<R: Rules> Replayable<R> for Replica<R> {
     fn begin(rules: R, start: Start, _: &mut ExtentLog) -> Replica<R> {
         let Start { id, topic: _, me, high_watermark, producers, ending } = start;
         Replica::new(rules, id, me, high_watermark, producers).with_ending(ending)
+    }
+}
+
+impl<R: Rules> Replica<R> {
+    /// Hashes everything except the rules, for the digests of a trace. Of producers and waiting
+    /// requests it hashes only the number, unless `thorough`.
+    pub(crate) fn hash_state(&self, thorough: bool, hasher: &mut impl Hasher) {
+        let Replica {
+            rules: _,
+            id,
+            me,
+            view,
+            role,
+            high_watermark,
+            producers,
+            ending,
+            followers,
+            health,
+        } = self;
+        (id, me, view, high_watermark, ending, followers, health).hash(hasher);
+        match role {
+            Role::Leader(Leader { epoch_start, proposal, .. }) if !thorough => {
+                (epoch_start, proposal).hash(hasher);
+            }
+            role => role.hash(hasher),
+        }
+        (producers.len(), self.waiting_requests()).hash(hasher);
+        if thorough {
+            producers.hash(hasher);
+        }
+    }
+
+    /// Roughly how much a thorough digest has to hash.
+    pub(crate) fn weight(&self) -> usize {
+        self.producers.len() + self.waiting_requests()
+    }
+}
+
+impl<B> Event<B> {
+    /// The same event with `f(batch)` in place of each batch.
+    pub fn map<C>(&self, f: &mut impl FnMut(&B) -> C) -> Event<C> {
+        match self {
+            Event::View(view) => Event::View(view.clone()),
+            Event::Append { request, batch, acks, origin } => {
+                Event::Append { request: *request, batch: f(batch), acks: *acks, origin: *origin }
+            }
+            Event::RequestExpired(request) => Event::RequestExpired(*request),
+            Event::Fetch(fetch) => Event::Fetch(*fetch),
+            Event::Fetched { leader, answer } => {
+                let Fetched { position, outcome } = answer;
+                let answer = Fetched { position: *position, outcome: outcome.map(f) };
+                Event::Fetched { leader: *leader, answer }
+            }
+            Event::FetchFailed { leader, position } => {
+                Event::FetchFailed { leader: *leader, position: *position }
+            }
+            Event::AlterPartitionResponse { leader_epoch, partition_epoch, answer } => {
+                Event::AlterPartitionResponse {
+                    leader_epoch: *leader_epoch,
+                    partition_epoch: *partition_epoch,
+                    answer: *answer,
+                }
+            }
+            Event::FollowerSilent(follower) => Event::FollowerSilent(*follower),
+            Event::Timeout(timer) => Event::Timeout(*timer),
+            Event::Flushed(end) => Event::Flushed(*end),
+            Event::StartMoved(start) => Event::StartMoved(*start),
+            Event::ProducersChecked { now, expiration } => {
+                Event::ProducersChecked { now: *now, expiration: *expiration }
+            }
+            Event::ReplicaRemoved => Event::ReplicaRemoved,
+            &Event::Announced { producer, epoch, sequence } => {
+                Event::Announced { producer, epoch, sequence }
+            }
+            Event::MayReport => Event::MayReport,
+            Event::Damaged(is_damaged) => Event::Damaged(*is_damaged),
+            Event::Repaired => Event::Repaired,
+            &Event::Objection { follower, broker_epoch, objection } => {
+                Event::Objection { follower, broker_epoch, objection }
+            }
+            &Event::Overruled { leader, objection } => Event::Overruled { leader, objection },
+        }
     }
 }
