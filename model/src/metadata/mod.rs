@@ -37,7 +37,8 @@ pub const METADATA_TOPIC: &str = "__cluster_metadata";
 pub use crate::coordinator::RequestId;
 pub use changes::Changes;
 pub use controller::{
-    Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, Start,
+    Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, ReportedEnd, Start,
+    replace_process,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
 pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};

@@ -111,6 +111,7 @@ impl State {
             Action::Start(index) => {
                 let Some(restart) = self.brokers[index].stopped.take() else { return };
                 self.controller.register(index, restart);
+                self.controller.unfence(index);
                 self.replay(index);
             }
         }

@@ -3,9 +3,12 @@
 use kraft_model::metadata::partition::{
     Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, refusal, reported,
 };
-use kraft_model::metadata::{Finding, IsrProposal, LogReport, Partition};
+use kraft_model::metadata::{
+    IsrProposal, LogReport, Partition, PartitionChange, Record, RegisterBroker, ReportedEnd,
+    replace_process,
+};
 use kraft_model::replica::View;
-use kraft_model::{BrokerEpoch, EpochEnd, ErrorCode, NodeId, TopicPartition};
+use kraft_model::{BrokerEpoch, ErrorCode, Incarnation, NodeId, TopicPartition};
 
 use crate::Mutated;
 
@@ -24,8 +27,8 @@ pub struct Controller {
     pub other: Partition,
     epochs: [u8; BROKERS],
     is_active: [bool; BROKERS],
-    /// The reports of the present leader epoch.
-    ends: [Option<EpochEnd>; BROKERS],
+    /// The reports about `partition`.
+    ends: [Option<ReportedEnd>; BROKERS],
 }
 
 impl Brokers for Controller {
@@ -38,11 +41,11 @@ impl Brokers for Controller {
     }
 
     fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {
-        let end = self.ends[broker.0 as usize].filter(|_| id != OTHER);
-        end.map_or(LogEnd::Awaited, LogEnd::Known)
+        self.reported_end(broker.0 as usize).filter(|_| id == MAIN).unwrap_or(LogEnd::Awaited)
     }
 }
 
+const MAIN: TopicPartition = TopicPartition { partition: 0, ..OTHER };
 const OTHER: TopicPartition = TopicPartition { topic: kraft_model::TopicId(0), partition: 1 };
 
 impl Controller {
@@ -54,50 +57,78 @@ impl Controller {
         Controller { rules, min_isr, partition, other: partition, epochs, is_active, ends }
     }
 
-    fn changed(&self, id: TopicPartition, mut partition: Partition, cause: Cause) -> Partition {
-        let policy = Policy { min_isr: self.min_isr, unclean: false };
-        if let Some(record) = change(id, &partition, cause, policy, self, self.rules) {
-            partition.apply(&record);
-        }
-        partition
+    fn policy(&self) -> Policy {
+        Policy { min_isr: self.min_isr, unclean: false }
     }
 
-    fn apply(&mut self, cause: Cause) {
-        let before = self.partition.leader_epoch;
-        self.partition = self.changed(TopicPartition::default(), self.partition, cause);
-        if self.partition.leader_epoch != before {
-            self.ends = [None; BROKERS];
+    fn reported_end(&self, broker: usize) -> Option<LogEnd> {
+        self.ends[broker]?.current(&self.partition, self.broker_epoch(broker))
+    }
+
+    fn replay(&mut self, record: &Record) {
+        match record {
+            Record::PartitionChange(record @ PartitionChange { id: MAIN, .. }) => {
+                self.partition.apply(record);
+            }
+            // Nothing reads the epochs of this partition.
+            Record::PartitionChange(record) => {
+                let Partition { leader_epoch, partition_epoch, .. } = self.other;
+                self.other.apply(record);
+                self.other = Partition { leader_epoch, partition_epoch, ..self.other };
+            }
+            Record::RegisterBroker(new) => self.epochs[new.broker.0 as usize] += 1,
+            _ => unreachable!("no decision of this model makes {record:?}"),
+        }
+        // Epochs only rise, so a report that is outdated makes no other state.
+        self.ends = std::array::from_fn(|at| self.reported_end(at).and(self.ends[at]));
+    }
+
+    fn apply(&mut self, id: TopicPartition, cause: Cause) {
+        let partition = if id == MAIN { &self.partition } else { &self.other };
+        if let Some(record) = change(id, partition, cause, self.policy(), self, self.rules) {
+            self.replay(&Record::PartitionChange(record));
         }
     }
 
-    /// Nothing reads the epochs of this partition.
-    fn apply_to_other(&mut self, cause: Cause) {
-        let Partition { leader_epoch, partition_epoch, .. } = self.other;
-        self.other =
-            Partition { leader_epoch, partition_epoch, ..self.changed(OTHER, self.other, cause) };
+    fn apply_to_both(&mut self, cause: Cause) {
+        self.apply(MAIN, cause);
+        self.apply(OTHER, cause);
     }
 
     pub fn fence(&mut self, broker: usize) {
-        self.apply(Cause::Left(node(broker)));
-        self.apply_to_other(Cause::Left(node(broker)));
+        self.apply_to_both(Cause::Left(node(broker)));
         self.is_active[broker] = false;
     }
 
-    /// A new process registers, and is unfenced.
+    /// A new process registers. `restart` is about its log of `partition`.
     pub fn register(&mut self, broker: usize, restart: Restart) {
-        let (me, complete) = (node(broker), Restart { has_log: true, ..restart });
-        self.apply(restart.cause(me, &self.partition, self.rules));
-        self.apply_to_other(complete.cause(me, &self.other, self.rules));
-        self.epochs[broker] += 1;
-        (self.is_active[broker], self.ends[broker]) = (true, None);
-        self.apply(Cause::Elect(Election::Online));
-        self.apply_to_other(Cause::Elect(Election::Online));
+        let new = RegisterBroker {
+            broker: node(broker),
+            epoch: None,
+            incarnation: Incarnation::default(),
+            endpoints: Vec::new(),
+            features: Vec::new(),
+            rack: None,
+            directories: Vec::new(),
+            fenced: true,
+            in_controlled_shutdown: false,
+        };
+        let both = [(MAIN, &self.partition, self.policy()), (OTHER, &self.other, self.policy())];
+        let of_log = |id| Restart { has_log: restart.has_log || id == OTHER, ..restart };
+        for record in replace_process(new, both, of_log, self, self.rules) {
+            self.replay(&record);
+        }
+    }
+
+    pub fn unfence(&mut self, broker: usize) {
+        self.is_active[broker] = true;
+        self.apply_to_both(Cause::Elect(Election::Online));
     }
 
     pub fn alter(&mut self, sender: usize, proposal: &IsrProposal) -> Result<(), ErrorCode> {
         let granted = alter(&self.partition, node(sender), proposal, self, self.rules);
         match granted {
-            Ok(cause) => self.apply(cause),
+            Ok(cause) => self.apply(MAIN, cause),
             Err(ErrorCode::IneligibleReplica) => _ = self.partition.apply(&refusal(proposal.id)),
             Err(_) => {}
         }
@@ -105,14 +136,13 @@ impl Controller {
     }
 
     pub fn report(&mut self, sender: usize, report: LogReport) {
-        if report.leader_epoch != self.partition.leader_epoch {
+        if !report.counts(&self.partition, node(sender)) {
             return;
         }
-        if let Finding::Ends(end) = report.finding {
-            self.ends[sender] = Some(end);
-        }
+        let end = ReportedEnd::of(report.finding, &self.partition, self.broker_epoch(sender));
+        self.ends[sender] = end.or(self.ends[sender]);
         if let Some(cause) = reported(&self.partition, node(sender), report.finding, self) {
-            self.apply(cause);
+            self.apply(MAIN, cause);
         }
     }
 

@@ -34,5 +34,7 @@ mod users;
 
 pub use active::MAX_ELECTIONS_PER_PASS;
 pub use defaults::ControllerDefaults;
+pub use registration::replace_process;
+pub use reports::ReportedEnd;
 pub use service::{Controller, MetadataService};
 pub use traced::Start;

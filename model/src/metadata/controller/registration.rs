@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::metadata::partition::Restart;
+use crate::metadata::partition::{Brokers, Policy, Restart, change};
 use crate::metadata::{
-    Broker, BrokerRegistration, Fenced, Image, Inventory, Record, Refusal, RegisterBroker,
-    Response, ShrinkReason,
+    Broker, BrokerRegistration, Fenced, Image, Inventory, Partition, Record, Refusal,
+    RegisterBroker, Response, ShrinkReason,
 };
-use crate::{BrokerEpoch, Bug, DirectoryId, ErrorCode, NodeId, Rules};
+use crate::{BrokerEpoch, Bug, DirectoryId, ErrorCode, Rules, TopicPartition};
 
 use super::active::Active;
 use super::links::Links;
@@ -42,26 +42,25 @@ impl Active {
         // L6: a later process can repeat a registration. The loss of a disk since then must not go unnoticed.
         let kept = before
             .filter(|old| old.incarnation == asked.incarnation && !has_lost_a_disk(old, asked));
-        let (mut records, reason) = match before {
+        let keeps_epoch = !scope.rules.injects(Bug::NewEpochSameProcess);
+        let old_epoch = kept.filter(|_| keeps_epoch).map(|old| old.epoch);
+        let new = registration(asked, kept, old_epoch);
+        let (records, reason) = match before {
             Some(old) if kept.is_none() => {
                 self.check_old_process(old, asked, links)?;
                 let restart = self.restart(old, asked, logs);
                 let is_clean =
                     restart.is_intact && !restart.has_any_loss && !restart.is_rolled_back;
-                let left = scope.restarted(step.latest(), asked.broker, restart, logs);
-                (left, (!is_clean).then_some(ShrinkReason::UncleanRestart))
+                let records = scope.restarted(step.latest(), new, restart, logs);
+                (records, (!is_clean).then_some(ShrinkReason::UncleanRestart))
             }
-            _ => (Vec::new(), None),
+            _ => (vec![Record::RegisterBroker(new)], None),
         };
-        let new_epoch = BrokerEpoch(step.latest().end.plus(records.len() as i64).0);
-        let keeps_epoch = !scope.rules.injects(Bug::NewEpochSameProcess);
-        let old_epoch = kept.filter(|_| keeps_epoch).map(|old| old.epoch);
-        let epoch = old_epoch.unwrap_or(new_epoch);
-        let has_left = !records.is_empty();
-        records.push(Record::RegisterBroker(registration(asked, kept, old_epoch)));
+        let changes = records.len() - 1;
+        let epoch = old_epoch.unwrap_or(BrokerEpoch(step.latest().end.plus(changes as i64).0));
         let is_new = kept.is_none();
         step.append(records);
-        if let Some(reason) = reason.filter(|_| has_left) {
+        if let Some(reason) = reason.filter(|_| changes > 0) {
             step.report(Fenced { broker: asked.broker, reason });
         }
         if is_new {
@@ -117,26 +116,42 @@ impl Active {
 }
 
 impl<R: Rules> DecisionContext<R> {
-    /// The changes of the partitions that depend on a broker's last process.
+    /// [`replace_process`] for all partitions of the image.
     fn restarted(
         &self,
         image: &Image,
-        broker: NodeId,
+        new: RegisterBroker,
         restart: Restart,
         logs: Option<&Inventory>,
     ) -> Vec<Record> {
-        let mut records = Vec::new();
-        for topic in image.topics.values().filter(|_| !self.rules.injects(Bug::RestartKeepsIsr)) {
-            let mut policy = None;
-            for (id, partition) in topic.numbered().filter(|(_, it)| it.depends_on(broker)) {
-                let has_log = logs.map_or(restart.has_log, |logs| logs.has(id));
-                let cause = Restart { has_log, ..restart }.cause(broker, partition, self.rules);
-                let policy = *policy.get_or_insert_with(|| self.policy(image, topic));
-                records.extend(self.change(id, partition, cause, policy, image));
-            }
-        }
-        records
+        let partitions = image.topics.values().flat_map(|topic| {
+            let policy = self.policy(image, topic);
+            topic.numbered().map(move |(id, partition)| (id, partition, policy))
+        });
+        let of_log =
+            |id| Restart { has_log: logs.map_or(restart.has_log, |it| it.has(id)), ..restart };
+        replace_process(new, partitions, of_log, image, self.rules)
     }
+}
+
+/// B1, D1: the records with which a new process replaces its broker's last one. First come the changes of the partitions
+/// that depend on the last process, each by what `restart` says of its log. The registration is the last record, so a
+/// broker that has replayed it knows these changes. `brokers` still has the last process.
+pub fn replace_process<'a>(
+    new: RegisterBroker,
+    partitions: impl IntoIterator<Item = (TopicPartition, &'a Partition, Policy)>,
+    restart: impl Fn(TopicPartition) -> Restart,
+    brokers: &impl Brokers,
+    rules: impl Rules,
+) -> Vec<Record> {
+    let broker = new.broker;
+    let depends = |it: &Partition| it.depends_on(broker) && !rules.injects(Bug::RestartKeepsIsr);
+    let affected = partitions.into_iter().filter(|(_, partition, _)| depends(partition));
+    let changes = affected.filter_map(|(id, partition, policy)| {
+        let cause = restart(id).cause(broker, partition, rules);
+        change(id, partition, cause, policy, brokers, rules)
+    });
+    changes.map(Record::PartitionChange).chain([Record::RegisterBroker(new)]).collect()
 }
 
 fn has_lost_a_disk(old: &Broker, asked: &BrokerRegistration) -> bool {

@@ -3,14 +3,48 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::metadata::partition::{Brokers, LogEnd, reported};
-use crate::metadata::{Finding, Image, LogReport, ReportLogs, Response};
+use crate::metadata::{Finding, Image, LogReport, Partition, ReportLogs, Response};
 use crate::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Rules, TopicPartition};
 
 use super::scope::{ControllerResult, DecisionContext};
 
-/// The logs of partitions without a leader. They do not change in that leader epoch, unless their broker restarts.
+impl LogReport {
+    /// Whether a replica of the partition has made this report in the present leader epoch.
+    pub fn counts(&self, partition: &Partition, sender: NodeId) -> bool {
+        self.leader_epoch == partition.leader_epoch && partition.replicas.contains(&sender)
+    }
+}
+
+/// A log of a partition without a leader. It does not change in that leader epoch, unless its broker restarts.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct ReportedEnd {
+    leader_epoch: LeaderEpoch,
+    broker_epoch: BrokerEpoch,
+    end: LogEnd,
+}
+
+impl ReportedEnd {
+    /// What the controller remembers of a report that [counts](LogReport::counts).
+    pub fn of(finding: Finding, partition: &Partition, broker_epoch: BrokerEpoch) -> Option<Self> {
+        let end = match finding {
+            Finding::Ends(end) => LogEnd::Known(end),
+            Finding::Offline => LogEnd::Offline,
+            Finding::Lacks { .. } | Finding::Damaged | Finding::Full => return None,
+        };
+        let leader_epoch = partition.leader_epoch;
+        partition.leader.is_none().then_some(ReportedEnd { leader_epoch, broker_epoch, end })
+    }
+
+    /// The log's end, if the partition and the broker still have the epochs of the report.
+    pub fn current(&self, partition: &Partition, broker_epoch: BrokerEpoch) -> Option<LogEnd> {
+        let now = (partition.leader_epoch, broker_epoch);
+        (now == (self.leader_epoch, self.broker_epoch)).then_some(self.end)
+    }
+}
+
+/// The latest report of each replica.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct LogEnds(BTreeMap<(TopicPartition, NodeId), (LeaderEpoch, BrokerEpoch, LogEnd)>);
+pub struct LogEnds(BTreeMap<(TopicPartition, NodeId), ReportedEnd>);
 
 /// The brokers of an image, with their reports.
 pub struct Reported<'a> {
@@ -28,11 +62,10 @@ impl Brokers for Reported<'_> {
     }
 
     fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {
-        let now = self.image.partition(id).map(|it| it.leader_epoch).zip(self.epoch(broker));
-        match self.ends.0.get(&(id, broker)) {
-            Some(&(leader_epoch, epoch, end)) if now == Some((leader_epoch, epoch)) => end,
-            _ => self.image.log_end(id, broker),
-        }
+        let report = self.ends.0.get(&(id, broker));
+        let now = self.image.partition(id).zip(self.epoch(broker));
+        let end = report.zip(now).and_then(|(it, (partition, epoch))| it.current(partition, epoch));
+        end.unwrap_or_else(|| self.image.log_end(id, broker))
     }
 }
 
@@ -55,20 +88,14 @@ impl<R: Rules> DecisionContext<R> {
             return ControllerResult::none(Response::ReportLogs(Err(ErrorCode::StaleBrokerEpoch)));
         }
         let (mut records, mut seen) = (Vec::new(), BTreeSet::new());
-        for &LogReport { id, leader_epoch, finding } in reports {
+        for report @ &LogReport { id, finding, .. } in reports {
             let found = image.topic(id.topic).zip(image.partition(id));
             let Some((topic, partition)) = found else { continue };
-            let counts = partition.leader_epoch == leader_epoch;
-            if !counts || !partition.replicas.contains(&broker) || !seen.insert(id) {
+            if !report.counts(partition, broker) || !seen.insert(id) {
                 continue;
             }
-            let end = match finding {
-                Finding::Ends(end) => Some(LogEnd::Known(end)),
-                Finding::Offline => Some(LogEnd::Offline),
-                Finding::Lacks { .. } | Finding::Damaged | Finding::Full => None,
-            };
-            if let Some(end) = end.filter(|_| partition.leader.is_none()) {
-                ends.0.insert((id, broker), (leader_epoch, epoch, end));
+            if let Some(end) = ReportedEnd::of(finding, partition, epoch) {
+                ends.0.insert((id, broker), end);
             }
             let (brokers, policy) = (Reported { image, ends }, self.policy(image, topic));
             let cause = reported(partition, broker, finding, &brokers);
