@@ -157,9 +157,8 @@ impl<R: Rules> Quorum<R> {
     /// Q4: follows the known leader again, or waits for one. The election timer keeps running,
     /// because the leader may really be dead and the other voters may not have noticed yet.
     fn abandon_pre_vote<L: RaftLog>(&mut self, io: &mut Io<'_, L>) {
-        let Role::Prospective { leader, .. } = self.role else { return };
         let delay = self.back_off();
-        match leader {
+        match self.leader() {
             Some(leader) => {
                 let role =
                     Follower { leader, contact: Contact::Lost, fetch_state: FetchState::Idle };

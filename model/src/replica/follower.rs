@@ -63,7 +63,7 @@ impl<R: Rules> Replica<R> {
                 self.on_out_of_range(log, log_start, end, fx);
             }
             FetchOutcome::Refused(_) => self.pause(fx),
-            FetchOutcome::Shorter(leader) => self.on_shorter(log, leader, fx),
+            FetchOutcome::Shorter(other) => self.on_shorter(log, leader, other, fx),
         }
     }
 

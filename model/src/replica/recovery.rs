@@ -93,10 +93,10 @@ impl<R: Rules> Replica<R> {
     pub(super) fn on_shorter<L: DataLog>(
         &mut self,
         log: &mut L,
+        leader: NodeId,
         other: ShorterLog,
         fx: &mut Effects,
     ) {
-        let Some(leader) = self.leader() else { return };
         let ShorterLog { start, kept } = other;
         let own = log.end_of_epoch(kept.epoch);
         let has_them =

@@ -222,7 +222,7 @@ const PROBED_ELECTIONS: Bounds =
 pub(super) const PROBED_VOTERS: Bounds = Bounds { name: "quorum-probed-voters", ..RECONFIG };
 
 pub(crate) fn configurations() -> Vec<Configuration> {
-    vec![
+    let mut all = vec![
         configuration!(QuorumModel::<3>::probed(PROBED), Tier::Quick),
         configuration!(QuorumModel::<3>::probed(PROBED_ELECTIONS), Tier::Quick),
         configuration!(QuorumModel::<3>::probed(PROBED_VOTERS), Tier::Quick),
@@ -251,5 +251,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<5>::new(FOUR_AND_ONE), Tier::Full),
         configuration!(QuorumModel::<5>::new(TWO_OBSERVERS), Tier::Full),
         configuration!(QuorumModel::<4>::new(RECONFIG_FULL), Tier::Full),
-    ]
+    ];
+    all.extend(super::alone::configurations());
+    all
 }

@@ -31,6 +31,8 @@ pub(super) struct DiskLog {
     pub(super) placing: bool,
     /// The voters with which the disk was formatted. Empty in a static quorum.
     pub(super) formatted: VoterMask,
+    /// The process has found damage at its start (Q3). Only in [`super::alone`].
+    pub(super) is_damaged: bool,
 }
 
 impl DiskLog {
@@ -231,6 +233,10 @@ impl RaftLog for DiskLog {
         let at = Offset(position as i64);
         let record = self.placed.at(at)?;
         Some((Run::one(at, record), at.plus(1) == self.placed.end()))
+    }
+
+    fn is_damaged(&self) -> bool {
+        self.is_damaged
     }
 
     fn cut_to_snapshot(&mut self, snapshot: SnapshotId) {

@@ -31,6 +31,7 @@
 
 mod action;
 mod actions;
+mod alone;
 mod apply;
 mod bounds;
 mod claims;

@@ -2,7 +2,7 @@
 
 use kraft_model::log::Log;
 use kraft_model::raft::{Effect, Event, RaftLog, Timer, VoterChange, VoterChangeError};
-use kraft_model::{DirectoryId, ReplicaKey};
+use kraft_model::{DirectoryId, ErrorCode, ReplicaKey};
 
 use super::probe::Probe;
 use crate::quorum::keys::{key, second_key};
@@ -34,20 +34,25 @@ pub(super) fn are_decided_rightly(node: &Probe) -> bool {
     nodes.all(|node| asked.iter().all(|&change| decides(node, change))) && takes_proposals(node)
 }
 
-fn refusal(node: &Probe, change: VoterChange) -> Option<VoterChangeError> {
+/// The reason, and the code that Kafka's clients expect with it (KIP-853).
+fn refusal(node: &Probe, change: VoterChange) -> Option<(VoterChangeError, ErrorCode)> {
+    use ErrorCode::{InvalidRequest, RequestTimedOut};
+    use VoterChange::{Add, Remove, Update};
     use VoterChangeError::*;
     let (machine, voters) = (&node.machine, node.machine.voters());
     let record = node.log.voters_below(node.log.end());
+    let is_uncommitted = record.is_some_and(|it| it.offset >= machine.high_watermark());
+    let has_id = |id| voters.iter().any(|it| it.id == id);
     Some(match change {
-        _ if !machine.is_leader() => NotLeader,
-        _ if node.timers.runs(Timer::VoterChange) => ChangePending,
-        _ if !node.is_active => EpochNotCommitted,
-        _ if record.is_none() => Static,
-        _ if record.is_some_and(|it| it.offset >= machine.high_watermark()) => SetNotCommitted,
-        VoterChange::Add(key) if key.directory == DirectoryId::ZERO => NoDirectory,
-        VoterChange::Add(key) if voters.iter().any(|it| it.id == key.id) => Duplicate,
-        VoterChange::Remove(key) | VoterChange::Update(key) if !voters.contains(&key) => NotFound,
-        VoterChange::Remove(_) if voters.len() == 1 => Last,
+        _ if !machine.is_leader() => (NotLeader, ErrorCode::NotLeaderOrFollower),
+        _ if node.timers.runs(Timer::VoterChange) => (ChangePending, RequestTimedOut),
+        _ if !node.is_active => (EpochNotCommitted, RequestTimedOut),
+        _ if record.is_none() => (Static, ErrorCode::UnsupportedVersion),
+        _ if is_uncommitted => (SetNotCommitted, RequestTimedOut),
+        Add(key) if key.directory == DirectoryId::ZERO => (NoDirectory, InvalidRequest),
+        Add(key) if has_id(key.id) => (Duplicate, ErrorCode::DuplicateVoter),
+        Remove(key) | Update(key) if !voters.contains(&key) => (NotFound, ErrorCode::VoterNotFound),
+        Remove(_) if voters.len() == 1 => (Last, InvalidRequest),
         _ => return None,
     })
 }
@@ -55,8 +60,8 @@ fn refusal(node: &Probe, change: VoterChange) -> Option<VoterChangeError> {
 fn decides(node: &Probe, change: VoterChange) -> bool {
     let next = node.after(Event::ChangeVoters { id: ID, change });
     let failure = |error| Effect::ChangeVotersResponse { id: ID, result: Err(error) };
-    if let Some(error) = refusal(node, change) {
-        return next.effects == [failure(error)] && next.is_like(node);
+    if let Some((error, code)) = refusal(node, change) {
+        return next.effects == [failure(error)] && error.code() == code && next.is_like(node);
     }
     // A new voter has to catch up first.
     let (removed, appended, late) = match change {
@@ -65,17 +70,23 @@ fn decides(node: &Probe, change: VoterChange) -> bool {
         VoterChange::Update(_) => (None, 1, VoterChangeError::NotCommitted),
     };
     let voters = node.machine.voters().iter().filter(|&&it| Some(it) != removed);
-    let fails_with = |event, error| {
+    let fails_with = |event, error, code| {
         let last = next.after(event);
-        last.effects.contains(&failure(error)) && !last.timers.runs(Timer::VoterChange)
+        last.effects.contains(&failure(error))
+            && error.code() == code
+            && !last.timers.runs(Timer::VoterChange)
     };
     next.machine.voters().iter().eq(voters)
         && next.log.end() == node.log.end().plus(appended)
         && next.timers.runs(Timer::VoterChange)
         && next.effects.contains(&Effect::WakeFetches)
         && !next.effects.iter().any(|it| matches!(it, Effect::ChangeVotersResponse { .. }))
-        && fails_with(Event::Timeout(Timer::VoterChange), late)
-        && fails_with(Event::Resign, VoterChangeError::LostLeadership)
+        && fails_with(Event::Timeout(Timer::VoterChange), late, ErrorCode::RequestTimedOut)
+        && fails_with(
+            Event::Resign,
+            VoterChangeError::LostLeadership,
+            ErrorCode::NotLeaderOrFollower,
+        )
 }
 
 /// Only an active controller's batch is appended, and only at the offset for which it was made.

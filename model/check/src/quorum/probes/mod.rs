@@ -14,6 +14,8 @@ use super::describe::{CHANGES, LIMITS, REQUESTS, RESPONSES, TIMERS};
 use super::{QuorumModel, State};
 use probe::Probe;
 
+pub(super) use shell::timers_fit;
+
 pub(super) fn invariants<const N: usize>() -> [Property<QuorumModel<N>>; 5] {
     [
         Property::always(TIMERS, |model, state| all(model, state, shell::has_right_timers)),

@@ -9,6 +9,7 @@ use kraft_model::{Epoch, Offset};
 use super::probe::Probe;
 use crate::Mutated;
 use crate::quorum::disk::DiskLog;
+use crate::quorum::state::Timers;
 
 const ELECTION: Timer = Timer::Election(ElectionDelay::Full);
 
@@ -25,7 +26,12 @@ pub(super) fn has_right_timers(node: &Probe) -> bool {
         && node.machine.voters().iter().all(|voter| notices_death(node, voter.id))
 }
 
-fn fit_the_role(Probe { machine, timers, .. }: &Probe) -> bool {
+fn fit_the_role(node: &Probe) -> bool {
+    timers_fit(&node.machine, node.timers)
+}
+
+/// Whether these are the timers that the node's role calls for.
+pub(in crate::quorum) fn timers_fit(machine: &Quorum<Mutated>, timers: Timers) -> bool {
     let (leads, follows) = (machine.is_leader(), machine.role() == "Follower");
     let others =
         || (0..machine.voters().len()).filter(|&at| machine.voters()[at].id != machine.me().id);
@@ -40,7 +46,7 @@ fn fit_the_role(Probe { machine, timers, .. }: &Probe) -> bool {
         && timers.runs(Timer::CheckQuorum) == (leads && others().count() > 0)
         && is_between(may_campaign && is_unattached, ELECTION, may_campaign)
         && is_between(is_unknown, Timer::Announce, leads)
-        && is_between(asks, Timer::Retry, asks || follows)
+        && is_between(asks && others().count() > 0, Timer::Retry, asks || follows)
         && is_between(false, Timer::VoterChange, leads)
 }
 

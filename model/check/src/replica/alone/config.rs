@@ -80,7 +80,7 @@ pub const ACKS: AloneModel = AloneModel {
     leader_epoch: 1,
     partition_epoch: 1,
     steps: &[requests, resends, fetches, completions, elections, isr_records],
-    probes: &[appends, coordinators, rare_metadata, deletions],
+    probes: &[appends, announcements, coordinators, rare_metadata, deletions],
     witnesses: &[("three requests wait", |_, state| state.known.requests.len() == 3)],
 };
 

@@ -6,10 +6,13 @@ use kraft_model::replica::small_log::SmallBatch;
 use kraft_model::replica::{
     Acks, Event, Fetch, FetchOutcome, FetchPosition, Fetched, Objection, Origin, ShorterLog, View,
 };
-use kraft_model::{BrokerEpoch, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch};
+use kraft_model::{
+    BrokerEpoch, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch,
+    ProducerId,
+};
 
 use super::known::{Input, ME, OTHERS, OUTDATED, Proposal, TIMERS, part_below};
-use super::state::{State, batch};
+use super::state::{PRODUCER, State, batch};
 
 const PEER: NodeId = OTHERS[0];
 
@@ -117,6 +120,13 @@ pub fn resends(state: &State, all: &mut Vec<Input>) {
     if !is_open && !state.log.records().is_empty() {
         let again = |acks| append(state.log.start(), ID, acks, Origin::Client);
         all.extend([Acks::None, Acks::Leader, Acks::All].map(again));
+    }
+}
+
+/// T25: batches of the producer in the log and of another one, also without a sequence number.
+pub fn announcements(_: &State, all: &mut Vec<Input>) {
+    for (producer, sequence) in [(PRODUCER, 1), (ProducerId(2), 0), (ProducerId(2), -1)] {
+        all.push(Event::Announced { producer, epoch: ProducerEpoch(0), sequence });
     }
 }
 
@@ -277,7 +287,8 @@ pub fn mismatches(state: &State, all: &mut Vec<Input>) {
     for end in offsets(Offset::ZERO, own_end.plus(1)) {
         for kept in (-1..=now).map(|epoch| EpochEnd { epoch, end }) {
             respond(state, all, FetchOutcome::Diverging(kept));
-            for start in [Offset::ZERO, end].into_iter().filter(|_| state.known.may_report) {
+            let starts = [Offset::ZERO, end, own_end.plus(1)];
+            for start in starts.into_iter().filter(|_| state.known.may_report) {
                 respond(state, all, FetchOutcome::Shorter(ShorterLog { start, kept }));
             }
         }

@@ -85,6 +85,7 @@ fn administrator(state: &State) -> Verdict {
     let gauges = (replica.is_under_replicated(), replica.is_under_min_isr());
     ensure(gauges == expected, "a gauge of the ISR is wrong")?;
     ensure(replica.waiting_requests() == known.requests.len(), "other requests wait")?;
+    ensure(known.leads() || replica.proposed_isr().is_none(), "a proposal outlasts its leader")?;
     let is_proposed = |node| replica.proposed_isr().is_some_and(|isr| isr.contains(&node));
     let is_told = |&node| {
         !known.leads()

@@ -4,7 +4,7 @@ use kraft_model::log::Log;
 use kraft_model::replica::{DataLog, Effect, Event, Timer};
 
 use super::known::{OTHERS, Proposal};
-use super::state::{State, Step};
+use super::state::{PRODUCER, State, Step};
 use crate::judged::{Verdict, ensure};
 
 pub fn role(step: &Step<'_>) -> Verdict {
@@ -62,6 +62,12 @@ pub fn producers(step: &Step<'_>) -> Verdict {
     if let Event::ProducersChecked { expiration, .. } = *step.event {
         let kept = if expiration > 0 { step.before.replica.producers().len() } else { 0 };
         return ensure(replica.producers().len() == kept, "the wrong producers have expired");
+    }
+    if let Event::Announced { producer, sequence, .. } = *step.event {
+        // T25: only a leader remembers a batch, and only if the log does not show which one is next.
+        let is_known = producer == PRODUCER && !log.records().is_empty();
+        let is_noted = step.after.known.leads() && sequence >= 0 && !is_known;
+        ensure(step.changes_nothing() != is_noted, "the wrong first batches are remembered")?;
     }
     let is_loaded = log.start().0 == 0
         || *step.event == Event::Repaired

@@ -3,7 +3,7 @@
 use kraft_model::log::Log;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
 use kraft_model::replica::{DataLog, Effect, Effects, Event, Replica};
-use kraft_model::{EpochEnd, Offset};
+use kraft_model::{EpochEnd, Offset, ProducerId};
 
 use super::known::{Input, Known};
 use crate::Mutated;
@@ -46,12 +46,15 @@ impl State {
     }
 }
 
-/// Records of one idempotent producer. Values and sequence numbers are their offsets.
+/// The only idempotent producer with records.
+pub const PRODUCER: ProducerId = ProducerId(1);
+
+/// Records of [`PRODUCER`]. Values and sequence numbers are their offsets.
 pub fn batch(base: Offset, epochs: &[u8]) -> SmallBatch {
     let record = |(value, &epoch)| SmallRecord {
         epoch,
         value,
-        produced: Some((1, value)),
+        produced: Some((PRODUCER.0 as u8, value)),
         ..SmallRecord::default()
     };
     SmallBatch { base: base.0 as u8, records: (base.0 as u8..).zip(epochs).map(record).collect() }

@@ -1,0 +1,125 @@
+//! Judges the node as a leader.
+
+use std::cmp::Reverse;
+
+use kraft_model::log::Log;
+use kraft_model::raft::{
+    Effect, Event, FetchOutcome, FetchResponse, Message, RaftLog, Timer, VoterChange,
+};
+use kraft_model::{NodeId, Offset};
+
+use super::known::ME;
+use super::state::{State, Step};
+use crate::judged::{Verdict, ensure};
+use crate::quorum::keys::{id, index};
+
+impl State {
+    /// How far this leader knows the log of a voter to be flushed.
+    fn end_of(&self, voter: NodeId) -> Offset {
+        let acknowledged = self.known.term.ends[index(voter)].unwrap_or_default();
+        if voter == id(ME) { self.log.flushed() } else { acknowledged }
+    }
+}
+
+pub fn fetches(step: &Step<'_>) -> Verdict {
+    let Some((from, &Message::Fetch(fetch))) = step.received() else { return Ok(()) };
+    let Step { before, after, .. } = *step;
+    let (log, high_watermark) = (&after.log, after.machine.high_watermark());
+    let is_valid = before.continues(&fetch);
+    ensure(is_valid || step.changes_nothing(), "a fetch counts although it is invalid")?;
+    let is_heard = |it| it == from || it == id(ME) || before.known.term.heard[index(it)];
+    let is_followed = is_valid && before.is_voter(from) && before.is_majority(is_heard);
+    let is_postponed = step.has(&Effect::SetTimer(Timer::CheckQuorum));
+    let is_timed = is_postponed == is_followed || step.has(&Effect::VotersChanged);
+    ensure(is_timed, "not just the fetches of a majority postpone its resignation")?;
+    let outcome = match log.snapshot() {
+        _ if !after.machine.is_leader() => return Ok(()),
+        Some(snapshot) if !is_valid && fetch.offset <= snapshot.end => {
+            FetchOutcome::Snapshot(snapshot)
+        }
+        _ if !is_valid => FetchOutcome::Diverging(log.end_of_epoch(fetch.last_epoch.0)),
+        _ if fetch.offset == log.end() && fetch.high_watermark >= high_watermark => {
+            return ensure(step.has(&Effect::ParkFetch { from, fetch }), "the fetch does not wait");
+        }
+        _ => {
+            let batch = (fetch.offset < log.end()).then(|| log.read(fetch.offset));
+            FetchOutcome::Records { batch, high_watermark }
+        }
+    };
+    let (epoch, offset, last_epoch) = (fetch.epoch, fetch.offset, fetch.last_epoch);
+    let response = FetchResponse { epoch, leader: Some(id(ME)), offset, last_epoch, outcome };
+    let is_sent = step.sent().eq([(from, &Message::FetchResponse(response))]);
+    ensure(is_sent, "the fetcher gets another response")
+}
+
+pub fn commits(step: &Step<'_>) -> Verdict {
+    let Step { before, after, .. } = *step;
+    if !before.machine.is_leader() || step.has_restarted() {
+        return Ok(());
+    }
+    let (start, old) = (after.known.term.start, before.machine.high_watermark());
+    let own_ends = (start.0 + 1..=after.log.end().0).map(Offset);
+    let held = own_ends.filter(|&end| after.is_majority(|voter| after.end_of(voter) >= end));
+    let due = held.fold(old, Offset::max);
+    ensure(after.machine.high_watermark() == due, "it has another high watermark")?;
+    let is_told = step.has(&Effect::Committed(due)) && step.has(&Effect::WakeFetches);
+    ensure(due == old || is_told, "its controller or its followers do not learn of a commit")?;
+    let lead = Effect::Lead { epoch: before.machine.epoch(), start: start.plus(1) };
+    let begins = old <= start && start < due;
+    let is_told = step.has_only(|it| matches!(it, Effect::Lead { .. }), begins.then_some(lead));
+    ensure(is_told, "not just the first commit of the epoch activates its controller")
+}
+
+pub fn changes(step: &Step<'_>) -> Verdict {
+    let Step { before, after, .. } = *step;
+    if !before.machine.is_leader() {
+        return Ok(());
+    }
+    let recorded = after.log.voters_below(after.log.end()).map(|it| it.offset);
+    let committed = recorded.filter(|&at| at < after.machine.high_watermark());
+    let change = before.known.term.change;
+    let is_done = change.zip(committed).is_some_and(|((_, asked_at), at)| at >= asked_at);
+    let is_confirmed = step.has(&Effect::ChangeVotersResponse { id: 0, result: Ok(()) });
+    ensure(is_confirmed == is_done, "a change is not confirmed exactly when it is committed")?;
+    if let Some((VoterChange::Add(new), asked_at)) = change {
+        let has_caught_up = matches!(step.received(), Some((from, Message::Fetch(it)))
+            if from == new.id && before.continues(it) && it.offset >= asked_at);
+        let is_due = before.is_voter(new.id) || has_caught_up;
+        ensure(
+            after.is_voter(new.id) == is_due,
+            "a voter is not added exactly when it has caught up",
+        )?;
+    }
+    let is_removed = committed.is_some() && !after.is_voter(id(ME));
+    let resigns =
+        is_removed || step.is(Event::Resign) || step.is(Event::Timeout(Timer::CheckQuorum));
+    ensure(!resigns || !after.machine.is_leader(), "it does not resign")?;
+    let others = || after.machine.voters().iter().filter(|it| resigns && it.id != id(ME));
+    let mut successors: Vec<_> = others().copied().collect();
+    successors.sort_by_key(|it| Reverse(after.end_of(it.id)));
+    let told = step.sent().filter_map(|(to, message)| match message {
+        Message::EndQuorumEpoch(end) => Some((to, &end.successors[..])),
+        _ => None,
+    });
+    let due = others().map(|it| (it.id, &successors[..]));
+    ensure(told.eq(due), "the voters do not learn its successors exactly when it resigns")
+}
+
+pub fn described(step: &Step<'_>) -> Verdict {
+    let (state, State { machine, log, known, .. }) = (step.after, step.after);
+    let bits = |answer| {
+        let gave_it = |voter| known.round.is_some_and(|it| it.answer(voter) == Some(answer));
+        state.voters().enumerate().map(|(at, voter)| u8::from(gave_it(voter)) << at).sum()
+    };
+    ensure(machine.tally() == (bits(true), bits(false)), "it counts other responses")?;
+    let leads = machine.is_leader();
+    ensure(
+        machine.epoch_start() == leads.then_some(known.term.start),
+        "its epoch begins elsewhere",
+    )?;
+    let ends = state.voters().filter(|_| leads).map(|voter| (voter, state.end_of(voter)));
+    ensure(
+        ends.eq(machine.voter_ends(log).iter().copied()),
+        "it shows other ends of the voters' logs",
+    )
+}
