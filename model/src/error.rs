@@ -126,6 +126,7 @@ codes! {
     InconsistentTopicId = 103, "INCONSISTENT_TOPIC_ID";
     InconsistentClusterId = 104, "INCONSISTENT_CLUSTER_ID";
     TransactionalIdNotFound = 105, "TRANSACTIONAL_ID_NOT_FOUND";
+    FetchSessionTopicIdError = 106, "FETCH_SESSION_TOPIC_ID_ERROR";
     IneligibleReplica = 107, "INELIGIBLE_REPLICA";
     NewLeaderElected = 108, "NEW_LEADER_ELECTED";
     InvalidUpdateVersion = 95, "INVALID_UPDATE_VERSION";

@@ -11,6 +11,11 @@ use proto_kafka::protocol::buf::ByteBufMut;
 use proto_kafka::protocol::{Encodable, HeaderVersion, SegmentedBuf};
 use tokio::sync::OwnedMutexGuard;
 
+use crate::fetch_session::FetchSession;
+
+/// A connection's right to fetch.
+pub type FetchTurn = OwnedMutexGuard<Option<FetchSession>>;
+
 /// The response, or the reason to close the connection.
 pub struct Answer {
     pub frame: Result<AnswerFrame, AnswerError>,
@@ -39,7 +44,7 @@ pub struct Held {
     _request: Option<RequestMemory>,
     _records: Vec<Taken>,
     /// Of a Fetch: the next one starts when these records are sent.
-    _fetch: Option<OwnedMutexGuard<()>>,
+    _fetch: Option<FetchTurn>,
 }
 
 impl Held {
@@ -50,7 +55,7 @@ impl Held {
     /// Of a Fetch.
     pub fn of_fetch(
         records: Vec<Taken>,
-        turn: OwnedMutexGuard<()>,
+        turn: FetchTurn,
         room: Option<Taken>,
         request: Option<RequestMemory>,
     ) -> Held {

@@ -10,7 +10,7 @@ use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, PartitionView, ProduceItem,
-    ProduceOrder, Produced, Question, Waits,
+    ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_config::NodeConfig;
@@ -79,6 +79,16 @@ pub trait Backend: Authorizer {
     /// Waits until `min_bytes` can be read, `max_wait` has passed or `waits` has ended. The results
     /// are in the order of `spec.items`.
     fn fetch<'a>(&'a self, spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched>;
+
+    /// Whether a fetch can leave out the partitions that are [watched](Backend::watch).
+    fn reports_changes(&self) -> bool {
+        false
+    }
+
+    /// Tells `watch` of the next change of each partition. A later fetch sees all earlier changes.
+    fn watch<'a>(&'a self, _: &'a Arc<Watch>, _: Vec<TopicPartition>) -> LocalBoxFuture<'a, ()> {
+        Box::pin(async {})
+    }
 
     fn list_offset(
         &self,

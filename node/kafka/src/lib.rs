@@ -21,6 +21,7 @@ mod connection;
 mod connection_limits;
 mod connections;
 mod encryption;
+mod fetch_session;
 mod frame;
 mod generate;
 mod handler;

@@ -12,7 +12,7 @@ use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
-    ProduceOrder, Produced, Question, Waits,
+    ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_broker::coordinator::TransactionCoordinators;
@@ -163,6 +163,19 @@ impl Backend for BrokerBackend {
             });
             fetched
         })
+    }
+
+    /// An injected error must also reach idle partitions.
+    fn reports_changes(&self) -> bool {
+        !self.faults.is_active()
+    }
+
+    fn watch<'a>(
+        &'a self,
+        watch: &'a Arc<Watch>,
+        ids: Vec<TopicPartition>,
+    ) -> LocalBoxFuture<'a, ()> {
+        Box::pin(self.partitions.watch(watch, ids))
     }
 
     fn list_offset(

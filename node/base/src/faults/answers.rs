@@ -70,7 +70,8 @@ impl Faults {
         self.error(api, |answer| answer.name == group)
     }
 
-    fn is_active(&self) -> bool {
+    /// Whether any request may get an error.
+    pub fn is_active(&self) -> bool {
         self.shared.as_ref().is_some_and(|shared| shared.is_active.load(Ordering::Relaxed))
     }
 

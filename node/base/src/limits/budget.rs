@@ -97,6 +97,12 @@ impl Budget {
         self.free.load(Ordering::Relaxed)
     }
 
+    /// Whether half of this budget, and of each above it, would be free with so many more bytes.
+    pub fn can_spare(&self, bytes: usize) -> bool {
+        let mut all = std::iter::successors(Some(self), |budget| budget.above.as_deref());
+        all.all(|budget| budget.free().saturating_sub(bytes) >= budget.all / 2)
+    }
+
     /// How much a request of `whole` bytes must leave to smaller ones.
     fn left_by(&self, whole: usize) -> usize {
         if !self.is_shared || whole <= BUDGET_SMALL {

@@ -3,6 +3,7 @@
 
 mod question;
 mod waits;
+mod watch;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use crate::limits::budget::{Budget, Taken};
 use crate::limits::memory::RequestMemory;
 pub use question::{PartitionView, Question};
 pub use waits::{Arrival, Waits};
+pub use watch::Watch;
 
 /// A connection's right to send batches to the log, one request after the other. It ends when all
 /// batches of a request are queued. From then on the shards count their memory.

@@ -65,6 +65,7 @@ impl Shard {
             Command::Append(part) => self.append(part),
             Command::Fetch(part) => self.fetch(part),
             Command::CompleteNow(number) => self.complete_now(number),
+            Command::Watch(watch, partitions) => self.watches.add(&watch, partitions),
             Command::ListOffset(question) => self.list_offset(question),
             Command::Ask(id, question) => question.answer(self.view(id)),
             Command::DeleteRecords(question) => self.delete_records(question),

@@ -89,6 +89,7 @@ impl ShardBuilder {
             backlog: Default::default(),
             produces: Default::default(),
             held: Default::default(),
+            watches: Default::default(),
             sessions: Default::default(),
             fetchers,
             alterations: Default::default(),

@@ -1,7 +1,7 @@
 //! The commands of a shard.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Instant;
 
 use kraft_model::metadata::{IsrProposal, Response};
@@ -17,7 +17,7 @@ use super::leadership::LeadershipWatcher;
 use super::publish::ShardDelta;
 use crate::replication::SessionPart;
 use kraft_base::partitions::{
-    ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question,
+    ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question, Watch,
 };
 use kraft_peer::{CleanPoint, FetchedPartition, Repair};
 use kraft_records::Records;
@@ -30,6 +30,8 @@ pub(crate) enum Command {
     Fetch(FetchPart),
     /// Answer this waiting fetch with the present records.
     CompleteNow(u64),
+    /// Report the next change of each of these partitions.
+    Watch(Weak<Watch>, Vec<TopicPartition>),
     ListOffset(Asked<OffsetQuery, ListedOffset>),
     /// Anything that only reads one partition.
     Ask(TopicPartition, Question),

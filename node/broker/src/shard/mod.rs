@@ -56,6 +56,7 @@ mod throttle;
 mod timers;
 mod transactions;
 mod turn;
+mod watches;
 mod watermarks;
 
 use std::collections::{BTreeSet, HashMap};
@@ -126,6 +127,7 @@ struct Shard {
 
     produces: Produces,
     held: HeldFetches,
+    watches: watches::Watches,
     sessions: Sessions,
     fetchers: Fetchers,
     alterations: Alterations,

@@ -47,6 +47,10 @@ impl Shard {
         } else {
             witness::with(|witness| witness.replica(place, replica, log));
         }
+        // First, so that a fetch after a producer's response has the records.
+        if effects.contains(&Effect::WakeFetches) {
+            self.watches.changed(id);
+        }
         for effect in effects.drain(..) {
             self.run(id, effect);
         }
@@ -146,6 +150,7 @@ impl Shard {
         self.timers.forget(id);
         self.flushes.forget(id);
         self.held.changed(id);
+        self.watches.changed(id);
         self.refuse_produces(id, kraft_model::ErrorCode::KafkaStorageError);
     }
 }

@@ -1,5 +1,6 @@
 //! Fetches of consumers: how long they wait, and what they may read.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
@@ -33,6 +34,20 @@ fn a_fetch_that_waits_for_many_bytes_reads_them_once() {
         assert!(bytes >= 50 * value.len());
         let read = leader.metrics().bytes_read.load(Relaxed) as usize;
         assert!(read < 2 * bytes, "{read} bytes were read for an answer of {bytes}");
+    });
+}
+
+#[test]
+fn a_watch_knows_of_a_record_when_its_producer_has_the_response() {
+    run(async {
+        let cluster = Cluster::start(1, &[]).await;
+        cluster.create_topic(1, &[1]);
+        let (leader, watch, id) = (cluster.broker(1), Arc::default(), wanted(0, 0).partition);
+        produce(&leader, 0, "first", Acks::All).await.expect("it is written");
+        leader.watch(&watch, vec![id]).await;
+        assert_eq!(watch.take(), []);
+        produce(&leader, 0, "second", Acks::All).await.expect("it is written");
+        assert_eq!(watch.take(), [id]);
     });
 }
 

@@ -1,34 +1,26 @@
 //! Fetch: record batches as bytes, from the one that holds the asked offset on.
 //!
-//! There are no incremental sessions (KIP-227): every answer has session 0, so that clients
-//! name all their partitions each time. Followers do not fetch here; they use the peer protocol.
+//! Followers do not fetch here; they use the peer protocol.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use kraft_base::limits::WAITING_ITEM_BYTES;
-use kraft_base::partitions::{FetchItem, FetchRead, FetchedItem};
-use kraft_model::metadata::{Partition, Topic};
+use kraft_base::limits::budget::Taken;
+use kraft_base::limits::memory::RequestMemory;
+use kraft_base::partitions::Fetched;
 use kraft_model::quota::QuotaKind;
-use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset};
-use kraft_records::RecordBatch;
-use proto_kafka::messages::fetch_request::FetchPartition;
-use proto_kafka::messages::fetch_response::FetchableTopicResponse;
-use proto_kafka::messages::{FetchRequest, FetchResponse, TopicName};
+use proto_kafka::messages::fetch_request::FetchTopic;
+use proto_kafka::messages::{FetchRequest, FetchResponse};
 use proto_kafka::protocol::Encodable;
-use uuid::Uuid;
+use tokio::time::Instant;
 
-use super::fetched::{Leaders, partition, preferred};
+use super::fetch_asked::Asked;
 use super::repeats::keep_last_partitions;
-use super::wire::{READ_COMMITTED, leader_epoch, timeout, topic_id, topic_name};
-use super::{Api, Call, Granted, Operation, Reply, Versions};
-use crate::answer::{Answer, Held, encode_records};
-use crate::call::{Cluster, FetchLimits};
-
-const FIRST_EPOCH: i32 = 0;
-const FINAL_EPOCH: i32 = -1;
-/// The first version whose clients may read from a follower (KIP-392).
-const FOLLOWER_VERSION: i16 = 11;
+use super::wire::{READ_COMMITTED, timeout};
+use super::{Api, Call, Reply, Versions};
+use crate::answer::{Answer, FetchTurn, Held, encode_records};
+use crate::call::FetchLimits;
+use crate::fetch_session::{self, Circumstances, SessionPartitions};
 
 impl Api for FetchRequest {
     const SERVED: Versions = 4..=18;
@@ -43,35 +35,35 @@ impl Api for FetchRequest {
     }
 
     async fn answer(self, call: &Call) -> Reply<FetchResponse> {
-        if let Some(error) = session_error(&self, call.version) {
-            return FetchResponse::default().with_error_code(error.code()).into();
-        }
         let context = &call.context;
         // Clients send no second Fetch while the first waits. If one does, the first ends, so that only one holds
         // records.
         context.waits.end();
         let arrival = context.waits.arrive();
-        let turn = context.fetches.clone().lock_owned().await;
-        if context.throttle.is_in_debt(QuotaKind::Fetch) {
-            return throttled(call);
+        let mut turn = context.fetches.clone().lock_owned().await;
+        let budget = &context.memory.waiting;
+        if let Err(error) = fetch_session::apply(&mut turn, &self, call.version, budget) {
+            return FetchResponse::default().with_error_code(error.code()).into();
         }
-        let (asked, items) = Asked::of(&call.cluster(), self, call.version < FOLLOWER_VERSION);
-        // A waiting fetch releases its request's frame. Its list of partitions and topic names counts as waiting
-        // memory until the response is sent. If that memory is full, the fetch does not wait.
-        let bytes = asked.partitions() * WAITING_ITEM_BYTES + asked.names();
-        let waiting = context.memory.waiting.try_take(bytes);
-        let request = call.release().filter(|_| waiting.is_none());
-        // A client must not wait for records to receive an error.
-        let waits = asked.is_sound && waiting.is_some();
-        let max_wait = if waits { asked.limits.max_wait } else { Duration::ZERO };
+        if context.throttle.is_in_debt(QuotaKind::Fetch) {
+            return throttled(call, turn);
+        }
         context.waits.begin(arrival);
-        let fetched = call.fetch(items, FetchLimits { max_wait, ..asked.limits }).await;
+        let (reader, topics) = Reader::of(call, self);
+        let Read { asked, fetched, waiting, request } = match turn.as_mut() {
+            Some(session) => {
+                drop(topics);
+                reader.read_session(&mut session.partitions).await
+            }
+            None => reader.read(topics, None).await.0,
+        };
         // The client's other connections may have used the quota during the wait.
         if context.throttle.is_in_debt(QuotaKind::Fetch) {
-            return throttled(call);
+            return throttled(call, turn);
         }
-        let held = Held::of_fetch(fetched.memory, turn, waiting, request);
         let mut response = asked.answer(&call.cluster(), fetched.items);
+        fetch_session::complete(&mut turn, &mut response);
+        let held = Held::of_fetch(fetched.memory, turn, waiting, request);
         if context.throttle.has(QuotaKind::Fetch) {
             let bytes = response.compute_size(call.version).unwrap_or_default();
             context.throttle.charge(QuotaKind::Fetch, bytes as f64);
@@ -83,184 +75,101 @@ impl Api for FetchRequest {
 }
 
 /// A49: a client above its quota gets no partitions. Clients accept that only together with a throttle time.
-fn throttled(call: &Call) -> Reply<FetchResponse> {
+fn throttled(call: &Call, mut turn: FetchTurn) -> Reply<FetchResponse> {
     let throttle = &call.context.throttle;
     throttle.charge(QuotaKind::Fetch, 0.0);
-    let response = FetchResponse::default().with_throttle_time_ms(throttle.settle().max(1));
+    let response = FetchResponse::default()
+        .with_throttle_time_ms(throttle.settle().max(1))
+        .with_session_id(fetch_session::id_when_throttled(&mut turn));
     let frame = encode_records(&response, call.correlation_id, call.version);
     Reply::Encoded(Answer { frame, held: Held::default() })
 }
 
-/// Epoch 0 asks for a new session and gets none; epoch -1 wants none or ends one. Any other request continues a session,
-/// and there are none.
-fn session_error(request: &FetchRequest, version: i16) -> Option<ErrorCode> {
-    let is_whole = version < 7 || matches!(request.session_epoch, FIRST_EPOCH | FINAL_EPOCH);
-    (!is_whole).then_some(ErrorCode::FetchSessionIdNotFound)
-}
-
-/// The parts of a request that its answer needs, without the request's frame.
-struct Asked {
-    topics: Vec<WantedTopic>,
-    /// No partition is refused already, or has a nearer replica.
-    is_sound: bool,
-    committed_only: bool,
+/// A request without its partitions and its frame.
+struct Reader<'a> {
+    call: &'a Call,
+    circumstances: Circumstances,
     limits: FetchLimits,
 }
 
-/// A topic with its name or its id, depending on the version.
-struct WantedTopic {
-    name: TopicName,
-    id: Uuid,
-    partitions: Vec<Wanted>,
+/// Partitions with their results, and the memory that they hold until the response is sent.
+struct Read {
+    asked: Asked,
+    fetched: Fetched,
+    waiting: Option<Taken>,
+    request: Option<RequestMemory>,
 }
 
-struct Wanted {
-    index: i32,
-    place: Result<Place, ErrorCode>,
-}
+impl<'a> Reader<'a> {
+    fn of(call: &'a Call, request: FetchRequest) -> (Reader<'a>, Vec<FetchTopic>) {
+        let circumstances = Circumstances {
+            metadata: call.cluster().end(),
+            version: call.version,
+            committed_only: request.isolation_level == READ_COMMITTED,
+            is_replica: request.replica_id.0 >= 0 || request.replica_state.replica_id.0 >= 0,
+            rack: request.rack_id.to_string(),
+        };
+        let limits = FetchLimits {
+            max_wait: timeout(request.max_wait_ms),
+            min_bytes: usize::try_from(request.min_bytes).unwrap_or(0),
+            max_bytes: usize::try_from(request.max_bytes).unwrap_or(0),
+        };
+        (Reader { call, circumstances, limits }, request.topics)
+    }
 
-struct Place {
-    /// The index among the partitions that are fetched here.
-    index: usize,
-    /// The broker from which the client should fetch, if it has this offset (F3).
-    nearer: Option<(NodeId, Offset)>,
-    max_bytes: usize,
-    last_epoch: Option<LeaderEpoch>,
-}
+    /// Reads the session's busy partitions, and begins again when an idle one changes during the wait.
+    async fn read_session(mut self, session: &mut SessionPartitions) -> Read {
+        let (began, max_wait) = (Instant::now(), self.limits.max_wait);
+        let mut reads_all = !self.call.reports_changes();
+        loop {
+            if reads_all {
+                session.refresh();
+            }
+            let topics = session.read(&self.circumstances);
+            let (read, is_cut_short) = self.read(topics, Some(session)).await;
+            let Some(bytes) = bytes_of(&read.fetched).filter(|_| is_cut_short) else { return read };
+            if bytes >= self.limits.min_bytes {
+                return read;
+            }
+            // Otherwise each further partition would make it read these records again.
+            reads_all = bytes > 0;
+            self.limits.max_wait = max_wait.saturating_sub(began.elapsed());
+        }
+    }
 
-impl Place {
-    /// Applies the rules that concern more than the log. `left` is what remains of the request's limit, or `None` before
-    /// the first records: only their first batch may exceed the limits, so that the client makes progress.
-    fn judge(
+    /// Also returns whether a partition that the session has left out has ended the wait.
+    async fn read(
         &self,
-        mut read: FetchRead,
-        current: Option<&Partition>,
-        (left, all): (&mut Option<usize>, usize),
-    ) -> Result<FetchRead, ErrorCode> {
-        if read.diverging.is_some()
-            && current.is_some_and(|it| self.last_epoch > Some(it.leader_epoch))
-        {
-            return Err(ErrorCode::OffsetOutOfRange);
+        topics: Vec<FetchTopic>,
+        mut session: Option<&mut SessionPartitions>,
+    ) -> (Read, bool) {
+        let Reader { call, ref circumstances, limits } = *self;
+        let (asked, items) = Asked::of(&call.cluster(), topics, circumstances, limits.max_bytes);
+        // A waiting fetch releases its request's frame. Its list of partitions and topic names counts as waiting
+        // memory until the response is sent. If that memory is full, the fetch does not wait.
+        let waiting =
+            call.context.memory.waiting.try_take(asked.bytes() + circumstances.rack.len());
+        let request = call.release().filter(|_| waiting.is_none());
+        // A client must not wait for records to receive an error.
+        let waits = asked.is_sound && waiting.is_some();
+        let max_wait = if waits { limits.max_wait } else { Duration::ZERO };
+        let limits = FetchLimits { max_wait, ..limits };
+        if let Some(session) = session.as_mut().filter(|_| call.reports_changes()) {
+            let idle = session.newly_watched(asked.found());
+            call.watch(session.watch(), idle).await;
         }
-        let Some(Ok(first)) = read.records.first().map(|bytes| RecordBatch::read(bytes)) else {
-            return Ok(read);
-        };
-        if left.is_some_and(|left| first.size > left.min(self.max_bytes)) {
-            (read.records, read.aborted) = Default::default();
-        }
-        *left = Some(left.unwrap_or(all).saturating_sub(read.records.iter().map(Bytes::len).sum()));
-        Ok(read)
+        let (fetched, is_cut_short) =
+            match session.filter(|it| it.leaves_out() && !max_wait.is_zero()) {
+                Some(session) => call.fetch_and_watch(items, limits, session.watch()).await,
+                None => (call.fetch(items, limits).await, false),
+            };
+        (Read { asked, fetched, waiting, request }, is_cut_short)
     }
 }
 
-impl Asked {
-    fn of(
-        cluster: &Cluster<'_>,
-        request: FetchRequest,
-        from_leader_only: bool,
-    ) -> (Asked, Vec<Granted<FetchItem>>) {
-        let mut items = Vec::new();
-        let mut is_sound = true;
-        let committed_only = request.isolation_level == READ_COMMITTED;
-        let is_replica = request.replica_id.0 >= 0 || request.replica_state.replica_id.0 >= 0;
-        let topics = request.topics.iter().map(|topic| {
-            let found =
-                cluster.requested_topic(Operation::Read, &topic.topic, topic_id(topic.topic_id));
-            let partitions = topic.partitions.iter().map(|wanted| {
-                let item = match is_replica {
-                    true => Err(ErrorCode::InvalidRequest),
-                    false => found.and_then(|topic| item(topic, wanted, from_leader_only)),
-                };
-                let place = item.map(|item| {
-                    let nearer = cluster.nearer_replica(item.partition, &request.rack_id);
-                    let nearer = nearer.map(|replica| (replica, item.offset));
-                    let asked = FetchItem { only_check: nearer.is_some(), committed_only, ..*item };
-                    items.push(item.with(asked));
-                    Place {
-                        index: items.len() - 1,
-                        nearer,
-                        max_bytes: item.max_bytes,
-                        last_epoch: item.last_epoch,
-                    }
-                });
-                is_sound &= matches!(place, Ok(Place { nearer: None, .. }));
-                Wanted { index: wanted.partition, place }
-            });
-            let partitions = partitions.collect();
-            WantedTopic { name: topic_name(&topic.topic), id: topic.topic_id, partitions }
-        });
-        let topics = topics.collect();
-        let asked = Asked {
-            topics,
-            is_sound,
-            committed_only,
-            limits: FetchLimits {
-                max_wait: timeout(request.max_wait_ms),
-                min_bytes: usize::try_from(request.min_bytes).unwrap_or(0),
-                max_bytes: usize::try_from(request.max_bytes).unwrap_or(0),
-            },
-        };
-        (asked, items)
-    }
-
-    /// The bytes of the topics' names, which the answer repeats.
-    fn names(&self) -> usize {
-        self.topics.iter().map(|topic| topic.name.len()).sum()
-    }
-
-    fn partitions(&self) -> usize {
-        self.topics.iter().map(|topic| topic.partitions.len()).sum()
-    }
-
-    fn answer(self, cluster: &Cluster<'_>, fetched: Vec<FetchedItem>) -> FetchResponse {
-        let mut fetched: Vec<_> = fetched.into_iter().map(|item| Some(item.result)).collect();
-        let committed_only = self.committed_only;
-        let (mut leaders, mut left) = (Leaders::of_version(cluster.version()), None);
-        let topics = self.topics.into_iter().map(|WantedTopic { name, id, partitions }| {
-            let found = cluster.requested_topic(Operation::Read, &name, topic_id(id)).ok();
-            let partitions = partitions.into_iter().map(|Wanted { index, place }| {
-                let current = found.as_deref().and_then(|topic| topic.partitions.get(&index));
-                let nearer = place.as_ref().ok().and_then(|place| place.nearer);
-                let read = place.and_then(|place| {
-                    let read = fetched.get_mut(place.index).and_then(Option::take);
-                    let read = read.unwrap_or(Err(ErrorCode::UnknownServerError))?;
-                    place.judge(read, current, (&mut left, self.limits.max_bytes))
-                });
-                if let (Some((replica, offset)), Ok(read)) = (nearer, &read)
-                    && read.is_everywhere(offset)
-                {
-                    return preferred(index, replica);
-                }
-                partition(index, read, committed_only, current, &mut leaders)
-            });
-            let partitions = partitions.collect();
-            let answer = FetchableTopicResponse::default().with_topic(name).with_topic_id(id);
-            answer.with_partitions(partitions)
-        });
-        let topics = topics.collect();
-        FetchResponse::default()
-            .with_responses(topics)
-            .with_node_endpoints(leaders.endpoints(cluster))
-    }
-}
-
-fn item(
-    topic: Granted<&Topic>,
-    wanted: &FetchPartition,
-    from_leader_only: bool,
-) -> Result<Granted<FetchItem>, ErrorCode> {
-    let partition = topic.partition(wanted.partition)?;
-    if wanted.fetch_offset < 0 {
-        return Err(ErrorCode::OffsetOutOfRange);
-    }
-    Ok(partition.with(FetchItem {
-        partition: *partition,
-        offset: Offset(wanted.fetch_offset),
-        leader_epoch: leader_epoch(wanted.current_leader_epoch),
-        last_epoch: leader_epoch(wanted.last_fetched_epoch),
-        max_bytes: usize::try_from(wanted.partition_max_bytes).unwrap_or(0),
-        from_leader_only,
-        only_check: false,
-        committed_only: false,
-    }))
+/// The size of the records. `None` if a partition has a result for which no client waits.
+fn bytes_of(fetched: &Fetched) -> Option<usize> {
+    let reads = fetched.items.iter().map(|item| item.result.as_ref().ok());
+    let reads = reads.map(|read| read.filter(|read| read.diverging.is_none()));
+    reads.map(|read| Some(read?.records.iter().map(Bytes::len).sum::<usize>())).sum()
 }

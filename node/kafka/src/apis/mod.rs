@@ -21,6 +21,7 @@ mod described_transactions;
 mod elect_leaders;
 mod features;
 mod fetch;
+mod fetch_asked;
 mod fetched;
 mod find_coordinator;
 mod group_members;

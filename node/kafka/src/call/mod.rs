@@ -47,6 +47,7 @@ pub use partitions::FetchLimits;
 use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCluster};
 use super::backend::Backend;
 use super::batches::KnownRules;
+use super::fetch_session::FetchSession;
 use super::round_trip::RoundTrip;
 use crate::quota::Throttle;
 
@@ -76,8 +77,8 @@ pub struct Context {
     /// The connection's batches reach the log in the order of their requests, even if they have to
     /// wait.
     pub produce_order: Arc<Mutex<()>>,
-    /// Only one Fetch of a connection waits or has a response in memory.
-    pub fetches: Arc<Mutex<()>>,
+    /// Only one Fetch of a connection waits or has a response in memory, and it has the session.
+    pub fetches: Arc<Mutex<Option<FetchSession>>>,
     pub waits: Rc<Waits>,
     /// The connection's.
     pub memory: Memory,

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_base::limits::WAITING_ITEM_BYTES;
+use kraft_base::limits::{LONGEST_WAIT, WAITING_ITEM_BYTES};
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder,
-    Produced,
+    Produced, Waits, Watch,
 };
 use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use tokio::sync::OwnedMutexGuard;
+use tokio::time::timeout;
 
 use super::Call;
 use crate::access::{Granted, WholeCluster};
@@ -74,6 +75,52 @@ impl Call {
 
     /// Waits until `min_bytes` can be read or the wait has ended.
     pub async fn fetch(&self, items: Vec<Granted<FetchItem>>, limits: FetchLimits) -> Fetched {
+        self.fetch_until(items, limits, &self.context.waits).await
+    }
+
+    /// Whether a fetch can leave out the partitions that are watched.
+    pub fn reports_changes(&self) -> bool {
+        self.context.backend.reports_changes()
+    }
+
+    /// Tells `watch` of the next change of each partition, and nothing else about it.
+    pub async fn watch(&self, watch: &Arc<Watch>, partitions: Vec<TopicPartition>) {
+        if !partitions.is_empty() {
+            self.context.backend.watch(watch, partitions).await;
+        }
+    }
+
+    /// As [`Call::fetch`], but a change of a watched partition ends the wait too. Returns whether it has.
+    pub async fn fetch_and_watch(
+        &self,
+        items: Vec<Granted<FetchItem>>,
+        limits: FetchLimits,
+        watch: &Watch,
+    ) -> (Fetched, bool) {
+        let own = Waits::default();
+        let fetching = async {
+            if items.is_empty() && limits.min_bytes > 0 {
+                let _ = timeout(limits.max_wait.min(LONGEST_WAIT), own.ended()).await;
+            }
+            self.fetch_until(items, limits, &own).await
+        };
+        tokio::pin!(fetching);
+        let is_changed = tokio::select! {
+            biased;
+            fetched = &mut fetching => return (fetched, false),
+            () = self.context.waits.ended() => false,
+            () = watch.changed() => true,
+        };
+        own.end();
+        (fetching.await, is_changed)
+    }
+
+    async fn fetch_until(
+        &self,
+        items: Vec<Granted<FetchItem>>,
+        limits: FetchLimits,
+        waits: &Waits,
+    ) -> Fetched {
         if items.is_empty() {
             return Fetched::default();
         }
@@ -85,7 +132,7 @@ impl Call {
             max_bytes: limits.max_bytes.min(self.config().fetch_max_bytes).min(burst),
             memory: Arc::clone(&self.context.memory.answers),
         };
-        let mut fetched = self.context.backend.fetch(spec, &self.context.waits).await;
+        let mut fetched = self.context.backend.fetch(spec, waits).await;
         for item in &mut fetched.items {
             if let Err(error) = &mut item.result {
                 *error = self.elsewhere(item.partition, *error);

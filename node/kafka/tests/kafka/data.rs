@@ -239,19 +239,6 @@ fn a_fetch_of_a_missing_topic_does_not_wait() {
 }
 
 #[test]
-fn there_are_no_fetch_sessions_and_an_invented_one_is_unknown() {
-    run(async {
-        let (_, _, mut client) = one_topic();
-        let begin = fetch(TOPIC, 0, 0).with_session_epoch(0);
-        let response = client.call(&begin, 11).await;
-        assert_eq!((response.error_code, response.session_id), (0, 0));
-        let unknown = begin.with_session_id(5).with_session_epoch(3);
-        let response = client.call(&unknown, 11).await;
-        assert_eq!(response.error_code, ErrorCode::FetchSessionIdNotFound.code());
-    });
-}
-
-#[test]
 fn offsets_are_listed_by_end_time_and_largest_timestamp_and_none_is_tiered() {
     run(async {
         let (_, _, mut client) = one_topic();

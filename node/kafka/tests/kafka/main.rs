@@ -8,6 +8,7 @@ mod configs;
 mod consumer_groups;
 mod data;
 mod fake;
+mod fetch_sessions;
 mod greed;
 mod group_memory;
 mod groups;

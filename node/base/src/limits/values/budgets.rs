@@ -14,6 +14,8 @@ pub const ANSWER_MEMORY: usize = 512 * 1024 * 1024;
 /// not wait.
 pub const WAITING_MEMORY: usize = 256 * 1024 * 1024;
 pub const WAITING_ITEM_BYTES: usize = 200;
+/// A partition in a client's fetch session, with its topic's name and its watch.
+pub const SESSION_ITEM_BYTES: usize = 800;
 
 /// When the other memory is used up, requests that have arrived in part complete with this reserve.
 /// It has the size of the largest frame, decoded.

@@ -26,3 +26,6 @@ pub const CLEANER_MEMORY: usize = 1024 * 1024;
 /// A log that could not be compacted is left alone for this time. The reason, such as a full disk,
 /// may be gone then, and a damaged log does not keep others waiting.
 pub const CLEANER_REST: Duration = Duration::from_secs(300);
+
+/// A fetch session reads its idle partitions this often, although their shards report each change.
+pub const SESSION_REFRESH: Duration = Duration::from_secs(5);

@@ -10,7 +10,7 @@ use kraft_base::audit::Audit;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced,
-    Waits,
+    Waits, Watch,
 };
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_config::NodeConfig;
@@ -134,6 +134,7 @@ impl Backend for FakeBackend {
         self.reach("fetch");
         Box::pin(async move {
             self.fetch_bytes.set(spec.max_bytes);
+            self.items_read.update(|read| read + spec.items.len());
             let deadline = tokio::time::Instant::now() + spec.max_wait;
             loop {
                 let changed = self.changed.notified();
@@ -164,6 +165,21 @@ impl Backend for FakeBackend {
                 }
             }
         })
+    }
+
+    fn reports_changes(&self) -> bool {
+        true
+    }
+
+    fn watch<'a>(
+        &'a self,
+        watch: &'a Arc<Watch>,
+        ids: Vec<TopicPartition>,
+    ) -> LocalBoxFuture<'a, ()> {
+        for id in ids {
+            self.state.borrow_mut().watches.entry(id).or_default().push(Arc::clone(watch));
+        }
+        Box::pin(async {})
     }
 
     fn list_offset(

@@ -18,6 +18,12 @@ impl FakeBackend {
         self.leads(item.partition)?;
         let mut state = self.state.borrow_mut();
         state.submitted.push(item.batch.clone());
+        state
+            .watches
+            .remove(&item.partition)
+            .iter()
+            .flatten()
+            .for_each(|it| it.tell(item.partition));
         let log = state.logs.entry(item.partition).or_default();
         let base = log.last().map_or(0, |batch| batch.end);
         let count = i64::from(i32::from_be_bytes(item.batch[57..61].try_into().expect("a header")));

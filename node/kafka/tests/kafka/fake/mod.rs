@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use kraft_base::audit::Audit;
+use kraft_base::partitions::Watch;
 use kraft_config::NodeConfig;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
@@ -48,6 +49,8 @@ pub struct FakeBackend {
     pub room: Rc<RefCell<Option<Rc<Notify>>>>,
     /// The limit for the response to the last fetch, in bytes.
     pub fetch_bytes: Rc<Cell<usize>>,
+    /// The partitions that fetches have asked for.
+    pub items_read: Rc<Cell<usize>>,
     allows: Rc<RefCell<Box<Allows>>>,
     coordinates: Rc<RefCell<Box<Coordinates>>>,
     /// Requests of members that wait for a group.
@@ -68,6 +71,7 @@ struct State {
     logs: BTreeMap<TopicPartition, Vec<Batch>>,
     /// All appends in the order in which they were submitted.
     submitted: Vec<Bytes>,
+    watches: BTreeMap<TopicPartition, Vec<Arc<Watch>>>,
     controller_is_gone: bool,
     next_producer: i64,
 }
@@ -103,6 +107,7 @@ impl FakeBackend {
             gate: Rc::default(),
             room: Rc::default(),
             fetch_bytes: Rc::default(),
+            items_read: Rc::default(),
             allows: Rc::new(RefCell::new(Box::new(|_, _| true))),
             coordinates: Rc::new(RefCell::new(Box::new(|_, _| {
                 Some(Err(ErrorCode::CoordinatorNotAvailable))
