@@ -34,6 +34,9 @@ pub struct NodeArgs {
     /// The directory with ordered faults; only for nodes of a local cluster
     #[arg(long, value_name = "DIR", hide = true, requires = "supervisor")]
     pub faults: Option<PathBuf>,
+    /// Make no fsync; only for nodes of an ephemeral cluster
+    #[arg(long, hide = true, requires = "supervisor")]
+    pub no_fsync: bool,
     /// The file behind standard error, which this process keeps small
     #[arg(long, value_name = "FILE", hide = true)]
     pub log: Option<PathBuf>,
@@ -52,6 +55,9 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     let (mut config, warnings) = loaded(&sources)?;
     if in_container {
         container::format_new_directories(&config)?;
+    }
+    if args.no_fsync {
+        kraft_node::storage::fs::skip_syncs();
     }
     config.faults.clone_from(&args.faults);
     log::start(args.log.as_deref(), &config.loggers);

@@ -67,6 +67,9 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
             passed_on(execute(command.envs(docker.variables())).await?)
         }));
     }
+    if !args.keep {
+        kraft_storage::fs::skip_syncs();
+    }
     block_on(async {
         let shape = args.new.shape().unwrap_or(Shape::Combined(3));
         let cluster =

@@ -346,6 +346,7 @@ async fn end_of_input() -> Result<(), Failure> {
 /// Runs a new cluster until standard input closes.
 async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     let shape = args.new.shape().unwrap_or(DEFAULT_SHAPE);
+    kraft_storage::fs::skip_syncs();
     let running =
         Ephemeral::start(&this_binary()?, shape, &args.new.set, args.new.secure, false).await?;
     args.new.populate(&running.dir, &running.cluster).await?;
@@ -379,6 +380,9 @@ pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
             drop(line(&notice.to_string()));
         };
         if args.ephemeral {
+            if !args.keep {
+                kraft_storage::fs::skip_syncs();
+            }
             cluster::supervise_until_closed(&cluster, &options, args.keep, &mut watcher).await
         } else {
             cluster::supervise(&cluster, &options, &mut watcher).await

@@ -49,6 +49,26 @@ fn a_command_has_a_cluster_with_its_topics_and_passes_its_exit_code_on() {
 }
 
 #[test]
+fn only_nodes_whose_data_is_deleted_make_no_fsync() {
+    let local = Local::empty();
+    let script = "\"$KRAFT\" status --output json; exec cat";
+    for (keep, skips) in [(&[][..], true), (&["--keep"], false)] {
+        let words = [&["run", "--combined", "1"], keep, &["--", "sh", "-c", script]].concat();
+        let (mut command, home) =
+            (local.command(&words), tempfile::tempdir().expect("a directory"));
+        command.env("KRAFT", kraft_tests::binary::binary()).env("TMPDIR", home.path());
+        let mut run =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+        let output = serde_json::Deserializer::from_reader(run.stdout.take().expect("it is piped"));
+        let status: Value = output.into_iter().next().expect("a status").expect("JSON");
+        let words = std::fs::read_to_string(format!("/proc/{}/cmdline", status["nodes"][0]["pid"]));
+        assert_eq!(words.expect("the node runs").contains("--no-fsync"), skips);
+        drop(run.stdin.take());
+        assert!(run.wait().expect("it ends").success());
+    }
+}
+
+#[test]
 fn nothing_is_left_when_kraft_run_is_killed() {
     let local = Local::empty();
     let script = "echo $KRAFT_DIR; exec sleep 600";

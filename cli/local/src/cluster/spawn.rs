@@ -76,6 +76,7 @@ pub fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
     command.arg("node").arg("--config").arg(node.config(&options.dir));
     command.arg("--supervisor").arg(std::process::id().to_string());
     command.arg("--log").arg(&path).arg("--faults").arg(faults_dir(&options.dir));
+    command.args(kraft_storage::fs::skips_syncs().then_some("--no-fsync"));
     options.pass_settings(&mut command);
     command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
     command.spawn().doing(failed)

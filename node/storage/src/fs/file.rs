@@ -11,7 +11,7 @@ use rustix::buffer::spare_capacity;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-use super::{Mode, claims, with};
+use super::{Mode, claims, skips_syncs, with};
 
 /// An open file, or an open directory that will be synced.
 #[derive(Debug)]
@@ -192,6 +192,7 @@ impl File {
     #[track_caller]
     pub fn sync_all(&self) -> io::Result<()> {
         let synced = match self {
+            File::Linux(_) if skips_syncs() => Ok(()),
             File::Linux(file) => file.sync_all(),
             File::Other(file) => file.sync(Location::caller()),
         };
@@ -202,6 +203,7 @@ impl File {
     #[track_caller]
     pub fn sync_data(&self) -> io::Result<()> {
         let synced = match self {
+            File::Linux(_) if skips_syncs() => Ok(()),
             File::Linux(file) => file.sync_data(),
             File::Other(file) => file.sync(Location::caller()),
         };

@@ -15,6 +15,7 @@ use std::cell::RefCell;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use claims::Claims;
 pub use file::{File, OpenFile, Status};
@@ -75,6 +76,18 @@ pub fn replace(other: Option<Rc<dyn FileSystem>>) {
 /// Whether this thread uses another file system. Other threads do not.
 pub fn is_replaced() -> bool {
     REPLACED.with_borrow(Option::is_some)
+}
+
+static SKIPS_SYNCS: AtomicBool = AtomicBool::new(false);
+
+/// This process makes no fsync from now on. Only for data that is deleted when its processes end: a
+/// killed process loses nothing by it, but a power failure can leave any file damaged.
+pub fn skip_syncs() {
+    SKIPS_SYNCS.store(true, Ordering::Relaxed);
+}
+
+pub fn skips_syncs() -> bool {
+    SKIPS_SYNCS.load(Ordering::Relaxed)
 }
 
 fn with<T>(work: impl FnOnce(&dyn FileSystem) -> T) -> T {
