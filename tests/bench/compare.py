@@ -28,19 +28,11 @@ import subprocess
 import sys
 import time
 
-from harness import KRAFT, ROOT, ApacheKafka, KraftUp, kafka_libraries, run
+from harness import KRAFT, ROOT, KraftUp, ProductionKafka, run
 
 LOAD = pathlib.Path(os.environ.get("RDKAFKA_LOAD", ROOT / "target/release/rdkafka-load")).resolve()
 LARGE = ["--config", "linger.ms=50", "--config", "batch.size=1000000", "--config", "batch.num.messages=100000",
          "--config", "queue.buffering.max.kbytes=262144"]
-
-
-class ProductionKafka(ApacheKafka):
-    def jvm(self):
-        """With the options of Kafka's own script."""
-        return ["java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-                "-Djava.awt.headless=true", "-cp", f"{kafka_libraries()}/*"]
 
 
 def systems(flush):

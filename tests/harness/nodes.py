@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from .cluster import Cluster
-from .jvm import java
+from .jvm import java, kafka_libraries
 from .paths import KRAFT, existing
 from .processes import eventually, run
 
@@ -183,3 +183,13 @@ class ApacheKafka(Nodes):
         # Downloads the jars once, before the nodes are formatted in parallel.
         self.jvm()
         super().open()
+
+
+class ProductionKafka(ApacheKafka):
+    """For benchmarks."""
+
+    def jvm(self) -> list[str]:
+        """With the options of Kafka's own script."""
+        return ["java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+                "-Djava.awt.headless=true", "-cp", f"{kafka_libraries()}/*"]
