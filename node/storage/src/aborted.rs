@@ -174,11 +174,11 @@ pub(super) struct AbortedRanges {
 }
 
 impl AbortedRanges {
-    /// Reads the files of these segments, which are in order.
+    /// Reads the files of these segments, which are in order. Later aborts concern nothing that may be cleaned.
     pub fn read(log: &LogFiles, segments: &[(Offset, Checksum)]) -> io::Result<AbortedRanges> {
         let mut ranges = AbortedRanges::default();
         for &(base, checksum) in segments {
-            let bytes = checksum.read(&*log.open(FileKind::Aborted, base)?)?;
+            let bytes = checksum.read_beginning(&*log.open(FileKind::Aborted, base)?)?;
             for entry in bytes.chunks_exact(Aborted::SIZE).map(Aborted::take) {
                 ranges.entries.insert(entry.marker, entry);
             }

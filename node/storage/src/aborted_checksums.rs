@@ -43,7 +43,17 @@ impl Checksum {
     /// # Errors
     /// `InvalidData` if it has another checksum.
     pub fn read(self, file: &File) -> io::Result<Vec<u8>> {
-        let bytes = file.read_all()?;
+        self.check(file.read_all()?)
+    }
+
+    /// As [`Checksum::read`], without the entries that were appended since.
+    pub fn read_beginning(self, file: &File) -> io::Result<Vec<u8>> {
+        let mut bytes = file.read_all()?;
+        bytes.truncate(self.size as usize);
+        self.check(bytes)
+    }
+
+    fn check(self, bytes: Vec<u8>) -> io::Result<Vec<u8>> {
         let why = "an index of aborted transactions does not have its checksum";
         if Checksum::of(&bytes) == self {
             Ok(bytes)

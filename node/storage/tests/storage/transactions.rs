@@ -190,6 +190,26 @@ fn compaction_removes_aborted_records_and_their_markers_and_changes_no_committed
     assert!(markers < 300, "{markers} markers are left");
 }
 
+#[test]
+fn a_transaction_that_is_aborted_during_a_cleaning_does_not_disturb_it() {
+    let home = Home::new(small());
+    let (mut log, mut producers) = (home.create(), Producers::default());
+    let mut abort = |log: &mut PartitionLog, sequence| {
+        write(log, &mut producers, keyed(1, sequence, "key", Some("value")));
+        write(log, &mut producers, end(1, false));
+    };
+    (0..300).for_each(|sequence| abort(&mut log, sequence));
+    let flushed = log.flush_job().run().unwrap();
+    log.flushed_up_to(flushed);
+    let mut job = log.start_cleaning(order(), log.end());
+    abort(&mut log, 300);
+    while let Some(next) = job {
+        job = log.cleaned(next.run().unwrap());
+    }
+    assert!(log.clean_point() > Offset(0));
+    assert_eq!(table(&log).0, BTreeMap::new());
+}
+
 /// C13: the number of batches that wait for a marker.
 fn in_transactions_below(log: &PartitionLog, end: Offset) -> usize {
     let (mut from, mut count) = (log.start(), 0);
