@@ -14,6 +14,7 @@ use super::super::parts::spares;
 use super::super::parts::specification::{Owned, Stage};
 use super::config::{IdsModel, Witness};
 use super::state::{REPLACED, State};
+use crate::charges;
 use crate::frame::{self, Invariant};
 
 pub const JOINS: &str = "exactly the batches of partitions in the transaction may be appended";
@@ -76,11 +77,14 @@ fn owned(state: &State) -> impl Iterator<Item = &Owned> {
     state.coordinator.ids.iter().filter_map(|id| id.owned.as_ref())
 }
 
-/// The responses of a copy of the coordinator.
+/// The responses of a copy of the coordinator. There are none if one is charged wrongly.
 fn ask(state: &State, requests: impl IntoIterator<Item = Request>) -> Vec<Response> {
     let (mut machine, mut effects) = ((*state.coordinator.machine).clone(), Vec::new());
     for request in requests {
-        machine.step(Event::Request { id: 0, request, entropy: 0 }, &mut effects);
+        let event = Event::Request { id: 0, request, entropy: 0 };
+        if charges::step(&mut machine, event, &mut effects).is_err() {
+            return Vec::new();
+        }
     }
     let responses = effects.into_iter().filter_map(|effect| match effect {
         Effect::Reply { response, .. } => Some(response),
