@@ -122,6 +122,16 @@ impl Record {
 impl Request {
     /// The level that a controller needs to read this request, and the cluster to carry it out.
     pub fn level(&self) -> FormatLevel {
+        // Not by recursion: Rust 1.95 optimises `inner.level().max(GROUPS)` as if no level were below GROUPS.
+        let nested = std::iter::successors(Some(self), |request| match request {
+            Request::OfClient(of_client) => Some(&of_client.request),
+            _ => None,
+        });
+        nested.map(Request::own_level).fold(FormatLevel::TOPICS, Ord::max)
+    }
+
+    /// The same without the request inside.
+    fn own_level(&self) -> FormatLevel {
         match self {
             Request::RegisterBroker(_)
             | Request::Heartbeat(_)
@@ -139,8 +149,8 @@ impl Request {
             Request::AlterUsers(_)
             | Request::CreateAcls { .. }
             | Request::DeleteAcls { .. }
-            | Request::AlterQuotas { .. } => FormatLevel::GROUPS,
-            Request::OfClient(of_client) => of_client.request.level().max(FormatLevel::GROUPS),
+            | Request::AlterQuotas { .. }
+            | Request::OfClient(_) => FormatLevel::GROUPS,
             Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
             Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
         }

@@ -17,6 +17,15 @@ const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
 
 /// The first level that has this request.
 pub fn level_of(request: &Request) -> FormatLevel {
+    // Not by recursion, for the reason that `Request::level` gives.
+    let (mut inner, mut least) = (request, FormatLevel::TOPICS);
+    while let Request::OfClient(asked) = inner {
+        (inner, least) = (&asked.request, FormatLevel::GROUPS);
+    }
+    least.max(level_of_plain(inner))
+}
+
+fn level_of_plain(request: &Request) -> FormatLevel {
     let is_later = |kind| matches!(kind, ResourceKind::Group | ResourceKind::ClientMetrics);
     match request {
         Request::AlterConfigs { changes, .. } if changes.iter().any(|it| is_later(it.kind)) => {
@@ -24,7 +33,6 @@ pub fn level_of(request: &Request) -> FormatLevel {
         }
         Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
         Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
-        Request::OfClient(asked) => level_of(&asked.request).max(FormatLevel::GROUPS),
         Request::CreateTopics { topics, .. }
             if topics.iter().any(|it| INTERNAL_TOPICS.contains(&&*it.name)) =>
         {
