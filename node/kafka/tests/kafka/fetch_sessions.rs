@@ -6,7 +6,7 @@ use kraft_base::limits::SESSION_REFRESH;
 use kraft_model::ErrorCode;
 use proto_kafka::messages::fetch_request::ForgottenTopic;
 use proto_kafka::messages::{FetchRequest, FetchResponse};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, pause, sleep};
 
 use crate::client::{Client, base_offsets, batch, run};
 use crate::data::{fetch, produce, produced};
@@ -51,8 +51,10 @@ async fn write(backend: &FakeBackend, partition: i32) {
 }
 
 impl Consumer {
-    /// Its partitions have been idle for long enough to be left out.
+    /// Its partitions have been idle for long enough to be left out. The clock is paused from now on: it moves only
+    /// when every task waits, so a sleep ends when the fetch is parked, and takes no time.
     async fn idle() -> Consumer {
+        pause();
         let backend = FakeBackend::new();
         backend.add_topic(TOPIC, PARTITIONS);
         let mut client = Client::connect(&backend);
@@ -198,6 +200,8 @@ fn a_request_that_is_not_the_next_of_its_session_changes_nothing() {
 #[test]
 fn a_client_without_a_session_gets_all_partitions_but_only_changed_ones_are_read() {
     run(async {
+        // No refresh may fall between the requests.
+        pause();
         let backend = FakeBackend::new();
         backend.add_topic(TOPIC, PARTITIONS);
         let mut client = Client::connect(&backend);
