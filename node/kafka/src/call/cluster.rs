@@ -14,9 +14,7 @@ use kraft_model::{ErrorCode, NodeId, Offset, TopicId, TopicPartition};
 
 use super::Call;
 use crate::access::{Granted, Operation, Resource, WholeCluster, authorize_cluster_or_topic};
-
-/// The first version of Fetch and Produce with topic ids instead of names (KIP-516).
-const TOPIC_IDS_VERSION: i16 = 13;
+use crate::fetch_session::TOPIC_IDS_VERSION;
 
 /// The metadata that this broker had replayed when [`Call::cluster`] was called.
 pub struct Cluster<'a> {

@@ -24,9 +24,10 @@ const FIRST_EPOCH: i32 = 0;
 const FINAL_EPOCH: i32 = -1;
 /// The id in a response without a session.
 const NO_SESSION: i32 = 0;
-/// The first versions with sessions, and with topic ids instead of names.
+/// The first version with sessions.
 const SESSIONS_VERSION: i16 = 7;
-const TOPIC_IDS_VERSION: i16 = 13;
+/// The first version of Fetch and Produce with topic ids instead of names (KIP-516).
+pub const TOPIC_IDS_VERSION: i16 = 13;
 
 pub struct FetchSession {
     /// [`NO_SESSION`] if the client does not know of it.

@@ -11,6 +11,7 @@ use tokio::time::{Instant, pause, sleep};
 use crate::client::{Client, base_offsets, batch, run};
 use crate::data::{fetch, produce, produced};
 use crate::fake::FakeBackend;
+use crate::memory::stage;
 use crate::samples::{TOPIC, name};
 
 const VERSION: i16 = 12;
@@ -216,5 +217,26 @@ fn a_client_without_a_session_gets_all_partitions_but_only_changed_ones_are_read
         assert_eq!(backend.items_read.take(), 1);
         assert_eq!(response, Client::connect(&backend).call(&rotated, VERSION).await);
         assert_eq!((response.session_id, told(&response)[57].clone()), (0, (7, 0, vec![0])));
+    });
+}
+
+#[test]
+fn sessions_leave_half_of_the_memory_to_requests_that_must_wait() {
+    run(async {
+        let (backend, limits) = stage(512 << 20, 512 << 20);
+        let (mut client, waiting) =
+            (Client::connect_with(&backend, limits.clone()), &limits.memory.waiting);
+        let begin = wanting([(0, 0)]).with_session_epoch(0);
+        let id = client.call(&begin, VERSION).await.session_id;
+        assert!(id > 0);
+        let mut others = Vec::new();
+        while waiting.free() >= waiting.all() / 2 {
+            others.push(waiting.try_take(1 << 20).expect("it is free"));
+        }
+        let next = wanting([]).with_session_id(id).with_session_epoch(1);
+        let ended = client.call(&next, VERSION).await;
+        assert_eq!(ended.error_code, ErrorCode::FetchSessionIdNotFound.code());
+        let whole = client.call(&begin, VERSION).await;
+        assert_eq!((whole.session_id, told(&whole)), (0, vec![(0, 0, Vec::new())]));
     });
 }
