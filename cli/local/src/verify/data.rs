@@ -37,9 +37,15 @@ pub struct Replica {
     /// `None` if the node has no log of the partition.
     pub log: Option<DataView>,
     /// The batches of the present window.
-    batches: Vec<BatchView>,
+    batches: Vec<Batch>,
     /// A missing record of this replica was reported.
     is_reported: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Batch {
+    head: BatchView,
+    is_transactional: bool,
 }
 
 /// The result for a partition.
@@ -62,6 +68,7 @@ enum Record {
         base: Offset,
         epoch: i32,
         crc: u32,
+        is_transactional: bool,
     },
     /// In a batch from which compaction has removed records. Each replica does that at its own time.
     Compacted {
@@ -74,9 +81,12 @@ impl PartialEq for Record {
     fn eq(&self, other: &Record) -> bool {
         match (self, other) {
             (
-                Record::In { base, epoch, crc },
-                Record::In { base: other, epoch: its_epoch, crc: its_crc },
-            ) => (base, epoch, crc) == (other, its_epoch, its_crc),
+                Record::In { base, epoch, crc, is_transactional },
+                Record::In { base: other, epoch: its_epoch, crc: its_crc, is_transactional: its },
+            ) => {
+                // C13: compaction also changes the checksum of a batch that it takes out of its transaction.
+                (base, epoch) == (other, its_epoch) && (crc == its_crc || is_transactional != its)
+            }
             (Record::Lost, _) | (_, Record::Lost) => false,
             (Record::Compacted { epoch }, Record::In { epoch: other, .. })
             | (Record::In { epoch, .. }, Record::Compacted { epoch: other })
@@ -90,13 +100,13 @@ impl PartialEq for Record {
 struct View<'a> {
     start: Offset,
     high_watermark: Offset,
-    batches: &'a [BatchView],
+    batches: &'a [Batch],
 }
 
 impl View<'_> {
-    fn batch(&self, offset: Offset) -> Option<&BatchView> {
-        let at = self.batches.partition_point(|batch| batch.end <= offset);
-        self.batches.get(at).filter(|batch| batch.base <= offset)
+    fn batch(&self, offset: Offset) -> Option<&Batch> {
+        let at = self.batches.partition_point(|batch| batch.head.end <= offset);
+        self.batches.get(at).filter(|batch| batch.head.base <= offset)
     }
 }
 
@@ -112,8 +122,9 @@ impl ReplicaLog for View<'_> {
     }
 
     fn record(&self, offset: Offset) -> Option<Record> {
-        let &BatchView { base, epoch, crc, is_whole, .. } = self.batch(offset)?;
-        let whole = Record::In { base, epoch, crc };
+        let &Batch { head, is_transactional } = self.batch(offset)?;
+        let BatchView { base, epoch, crc, is_whole, .. } = head;
+        let whole = Record::In { base, epoch, crc, is_transactional };
         Some(if is_whole { whole } else { Record::Compacted { epoch } })
     }
 }
@@ -160,10 +171,11 @@ impl Replica {
     /// Reads the batches below `to`; returns how many.
     fn read_below(&mut self, to: Offset) -> Result<u64, StorageError> {
         let Some(log) = &mut self.log else { return Ok(0) };
-        let read = log.read_below(to)?;
-        let count = read.len() as u64;
-        self.batches.extend(read);
-        Ok(count)
+        let before = self.batches.len();
+        log.visit_below(to, |it| {
+            self.batches.push(Batch { head: it.into(), is_transactional: it.is_transactional() });
+        })?;
+        Ok((self.batches.len() - before) as u64)
     }
 
     /// The high watermark of a replica is never beyond the end of its log.
@@ -175,7 +187,7 @@ impl Replica {
 
     fn content(&self, at: Offset) -> String {
         let view = self.view(Offset(i64::MAX));
-        match (view.batch(at), &self.log) {
+        match (view.batch(at).map(|batch| batch.head), &self.log) {
             (Some(BatchView { base, end, epoch, crc, .. }), _) => {
                 format!(
                     "the batch from {base} to {} of epoch {epoch}, checksum {crc:#010x}",
@@ -211,7 +223,7 @@ impl Subject {
             self.check_electable(from, to, &scale, &mut checked);
             self.check_pairs(to, &scale, &mut checked);
             for replica in &mut self.replicas {
-                replica.batches.retain(|batch| batch.end > to);
+                replica.batches.retain(|batch| batch.head.end > to);
             }
             from = to;
         }
@@ -284,7 +296,7 @@ impl Subject {
     /// Every offset in the window at which a batch of any log begins or ends.
     fn scale(&self, from: Offset, to: Offset) -> Vec<Offset> {
         let batches = self.replicas.iter().flat_map(|replica| &replica.batches);
-        let borders = batches.flat_map(|batch| [batch.base, batch.end]);
+        let borders = batches.flat_map(|batch| [batch.head.base, batch.head.end]);
         let starts = self.replicas.iter().map(Replica::start);
         let places = borders.chain(starts).chain([from]);
         let mut scale: Vec<_> = places.filter(|place| (from..to).contains(place)).collect();

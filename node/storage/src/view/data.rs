@@ -77,19 +77,33 @@ impl DataView {
     /// I/O errors.
     pub fn read_below(&mut self, to: Offset) -> Result<Vec<BatchView>, StorageError> {
         let mut batches = Vec::new();
+        self.visit_below(to, |batch| batches.push(batch.into()))?;
+        Ok(batches)
+    }
+
+    /// As [`DataView::read_below`], with the whole headers.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn visit_below(
+        &mut self,
+        to: Offset,
+        mut visit: impl FnMut(&RecordBatch),
+    ) -> Result<(), StorageError> {
         while self.end < to && self.stop.is_none() {
             let Some(mut place) = self.place.take() else {
                 self.enter_next(None)?;
                 continue;
             };
-            let seen = self.read_on(&mut place, to, &mut batches)?;
+            let seen = self.read_on(&mut place, to, &mut visit)?;
             if self.end < to && self.stop.is_none() {
                 self.enter_next(Some((place, seen)))?;
             } else {
                 self.place = Some(place);
             }
         }
-        Ok(batches)
+        Ok(())
     }
 
     /// Reads from one segment, and returns its size.
@@ -97,7 +111,7 @@ impl DataView {
         &mut self,
         place: &mut LogLocation,
         to: Offset,
-        batches: &mut Vec<BatchView>,
+        visit: &mut impl FnMut(&RecordBatch),
     ) -> Result<u64, StorageError> {
         let size = place.file.size().context("look at", &place.path)?;
         let file = Arc::clone(&place.file);
@@ -107,7 +121,7 @@ impl DataView {
                 Ok(batch) => {
                     place.position += batch.size as u64;
                     (self.end, self.epoch) = (batch.end(), batch.leader_epoch.0);
-                    batches.push(BatchView::from(&batch));
+                    visit(&batch);
                 }
                 Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                     // The batch may still be in the middle of a write; the caller compares the

@@ -173,3 +173,27 @@ fn a_compacted_log_agrees_with_one_that_was_not_if_the_epochs_are_the_same() {
         assert!(checked.damage.is_empty(), "{checked:?}");
     }
 }
+
+#[test]
+fn a_batch_is_the_same_after_compaction_has_taken_it_out_of_its_transaction() {
+    let batch = |value: &[u8]| {
+        let mut builder = kraft_records::BatchBuilder::new(0);
+        builder.append(0, Some(b"key"), Some(value));
+        let producer =
+            kraft_records::Identity { producer_id: 7, producer_epoch: 0, base_sequence: 0 };
+        builder.seal_transactional(producer).bytes.to_vec()
+    };
+    let violations = |logs: [Vec<u8>; 2]| {
+        let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
+        let replicas = (4..).zip(&dirs).zip(logs).map(|((node, dir), log)| {
+            std::fs::write(dir.path().join(format!("{:020}.log", 0)), log).expect("writes");
+            Replica::new(node, Some(DataView::open(dir.path(), Depth::Checksums).expect("opens")))
+        });
+        let checked = subject(Offset(1), replicas.collect()).check().expect("it can be read");
+        checked.lacking.len() + checked.different.len()
+    };
+    let mut cleaned = batch(b"a");
+    RecordBatch::read(&cleaned).expect("a batch").clear_transactional(&mut cleaned);
+    assert_eq!(violations([batch(b"a"), cleaned]), 0);
+    assert_eq!(violations([batch(b"a"), batch(b"b")]), 2);
+}
