@@ -113,6 +113,7 @@ pub struct ControllerRequests {
     next: u64,
     waiting: BTreeMap<u64, Waiting>,
     retry: Option<SpawnHandle>,
+    pause: Duration,
 }
 
 struct Waiting {
@@ -124,6 +125,8 @@ struct Waiting {
 
 /// The pause before a request is repeated that a controller has refused or that could not be sent.
 const RETRY: Duration = Duration::from_millis(20);
+/// A new leader becomes active within a round trip. So the pause begins with this, and doubles.
+const FIRST_RETRY: Duration = Duration::from_millis(1);
 
 impl ControllerRequests {
     pub fn new(me: NodeId, links: Links) -> ControllerRequests {
@@ -135,6 +138,7 @@ impl ControllerRequests {
             next: 0,
             waiting: BTreeMap::new(),
             retry: None,
+            pause: RETRY,
         }
     }
 
@@ -194,7 +198,8 @@ impl ControllerRequests {
         if self.waiting.is_empty() || self.retry.is_some() {
             return;
         }
-        self.retry = Some(context.run_later(RETRY, |requests, context| {
+        self.retry = Some(context.run_later(self.pause, |requests, context| {
+            requests.pause = RETRY.min(2 * requests.pause);
             requests.retry = None;
             requests.send_waiting(context);
             requests.retry_later(context);
@@ -314,7 +319,9 @@ impl Handler<ControllerEvent> for ControllerRequests {
         match event {
             ControllerEvent::LocalQuorum(quorum) => self.quorum = Some(quorum),
             ControllerEvent::Leader(leader) => {
-                self.leader = leader;
+                (self.leader, self.pause) = (leader, FIRST_RETRY);
+                self.retry.take().inspect(|&retry| _ = context.cancel_future(retry));
+                self.retry_later(context);
                 let requests = self.waiting.values_mut().filter(|it| it.question.may_repeat());
                 requests.for_each(|it| it.sent_to = it.sent_to.filter(|&to| Some(to) == leader));
             }

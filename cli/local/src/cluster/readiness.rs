@@ -14,7 +14,9 @@ use super::layout::Cluster;
 
 /// The time in which a cluster must become ready.
 pub const READY_LIMIT: Duration = Duration::from_secs(60);
+/// The pause between two requests grows with the time that the start has taken.
 const POLL: Duration = Duration::from_millis(10);
+const FIRST_POLL: Duration = Duration::from_millis(1);
 /// The longest time for one request. A broker that is still starting refuses it at once.
 const QUESTION: Duration = Duration::from_secs(1);
 
@@ -32,7 +34,7 @@ pub async fn wait_until_ready(cluster: &Cluster, deadline: Instant) -> bool {
         waits.spawn(async move {
             let options =
                 ClientOptions { connect_timeout: QUESTION, request_timeout: QUESTION, ..options };
-            let client = Client::new(options);
+            let (client, began) = (Client::new(options), Instant::now());
             loop {
                 // Each attempt needs a new list, not one from a cache.
                 if let Ok(metadata) = client.refresh(Some(&[])).await
@@ -41,7 +43,7 @@ pub async fn wait_until_ready(cluster: &Cluster, deadline: Instant) -> bool {
                 {
                     return;
                 }
-                tokio::time::sleep(POLL).await;
+                tokio::time::sleep((began.elapsed() / 30).clamp(FIRST_POLL, POLL)).await;
             }
         });
     }
