@@ -17,6 +17,7 @@ use tokio_serde::{Deserializer, Serializer};
 use tokio_util::codec::{Decoder, Encoder};
 
 use super::cbor::{Cbor, CborError};
+use super::direct::{self, Direct};
 use super::trust::Trust;
 
 /// The first bytes of a connection between nodes. As the length of a Kafka request they would be
@@ -27,8 +28,8 @@ pub const PREFACE: [u8; 4] = [0xff, b'K', b'R', b'F'];
 const FIXED: usize = 1 + 1 + 4 + 4;
 
 /// The read buffer grows at most this far ahead of the received bytes, whatever length was
-/// declared.
-const READ_AHEAD: usize = 256 * 1024;
+/// declared. Each time, it copies those.
+const READ_AHEAD: usize = 16 * 1024 * 1024;
 
 /// The type of a frame. Numbers are never reused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -147,14 +148,32 @@ impl Outgoing {
         body: &T,
         attachments: Vec<Bytes>,
     ) -> Result<Outgoing, FrameError> {
+        Outgoing::with(kind, body, attachments, |_, _| None)
+    }
+
+    /// The same frame with less work.
+    pub(super) fn direct<T: Serialize + Direct>(
+        kind: FrameKind,
+        body: &T,
+        attachments: Vec<Bytes>,
+    ) -> Result<Outgoing, FrameError> {
+        Outgoing::with(kind, body, attachments, direct::encode)
+    }
+
+    fn with<T: Serialize>(
+        kind: FrameKind,
+        body: &T,
+        attachments: Vec<Bytes>,
+        shortcut: impl FnOnce(&[u32], &T) -> Option<Bytes>,
+    ) -> Result<Outgoing, FrameError> {
         let size: usize = attachments.iter().map(Bytes::len).sum();
         if size > PEER_FRAME {
             return Err(FrameError::Long { length: size, limit: PEER_FRAME });
         }
         // Each length is at most the sum, which fits.
         let lengths: Vec<u32> = attachments.iter().map(|bytes| bytes.len() as u32).collect();
-        let header = std::pin::Pin::new(&mut Cbor)
-            .serialize(&(lengths, body))
+        let header = shortcut(&lengths, body)
+            .map_or_else(|| std::pin::Pin::new(&mut Cbor).serialize(&(lengths, body)), Ok)
             .map_err(|source| FrameError::Encode { kind, source })?;
         if header.len() > PEER_HEADER {
             return Err(FrameError::Header { length: header.len(), limit: PEER_HEADER });
@@ -165,6 +184,19 @@ impl Outgoing {
             return Err(FrameError::Long { length, limit: PEER_FRAME });
         }
         Ok(frame)
+    }
+
+    /// Writes everything but the attachments, which must follow.
+    pub(super) fn put_head(self, dst: &mut BytesMut) -> Vec<Bytes> {
+        let (version, number) = (self.kind.newest(), self.kind as u8);
+        // `new` has checked both lengths against limits far below 2^32.
+        dst.put_u32(self.len() as u32);
+        dst.put_u8(version);
+        dst.put_u8(number);
+        dst.put_u32(checksum(version, number, &self.header));
+        dst.put_u32(self.header.len() as u32);
+        dst.put_slice(&self.header);
+        self.attachments
     }
 
     /// The size of the frame without the length field.
@@ -192,6 +224,20 @@ impl Incoming {
         let (lengths, body): (Vec<u32>, T) = std::pin::Pin::new(&mut Cbor)
             .deserialize(&self.header)
             .map_err(|source| FrameError::Body { kind, source })?;
+        Ok((body, self.attachments(lengths)?))
+    }
+
+    /// The same result with less work.
+    pub(super) fn read_direct<T: DeserializeOwned + Direct>(
+        &self,
+    ) -> Result<(T, Vec<Bytes>), FrameError> {
+        match direct::decode(&self.header) {
+            Some((lengths, body)) => Ok((body, self.attachments(lengths)?)),
+            None => self.read(),
+        }
+    }
+
+    fn attachments(&self, lengths: Vec<u32>) -> Result<Vec<Bytes>, FrameError> {
         let have = self.attached.len();
         let mut attachments = Vec::with_capacity(lengths.len());
         let mut rest = self.attached.clone();
@@ -204,7 +250,7 @@ impl Incoming {
         if !rest.is_empty() {
             return Err(FrameError::Attachments { have });
         }
-        Ok((body, attachments))
+        Ok(attachments)
     }
 }
 
@@ -290,16 +336,7 @@ impl Encoder<Outgoing> for FrameCodec {
     type Error = FrameError;
 
     fn encode(&mut self, frame: Outgoing, dst: &mut BytesMut) -> Result<(), FrameError> {
-        let (version, number) = (frame.kind.newest(), frame.kind as u8);
-        dst.reserve(4 + frame.len());
-        // Outgoing::new has checked both lengths against limits far below 2^32.
-        dst.put_u32(frame.len() as u32);
-        dst.put_u8(version);
-        dst.put_u8(number);
-        dst.put_u32(checksum(version, number, &frame.header));
-        dst.put_u32(frame.header.len() as u32);
-        dst.put_slice(&frame.header);
-        frame.attachments.iter().for_each(|bytes| dst.put_slice(bytes));
+        frame.put_head(dst).iter().for_each(|bytes| dst.put_slice(bytes));
         Ok(())
     }
 }

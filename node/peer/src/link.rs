@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::{SinkExt, StreamExt};
+use futures_util::StreamExt;
 use kraft_base::limits::LINK_QUEUE;
 use kraft_model::metadata::FormatLevel;
 use tokio::io::AsyncWriteExt;
@@ -17,6 +17,7 @@ use super::frame::{FrameError, Outgoing};
 use super::handshake::{Stream, Wire};
 use super::message::Message;
 use super::trust::Trust;
+use super::unsent::Unsent;
 use super::wire;
 
 /// Small frames are combined up to this size before they are written.
@@ -113,7 +114,7 @@ pub(super) async fn run<S: Stream, F: Future<Output = bool>>(
     // reading, which slows the peer down, but continues to write.
     tokio::select! {
         cause = read(reader, pongs, timing.silence, receive) => cause,
-        cause = write(writer, queued, timing.ping) => cause,
+        cause = write(writer.into_inner(), queued, timing.ping) => cause,
     }
 }
 
@@ -162,18 +163,18 @@ where
 
 /// Writes everything that is queued before one flush, or a ping if there is nothing.
 async fn write<W: tokio::io::AsyncWrite + Unpin>(
-    mut writer: tokio_util::codec::FramedWrite<W, super::frame::FrameCodec>,
+    mut writer: W,
     mut queued: Queued,
     ping: Duration,
 ) -> Cause {
-    writer.set_backpressure_boundary(COALESCED_BYTES);
+    let mut unsent = Unsent::default();
     let mut timer = pin!(sleep(ping));
     loop {
         let frame = match within(timer.as_mut(), ping, queued.frames.recv()).await {
             Some(Some(frame)) => queued.taken(frame),
             Some(None) => {
                 // The frames that were queued before have been written.
-                let _ = writer.get_mut().shutdown().await;
+                let _ = writer.shutdown().await;
                 return Cause::Released;
             }
             None => match wire::frame(Message::Ping) {
@@ -181,17 +182,14 @@ async fn write<W: tokio::io::AsyncWrite + Unpin>(
                 Err(error) => return failure(error),
             },
         };
-        if let Err(error) = writer.feed(frame).await {
-            return failure(error);
+        unsent.push(frame);
+        while unsent.bytes < COALESCED_BYTES
+            && let Ok(frame) = queued.frames.try_recv()
+        {
+            unsent.push(queued.taken(frame));
         }
-        while let Ok(frame) = queued.frames.try_recv() {
-            let frame = queued.taken(frame);
-            if let Err(error) = writer.feed(frame).await {
-                return failure(error);
-            }
-        }
-        if let Err(error) = SinkExt::<Outgoing>::flush(&mut writer).await {
-            return failure(error);
+        if let Err(error) = unsent.send(&mut writer).await {
+            return failure(error.into());
         }
     }
 }

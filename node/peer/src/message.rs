@@ -142,6 +142,18 @@ pub struct ReplicaFetched {
     pub partitions: Vec<FetchedPartition>,
 }
 
+/// The number of the attachment with the records.
+pub(super) type Attached = u32;
+
+/// [`ReplicaFetched`] without its records.
+#[derive(PartialEq, Debug, Serialize, Deserialize)]
+pub(super) struct FetchedHeader {
+    pub fetcher: u32,
+    pub sequence: u64,
+    pub unknown_session: bool,
+    pub partitions: Vec<(TopicPartition, FetchPosition, FetchOutcome<Option<Attached>>)>,
+}
+
 impl ReplicaFetched {
     fn has_doubt(&self) -> bool {
         self.partitions.iter().any(|it| matches!(it.outcome, FetchOutcome::Shorter(_)))

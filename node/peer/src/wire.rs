@@ -3,32 +3,19 @@
 use bytes::{Bytes, BytesMut};
 use kraft_model::metadata::{Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
-use kraft_model::replica::{self, FetchPosition};
+use kraft_model::replica;
 use kraft_model::{Offset, TopicPartition, raft};
-use serde::{Deserialize, Serialize};
 use tokio_util::codec::{Decoder, Encoder};
 
 use super::frame::{FrameCodec, FrameError, FrameKind, Incoming, Outgoing};
 use super::message::{
-    CleanPoint, FetchedPartition, Message, Repair, ReplicaFetch, ReplicaFetched, Supply,
-    TransactionAnswer, TransactionQuestion,
+    Attached, CleanPoint, FetchedHeader, FetchedPartition, Message, Repair, ReplicaFetch,
+    ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion,
 };
 use super::trust::Trust;
 use kraft_base::quorum_view::QuorumView;
 use kraft_records::{BatchError, RecordBatch, Records};
 use kraft_storage::VoterEndpoint;
-
-/// The number of the attachment with the records.
-type Attached = u32;
-
-/// [`ReplicaFetched`] without its records.
-#[derive(Serialize, Deserialize)]
-struct FetchedHeader {
-    fetcher: u32,
-    sequence: u64,
-    unknown_session: bool,
-    partitions: Vec<(TopicPartition, FetchPosition, replica::FetchOutcome<Option<Attached>>)>,
-}
 
 /// The bytes of `message` as one frame.
 ///
@@ -66,10 +53,12 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
         Message::ControllerReply { id, response } => {
             Outgoing::new(FrameKind::ControllerReply, &(id, response), attachments)
         }
-        Message::ReplicaFetch(fetch) => Outgoing::new(FrameKind::ReplicaFetch, &fetch, attachments),
+        Message::ReplicaFetch(fetch) => {
+            Outgoing::direct(FrameKind::ReplicaFetch, &fetch, attachments)
+        }
         Message::ReplicaFetched(fetched) => {
             let body = fetched_header(fetched, &mut attachments);
-            Outgoing::new(FrameKind::ReplicaFetched, &body, attachments)
+            Outgoing::direct(FrameKind::ReplicaFetched, &body, attachments)
         }
         Message::CleanPoints(points) => Outgoing::new(FrameKind::CleanPoints, &points, attachments),
         Message::HighWatermarks { id, partitions } => {
@@ -124,9 +113,12 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
             Ok(Message::ControllerReply { id, response })
         }
         FrameKind::CleanPoints => plain::<Vec<CleanPoint>>(frame).map(Message::CleanPoints),
-        FrameKind::ReplicaFetch => plain::<ReplicaFetch>(frame).map(Message::ReplicaFetch),
+        FrameKind::ReplicaFetch => {
+            let (body, attachments) = frame.read_direct::<ReplicaFetch>()?;
+            Attachments::new(attachments).done(Message::ReplicaFetch(body))
+        }
         FrameKind::ReplicaFetched => {
-            let (body, attachments) = frame.read::<FetchedHeader>()?;
+            let (body, attachments) = frame.read_direct::<FetchedHeader>()?;
             let mut attachments = Attachments::new(attachments);
             let fetched = fetched(body, &mut attachments)?;
             attachments.done(Message::ReplicaFetched(fetched))
@@ -336,9 +328,9 @@ impl Attachments {
     }
 
     fn take(&mut self, index: Attached) -> Result<Bytes, FrameError> {
-        let have = self.all.iter().map(Bytes::len).sum();
+        let have = || self.all.iter().map(Bytes::len).sum();
         let bytes = self.all.get(index as usize).filter(|_| index as usize == self.taken);
-        let bytes = bytes.cloned().ok_or(FrameError::Attachments { have })?;
+        let bytes = bytes.cloned().ok_or_else(|| FrameError::Attachments { have: have() })?;
         self.taken += 1;
         Ok(bytes)
     }
