@@ -5,6 +5,8 @@ use std::io::IoSlice;
 use bytes::{Buf, BytesMut};
 use kraft_base::limits::budget::Taken;
 use kraft_base::limits::memory::RequestMemory;
+use kraft_base::partitions::FileRanges;
+use kraft_storage::FileRange;
 use proto_kafka::error::ProtoError;
 use proto_kafka::messages::ResponseHeader;
 use proto_kafka::protocol::buf::ByteBufMut;
@@ -66,8 +68,8 @@ impl Held {
 /// A complete response frame. It is empty if the request expects no response.
 pub enum AnswerFrame {
     Plain(BytesMut),
-    /// With records that are shared with the log's reads.
-    Records(SegmentedBuf),
+    /// With records that are shared with the log's reads, or still in their files.
+    Records(SegmentedBuf, FileRanges),
 }
 
 /// The initial capacity of a response, which is enough for most.
@@ -89,6 +91,7 @@ pub fn encode<R: Encodable + HeaderVersion>(
 /// A complete response frame whose records are shared with the log's reads, not copied.
 pub fn encode_records<R: Encodable + HeaderVersion>(
     response: &R,
+    ranges: FileRanges,
     correlation_id: i32,
     version: i16,
 ) -> Result<AnswerFrame, AnswerError> {
@@ -96,7 +99,7 @@ pub fn encode_records<R: Encodable + HeaderVersion>(
     put(response, correlation_id, version, &mut out)?;
     let length = length(out.remaining())?;
     out.patch_i32(0, length).map_err(AnswerError::Encode)?;
-    Ok(AnswerFrame::Records(out))
+    Ok(AnswerFrame::Records(out, ranges))
 }
 
 /// Reserves the frame's length, and writes the header and the body.
@@ -129,34 +132,42 @@ impl AnswerFrame {
     pub fn len(&self) -> usize {
         self.remaining()
     }
+
+    /// The range of a file, if that is what must be sent next.
+    pub fn next_range(&self) -> Option<FileRange> {
+        match self {
+            AnswerFrame::Plain(_) => None,
+            AnswerFrame::Records(bytes, ranges) => ranges.behind(bytes.chunk()),
+        }
+    }
 }
 
 impl Buf for AnswerFrame {
     fn remaining(&self) -> usize {
         match self {
             AnswerFrame::Plain(bytes) => bytes.remaining(),
-            AnswerFrame::Records(bytes) => bytes.remaining(),
+            AnswerFrame::Records(bytes, _) => bytes.remaining(),
         }
     }
 
     fn chunk(&self) -> &[u8] {
         match self {
             AnswerFrame::Plain(bytes) => bytes.chunk(),
-            AnswerFrame::Records(bytes) => bytes.chunk(),
+            AnswerFrame::Records(bytes, _) => bytes.chunk(),
         }
     }
 
     fn advance(&mut self, count: usize) {
         match self {
             AnswerFrame::Plain(bytes) => bytes.advance(count),
-            AnswerFrame::Records(bytes) => bytes.advance(count),
+            AnswerFrame::Records(bytes, _) => bytes.advance(count),
         }
     }
 
     fn chunks_vectored<'a>(&'a self, slices: &mut [IoSlice<'a>]) -> usize {
         match self {
             AnswerFrame::Plain(bytes) => bytes.chunks_vectored(slices),
-            AnswerFrame::Records(bytes) => bytes.chunks_vectored(slices),
+            AnswerFrame::Records(bytes, _) => bytes.chunks_vectored(slices),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The sending half of a connection: sends the responses in the order of their requests.
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,7 +10,8 @@ use bytes::Buf;
 use futures_util::FutureExt;
 use futures_util::stream::{FuturesOrdered, StreamExt};
 use kraft_base::limits::{CLIENT_PACE_TIME, RESPONSE_COALESCE};
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use kraft_base::partitions::FileRanges;
+use tokio::io::AsyncWrite;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -17,6 +19,10 @@ use super::answer::{Answer, AnswerError, AnswerFrame, Held};
 use super::call::Context;
 use super::handler::Pending;
 use super::pace::Pace;
+use super::socket::Socket;
+
+/// The pieces of one write.
+const SLICES: usize = 64;
 
 /// Why responses could not be sent.
 #[derive(Debug, thiserror::Error)]
@@ -29,24 +35,24 @@ pub enum SendError {
     Timeout,
 }
 
-pub struct Answers<W> {
-    write: W,
+pub struct Answers<'a, S> {
+    socket: &'a Socket<S>,
     handlers: Handlers,
     context: Rc<Context>,
     /// How long a client may receive nothing.
     patience: Duration,
 }
 
-impl<W: AsyncWrite + Unpin> Answers<W> {
+impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
     pub fn new(
-        write: W,
+        socket: &'a Socket<S>,
         queue: mpsc::Receiver<Pending>,
         context: Rc<Context>,
         patience: Duration,
-    ) -> Answers<W> {
+    ) -> Self {
         let (running, finished) = (FuturesOrdered::new(), VecDeque::new());
         let handlers = Handlers { queue, is_open: true, running, finished };
-        Answers { write, handlers, context, patience }
+        Answers { socket, handlers, context, patience }
     }
 
     /// Sends responses until there are no more requests.
@@ -85,7 +91,7 @@ impl<W: AsyncWrite + Unpin> Answers<W> {
         loop {
             let written = tokio::select! {
                 biased;
-                written = write_or_flush(&mut self.write, outgoing) => {
+                written = write_or_flush(self.socket, outgoing) => {
                     let Some(written) = written.map_err(SendError::Write)? else { return Ok(()) };
                     written
                 }
@@ -110,13 +116,24 @@ impl<W: AsyncWrite + Unpin> Answers<W> {
 /// Returns the number of written bytes, or `None` when all are flushed. TLS has a buffer of its own, so a flush can wait
 /// for the client, too. Cancel safe.
 async fn write_or_flush(
-    write: &mut (impl AsyncWrite + Unpin),
+    socket: &Socket<impl AsyncWrite + Unpin>,
     outgoing: &mut Outgoing,
 ) -> io::Result<Option<usize>> {
     if !outgoing.has_remaining() {
-        return write.flush().await.map(|()| None);
+        return poll_fn(|cx| socket.poll_flush(cx)).await.map(|()| None);
     }
-    match write.write_buf(outgoing).await? {
+    let written = poll_fn(|cx| {
+        if let Some(range) = outgoing.answers.front().and_then(|(frame, ..)| frame.next_range()) {
+            return socket.poll_send(cx, &range);
+        }
+        let mut slices = [IoSlice::new(&[]); SLICES];
+        let filled = outgoing.chunks_vectored(&mut slices);
+        let stand_in = slices[..filled].iter().position(|slice| FileRanges::is_stand_in(slice));
+        socket.poll_write(cx, &slices[..stand_in.unwrap_or(filled)])
+    });
+    let written = written.await?;
+    outgoing.advance(written);
+    match written {
         0 => Err(io::ErrorKind::WriteZero.into()),
         written => Ok(Some(written)),
     }

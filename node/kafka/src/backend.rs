@@ -9,8 +9,8 @@ use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
-    FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, PartitionView, ProduceItem,
-    ProduceOrder, Produced, Question, Waits, Watch,
+    FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
+    ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_config::NodeConfig;
@@ -79,6 +79,16 @@ pub trait Backend: Authorizer {
     /// Waits until `min_bytes` can be read, `max_wait` has passed or `waits` has ended. The results
     /// are in the order of `spec.items`.
     fn fetch<'a>(&'a self, spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched>;
+
+    /// As [`Backend::fetch`]. With `ranges`, some of the records may be stand-ins for these.
+    fn fetch_ranges<'a>(
+        &'a self,
+        spec: FetchSpec,
+        waits: &'a Waits,
+        _ranges: Option<&'a FileRanges>,
+    ) -> LocalBoxFuture<'a, Fetched> {
+        self.fetch(spec, waits)
+    }
 
     /// Whether a fetch can leave out the partitions that are [watched](Backend::watch).
     fn reports_changes(&self) -> bool {

@@ -12,6 +12,7 @@
 use std::future::{poll_fn, ready};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::task::Poll;
 
 use bytes::BytesMut;
 use futures_util::future::poll_immediate;
@@ -33,6 +34,7 @@ use super::frame::{Frame, FrameError, FrameReader};
 use super::handler::{Pending, Prepare};
 use super::login;
 use super::request::{self, ClientRequest, RequestError};
+use super::socket::Socket;
 
 /// Why a connection ended, unless the client closed it between two requests.
 #[derive(Debug, thiserror::Error)]
@@ -61,13 +63,23 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     backend: Rc<dyn Backend>,
     limits: ConnectionLimits,
 ) -> Result<(), ConnectionError> {
-    let (read, write) = tokio::io::split(stream);
+    let socket = Socket::new(stream, |_, _, _| Poll::Ready(Ok(None)));
+    serve_socket(&socket, first_bytes, origin, backend, limits).await
+}
+
+pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
+    socket: &Socket<S>,
+    first_bytes: BytesMut,
+    origin: Origin,
+    backend: Rc<dyn Backend>,
+    limits: ConnectionLimits,
+) -> Result<(), ConnectionError> {
     let (pending, queue) = mpsc::channel(limits::REQUESTS_IN_FLIGHT);
     let memory = limits.memory.of_connection();
     let context = Rc::new(Context::new(backend, origin, memory.clone()));
-    let answers = Answers::new(write, queue, Rc::clone(&context), limits.frame);
+    let answers = Answers::new(socket, queue, Rc::clone(&context), limits.frame);
     let mut requests = Requests {
-        frames: FrameReader::new(read, first_bytes, limits, memory, Rc::clone(&context.waits)),
+        frames: FrameReader::new(socket, first_bytes, limits, memory, Rc::clone(&context.waits)),
         context,
         slots: Arc::new(Semaphore::new(limits::REQUESTS_IN_FLIGHT)),
         pending,

@@ -1,16 +1,19 @@
 //! Reads length-prefixed frames from a client's stream. The memory for a long frame grows as it
 //! arrives.
 
-use std::future::{Future, pending};
+use std::cell::RefCell;
+use std::future::{Future, pending, poll_fn};
 use std::io;
+use std::pin::Pin;
 use std::rc::Rc;
+use std::task::{Context, Poll};
 
 use bytes::{Buf, Bytes, BytesMut};
 use kraft_base::limits::memory::{Memory, RequestMemory, decoded_at_most};
 use kraft_base::limits::{CLIENT_CLOSED_TIME, CLIENT_READ};
 use kraft_base::partitions::Waits;
-use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
+use tokio::time::{Instant, Sleep, sleep, timeout, timeout_at};
 
 use super::apis;
 use super::connection_limits::ConnectionLimits;
@@ -19,6 +22,9 @@ use crate::quota::Throttle;
 
 /// The size of the length field.
 const PREFIX: usize = 4;
+
+/// The largest buffer for a long frame, as a multiple of its received bytes: one step for the usual batch of 1 MiB.
+const GROWTH: usize = 18;
 
 /// A request's bytes without the length field, and their memory.
 pub struct Frame {
@@ -49,6 +55,8 @@ pub struct FrameReader<R> {
     incoming: Incoming<R>,
     limits: ConnectionLimits,
     memory: Memory,
+    /// One timer for all requests: to move it takes no lock, unlike setting one.
+    idle: Pin<Box<Sleep>>,
 }
 
 /// The stream, and received bytes that do not belong to a frame yet.
@@ -73,7 +81,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     ) -> FrameReader<R> {
         let incoming =
             Incoming { stream, buffer: first_bytes, waits, is_over: false, has_grown: false };
-        FrameReader { incoming, limits, memory }
+        FrameReader { incoming, idle: Box::pin(sleep(limits.idle)), limits, memory }
     }
 
     /// The next frame, or `None` if the client disconnects between two frames. If `is_idle`,
@@ -120,13 +128,15 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Waits for the first byte of a frame; `false` at the end of the stream.
     async fn begin(&mut self, is_idle: impl Fn() -> bool) -> Result<bool, FrameError> {
         while self.incoming.buffer.is_empty() {
-            let deadline = Instant::now() + self.limits.idle;
-            match timeout_at(deadline, self.incoming.read()).await {
-                Ok(Ok(0)) => return Ok(false),
-                Ok(Ok(_)) => {}
-                Ok(Err(error)) => return Err(error),
-                Err(_) if is_idle() => return Err(FrameError::Idle),
-                Err(_) => {}
+            self.idle.as_mut().reset(Instant::now() + self.limits.idle);
+            tokio::select! {
+                biased;
+                read = self.incoming.read() => if read? == 0 {
+                    return Ok(false);
+                },
+                () = &mut self.idle => if is_idle() {
+                    return Err(FrameError::Idle);
+                },
             }
         }
         Ok(true)
@@ -153,6 +163,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
                 let room = self.memory.pay(memory, paid, needed);
                 self.incoming.wait_for(room, length).await?;
                 pace.resume(Instant::now());
+                self.incoming.grow_for(length);
             }
             self.more(pace, memory).await?;
         }
@@ -191,22 +202,49 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
         frame
     }
 
+    /// Each growth copies the received bytes, so it takes large steps. Pages take no memory before they are written.
+    fn grow_for(&mut self, length: usize) {
+        let (received, all) = (self.buffer.len(), length + CLIENT_READ);
+        if self.buffer.capacity() < all.min(2 * received + CLIENT_READ) {
+            self.buffer.reserve(all.min(GROWTH * received).saturating_sub(received));
+        }
+    }
+
     async fn read(&mut self) -> Result<usize, FrameError> {
         if self.is_over {
             return Ok(0);
         }
-        self.buffer.reserve(CLIENT_READ);
+        if !self.buffer.is_empty() {
+            self.buffer.reserve(CLIENT_READ);
+        }
         self.fill().await
     }
 
-    /// Reads once, and no more than fits into the buffer.
+    /// Reads once, and no more than fits into the buffer, unless that is empty.
     async fn fill(&mut self) -> Result<usize, FrameError> {
-        let read = self.stream.read_buf(&mut self.buffer).await.map_err(FrameError::Read)?;
+        let read = match self.buffer.is_empty() {
+            true => poll_fn(|cx| self.poll_first(cx)).await,
+            false => self.stream.read_buf(&mut self.buffer).await,
+        };
+        let read = read.map_err(FrameError::Read)?;
         if read == 0 {
             self.is_over = true;
             self.waits.end_all();
         }
         Ok(read)
+    }
+
+    /// A connection that waits for a request has no buffer, and a small request keeps no large one.
+    fn poll_first(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        thread_local! {
+            static ARRIVED: RefCell<Vec<u8>> = RefCell::new(vec![0; CLIENT_READ]);
+        }
+        ARRIVED.with_borrow_mut(|arrived| {
+            let mut arrived = ReadBuf::new(arrived);
+            let read = Pin::new(&mut self.stream).poll_read(cx, &mut arrived);
+            self.buffer = BytesMut::from(arrived.filled());
+            read.map_ok(|()| self.buffer.len())
+        })
     }
 
     /// Waits until the client has closed its sending side, and reads no more than fits into the
@@ -247,6 +285,20 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_connection_has_no_buffer_between_requests() {
+        use futures_util::FutureExt;
+        use tokio::io::AsyncWriteExt;
+        let ((mut client, stream), buffer) = (tokio::io::duplex(100), BytesMut::new());
+        let mut incoming =
+            Incoming { stream, buffer, waits: Rc::default(), is_over: false, has_grown: false };
+        client.write_all(b"request").await.expect("there is room");
+        assert_eq!((incoming.read().await.ok(), incoming.buffer.capacity()), (Some(7), 7));
+        let frame = incoming.take(7);
+        assert!(incoming.read().now_or_never().is_none());
+        assert!(frame.is_unique() && incoming.buffer.capacity() == 0);
+    }
 
     #[test]
     fn a_connection_does_not_keep_the_allocation_of_a_long_frame() {

@@ -36,6 +36,7 @@ mod request;
 mod round_trip;
 mod schema;
 mod shapes;
+mod socket;
 mod topic_pattern;
 
 pub use access::{Authorizer, Operation, Resource};

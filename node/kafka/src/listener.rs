@@ -20,11 +20,12 @@ use super::answer::AnswerError;
 use super::answers::SendError;
 use super::backend::Backend;
 use super::call::{Context, Origin};
-use super::connection::{ConnectionError, serve};
+use super::connection::{ConnectionError, serve_socket};
 use super::connection_limits::ConnectionLimits;
 use super::connections::{ConnectionSlot, Connections};
 use super::encryption::{Encryption, Opened, OpeningError, PeerStream};
 use super::login::log_in;
+use super::socket;
 
 /// The pause after an accept that failed because no file descriptor was free.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -155,10 +156,9 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             };
             limits.memory = memory;
         }
-        let served = serve(stream, received, origin, backend, limits);
-        match served.await {
-            Ok(()) => {}
-            Err(error) => log_end(&name, address, &error),
+        let socket = socket::Socket::new(stream, socket::by_kernel);
+        if let Err(error) = serve_socket(&socket, received, origin, backend, limits).await {
+            log_end(&name, address, &error);
         }
     }
 }

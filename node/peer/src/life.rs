@@ -262,20 +262,21 @@ async fn linked<S: Stream>(shared: &Arc<Shared>, opened: Opened<S>) -> bool {
     if !shared.report(LinkEvent::Up { peer, link, incarnation, roles, endpoint, is_proved }).await {
         return false;
     }
-    let receive = |message| {
-        let trust = &trust;
-        async move {
-            trust.settled().await;
-            let is_proved = trust.is_proved();
+    let own = (shared.clone(), hello.clone(), trust.clone());
+    let running = async move {
+        let (shared, hello, trust) = &own;
+        let receive = |message| async move {
+            let is_proved = trust.is_proved() || trust.settled().await;
             shared.report(LinkEvent::Received { peer, link, is_proved, message }).await
+        };
+        tokio::select! {
+            // This comes first, because received messages wait for a proof in progress.
+            biased;
+            cause = prove(shared, link, hello, trust) => cause,
+            cause = link::run(wire, queued, pongs, shared.timing, receive) => cause,
         }
     };
-    let cause = tokio::select! {
-        // This comes first, because received messages wait for a proof in progress.
-        biased;
-        cause = prove(shared, link, &hello, &trust) => cause,
-        cause = link::run(wire, queued, pongs, shared.timing, receive) => cause,
-    };
+    let cause = shared.crew.clone().share(running).await;
     ended(shared, link, &hello, trust.is_proved(), cause).await
 }
 

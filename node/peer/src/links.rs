@@ -9,6 +9,7 @@ use kraft_base::faults::Faults;
 use kraft_base::rarely::Rarely;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{Incarnation, NodeId};
+use kraft_platform::Crew;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tracing::{debug, warn};
@@ -23,7 +24,7 @@ use super::message::Message;
 use super::table::Table;
 use crate::issuing::Issuer;
 
-/// Handles the events of links, each on the thread of its link.
+/// Handles the events of links, each in the task of its link.
 pub trait LinkHandler: Send + Sync + 'static {
     /// A link does not read further before the future ends, which slows its peer down. False means
     /// that no more events are expected, and the link ends.
@@ -41,7 +42,7 @@ impl LinkHandler for mpsc::Sender<LinkEvent> {
 pub type Admit = Arc<dyn Fn(&Hello) -> Result<(), String> + Send + Sync>;
 
 /// This node's links. Clones share the links and may be used on any thread. A link belongs to the
-/// thread that has accepted or dialled it, where its messages are read, decoded and written.
+/// thread that has accepted or dialled it, and shares small work with the others that dial ([`Crew`]).
 #[derive(Clone)]
 pub struct Links {
     pub(super) shared: Arc<Shared>,
@@ -56,6 +57,7 @@ pub(super) struct Shared {
     /// The threads that dial, used in turn.
     dialling: Vec<Handle>,
     next_dialling: AtomicUsize,
+    pub crew: Crew,
     table: Mutex<Table>,
     pub door: HandshakeLimits,
     /// Limits warnings that strangers can cause.
@@ -98,6 +100,7 @@ impl Links {
             timing,
             faults,
             handler: Box::new(handler),
+            crew: Crew::of(&dialling),
             dialling,
             next_dialling: AtomicUsize::new(0),
             table: Mutex::default(),
@@ -171,8 +174,18 @@ impl Links {
     /// [`LinkError`]: there is no link, its queue is full, or the message is too large or too new for
     /// the peer.
     pub fn send(&self, peer: NodeId, message: Message) -> Result<(), LinkError> {
-        let queue = self.shared.table().queue_to(peer).ok_or(LinkError::Down)?;
+        let queue = self.shared.table().queue_to(peer, true).ok_or(LinkError::Down)?;
         queue.push(message)
+    }
+
+    /// As [`Links::send`], but both nodes choose the same of their two links. TCP's acknowledgements then travel with the
+    /// messages of the other side, instead of in packets of their own.
+    ///
+    /// # Errors
+    /// As for [`Links::send`].
+    pub fn converse(&self, peer: NodeId, message: Message) -> Result<(), LinkError> {
+        let queue = self.shared.table().queue_to(peer, self.shared.local.node < peer);
+        queue.ok_or(LinkError::Down)?.push(message)
     }
 
     /// Queues a message on the link on which another one was received, without waiting.

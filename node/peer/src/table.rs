@@ -1,7 +1,6 @@
 //! The open links and their peers. The lock is held only for look-ups and small changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread::{self, ThreadId};
 
 use kraft_base::limits::UNPROVED_LINKS;
 use kraft_model::metadata::FormatLevel;
@@ -39,8 +38,6 @@ pub(super) struct Table {
 struct Up {
     hello: Hello,
     dialled: bool,
-    /// The thread that writes to it.
-    thread: ThreadId,
     queue: Queue,
 }
 
@@ -197,7 +194,7 @@ impl Table {
         }
         self.next += 1;
         let id = LinkId(self.next);
-        self.links.insert(id, Up { hello, dialled, thread: thread::current().id(), queue });
+        self.links.insert(id, Up { hello, dialled, queue });
         Some(id)
     }
 
@@ -230,12 +227,11 @@ impl Table {
         self.links.get(&link).map(|up| up.queue.clone())
     }
 
-    /// The queue to a peer. If there are two links, the proved one is preferred, then the one of this
-    /// thread, which need not wake another one, then the one that this node has dialled.
-    pub fn queue_to(&self, peer: NodeId) -> Option<Queue> {
+    /// The queue to a peer. If there are two links, the proved one is preferred, then the one that
+    /// this node has `dialled`, or has not.
+    pub fn queue_to(&self, peer: NodeId, dialled: bool) -> Option<Queue> {
         let links = self.links.values().filter(|up| up.hello.node == peer);
-        let here = thread::current().id();
-        let best = links.max_by_key(|up| (up.is_proved(), up.thread == here, up.dialled));
+        let best = links.max_by_key(|up| (up.is_proved(), up.dialled == dialled));
         best.map(|up| up.queue.clone())
     }
 

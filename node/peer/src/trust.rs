@@ -36,10 +36,11 @@ impl Trust {
         self.0.send_replace(if is_proved { Proof::Proved } else { Proof::Open });
     }
 
-    /// Waits while the node is being asked.
-    pub(super) async fn settled(&self) {
+    /// Waits while the node is being asked. Returns whether the identity is proved.
+    pub(super) async fn settled(&self) -> bool {
         // This object owns the sender.
         let _ = self.0.subscribe().wait_for(|proof| *proof != Proof::Asked).await;
+        self.is_proved()
     }
 
     /// The maximum size of a received frame.

@@ -1,5 +1,6 @@
 //! Connections to other processes.
 
+use std::fs::File;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, OwnedFd};
@@ -70,6 +71,43 @@ impl Connection {
             Connection::Tcp(stream) => stream.peer_addr(),
             Connection::Other { peer, .. } => Ok(*peer),
         }
+    }
+
+    /// Lets the kernel send up to `size` bytes of a file, without a copy. `None` if it cannot do that for this connection or
+    /// this file.
+    #[cfg(target_os = "linux")]
+    pub fn poll_send_file(
+        &self,
+        cx: &mut Context<'_>,
+        file: &File,
+        mut position: u64,
+        size: usize,
+    ) -> Poll<io::Result<Option<usize>>> {
+        use io::ErrorKind::{Interrupted, InvalidInput, Unsupported, WouldBlock};
+        let Connection::Tcp(stream) = self else { return Poll::Ready(Ok(None)) };
+        loop {
+            std::task::ready!(stream.poll_write_ready(cx))?;
+            let send = || Ok(rustix::fs::sendfile(stream, file, Some(&mut position), size)?);
+            match stream.try_io(tokio::io::Interest::WRITABLE, send) {
+                Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {}
+                Err(error) if matches!(error.kind(), InvalidInput | Unsupported) => {
+                    return Poll::Ready(Ok(None));
+                }
+                sent => return Poll::Ready(sent.map(Some)),
+            }
+        }
+    }
+
+    /// Only Linux sends files without a copy.
+    #[cfg(not(target_os = "linux"))]
+    pub fn poll_send_file(
+        &self,
+        _: &mut Context<'_>,
+        _: &File,
+        _: u64,
+        _: usize,
+    ) -> Poll<io::Result<Option<usize>>> {
+        Poll::Ready(Ok(None))
     }
 
     /// A second descriptor of a TCP socket, which keeps it open.

@@ -5,6 +5,7 @@
 //! writes do not ask. For files see `kraft_storage::fs`.
 
 mod connection;
+mod crew;
 mod jobs;
 mod listener;
 
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use connection::{Connection, Stream, connect, connect_to};
+pub use crew::Crew;
 pub use jobs::{spawn_blocking, spawn_thread};
 pub use listener::{Incoming, Listener, Socket};
 

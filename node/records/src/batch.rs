@@ -261,7 +261,7 @@ impl RecordBatch {
         let Some(covered) = bytes.get(CRC_FROM..self.size) else {
             return Err(BatchError::Short { have: bytes.len() });
         };
-        let found = crc32c::crc32c(covered);
+        let found = crc_fast::crc32_iscsi(covered);
         if found == self.crc { Ok(()) } else { Err(BatchError::Crc { expected: self.crc, found }) }
     }
 
@@ -290,7 +290,7 @@ impl RecordBatch {
     fn set_time(&self, whole: &mut [u8], attributes: i16, max_timestamp: i64) {
         whole[21..23].copy_from_slice(&attributes.to_be_bytes());
         whole[35..43].copy_from_slice(&max_timestamp.to_be_bytes());
-        let crc = crc32c::crc32c(&whole[CRC_FROM..]);
+        let crc = crc_fast::crc32_iscsi(&whole[CRC_FROM..]);
         whole[17..21].copy_from_slice(&crc.to_be_bytes());
     }
 

@@ -150,7 +150,7 @@ impl BatchBuilder {
         header.put_i16(identity.producer_epoch);
         header.put_i32(identity.base_sequence);
         header.put_i32(count);
-        let crc = crc32c::crc32c(&bytes[CRC_FROM..]);
+        let crc = crc_fast::crc32_iscsi(&bytes[CRC_FROM..]);
         bytes[CRC_FROM - 4..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
         SealedBatch { bytes: bytes.freeze(), count }
     }

@@ -179,7 +179,7 @@ impl RecordBatch {
         header.put_i16(self.producer_epoch.0);
         header.put_i32(self.base_sequence);
         header.put_i32(self.record_count);
-        let crc = crc32c::crc32c(&whole[CRC_FROM..]);
+        let crc = crc_fast::crc32_iscsi(&whole[CRC_FROM..]);
         whole[CRC_FROM - 4..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
     }
 }

@@ -11,8 +11,8 @@ use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
-    FetchItem, FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
-    ProduceOrder, Produced, Question, Waits, Watch,
+    FetchItem, FetchSpec, Fetched, FetchedItem, FileRanges, ListOffset, ListedOffset, LogDirInfo,
+    ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_broker::coordinator::TransactionCoordinators;
@@ -144,18 +144,27 @@ impl Backend for BrokerBackend {
         })
     }
 
-    fn fetch<'a>(&'a self, mut spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched> {
+    fn fetch<'a>(&'a self, spec: FetchSpec, waits: &'a Waits) -> LocalBoxFuture<'a, Fetched> {
+        self.fetch_ranges(spec, waits, None)
+    }
+
+    fn fetch_ranges<'a>(
+        &'a self,
+        mut spec: FetchSpec,
+        waits: &'a Waits,
+        ranges: Option<&'a FileRanges>,
+    ) -> LocalBoxFuture<'a, Fetched> {
         let place = |item: &FetchItem| item.partition;
         let refused = self.faults.refuse(FaultyApi::Fetch, || self.image(), &mut spec.items, place);
         if refused.is_empty() {
-            return Box::pin(self.partitions.fetch(spec, waits));
+            return Box::pin(self.partitions.fetch_ranges(spec, waits, ranges));
         }
         Box::pin(async move {
             // A response with an error does not wait for records.
             spec.max_wait = Duration::ZERO;
             let mut fetched = match spec.items.is_empty() {
                 true => Fetched::default(),
-                false => self.partitions.fetch(spec, waits).await,
+                false => self.partitions.fetch_ranges(spec, waits, ranges).await,
             };
             fetched.items = refused.among(fetched.items, |partition, error| FetchedItem {
                 partition,

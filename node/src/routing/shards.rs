@@ -19,7 +19,7 @@ impl Peers for PeerLinks {
     }
 
     fn send(&self, peer: NodeId, message: Message) -> Result<(), LinkFull> {
-        self.0.send(peer, message).map_err(|_| LinkFull)
+        self.0.converse(peer, message).map_err(|_| LinkFull)
     }
 }
 

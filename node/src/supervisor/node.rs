@@ -17,6 +17,7 @@ use kraft_model::metadata::{Endpoint, Image};
 use kraft_model::raft::StoredState;
 use kraft_model::{NodeId, Offset};
 use kraft_peer::{Credentials, witness};
+use kraft_platform::Crew;
 use kraft_protocol::Connections;
 use kraft_storage::descriptors::Descriptors;
 use kraft_storage::{LogConfig, METADATA_LOG, MetadataLog};
@@ -116,6 +117,7 @@ impl NodeSupervisor {
         let endpoint = peer_endpoint(&config, &for_clients, &for_peers, &own_endpoints);
         let shards = config.roles.broker.then(|| {
             ShardThreads::new(workers.iter().map(|worker| worker.arbiter.clone()).collect())
+                .in_crew(Crew::of(workers.iter().map(|worker| &worker.runtime)))
         });
         let (control, events) = mpsc::channel(LINK_EVENTS);
         let replication = shards.as_ref().map(ShardThreads::router);

@@ -1,11 +1,13 @@
 //! A limited number of open files: a broker with 10,000 partitions has 30,000 files, and cannot
 //! keep a descriptor for each.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+
+use rustc_hash::FxHashMap;
 
 use super::log_path::LogPath;
 use crate::fs::{File, Mode};
@@ -26,7 +28,7 @@ pub struct OpenFiles {
 
 #[derive(Debug, Default)]
 struct Cache {
-    open: HashMap<FileKey, Entry>,
+    open: FxHashMap<FileKey, Entry>,
     /// The order for second-chance eviction. The keys of removed files stay here until their turn,
     /// so the length of this queue is limited, not that of the map.
     order: VecDeque<FileKey>,

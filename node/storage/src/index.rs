@@ -17,6 +17,9 @@ use crate::fs::File;
 /// one.
 const PENDING: usize = 64;
 
+/// A search reads its last so many bytes of entries at once.
+const BLOCK: usize = 2048;
+
 /// A fixed-size entry of an index file.
 pub(super) trait Entry: Copy {
     const SIZE: usize;
@@ -83,7 +86,7 @@ pub(super) fn partition_point<E: Entry>(
     pred: impl Fn(E) -> bool,
 ) -> io::Result<u32> {
     let (mut low, mut high) = (0, count);
-    while low < high {
+    while (high - low) as usize * E::SIZE > BLOCK {
         let middle = low + (high - low) / 2;
         if pred(entry_at(file, middle)?) {
             low = middle + 1;
@@ -91,7 +94,9 @@ pub(super) fn partition_point<E: Entry>(
             high = middle;
         }
     }
-    Ok(low)
+    let block = file.read_at(u64::from(low) * E::SIZE as u64, (high - low) as usize * E::SIZE)?;
+    let entries: Vec<E> = block.chunks_exact(E::SIZE).map(E::take).collect();
+    Ok(low + entries.partition_point(|entry| pred(*entry)) as u32)
 }
 
 /// The number of complete entries in a file.

@@ -27,10 +27,10 @@ use super::hole::Hole;
 use super::lease::Grant;
 use super::limits::MANY_SEGMENTS;
 use super::log_path::LogPath;
-use super::read::{Floor, ReadPlan};
+use super::read::Floor;
 use super::segment::{ActiveSegment, LogFiles, Segment, roll_time};
 use super::truncation_notes::TruncationNote;
-use super::verify::{Expected, Verified};
+use super::verified::Verified;
 use kraft_records::{RecordBatch, Records, STAMP};
 
 /// The topic settings that a log needs.
@@ -74,9 +74,6 @@ const MAX_SEGMENT_BYTES: u64 = i32::MAX as u64;
 /// After a truncation, the state of producers is replayed from the headers of a whole segment. So many take about a second.
 const MAX_SEGMENT_BATCHES: u32 = 1 << 21;
 
-/// How much of the log's end is assumed to be in the page cache.
-const TAIL_BYTES: u64 = 16 << 20;
-
 /// The segments of one log.
 #[derive(Debug)]
 pub struct SegmentedLog {
@@ -113,7 +110,7 @@ pub struct SegmentedLog {
     pub(super) bridged: Vec<Hole>,
     /// Rises when written batches are removed or replaced.
     pub(super) version: u64,
-    verified: Arc<Verified>,
+    pub(super) verified: Arc<Verified>,
     failure: OnceLock<StorageError>,
 }
 
@@ -266,6 +263,9 @@ impl SegmentedLog {
                 return;
             }
             self.note(position, &batch);
+            if let Some(recent) = &mut self.active.recent {
+                recent.push(&batch, &[&stamp, rest]);
+            }
             self.active.note_append(base, position);
             self.active.spill_if_due(&self.home);
         }
@@ -280,7 +280,8 @@ impl SegmentedLog {
     fn write(&mut self, pieces: &mut [IoSlice<'_>], position: u64) -> bool {
         let is_new = self.active.size == 0;
         let written = self.home.create(FileKind::Log, self.active.base).and_then(|file| {
-            file.write_all_vectored_at(pieces, position).inspect_err(|_| {
+            let append = || file.write_all_vectored_at(pieces, position);
+            self.verified.keep_during(&file, self.active.base, append).inspect_err(|_| {
                 // Only the position counts. If the file stays longer, the next start truncates it.
                 let _ = file.set_len(position);
             })
@@ -320,56 +321,6 @@ impl SegmentedLog {
         let full = std::mem::replace(&mut self.active, next);
         self.sealed.push(full.seal(&self.home));
         self.names_changed = true;
-    }
-
-    /// Plans to read whole batches, beginning with the one that contains `from`: at most
-    /// `max_bytes`, but at least one batch, and none that begins at or above `below`.
-    ///
-    /// # Errors
-    ///
-    /// If a segment cannot be opened.
-    pub fn read(&self, from: Offset, max_bytes: usize, below: Offset) -> io::Result<ReadPlan> {
-        if from >= self.end() || from >= below || from < self.start {
-            return Ok(ReadPlan::nothing(from));
-        }
-        let (segment, floor) = self.floor(from);
-        let file = self.home.open(FileKind::Log, segment.base)?;
-        let is_tail =
-            segment.base == self.active.base && floor.position + TAIL_BYTES >= self.active.size;
-        Ok(ReadPlan::new(file, segment.size, floor, from).bounded(
-            below,
-            self.end(),
-            max_bytes,
-            is_tail,
-        ))
-    }
-
-    /// D8: as [`SegmentedLog::read`], but the plan returns only valid batches, and ends before a hole.
-    pub(super) fn checked_read(
-        &self,
-        from: Offset,
-        max_bytes: usize,
-        below: Offset,
-    ) -> io::Result<ReadPlan> {
-        let hole = self.holes().into_iter().find(|hole| hole.to > from).map(|hole| hole.from);
-        if from < below && hole.is_some_and(|hole| hole <= from) {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                "the records wait for their repair",
-            ));
-        }
-        let plan = self.read(from, max_bytes, hole.map_or(below, |hole| hole.min(below)))?;
-        Ok(plan.expecting(|floor| {
-            let ((segment, end), epochs) = (self.segment_at(from), self.epochs.entries());
-            let first = epochs.partition_point(|(_, start)| *start <= from).saturating_sub(1);
-            Expected {
-                segment: segment.base..end,
-                floor: if floor.position == 0 { segment.base } else { self.active.last_appended() },
-                epochs: epochs[first..].to_vec(),
-                verified: Some(Arc::clone(&self.verified)),
-                refuses_transactions: false,
-            }
-        }))
     }
 
     /// The segment that contains `offset`, or the nearest one, and its end.

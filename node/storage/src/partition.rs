@@ -20,7 +20,7 @@ use super::jobs::{DeleteJob, FlushJob, Flushed};
 use super::log::{LogConfig, SegmentedLog};
 use super::log_path::{self, LogPath};
 use super::producers::Expired;
-use super::read::ReadPlan;
+use super::read_plan::ReadPlan;
 use super::recovery::{OpenState, Recovery};
 use super::timestamp::TimestampPlan;
 use super::topic_file::{self, read_topic};
@@ -165,6 +165,22 @@ impl PartitionLog {
     /// If a segment cannot be opened, or the records are known to be damaged.
     pub fn read(&self, from: Offset, max_bytes: usize, below: Offset) -> io::Result<ReadPlan> {
         self.log.checked_read(from, max_bytes, below)
+    }
+
+    /// Keeps the last 128 KiB of small batches that it appends as the leader in memory, for reads. Returns whether that is new.
+    pub fn keep_appends(&mut self) -> bool {
+        let recent = &mut self.log.active.recent;
+        recent.is_none() && recent.replace(Box::default()).is_none()
+    }
+
+    /// Ends [`PartitionLog::keep_appends`]. A new segment or a truncation does so too.
+    pub fn forget_appends(&mut self) {
+        self.log.active.recent = None;
+    }
+
+    /// Frees the memory about reads that are too long ago to save work.
+    pub fn forget_old_reads(&self) {
+        self.log.verified.expire();
     }
 
     /// The aborted transactions with records from `from` on, up to the returned offset. That is `below`, unless

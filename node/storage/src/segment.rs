@@ -10,6 +10,7 @@ use super::files::{FileKey, FileKind, OpenFiles};
 use super::index::{self, GrowingIndex, OffsetEntry, TimeEntry};
 use super::log_path::LogPath;
 use super::read::{Floor, HeaderWalk};
+use super::recent::Recent;
 use crate::clock::{now_ms, unix_ms};
 use crate::fs::{self, File};
 use kraft_records::RecordBatch;
@@ -212,6 +213,7 @@ pub(super) struct ActiveSegment {
     /// The offset and position of the last append, which followers and consumers at the log's end
     /// read.
     last_append: (Offset, u64),
+    pub recent: Option<Box<Recent>>,
 }
 
 impl ActiveSegment {
@@ -229,6 +231,7 @@ impl ActiveSegment {
             last_indexed_time: None,
             bytes_since_entry: 0,
             last_append: (base, 0),
+            recent: None,
         }
     }
 

@@ -5,50 +5,13 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
 
 use kraft_model::Offset;
 use kraft_records::{BatchError, RecordBatch};
 
 use crate::fs::Status;
-
-/// Checked bytes are probably still in the page cache after this time. Later they may come from the device again.
-const TRUSTED_FOR: Duration = Duration::from_secs(60);
-
-/// The ranges of one log that are remembered: one for each place at which consumers read.
-const RANGES: usize = 16;
-
-/// The bytes whose checksums were right, and whose file has not been written since. Further reads do not check them again.
-#[derive(Debug, Default)]
-pub(super) struct Verified(Mutex<Vec<(Status, Range<u64>, Instant)>>);
-
-impl Verified {
-    fn lock(&self) -> MutexGuard<'_, Vec<(Status, Range<u64>, Instant)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn contains(&self, file: Status, bytes: &Range<u64>) -> bool {
-        let mut ranges = self.lock();
-        ranges.retain(|(of, _, at)| {
-            (of.inode != file.inode || *of == file) && at.elapsed() < TRUSTED_FOR
-        });
-        let is_inside = |known: &Range<u64>| known.start <= bytes.start && bytes.end <= known.end;
-        ranges.iter().any(|(of, known, _)| *of == file && is_inside(known))
-    }
-
-    fn add(&self, file: Status, bytes: Range<u64>) {
-        let mut ranges = self.lock();
-        let continues = |known: &Range<u64>| (known.start..=known.end).contains(&bytes.start);
-        match ranges.iter_mut().find(|(of, known, _)| *of == file && continues(known)) {
-            Some((_, known, _)) => known.end = known.end.max(bytes.end),
-            None => ranges.push((file, bytes, Instant::now())),
-        }
-        if ranges.len() > RANGES {
-            ranges.remove(0);
-        }
-    }
-}
+use crate::verified::{Border, Verified};
 
 /// What the batches of a read must be like.
 #[derive(Debug)]
@@ -73,16 +36,24 @@ impl Expected {
     pub fn valid_part(&self, file: Status, position: u64, bytes: &[u8]) -> io::Result<usize> {
         let range = position..position + bytes.len() as u64;
         let unverified = self.verified.as_ref().filter(|it| !it.contains(file, &range));
-        let (mut length, mut next) = (0, None);
+        let (mut length, mut next, mut borders) = (0, None, Vec::new());
+        let border = |offset, length| Border { offset, position: position + length as u64 };
         while length < bytes.len() {
             match self.check(&bytes[length..], next, unverified.is_some()) {
-                Ok(batch) => (length, next) = (length + batch.size, Some(batch.end())),
+                Ok(batch) => {
+                    // C11: the first gap of a read may not be the one in the file.
+                    if unverified.is_some() && (length > 0 || batch.record_count > 0) {
+                        borders.push(border(batch.base, length));
+                    }
+                    (length, next) = (length + batch.size, Some(batch.end()));
+                }
                 Err(error) if length == 0 => return Err(not_a_batch(error)),
                 Err(_) => break,
             }
         }
         if let Some(verified) = unverified {
-            verified.add(file, position..position + length as u64);
+            borders.extend(next.map(|end| border(end, length)));
+            verified.add(file, &borders);
         }
         Ok(length)
     }

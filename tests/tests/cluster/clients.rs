@@ -117,3 +117,28 @@ fn log_directories_are_described_with_the_sizes_of_logs_and_disks() {
     let written = partitions.find(|it| it.partition_index == 0).expect("the partition");
     assert!(written.partition_size > 0 && !written.is_future_key, "{written:?}");
 }
+
+/// The first response is copied, and the others are sent from the files: more than a socket takes at once.
+#[test]
+fn records_that_are_fetched_again_are_the_same() {
+    let (_cluster, broker) = start();
+    let mut connection = Connection::open(broker).expect("it listens");
+    for number in 0..40 {
+        let numbers = if number % 4 == 2 { 1 } else { 50_000 };
+        let value: String = (number..number + numbers).map(|it| format!("{it} ")).collect();
+        wire::produce(&mut connection, "t", number % 4, -1, one(&value)).expect("an answer");
+    }
+    let partition =
+        |index| FetchPartition::default().with_partition(index).with_partition_max_bytes(1 << 24);
+    let topic = FetchTopic::default()
+        .with_topic(wire::topic_name("t"))
+        .with_partitions((0..4).map(partition).collect());
+    let request = FetchRequest::default().with_max_bytes(1 << 26).with_topics(vec![topic]);
+    let responses = [11, 11, 12].map(|version| {
+        let mut response = connection.call(version, &request).expect("an answer");
+        let partitions = response.responses.remove(0).partitions.into_iter();
+        partitions.map(|it| it.records.unwrap_or_default()).collect::<Vec<_>>()
+    });
+    assert!(responses[0].iter().all(|it| values(it).len() == 10));
+    assert!(responses.iter().all(|it| *it == responses[0]));
+}

@@ -105,7 +105,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Faulty<S> {
 }
 
 impl<S: AsyncWrite + Unpin> Faulty<S> {
-    fn writer(&mut self, cx: &Context<'_>) -> Poll<Pin<&mut S>> {
+    /// The stream itself, unless it is cut.
+    pub fn writer(&mut self, cx: &Context<'_>) -> Poll<Pin<&mut S>> {
         match self.line.as_ref().is_some_and(|line| line.is_cut(cx)) {
             true => Poll::Pending,
             false => Poll::Ready(Pin::new(&mut self.inner)),

@@ -1,6 +1,7 @@
 //! What the clients' protocol asks of partitions, and what they answer. Both sides use these types, so that neither depends
 //! on the other.
 
+mod file_ranges;
 mod question;
 mod waits;
 mod watch;
@@ -16,6 +17,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use crate::limits::budget::{Budget, Taken};
 use crate::limits::memory::RequestMemory;
+pub use file_ranges::FileRanges;
 pub use question::{PartitionView, Question};
 pub use waits::{Arrival, Waits};
 pub use watch::Watch;

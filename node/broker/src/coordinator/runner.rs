@@ -23,6 +23,9 @@ use crate::shard::Leadership;
 /// How often coordinators receive the current time, and look at their deadlines.
 const TICK: Duration = Duration::from_secs(1);
 
+/// After so much work the thread looks at its sockets and other tasks, which takes a system call.
+const BUSY: Duration = Duration::from_micros(250);
+
 pub(super) struct Runner<K: Kind> {
     /// Other partitions have their coordinators on other threads.
     shard: usize,
@@ -62,14 +65,21 @@ impl<K: Kind> Runner<K> {
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         self.pass_time();
+        let mut busy = Duration::ZERO;
         loop {
+            let mut took = BUSY;
             tokio::select! {
                 Some(change) = leaderships.next() => self.leadership_changed(change).await,
-                happened = self.platform.next() => self.happened(happened),
+                happened = self.platform.next() => {
+                    let began = Instant::now();
+                    self.happened(happened);
+                    took = began.elapsed();
+                }
                 Some((partition, input)) = queue.next() => {
                     let began = Instant::now();
                     self.receive(partition, input);
-                    queue.charge(began.elapsed());
+                    took = began.elapsed();
+                    queue.charge(took);
                 }
                 _ = ticks.tick() => {
                     self.pass_time();
@@ -81,8 +91,11 @@ impl<K: Kind> Runner<K> {
                     let _ = inspector.send(self.shell.committed().cloned().collect());
                 }
             }
-            // Some events of large groups take long, and the shard is on the same thread.
-            yield_now().await;
+            busy += took;
+            if busy >= BUSY {
+                busy = Duration::ZERO;
+                yield_now().await;
+            }
         }
     }
 

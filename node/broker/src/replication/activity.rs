@@ -1,14 +1,14 @@
 //! The time of each follower's last request.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use kraft_model::NodeId;
+use rustc_hash::FxHashMap;
 
 /// Shared by the router, which records requests, and the shards, which search for silent followers.
 #[derive(Clone, Default)]
-pub(crate) struct FollowerActivity(Arc<Mutex<HashMap<NodeId, Instant>>>);
+pub(crate) struct FollowerActivity(Arc<Mutex<FxHashMap<NodeId, Instant>>>);
 
 impl FollowerActivity {
     /// `peer` has sent a fetch, or this broker has become the leader of one of its partitions. Its

@@ -16,7 +16,7 @@
 //! * A response with only a new high watermark or log start does not spend the position.
 //! * For each session and shard, `max_bytes` limits the bytes that were sent and whose positions
 //!   have not been replaced yet. So neither side stores more than that.
-//! * An idle session sends one empty [`kraft_peer::ReplicaFetch`] every `max_wait_ms`, for any
+//! * An idle session sends one empty [`kraft_peer::ReplicaFetch`] from time to time, for any
 //!   number of partitions. It shows the leader that the follower is alive.
 //!
 //! Read on: `Fetchers` (follower) and `Sequences` (leader) in [`kraft_model::broker`], then `Sessions` (leader).
@@ -25,9 +25,11 @@ mod activity;
 mod fetcher;
 mod request;
 mod session;
+mod signs_of_life;
 
 pub(crate) use activity::FollowerActivity;
 pub(crate) use fetcher::{Fetchers, fetch_message};
 pub(crate) use kraft_model::broker::{Sequences, SessionKey};
 pub(crate) use request::split;
 pub(crate) use session::{SessionPart, Sessions};
+pub(crate) use signs_of_life::SignsOfLife;

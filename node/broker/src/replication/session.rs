@@ -4,11 +4,12 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 
 use kraft_model::broker::SessionKey;
 use kraft_model::replica::{Fetch, FetchOutcome, FetchPosition};
 use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
+use rustc_hash::FxHashMap;
 
 use kraft_base::limits::{MESSAGE_PARTITIONS, REPLICA_ANSWER, SESSION_PARTITIONS};
 use kraft_peer::{FetchedPartition, PartitionFetch, ReplicaFetched};
@@ -29,9 +30,9 @@ pub(crate) struct SessionPart {
 /// All sessions with partitions on this shard.
 #[derive(Default)]
 pub(crate) struct Sessions {
-    by_key: HashMap<SessionKey, Session>,
+    by_key: FxHashMap<SessionKey, Session>,
     /// The sessions that fetch each partition.
-    watchers: HashMap<TopicPartition, Vec<SessionKey>>,
+    watchers: FxHashMap<TopicPartition, Vec<SessionKey>>,
     /// Sessions with something in `ready` or `queued`.
     active: Vec<SessionKey>,
     /// Watermarks to send soon, unless records are sent with them first.
@@ -44,7 +45,7 @@ struct Session {
     max_bytes: usize,
     /// Bytes that were sent for positions that the follower has not replaced yet.
     outstanding: usize,
-    partitions: HashMap<TopicPartition, Watch>,
+    partitions: FxHashMap<TopicPartition, Watch>,
     ready: VecDeque<TopicPartition>,
     /// The partition that has just left `ready`.
     turn: Option<TopicPartition>,
@@ -86,7 +87,7 @@ impl Sessions {
             broker_epoch: part.broker_epoch,
             max_bytes,
             outstanding: 0,
-            partitions: HashMap::new(),
+            partitions: FxHashMap::default(),
             ready: VecDeque::new(),
             turn: None,
             queued: Vec::new(),
@@ -339,7 +340,7 @@ impl Watch {
 }
 
 fn unwatch(
-    watchers: &mut HashMap<TopicPartition, Vec<SessionKey>>,
+    watchers: &mut FxHashMap<TopicPartition, Vec<SessionKey>>,
     id: TopicPartition,
     key: SessionKey,
 ) {

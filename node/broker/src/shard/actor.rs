@@ -1,51 +1,67 @@
 //! The shard's actor: handles the commands that have arrived, and then sends the results.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use actix::{Actor, ActorContext, AsyncContext, Context, StreamHandler};
+use actix::ArbiterHandle;
 use kraft_base::limits::time_slice::TimeSlice;
 use kraft_model::BrokerEpoch;
+use kraft_model::metadata::{Request, Response};
 use kraft_model::replica::Event;
+use kraft_platform::Crew;
+use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::Shard;
 use super::command::Command;
 use super::handle::Envelope;
 use super::metrics::add;
-use super::turn::{Turn, turns};
-
-impl Actor for Shard {
-    type Context = Context<Shard>;
-
-    fn started(&mut self, context: &mut Context<Shard>) {
-        let Some(commands) = self.commands.take() else { return };
-        context.add_stream(turns(commands, self.config.time_slice));
-        self.set_wake(context);
-    }
-}
-
-impl StreamHandler<Turn<Envelope>> for Shard {
-    fn handle(&mut self, mut turn: Turn<Envelope>, context: &mut Context<Shard>) {
-        // actix delivers some more turns after `stop`. New metadata would replace the logs that are being closed.
-        if !context.state().alive() {
-            return turn.for_each(drop);
-        }
-        self.now = Instant::now();
-        self.watch_space();
-        for envelope in &mut turn {
-            if let Command::Shutdown(done) = envelope.command {
-                self.shut_down(done);
-                context.stop();
-                return;
-            }
-            self.prepare_for(&envelope.command);
-            self.work_on(envelope.command);
-        }
-        self.end_turn(context);
-    }
-}
+use super::turn::Turns;
 
 impl Shard {
+    /// Runs until the shutdown: on `home`, and for short turns on the other threads of `crew`.
+    pub(super) fn start(
+        mut self,
+        commands: UnboundedReceiver<Envelope>,
+        home: &ArbiterHandle,
+        crew: Crew,
+    ) {
+        self.home = Some(home.clone());
+        // If the thread has ended, the closed queue shows that.
+        let _ = home.spawn(crew.share(self.take_turns(commands)));
+    }
+
+    async fn take_turns(mut self, commands: UnboundedReceiver<Envelope>) {
+        let mut turns = Turns::new(commands, self.config.time_slice);
+        while let Some(mut turn) = turns.next(self.next_due()).await {
+            self.now = turn.began;
+            self.watch_space();
+            self.forget_old_appends();
+            for envelope in &mut turn {
+                if let Command::Shutdown(done) = envelope.command {
+                    return self.shut_down(done);
+                }
+                self.prepare_for(&envelope.command);
+                self.work_on(envelope.command);
+            }
+            self.end_turn();
+        }
+    }
+
+    /// The response comes back as a command.
+    pub(super) fn ask_controller(
+        &self,
+        request: Request,
+        command: impl FnOnce(Response) -> Command + Send + 'static,
+    ) {
+        let Some(home) = &self.home else { return };
+        let (controller, handle) = (Arc::clone(&self.outside.controller), self.handle.clone());
+        // The client's future must stay on one thread, which ends only with the process.
+        let _ = home.spawn_fn(move || {
+            actix::spawn(async move { handle.deliver(command(controller.request(request).await)) });
+        });
+    }
+
     pub fn broker_epoch(&self) -> BrokerEpoch {
         BrokerEpoch(self.registration.load(Ordering::Acquire))
     }
@@ -76,10 +92,12 @@ impl Shard {
             Command::ReplicaFetch(part) => self.replica_fetch(part),
             Command::Fetched { leader, partitions } => self.fetched(leader, partitions),
             Command::UnknownSession { leader, sequence } => {
+                self.signs_of_life.note_change(self.now);
                 self.fetchers.unknown_session(leader, sequence);
             }
             Command::LinkUp(peer) => {
                 self.sessions.drop_peer(peer);
+                self.signs_of_life.note_change(self.now);
                 self.fetchers.link_up(peer);
             }
             Command::LinkDown(peer) => {
@@ -108,13 +126,13 @@ impl Shard {
                 self.directory_failed(&directory, &failure)
             }
             Command::TopicsDeleted { topics, is_skipped } => self.note_deleted(&topics, is_skipped),
-            // Handled in `handle`, because it ends the turn.
+            // Handled in `take_turns`, because it ends the turn.
             Command::Shutdown(_) => {}
         }
     }
 
-    /// Sends the results of the turn, and schedules the next one.
-    fn end_turn(&mut self, context: &mut Context<Shard>) {
+    /// Sends the results of the turn.
+    fn end_turn(&mut self) {
         add(&self.metrics.turns, 1);
         self.work_on_time();
         self.send_answers();
@@ -124,7 +142,6 @@ impl Shard {
         self.send_alterations();
         self.send_reports();
         self.start_flush();
-        self.set_wake(context);
     }
 
     /// Handles expired timers and deadlines.
@@ -144,7 +161,7 @@ impl Shard {
         self.repair();
     }
 
-    fn set_wake(&mut self, context: &mut Context<Shard>) {
+    fn next_due(&self) -> Option<Instant> {
         let due = [
             self.timers.next_due(),
             self.produces.next_due(),
@@ -160,23 +177,7 @@ impl Shard {
             self.repairs.next_due(),
             (!self.slots.is_empty()).then_some(self.silence_at),
         ];
-        let Some(next) = due.into_iter().flatten().min() else { return };
-        match self.wake {
-            Some((at, _)) if at <= next => return,
-            Some((_, handle)) => {
-                context.cancel_future(handle);
-            }
-            None => {}
-        }
-        // The turn may have taken long, so the wait is calculated from the present time.
-        let wait = next.saturating_duration_since(Instant::now());
-        let handle = context.run_later(wait, |shard, context| {
-            shard.wake = None;
-            shard.now = Instant::now();
-            shard.watch_space();
-            shard.end_turn(context);
-        });
-        self.wake = Some((next, handle));
+        due.into_iter().flatten().min()
     }
 }
 
@@ -191,12 +192,11 @@ mod tests {
     fn no_command_is_handled_after_the_shutdown() {
         let home = tempfile::tempdir().expect("a directory for the test");
         actix_rt::System::new().block_on(async {
-            let (mut shard, commands) = shard(home.path());
-            shard.commands = Some(commands);
+            let (shard, commands) = shard(home.path());
             let ((done, is_done), (answer, answered)) = (oneshot::channel(), oneshot::channel());
             shard.handle.deliver(Command::Shutdown(done));
             shard.handle.deliver(Command::LogDirs(answer));
-            let _running = shard.start();
+            shard.start(commands, &actix::Arbiter::current(), Crew::default());
             is_done.await.expect("it stops");
             assert!(answered.await.is_err());
         });

@@ -44,11 +44,8 @@ impl Shard {
     pub(super) fn send_alterations(&mut self) {
         let Some(request) = self.alterations.take(self.me, self.broker_epoch()) else { return };
         let proposals = request.partitions.clone();
-        let answer = self.outside.controller.request(Request::AlterPartition(request));
-        let handle = self.handle.clone();
-        actix::spawn(async move {
-            let response = answer.await;
-            handle.deliver(Command::AlterPartitionResponse { proposals, response });
+        self.ask_controller(Request::AlterPartition(request), |response| {
+            Command::AlterPartitionResponse { proposals, response }
         });
     }
 

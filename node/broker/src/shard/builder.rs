@@ -24,7 +24,7 @@ use super::router::ReplicationRouter;
 use super::scrub::Scrub;
 use super::throttle::Meters;
 use crate::disk_space::DiskSpace;
-use crate::replication::Fetchers;
+use crate::replication::{Fetchers, SignsOfLife};
 
 pub(super) struct ShardBuilder {
     pub config: Arc<NodeConfig>,
@@ -82,7 +82,7 @@ impl ShardBuilder {
             router: Arc::clone(&self.router),
             registration: Arc::clone(&self.registration),
             image: Arc::default(),
-            slots: HashMap::new(),
+            slots: HashMap::default(),
             recorder,
             found,
             deleted: Default::default(),
@@ -92,6 +92,11 @@ impl ShardBuilder {
             watches: Default::default(),
             sessions: Default::default(),
             fetchers,
+            signs_of_life: SignsOfLife::new(
+                config.replica_fetch_wait_max,
+                config.replica_lag_time_max,
+                now,
+            ),
             alterations: Default::default(),
             flushes: Default::default(),
             timers: Default::default(),
@@ -105,6 +110,7 @@ impl ShardBuilder {
             scrub: Scrub::new(now, config),
             repairs: Default::default(),
             watermarks_moved: Default::default(),
+            recent: Default::default(),
             tails: Default::default(),
             watermarks_at: None,
             space_at: now,
@@ -112,8 +118,7 @@ impl ShardBuilder {
             silence_reported: HashMap::new(),
             now,
             effects: Vec::new(),
-            wake: None,
-            commands: None,
+            home: None,
         }
     }
 }

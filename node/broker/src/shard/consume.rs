@@ -1,22 +1,21 @@
 //! Fetches of consumers, which are answered at once or wait for enough records.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
+use bytes::Bytes;
 use kraft_model::{ErrorCode, Offset, TopicPartition};
+use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::{Notify, oneshot};
 
 use super::Shard;
-use super::hosted::{ClientRead, HostedReplica};
 use super::metrics::{Metrics, add};
+use super::reads::{InFiles, Planned, Room};
 use kraft_base::limits::budget::{Budget, Taken};
-use kraft_base::limits::{
-    BUDGET_SMALL, DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT,
-};
-use kraft_base::partitions::{FetchItem, FetchRead, FetchedItem};
-use kraft_records::BatchIter;
+use kraft_base::limits::{DISCARDED_READS_PER_TURN, HELD_FETCHES_PER_SHARD, NO_ROOM_WAIT};
+use kraft_base::partitions::{FetchItem, FetchedItem};
 
 #[cfg(test)]
 mod tests;
@@ -30,6 +29,7 @@ pub(crate) struct FetchPart {
     pub deadline: Instant,
     /// The budget for the records. Memory is taken before they are read.
     pub memory: Arc<Budget>,
+    pub in_files: Option<InFiles>,
     pub gathered: Arc<Gathered>,
     pub answer: oneshot::Sender<FetchedPart>,
 }
@@ -72,9 +72,9 @@ impl Gathered {
 /// Fetches that wait for records.
 #[derive(Default)]
 pub(super) struct HeldFetches {
-    by_number: HashMap<u64, Held>,
+    by_number: FxHashMap<u64, Held>,
     deadlines: BTreeSet<(Instant, u64)>,
-    waiting_for: HashMap<TopicPartition, HashSet<u64>>,
+    waiting_for: FxHashMap<TopicPartition, FxHashSet<u64>>,
     /// Fetches with a changed partition in this turn.
     woken: BTreeSet<u64>,
     /// A turn had no time for the woken fetches from this number on. The time is that of its beginning.
@@ -231,8 +231,7 @@ impl Shard {
         held.part.gathered.would_do(held.counted, bytes)
     }
 
-    /// The result for each item. Recent records are copied from memory here. Other reads are left
-    /// to a thread that may wait for the disk.
+    /// The result for each item.
     fn plan(&self, part: &FetchPart) -> Plan {
         let mut left = part.max_bytes;
         let mut room = Room { memory: part.memory.nothing(), is_short: false };
@@ -242,10 +241,9 @@ impl Shard {
             let slot = self.slots.get(&item.partition);
             let read = slot.ok_or(ErrorCode::UnknownTopicOrPartition);
             let read = match read.and_then(|slot| room.read(slot, item, left)) {
-                Ok(read) if read.plan.is_tail() => {
-                    Planned::run(item, read, &mut room, &self.metrics)
+                Ok(read) => {
+                    Planned::new(item, read, part.in_files.as_ref(), &mut room, &self.metrics)
                 }
-                Ok(read) => Planned::Later(read),
                 Err(error) => Planned::Failed(error),
             };
             let (size, limit) = (read.size(), item.max_bytes.min(left));
@@ -268,96 +266,6 @@ struct Plan {
     readable: usize,
 }
 
-/// The memory for the records of a fetch.
-struct Room {
-    memory: Taken,
-    /// There was not enough memory for all records.
-    is_short: bool,
-}
-
-impl Room {
-    fn try_grow(&mut self, bytes: usize) -> bool {
-        let has_grown = self.memory.try_grow(bytes);
-        self.is_short |= !has_grown;
-        has_grown
-    }
-
-    /// Plans a read for which there is memory. With little memory it reads less. A large first
-    /// batch gets more memory when its size is known.
-    fn read(
-        &mut self,
-        slot: &HostedReplica,
-        item: &FetchItem,
-        mut most: usize,
-    ) -> Result<ClientRead, ErrorCode> {
-        loop {
-            let read = slot.client_read(item, most)?;
-            if read.bytes == 0 || self.try_grow(read.bytes) {
-                return Ok(read);
-            }
-            most = if read.bytes <= BUDGET_SMALL { 0 } else { read.bytes / 4 };
-        }
-    }
-}
-
-enum Planned {
-    Done(FetchRead),
-    Later(ClientRead),
-    Failed(ErrorCode),
-}
-
-impl Planned {
-    fn run(item: &FetchItem, read: ClientRead, room: &mut Room, metrics: &Metrics) -> Planned {
-        let ClientRead { high_watermark, last_stable, below, log_start, diverging, .. } = read;
-        let ClientRead { plan, aborted, bytes: paid, .. } = read;
-        match plan.run_within(|size| room.try_grow(size.saturating_sub(paid))) {
-            Ok(bytes) => {
-                let bytes = bytes.unwrap_or_default();
-                add(&metrics.bytes_read, bytes.len());
-                let records = if bytes.is_empty() { Vec::new() } else { vec![bytes] };
-                Planned::Done(FetchRead {
-                    high_watermark,
-                    last_stable,
-                    below,
-                    log_start,
-                    diverging,
-                    records,
-                    aborted,
-                })
-            }
-            Err(error) => {
-                let (id, offset) = (item.partition, item.offset);
-                tracing::warn!(?id, %offset, %error, "a read for a consumer failed");
-                Planned::Failed(ErrorCode::KafkaStorageError)
-            }
-        }
-    }
-
-    /// The size of the result. For a read from the disk, the planned size.
-    fn size(&self) -> usize {
-        match self {
-            Planned::Done(read) => read.records.iter().map(bytes::Bytes::len).sum(),
-            Planned::Later(read) => read.bytes,
-            Planned::Failed(_) => 0,
-        }
-    }
-
-    /// Whether there are more committed records than the limit allows.
-    fn is_cut(&self) -> bool {
-        let Planned::Done(read) = self else { return false };
-        let last = read.records.last().and_then(|bytes| BatchIter::new(bytes.clone()).last());
-        last.is_some_and(|batch| batch.is_ok_and(|batch| Offset(batch.end_offset()) < read.below))
-    }
-
-    fn ends_the_wait(&self) -> bool {
-        match self {
-            Planned::Done(read) => read.diverging.is_some(),
-            Planned::Later(_) => true,
-            Planned::Failed(_) => true,
-        }
-    }
-}
-
 fn answer(
     part: FetchPart,
     planned: Vec<Planned>,
@@ -374,16 +282,8 @@ fn answer(
         let mut fetched = Vec::with_capacity(items.len());
         let mut bytes = 0;
         for ((place, item), plan) in items.into_iter().zip(planned) {
-            let result = match plan {
-                Planned::Later(read) => Planned::run(&item, read, &mut room, &metrics),
-                known => known,
-            };
-            bytes += result.size();
-            let result = match result {
-                Planned::Done(read) => Ok(read),
-                Planned::Failed(error) => Err(error),
-                Planned::Later(_) => Err(ErrorCode::UnknownServerError),
-            };
+            let result = plan.finish(&item, &mut room, &metrics);
+            bytes += result.iter().flat_map(|read| &read.records).map(Bytes::len).sum::<usize>();
             if matches!(result, Err(ErrorCode::KafkaStorageError)) {
                 on_failed_read(item.partition, item.offset);
             }

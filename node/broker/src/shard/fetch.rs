@@ -5,13 +5,14 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use kraft_base::limits::{LONGEST_WAIT, NO_ROOM_WAIT};
-use kraft_base::partitions::{FetchItem, FetchSpec, Fetched, FetchedItem, Waits};
+use kraft_base::partitions::{FetchItem, FetchSpec, Fetched, FetchedItem, FileRanges, Waits};
 use kraft_model::ErrorCode;
 use tokio::sync::oneshot;
 
 use super::command::Command;
 use super::consume::{FetchPart, FetchedPart, Gathered, by_shard};
 use super::partitions::Partitions;
+use super::reads::InFiles;
 
 /// The time after its deadline for which a fetch still waits for the shards.
 const UNANSWERED: Duration = Duration::from_secs(1);
@@ -20,6 +21,16 @@ impl Partitions {
     /// Waits until `min_bytes` or the limits are reached, `max_wait` is over or `waits` has ended.
     /// The results are in the order of the items.
     pub async fn fetch(&self, spec: FetchSpec, waits: &Waits) -> Fetched {
+        self.fetch_ranges(spec, waits, None).await
+    }
+
+    /// As [`Partitions::fetch`]. With `ranges`, some of the records may be stand-ins for these.
+    pub async fn fetch_ranges(
+        &self,
+        spec: FetchSpec,
+        waits: &Waits,
+        ranges: Option<&FileRanges>,
+    ) -> Fetched {
         let FetchSpec { items, max_wait, min_bytes, max_bytes, memory } = spec;
         // A shard that has stopped does not respond. It leads no partition any more.
         let failed = |item: &FetchItem| FetchedItem {
@@ -41,7 +52,18 @@ impl Partitions {
         for (shard, items) in parts {
             let (answer, answered) = oneshot::channel();
             let (memory, gathered) = (Arc::clone(&memory), Arc::clone(&gathered));
-            let part = FetchPart { number, items, max_bytes, deadline, memory, gathered, answer };
+            let permits = Arc::clone(&self.0.file_ranges);
+            let in_files = ranges.cloned().map(|ranges| InFiles { ranges, permits });
+            let part = FetchPart {
+                number,
+                items,
+                max_bytes,
+                deadline,
+                memory,
+                in_files,
+                gathered,
+                answer,
+            };
             if self.0.shards[shard].send(Command::Fetch(part), 0).await.is_ok() {
                 open.shards.push(shard);
                 answers.push(answered);

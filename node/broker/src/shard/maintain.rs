@@ -135,6 +135,7 @@ impl Shard {
     /// One step of retention. Returns whether more segments of the log may have expired.
     fn expire_some(&mut self, id: TopicPartition) -> bool {
         let Some(slot) = self.slots.get(&id) else { return false };
+        slot.log.forget_old_reads();
         let (segments, producers) = (slot.log.segment_count(), slot.replica.producers().len());
         self.delete_expired(id);
         let Some(slot) = self.slots.get_mut(&id) else { return false };

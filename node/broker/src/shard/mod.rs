@@ -1,4 +1,4 @@
-//! Partitions at run time: each lives on one shard, a thread with one actor that hosts many.
+//! Partitions at run time: each lives on one shard, an actor that hosts many.
 //!
 //! ```text
 //!   clients ─┐                         ┌─▶ Replica::step ─▶ effects ─┐
@@ -40,6 +40,8 @@ mod peer_repairs;
 mod produce;
 mod publish;
 mod query;
+mod reads;
+mod recent;
 mod repair;
 mod replicate;
 mod reports;
@@ -59,27 +61,27 @@ mod turn;
 mod watches;
 mod watermarks;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Instant;
 
-use actix::SpawnHandle;
+use actix::ArbiterHandle;
 use kraft_base::trace::Recorder;
 use kraft_config::NodeConfig;
 use kraft_model::metadata::Image;
 use kraft_model::replica::Effects;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 use kraft_storage::{FoundLog, LogManager};
-use tokio::sync::mpsc::UnboundedReceiver;
+use rustc_hash::FxHashMap;
 
-use crate::replication::{Fetchers, Sessions};
+use crate::replication::{Fetchers, Sessions, SignsOfLife};
 use alter::Alterations;
 use backlog::Backlog;
 use clean::Cleaner;
 use consume::HeldFetches;
 use flush::Flushes;
-use handle::{Envelope, ShardHandle};
+use handle::ShardHandle;
 use hosted::HostedReplica;
 use leadership::LeadershipWatcher;
 use live::LiveSettings;
@@ -99,7 +101,7 @@ pub use requests::Answering;
 pub use router::ReplicationRouter;
 pub use threads::ShardThreads;
 
-/// Many partitions on one thread.
+/// Many partitions, on one thread at a time.
 struct Shard {
     me: NodeId,
     /// It also identifies this shard's fetchers.
@@ -117,7 +119,7 @@ struct Shard {
     registration: Arc<AtomicI64>,
 
     image: Arc<Image>,
-    slots: HashMap<TopicPartition, HostedReplica>,
+    slots: FxHashMap<TopicPartition, HostedReplica>,
     recorder: Recorder,
     /// Logs that were found at the start and that no metadata has mentioned yet.
     found: HashMap<TopicPartition, FoundLog>,
@@ -130,6 +132,7 @@ struct Shard {
     watches: watches::Watches,
     sessions: Sessions,
     fetchers: Fetchers,
+    signs_of_life: SignsOfLife,
     alterations: Alterations,
     flushes: Flushes,
     timers: Timers,
@@ -144,6 +147,8 @@ struct Shard {
     repairs: repair::Repairs,
     watermarks_moved: BTreeSet<TopicPartition>,
     tails: replicate::Tails,
+    /// The logs that keep their last batches in memory, and until when.
+    recent: VecDeque<(Instant, TopicPartition)>,
     watermarks_at: Option<Instant>,
     /// When to measure the free space.
     space_at: Instant,
@@ -154,6 +159,6 @@ struct Shard {
     now: Instant,
     /// Kept between steps to reuse its memory.
     effects: Effects,
-    wake: Option<(Instant, SpawnHandle)>,
-    commands: Option<UnboundedReceiver<Envelope>>,
+    /// Its thread, from its start on.
+    home: Option<ArbiterHandle>,
 }

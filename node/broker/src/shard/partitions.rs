@@ -6,9 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use actix::{Actor, ArbiterHandle};
 use kraft_base::cluster_clock::ClusterClock;
-use kraft_base::limits::{SEARCHES, UNPROVED_FRAME};
+use kraft_base::limits::{FILE_RANGES, SEARCHES, UNPROVED_FRAME};
 use kraft_base::partitions::{
     ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder, Produced, Question,
 };
@@ -21,16 +20,14 @@ use kraft_model::{
 };
 use kraft_peer::cbor;
 use kraft_storage::{DirectoryState, FoundLog, LogManager, OpenError};
-use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::{Semaphore, oneshot};
 
-use super::Shard;
 use super::builder::ShardBuilder;
 use super::command::{AppendPart, Asked, Command, OffsetQuery};
 use super::consume::by_shard;
 use super::dependencies::{Dependencies, DiskFailure};
 use super::durability::Durability;
-use super::handle::{Envelope, ShardHandle, shard_of};
+use super::handle::{ShardHandle, shard_of};
 use super::hosted::Settings;
 use super::metrics::Metrics;
 use super::offline::Survivor;
@@ -50,6 +47,7 @@ pub(super) struct Inner {
     pub(super) next_fetch: AtomicU64,
     /// One permit for each search by timestamp that may run at the same time.
     searches: Arc<Semaphore>,
+    pub(super) file_ranges: Arc<Semaphore>,
     metrics: Arc<Metrics>,
     pub(super) outside: Dependencies,
     pub(super) me: NodeId,
@@ -102,7 +100,7 @@ impl Partitions {
         outside: Dependencies,
         threads: ShardThreads,
     ) -> Result<Partitions, StartError> {
-        let ShardThreads { threads, shards, router } = threads;
+        let ShardThreads { threads, shards, crew, router } = threads;
         let count = shards.len();
         let disks = Arc::new(LogManager::new(directories, config.open_files, background)?);
         if level >= FormatLevel::REPAIRS {
@@ -123,7 +121,10 @@ impl Partitions {
             kraft_platform::spawn_blocking(open).await.map_err(|_| StartError::Interrupted)??;
         let common = ShardBuilder::new(config, outside, Arc::clone(&disks), Arc::clone(&router));
         for (index, (found, (thread, queue))) in found.into_iter().zip(threads).enumerate() {
-            start_shard(&common, index, found, shards[index].clone(), queue, &thread)?;
+            let (trace, name) = (common.config.trace.as_ref(), format!("shard-{index}"));
+            let recorder = Recorder::open(trace, common.outside.origin, &name)?;
+            let shard = common.shard(index, found, recorder, shards[index].clone());
+            shard.start(queue, &thread, crew.clone());
         }
         let me = common.config.node_id;
         Ok(Partitions(Arc::new(Inner {
@@ -133,6 +134,7 @@ impl Partitions {
             registration: common.registration,
             next_fetch: AtomicU64::new(0),
             searches: Arc::new(Semaphore::new(SEARCHES)),
+            file_ranges: Arc::new(Semaphore::new(FILE_RANGES.min(common.config.open_files / 4))),
             metrics: common.metrics,
             outside: common.outside,
             me,
@@ -362,25 +364,6 @@ fn by_shard_of(
         found[shard_of(id, count)].insert(id, log);
     }
     found
-}
-
-fn start_shard(
-    common: &ShardBuilder,
-    index: usize,
-    found: HashMap<TopicPartition, FoundLog>,
-    handle: ShardHandle,
-    queue: UnboundedReceiver<Envelope>,
-    thread: &ArbiterHandle,
-) -> Result<(), StartError> {
-    let recorder = Recorder::open(
-        common.config.trace.as_ref(),
-        common.outside.origin,
-        &format!("shard-{index}"),
-    )?;
-    let shard = common.shard(index, found, recorder, handle);
-    let shard = Shard { commands: Some(queue), ..shard };
-    Shard::start_in_arbiter(thread, move |_| shard);
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Produce requests: passes batches to the replicas, and combines their results into one response.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kraft_model::replica::{Acks, Appended, Event, RequestId};
 use kraft_model::{ErrorCode, TopicPartition};
+use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
 
 use super::Shard;
@@ -17,7 +18,7 @@ use kraft_records::{RecordBatch, Records};
 #[derive(Default)]
 pub(super) struct Produces {
     next: u64,
-    open: HashMap<u64, Produce>,
+    open: FxHashMap<u64, Produce>,
     deadlines: BTreeSet<(Instant, u64)>,
     /// When to remove requests whose clients no longer wait.
     look_at: Option<Instant>,
@@ -217,6 +218,7 @@ impl Shard {
         }
         add(&self.metrics.bytes_in, batch.bytes.len());
         add(&self.metrics.batches_in, 1);
+        self.keep_appends(id);
         self.step(id, Event::Append { request, batch, acks, origin });
         Ok(())
     }

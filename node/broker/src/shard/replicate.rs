@@ -189,7 +189,7 @@ impl Shard {
 
     /// Sends the positions that have changed in this turn to the leaders.
     pub(super) fn send_fetches(&mut self) {
-        let next = self.now + self.config.replica_fetch_wait_max;
+        let next = self.signs_of_life.next(self.now);
         for (leader, request) in self.fetchers.requests(self.now, next, self.broker_epoch()) {
             let request = fetch_message(self.index, &self.config, request);
             add(&self.metrics.peer_messages, 1);

@@ -32,11 +32,6 @@ impl Shard {
         let waiting = std::iter::from_fn(|| self.reports.waiting.pop_first());
         let reports = waiting.take(MESSAGE_PARTITIONS).map(|(_, report)| report).collect();
         let request = ReportLogs { broker: self.me, epoch: self.broker_epoch(), reports };
-        let answer = self.outside.controller.request(Request::ReportLogs(request));
-        let handle = self.handle.clone();
-        actix::spawn(async move {
-            answer.await;
-            handle.deliver(Command::Reported);
-        });
+        self.ask_controller(Request::ReportLogs(request), |_| Command::Reported);
     }
 }

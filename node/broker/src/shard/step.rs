@@ -74,7 +74,10 @@ impl Shard {
             Effect::FetchResponse { follower, position, outcome } => {
                 self.answer_follower(id, follower, position, outcome);
             }
-            Effect::Fetch { leader, position } => self.fetch_from(leader, id, position),
+            Effect::Fetch { leader, position } => {
+                self.signs_of_life.note_change(self.now);
+                self.fetch_from(leader, id, position);
+            }
             Effect::StopFetching => self.fetchers.stop(id),
             Effect::AlterPartition(proposal) => self.alterations.propose(proposal),
             Effect::WakeFetches => {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actix::ArbiterHandle;
+use kraft_platform::Crew;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::handle::{Envelope, ShardHandle};
@@ -13,6 +14,7 @@ use super::router::ReplicationRouter;
 pub struct ShardThreads {
     pub(super) threads: Vec<(ArbiterHandle, UnboundedReceiver<Envelope>)>,
     pub(super) shards: Vec<ShardHandle>,
+    pub(super) crew: Crew,
     pub(super) router: Arc<ReplicationRouter>,
 }
 
@@ -21,7 +23,18 @@ impl ShardThreads {
     pub fn new(threads: Vec<ArbiterHandle>) -> ShardThreads {
         let (shards, queues): (Vec<_>, Vec<_>) = threads.iter().map(|_| ShardHandle::new()).unzip();
         let router = Arc::new(ReplicationRouter::new(shards.clone()));
-        ShardThreads { threads: threads.into_iter().zip(queues).collect(), shards, router }
+        ShardThreads {
+            threads: threads.into_iter().zip(queues).collect(),
+            shards,
+            crew: Crew::default(),
+            router,
+        }
+    }
+
+    /// The shards take short turns on whichever of these threads has a command for them.
+    #[must_use]
+    pub fn in_crew(self, crew: Crew) -> ShardThreads {
+        ShardThreads { crew, ..self }
     }
 
     /// Receives the messages of other brokers from the links.

@@ -2,18 +2,18 @@
 //! checked only now and then. Starting and cancelling them, which happens with every batch, is
 //! cheap.
 
-use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use kraft_model::TopicPartition;
 use kraft_model::replica::Timer;
+use rustc_hash::FxHashMap;
 
 /// How late a timer may expire.
 const GRAIN: Duration = Duration::from_millis(100);
 
 #[derive(Default)]
 pub(super) struct Timers {
-    armed: HashMap<(TopicPartition, Timer), Instant>,
+    armed: FxHashMap<(TopicPartition, Timer), Instant>,
     next_look: Option<Instant>,
 }
 

@@ -1,10 +1,10 @@
 //! The consumers that are told of a partition's next change, instead of reading it with each fetch.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use kraft_base::partitions::Watch;
 use kraft_model::TopicPartition;
+use rustc_hash::FxHashMap;
 
 use super::command::Command;
 use super::consume::by_shard;
@@ -12,7 +12,7 @@ use super::partitions::Partitions;
 
 #[derive(Default)]
 pub(super) struct Watches {
-    by_partition: HashMap<TopicPartition, Vec<Weak<Watch>>>,
+    by_partition: FxHashMap<TopicPartition, Vec<Weak<Watch>>>,
     /// The number of all entries, and what it was after the last sweep.
     count: usize,
     swept: usize,

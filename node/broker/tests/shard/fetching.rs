@@ -9,7 +9,7 @@ use crate::shard_support::{
 };
 use futures_util::future::select_all;
 use kraft_base::limits::budget::Budget;
-use kraft_base::partitions::{FetchItem, FetchSpec, Waits};
+use kraft_base::partitions::{FetchItem, FetchSpec, FileRanges, Waits};
 use kraft_model::ErrorCode;
 use kraft_model::replica::Acks;
 
@@ -216,5 +216,26 @@ fn a_consumer_that_waits_is_woken_by_the_commit() {
         assert_eq!(nothing.map(|read| read.records.len()), Ok(0));
         let beyond = fetch(&leader, 0, 9, Duration::ZERO).await;
         assert_eq!(beyond.map(|_| ()), Err(ErrorCode::OffsetOutOfRange));
+    });
+}
+
+#[test]
+fn records_that_were_read_before_stay_in_a_limited_number_of_open_files() {
+    run(async {
+        let cluster = Cluster::start(1, &["open.files=64"]).await;
+        cluster.create_topic(1, &[1]);
+        let (leader, waits) = (cluster.broker(1), Waits::default());
+        produce(&leader, 0, &"x".repeat(100_000), Acks::All).await.expect("it is written");
+        let is_in_file = async |ranges: &FileRanges| {
+            let spec = asks(wanted(0, 0), Duration::ZERO);
+            let read = only(leader.fetch_ranges(spec, &waits, Some(ranges)).await);
+            ranges.behind(&read.expect("it is read").records[0]).is_some()
+        };
+        let unsent = FileRanges::default();
+        for number in 0..20 {
+            assert_eq!(is_in_file(&unsent).await, (1..=16).contains(&number), "{number}");
+        }
+        drop(unsent);
+        assert!(is_in_file(&FileRanges::default()).await);
     });
 }

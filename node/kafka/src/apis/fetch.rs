@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kraft_base::limits::budget::Taken;
 use kraft_base::limits::memory::RequestMemory;
-use kraft_base::partitions::Fetched;
+use kraft_base::partitions::{Fetched, FileRanges};
 use kraft_model::quota::QuotaKind;
 use proto_kafka::messages::fetch_request::FetchTopic;
 use proto_kafka::messages::{FetchRequest, FetchResponse};
@@ -18,7 +18,7 @@ use super::fetch_asked::Asked;
 use super::repeats::keep_last_partitions;
 use super::wire::{READ_COMMITTED, timeout};
 use super::{Api, Call, Reply, Versions};
-use crate::answer::{Answer, FetchTurn, Held, encode_records};
+use crate::answer::{Answer, FetchTurn, Held, encode, encode_records};
 use crate::call::FetchLimits;
 use crate::fetch_session::{self, Circumstances, SessionPartitions};
 
@@ -50,7 +50,7 @@ impl Api for FetchRequest {
         }
         context.waits.begin(arrival);
         let (reader, topics) = Reader::of(call, self);
-        let Read { asked, fetched, waiting, request } = match turn.as_mut() {
+        let Read { asked, fetched, ranges, waiting, request } = match turn.as_mut() {
             Some(session) => {
                 drop(topics);
                 reader.read_session(&mut session.partitions).await
@@ -69,7 +69,7 @@ impl Api for FetchRequest {
             context.throttle.charge(QuotaKind::Fetch, bytes as f64);
         }
         response.throttle_time_ms = context.throttle.settle();
-        let frame = encode_records(&response, call.correlation_id, call.version);
+        let frame = encode_records(&response, ranges, call.correlation_id, call.version);
         Reply::Encoded(Answer { frame, held })
     }
 }
@@ -81,7 +81,7 @@ fn throttled(call: &Call, mut turn: FetchTurn) -> Reply<FetchResponse> {
     let response = FetchResponse::default()
         .with_throttle_time_ms(throttle.settle().max(1))
         .with_session_id(fetch_session::id_when_throttled(&mut turn));
-    let frame = encode_records(&response, call.correlation_id, call.version);
+    let frame = encode(&response, call.correlation_id, call.version);
     Reply::Encoded(Answer { frame, held: Held::default() })
 }
 
@@ -96,6 +96,7 @@ struct Reader<'a> {
 struct Read {
     asked: Asked,
     fetched: Fetched,
+    ranges: FileRanges,
     waiting: Option<Taken>,
     request: Option<RequestMemory>,
 }
@@ -158,12 +159,14 @@ impl<'a> Reader<'a> {
             let idle = session.newly_watched(asked.found());
             call.watch(session.watch(), idle).await;
         }
-        let (fetched, is_cut_short) =
-            match session.filter(|it| it.leaves_out() && !max_wait.is_zero()) {
-                Some(session) => call.fetch_and_watch(items, limits, session.watch()).await,
-                None => (call.fetch(items, limits).await, false),
-            };
-        (Read { asked, fetched, waiting, request }, is_cut_short)
+        let ranges = FileRanges::default();
+        let (fetched, is_cut_short) = match session
+            .filter(|it| it.leaves_out() && !max_wait.is_zero())
+        {
+            Some(session) => call.fetch_and_watch(items, limits, &ranges, session.watch()).await,
+            None => (call.fetch_ranges(items, limits, &ranges).await, false),
+        };
+        (Read { asked, fetched, ranges, waiting, request }, is_cut_short)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use kraft_base::limits::WAITING_ITEM_BYTES;
-use kraft_base::partitions::{FetchItem, FetchRead, FetchedItem};
+use kraft_base::partitions::{FetchItem, FetchRead, FetchedItem, FileRanges};
 use kraft_model::metadata::{Partition, Topic};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kraft_records::RecordBatch;
@@ -65,10 +65,14 @@ impl Place {
         {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        let Some(Ok(first)) = read.records.first().map(|bytes| RecordBatch::read(bytes)) else {
+        let least = |bytes: &Bytes| match FileRanges::is_stand_in(bytes) {
+            true => Ok(bytes.len()),
+            false => RecordBatch::read(bytes).map(|first| first.size),
+        };
+        let Some(Ok(least)) = read.records.first().map(least) else {
             return Ok(read);
         };
-        if left.is_some_and(|left| first.size > left.min(self.max_bytes)) {
+        if left.is_some_and(|left| least > left.min(self.max_bytes)) {
             (read.records, read.aborted) = Default::default();
         }
         *left = Some(left.unwrap_or(all).saturating_sub(read.records.iter().map(Bytes::len).sum()));

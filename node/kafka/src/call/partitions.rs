@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kraft_base::limits::{LONGEST_WAIT, WAITING_ITEM_BYTES};
 use kraft_base::partitions::{
-    FetchItem, FetchSpec, Fetched, ListOffset, ListedOffset, LogDirInfo, ProduceItem, ProduceOrder,
-    Produced, Waits, Watch,
+    FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
+    ProduceOrder, Produced, Waits, Watch,
 };
 use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
@@ -75,7 +75,17 @@ impl Call {
 
     /// Waits until `min_bytes` can be read or the wait has ended.
     pub async fn fetch(&self, items: Vec<Granted<FetchItem>>, limits: FetchLimits) -> Fetched {
-        self.fetch_until(items, limits, &self.context.waits).await
+        self.fetch_until(items, limits, &self.context.waits, None).await
+    }
+
+    /// As [`Call::fetch`], but some of the records may be stand-ins for `ranges`.
+    pub(crate) async fn fetch_ranges(
+        &self,
+        items: Vec<Granted<FetchItem>>,
+        limits: FetchLimits,
+        ranges: &FileRanges,
+    ) -> Fetched {
+        self.fetch_until(items, limits, &self.context.waits, Some(ranges)).await
     }
 
     /// Whether a fetch can leave out the partitions that are watched.
@@ -90,11 +100,12 @@ impl Call {
         }
     }
 
-    /// As [`Call::fetch`], but a change of a watched partition ends the wait too. Returns whether it has.
-    pub async fn fetch_and_watch(
+    /// As [`Call::fetch_ranges`], but a change of a watched partition ends the wait too. Returns whether it has.
+    pub(crate) async fn fetch_and_watch(
         &self,
         items: Vec<Granted<FetchItem>>,
         limits: FetchLimits,
+        ranges: &FileRanges,
         watch: &Watch,
     ) -> (Fetched, bool) {
         let own = Waits::default();
@@ -102,7 +113,7 @@ impl Call {
             if items.is_empty() && limits.min_bytes > 0 {
                 let _ = timeout(limits.max_wait.min(LONGEST_WAIT), own.ended()).await;
             }
-            self.fetch_until(items, limits, &own).await
+            self.fetch_until(items, limits, &own, Some(ranges)).await
         };
         tokio::pin!(fetching);
         let is_changed = tokio::select! {
@@ -120,6 +131,7 @@ impl Call {
         items: Vec<Granted<FetchItem>>,
         limits: FetchLimits,
         waits: &Waits,
+        ranges: Option<&FileRanges>,
     ) -> Fetched {
         if items.is_empty() {
             return Fetched::default();
@@ -132,7 +144,7 @@ impl Call {
             max_bytes: limits.max_bytes.min(self.config().fetch_max_bytes).min(burst),
             memory: Arc::clone(&self.context.memory.answers),
         };
-        let mut fetched = self.context.backend.fetch(spec, waits).await;
+        let mut fetched = self.context.backend.fetch_ranges(spec, waits, ranges).await;
         for item in &mut fetched.items {
             if let Err(error) = &mut item.result {
                 *error = self.elsewhere(item.partition, *error);

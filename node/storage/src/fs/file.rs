@@ -141,6 +141,14 @@ impl File {
         }
     }
 
+    /// False if a read at this position would wait for the device. Not every system tells.
+    pub fn is_cached(&self, position: u64) -> bool {
+        match self {
+            File::Linux(file) => is_cached(file, position),
+            File::Other(_) => true,
+        }
+    }
+
     pub fn write_all_at(&self, bytes: &[u8], position: u64) -> io::Result<()> {
         self.write_all_vectored_at(&mut [IoSlice::new(bytes)], position)
     }
@@ -221,6 +229,19 @@ impl File {
             File::Other(file) => file.lock(),
         }
     }
+}
+
+#[cfg(target_os = "linux")]
+fn is_cached(file: &fs::File, position: u64) -> bool {
+    use rustix::io::{ReadWriteFlags, preadv2};
+    let mut byte = [0];
+    let into = &mut [io::IoSliceMut::new(&mut byte)];
+    preadv2(file, into, position, ReadWriteFlags::NOWAIT) != Err(Errno::AGAIN)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_cached(_: &fs::File, _: u64) -> bool {
+    true
 }
 
 /// Writes all of `pieces` at `position`. `write` may write less than all at a time.

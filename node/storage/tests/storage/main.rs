@@ -9,6 +9,7 @@ mod data;
 mod directory;
 mod metadata;
 mod model;
+mod reads;
 mod recovery;
 mod repair;
 mod retention;

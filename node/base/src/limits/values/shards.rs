@@ -29,3 +29,15 @@ pub const CLEANER_REST: Duration = Duration::from_secs(300);
 
 /// A fetch session reads its idle partitions this often, although their shards report each change.
 pub const SESSION_REFRESH: Duration = Duration::from_secs(5);
+
+/// The ranges of files that wait to be sent to consumers, unless a quarter of `open.files` is less. Each keeps its file open.
+/// Further records are copied.
+pub const FILE_RANGES: usize = 1_024;
+
+/// The largest of these ranges. A consumer gets the rest with its next fetch.
+pub const FILE_RANGE_BYTES: usize = 64 * 1024 * 1024;
+
+/// The logs of one shard that keep their last batches in memory, up to 128 KiB each, and for how long. Followers and
+/// consumers that are not behind come much sooner.
+pub const RECENT_LOGS: usize = 256;
+pub const RECENT_TIME: Duration = Duration::from_millis(100);

@@ -19,7 +19,16 @@ fn hold(shard: &mut Shard, number: u64, deadline: Instant) -> oneshot::Receiver<
     };
     let (answer, answered) = oneshot::channel();
     let (items, memory, gathered) = (vec![(0, item)], Budget::new(1), Arc::new(Gathered::new(1)));
-    let part = FetchPart { number, items, max_bytes: 1, deadline, memory, gathered, answer };
+    let part = FetchPart {
+        number,
+        items,
+        max_bytes: 1,
+        deadline,
+        memory,
+        in_files: None,
+        gathered,
+        answer,
+    };
     shard.held.hold(Held { part, counted: 0 });
     answered
 }

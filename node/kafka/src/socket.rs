@@ -1,0 +1,76 @@
+//! A client's stream, which the two halves of its connection share.
+
+use std::cell::RefCell;
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use kraft_base::faults::Faulty;
+use kraft_platform::Connection;
+use kraft_storage::FileRange;
+use kraft_storage::fs::File;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// The bytes of a file that are copied at once. TLS buffers no more.
+const COPIED: usize = 64 * 1024;
+
+/// Sends the beginning of a range without a copy, and returns its size. `None` if the stream cannot.
+pub type SendFile<S> = fn(&mut S, &mut Context<'_>, &FileRange) -> Poll<io::Result<Option<usize>>>;
+
+/// The [`SendFile`] of a listener's streams.
+pub fn by_kernel(
+    stream: &mut Faulty<Connection>,
+    cx: &mut Context<'_>,
+    range: &FileRange,
+) -> Poll<io::Result<Option<usize>>> {
+    let File::Linux(file) = &*range.file else { return Poll::Ready(Ok(None)) };
+    ready!(stream.writer(cx)).poll_send_file(cx, file, range.position, range.size)
+}
+
+pub struct Socket<S> {
+    stream: RefCell<S>,
+    send_file: SendFile<S>,
+}
+
+impl<S: AsyncWrite + Unpin> Socket<S> {
+    pub fn new(stream: S, send_file: SendFile<S>) -> Socket<S> {
+        Socket { stream: RefCell::new(stream), send_file }
+    }
+
+    pub fn poll_write(
+        &self,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let stream = &mut *self.stream.borrow_mut();
+        match slices {
+            [one] => Pin::new(stream).poll_write(cx, one),
+            _ => Pin::new(stream).poll_write_vectored(cx, slices),
+        }
+    }
+
+    /// Sends the beginning of a range, and returns its size.
+    pub fn poll_send(&self, cx: &mut Context<'_>, range: &FileRange) -> Poll<io::Result<usize>> {
+        if let Some(sent) = ready!((self.send_file)(&mut self.stream.borrow_mut(), cx, range))? {
+            return Poll::Ready(Ok(sent));
+        }
+        // What a full buffer does not take would be read twice.
+        ready!(self.poll_flush(cx))?;
+        let bytes = range.file.read_at(range.position, range.size.min(COPIED))?;
+        self.poll_write(cx, &[IoSlice::new(&bytes)])
+    }
+
+    pub fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut *self.stream.borrow_mut()).poll_flush(cx)
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for &Socket<S> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut *self.stream.borrow_mut()).poll_read(cx, buf)
+    }
+}

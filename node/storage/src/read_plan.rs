@@ -1,0 +1,247 @@
+//! Reads of whole batches, which a log plans and any thread can run.
+
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use kraft_model::Offset;
+use kraft_records::{BatchError, HEADER, RecordBatch};
+
+use crate::file_range::FileRange;
+use crate::fs::File;
+use crate::read::{Floor, locate, locate_exactly};
+use crate::verified::{BORDER_BYTES, Border};
+use crate::verify::{Expected, not_a_batch};
+
+/// A planned read of whole batches. It is made by the log, and run by a thread that may wait for
+/// the disk.
+#[derive(Debug)]
+pub struct ReadPlan {
+    source: Option<Source>,
+    /// The result, if it needs no file.
+    recent: Vec<Bytes>,
+    /// With those that do not fit.
+    recent_bytes: usize,
+    from: Offset,
+    below: Offset,
+    max_bytes: usize,
+    is_tail: bool,
+    /// The log has no batch at or above `below`.
+    is_to_end: bool,
+    expected: Option<Box<Expected>>,
+}
+
+#[derive(Debug)]
+struct Source {
+    file: Arc<File>,
+    floor: Floor,
+    size: u64,
+}
+
+impl ReadPlan {
+    /// A plan that reads nothing.
+    pub(super) fn nothing(at: Offset) -> ReadPlan {
+        ReadPlan {
+            source: None,
+            recent: Vec::new(),
+            recent_bytes: 0,
+            from: at,
+            below: at,
+            max_bytes: 0,
+            is_tail: true,
+            is_to_end: true,
+            expected: None,
+        }
+    }
+
+    pub(super) fn new(file: Arc<File>, size: u64, floor: Floor, from: Offset) -> ReadPlan {
+        let source = Some(Source { file, floor, size });
+        ReadPlan { source, is_tail: false, is_to_end: false, ..ReadPlan::nothing(from) }
+    }
+
+    pub(super) fn of_recent(
+        (recent, recent_bytes): (Vec<Bytes>, usize),
+        from: Offset,
+        max_bytes: usize,
+    ) -> ReadPlan {
+        ReadPlan { recent, recent_bytes, max_bytes, ..ReadPlan::nothing(from) }
+    }
+
+    pub(super) fn bounded(
+        self,
+        below: Offset,
+        end: Offset,
+        max_bytes: usize,
+        is_tail: bool,
+    ) -> ReadPlan {
+        ReadPlan { below, max_bytes, is_tail, is_to_end: below >= end, ..self }
+    }
+
+    pub(super) fn expecting(self, expected: Expected) -> ReadPlan {
+        ReadPlan { expected: Some(Box::new(expected)), ..self }
+    }
+
+    /// For a receiver that checks the checksums itself.
+    pub fn skip_checksums(&mut self) {
+        self.expected.iter_mut().for_each(|expected| expected.verified = None);
+    }
+
+    /// The read ends before the first batch of a transaction.
+    pub fn refuse_transactions(&mut self) {
+        self.expected.iter_mut().for_each(|expected| expected.refuses_transactions = true);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.source.is_none() && self.recent.is_empty()
+    }
+
+    /// An upper limit for the bytes to read. It may be too high by a few batches, because not every
+    /// batch has an index entry.
+    pub fn at_most(&self) -> usize {
+        match &self.source {
+            Some(source) => (source.size - source.floor.position) as usize,
+            None => self.recent_bytes,
+        }
+    }
+
+    /// Whether the data was written recently and is therefore in the page cache, so that running
+    /// the plan does not wait.
+    pub fn is_tail(&self) -> bool {
+        self.is_tail
+    }
+
+    /// Whole batches, beginning with the one that contains the offset: as many as fit, at least
+    /// one, and none that begins at or above the limit. Empty if they were truncated since.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, and `InvalidData` if the file does not contain record batches.
+    pub fn run(self) -> io::Result<Bytes> {
+        Ok(self.run_within(|_| true)?.unwrap_or_default())
+    }
+
+    /// As [`ReadPlan::run`], but returns `None` if the first batch is larger than the limit and
+    /// `has_room` refuses memory for its size.
+    ///
+    /// # Errors
+    ///
+    /// As [`ReadPlan::run`].
+    pub fn run_within(self, has_room: impl FnOnce(usize) -> bool) -> io::Result<Option<Bytes>> {
+        let Some(Source { file, floor, size }) = &self.source else {
+            return Ok(match &self.recent[..] {
+                [one] => (one.len() <= self.max_bytes || has_room(one.len())).then(|| one.clone()),
+                several => Some(several.concat().into()),
+            });
+        };
+        let status = file.status()?;
+        let size = status.size.min(*size);
+        let Some(expected) = &self.expected else {
+            return self.read_at(file, size, locate(file, size, *floor, self.from)?, has_room);
+        };
+        let (position, _) = locate_exactly(file, size, *floor, self.from, expected)?;
+        let Some(bytes) = self.read_at(file, size, position, has_room)? else { return Ok(None) };
+        Ok(Some(bytes.slice(..expected.valid_part(status, position, &bytes)?)))
+    }
+
+    /// The batches as a range of their file of at most `max_bytes`, if an earlier read has checked them and they are still in
+    /// the page cache. It may end a few batches before the result of [`ReadPlan::run`]. Fewer bytes are cheaper to copy.
+    pub fn range(&self, max_bytes: usize) -> Option<FileRange> {
+        let Source { file, floor, size } = self.source.as_ref()?;
+        let max_bytes = max_bytes.min(self.max_bytes).min(self.at_most()) as u64;
+        let expected = self.expected.as_ref().filter(|it| !it.refuses_transactions)?;
+        let verified = expected.verified.as_ref().filter(|_| max_bytes >= BORDER_BYTES)?;
+        let status = file.status().ok()?;
+        let reach = |start: u64| {
+            let limit = Border { offset: self.below, position: (start + max_bytes).min(*size) };
+            let end = verified.reach(status, start, limit);
+            end.filter(|end| end.position >= start + BORDER_BYTES)
+        };
+        reach(floor.position)?;
+        // The kernel evicts the pages first that were read first.
+        if !file.is_cached(floor.position) {
+            verified.forget(status, floor.position);
+            return None;
+        }
+        let (position, first) = locate_exactly(file, *size, *floor, self.from, expected).ok()?;
+        let end = reach(position).filter(|_| first.gap_from(self.from).is_none())?;
+        let size = (end.position - position) as usize;
+        Some(FileRange { file: Arc::clone(file), position, size, end: end.offset })
+    }
+
+    fn read_at(
+        &self,
+        file: &File,
+        size: u64,
+        position: u64,
+        has_room: impl FnOnce(usize) -> bool,
+    ) -> io::Result<Option<Bytes>> {
+        let nothing = Ok(Some(Bytes::new()));
+        if position >= size {
+            return nothing;
+        }
+        let left = (size - position) as usize;
+        let limit = self.max_bytes.max(HEADER).min(left);
+        let is_all_wanted = self.is_to_end && limit == left;
+        let mut bytes =
+            file.read_at(position, if is_all_wanted { limit } else { step(0, limit) })?;
+        let first = RecordBatch::read_header(&bytes).map_err(not_a_batch)?;
+        // C11: where another replica has a border between batches, this one may have a gap. A
+        // follower that ends there gets the rest of the gap.
+        if let Some(rest) = first.gap_from(self.from) {
+            bytes[..HEADER].copy_from_slice(&rest);
+        }
+        if first.base >= self.below {
+            return nothing;
+        }
+        if first.size > limit {
+            if first.size > left {
+                return Err(not_a_batch(BatchError::Short { have: left }));
+            }
+            if !has_room(first.size) {
+                return Ok(None);
+            }
+            return Ok(Some(file.read_at(position, first.size)?.into()));
+        }
+        let mut end = 0;
+        loop {
+            end += whole_batches(&bytes[end..], self.below);
+            let needed = match RecordBatch::read_header(&bytes[end..]) {
+                Ok(next) if next.base < self.below => end + next.size,
+                Err(BatchError::Short { .. }) => end + HEADER,
+                _ => break,
+            };
+            if needed > limit || needed <= bytes.len() {
+                break;
+            }
+            file.read_on(&mut bytes, position, step(needed, limit))?;
+        }
+        bytes.truncate(end);
+        // Budgets count only the length.
+        if bytes.capacity() > 2 * end {
+            bytes.shrink_to_fit();
+        }
+        Ok(Some(bytes.into()))
+    }
+}
+
+/// How far to read if `needed` bytes are certain to be returned. Records are read in growing steps, because an open
+/// transaction or a large batch can end the result anywhere: otherwise a client could cause large reads for tiny responses.
+fn step(needed: usize, limit: usize) -> usize {
+    const GROWTH: usize = 8;
+    let mut size = limit;
+    while size / GROWTH >= needed.max(2048) {
+        size /= GROWTH;
+    }
+    size
+}
+
+/// The end of the last whole batch in `bytes` that begins below `below`.
+fn whole_batches(bytes: &[u8], below: Offset) -> usize {
+    let mut end = 0;
+    while let Ok(batch) = RecordBatch::read(&bytes[end..])
+        && batch.base < below
+    {
+        end += batch.size;
+    }
+    end
+}
