@@ -11,11 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{ErrorCode, Rules};
 
+use super::counts::Sign;
 use super::description::GroupPhase;
 use super::event::TimerKey;
 use super::member::Member;
 use super::record::GroupMetadata;
 use super::service::Step;
+use super::tally::Tally;
 
 /// G20. This state is lost when the coordinator fails. The next coordinator begins with the group's
 /// last record (G16).
@@ -31,11 +33,13 @@ pub struct ClassicGroup {
     pub protocol: String,
     /// The member that assigns the partitions.
     pub leader: String,
+    /// Change them with `insert_member`, `remove_member` and `progress`, which keep the tally.
     pub members: BTreeMap<String, Member>,
     /// Member ids that were given out, and with which no client has joined yet (G22).
     pub pending: BTreeSet<String>,
     /// Their length together. There may be tens of thousands.
     pending_bytes: usize,
+    tally: Tally,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -76,6 +80,7 @@ impl ClassicGroup {
             members: BTreeMap::new(),
             pending: BTreeSet::new(),
             pending_bytes: 0,
+            tally: Tally::default(),
         };
         let Some(stored) = stored else { return group };
         group.generation = stored.generation;
@@ -84,9 +89,9 @@ impl ClassicGroup {
             group.phase = Phase::Stable;
             group.protocol = stored.protocol.clone().unwrap_or_default();
             group.leader = stored.leader.clone().unwrap_or_default();
-            let members = stored.members.iter();
-            let members = members.map(|(id, it)| (id.clone(), Member::load(&group.protocol, it)));
-            group.members = members.collect();
+            for (id, member) in &stored.members {
+                group.insert_member(id.clone(), Member::load(&group.protocol, member));
+            }
         }
         group
     }
@@ -99,7 +104,46 @@ impl ClassicGroup {
     /// Roughly the bytes that its members and the given member ids keep in memory.
     pub fn bytes(&self) -> usize {
         let pending = 256 * self.pending.len() + self.pending_bytes;
-        pending + self.members.values().map(Member::bytes).sum::<usize>()
+        pending + self.tally.bytes
+    }
+
+    pub(super) fn tally(&self) -> &Tally {
+        &self.tally
+    }
+
+    /// Adds a member with an id that no other one has.
+    pub(super) fn insert_member(&mut self, id: String, member: Member) {
+        self.tally.count(&id, &member, Sign::Plus);
+        self.members.insert(id, member);
+    }
+
+    pub(super) fn remove_member(&mut self, id: &str) -> Option<Member> {
+        let member = self.members.remove(id)?;
+        self.tally.count(id, &member, Sign::Minus);
+        Some(member)
+    }
+
+    /// Changes how far a member is in a rebalance. Its names and protocols must stay the same.
+    pub(super) fn progress<T>(
+        &mut self,
+        id: &str,
+        change: impl FnOnce(&mut Member) -> T,
+    ) -> Option<T> {
+        let member = self.members.get_mut(id)?;
+        self.tally.count_progress(member, Sign::Minus);
+        let result = change(member);
+        self.tally.count_progress(member, Sign::Plus);
+        Some(result)
+    }
+
+    /// The ids of the members that meet a condition. This reads all members.
+    pub(super) fn members_that(&self, condition: impl Fn(&Member) -> bool) -> Vec<String> {
+        let members = self.members.iter().filter(|(_, member)| {
+            #[cfg(test)]
+            super::visits::note();
+            condition(member)
+        });
+        members.map(|(id, _)| id.clone()).collect()
     }
 
     pub fn add_pending(&mut self, id: &str) {
@@ -119,17 +163,12 @@ impl ClassicGroup {
 
     /// The member with this instance id.
     pub fn static_member(&self, instance: &str) -> Option<&str> {
-        let mut members = self.members.iter();
-        let found = members.find(|(_, member)| member.instance.as_deref() == Some(instance));
-        found.map(|(id, _)| id.as_str())
+        self.tally.instances.first(instance).map(|id| &**id)
     }
 
-    /// The static members by their instance ids, for requests that name many.
+    /// The static members by their instance ids.
     pub fn static_members(&self) -> BTreeMap<&str, &str> {
-        let members = self.members.iter();
-        members
-            .filter_map(|(id, member)| Some((member.instance.as_deref()?, id.as_str())))
-            .collect()
+        self.tally.instances.names()
     }
 
     /// G23: checks that a request comes from a member. A process that was replaced by another one

@@ -125,8 +125,7 @@ impl ClassicGroup {
         let (is_in, members) = match self.phase {
             Phase::Empty => (false, 0),
             Phase::Preparing { .. } => {
-                let joined = self.members.values().filter(|member| member.has_joined());
-                (member.is_some_and(Member::has_joined), joined.count())
+                (member.is_some_and(Member::has_joined), self.tally().joined)
             }
             Phase::Completing | Phase::Stable => (member.is_some(), self.members.len()),
         };
@@ -136,11 +135,10 @@ impl ClassicGroup {
     /// One half of the record's largest size is for the members, the other one for the assignments.
     /// The new member must fit in beside the present ones, so it cannot displace them.
     fn has_bytes(&self, join: &Join) -> bool {
-        let is_replaced = |id: &String, member: &Member| {
-            *id == join.member || (join.instance.is_some() && member.instance == join.instance)
-        };
-        let others = self.members.iter().filter(|(id, member)| !is_replaced(id, member));
-        let others = others.map(|(_, member)| member.size()).sum::<usize>();
+        let holder = join.instance.as_deref().and_then(|instance| self.static_member(instance));
+        let replaced = holder.filter(|&id| id != join.member).into_iter().chain([&*join.member]);
+        let replaced = replaced.filter_map(|id| self.members.get(id));
+        let others = self.tally().size - replaced.map(Member::size).sum::<usize>();
         others + join.member_size() <= MAX_BATCH_BYTES
     }
 
@@ -171,9 +169,7 @@ impl ClassicGroup {
             // It has not received the response to its last request.
             self.supersede(&join.member, step);
             self.touch(&join.member, step);
-            if let Some(member) = self.members.get_mut(&join.member) {
-                member.accepted = join.accepted;
-            }
+            self.progress(&join.member, |member| member.accepted = join.accepted);
             return self.answer_join(request, self.joined(&join.member), step);
         }
         let id = join.member.clone();
@@ -209,11 +205,11 @@ impl ClassicGroup {
         self.supersede(id, step);
         step.cancel_timer(self.session_key(id).after(0));
         let mut member = Member::joining(request, join);
-        if let Some(before) = self.members.remove(id) {
+        if let Some(before) = self.remove_member(id) {
             (member.instance, member.is_new) = (before.instance, before.is_new);
             member.committed_on = before.committed_on;
         }
-        self.members.insert(id.to_owned(), member);
+        self.insert_member(id.to_owned(), member);
     }
 
     /// A member has joined. Completes the rebalance if no other member is missing, or begins one.
@@ -237,7 +233,8 @@ impl ClassicGroup {
             metadata: member.metadata(&self.protocol).to_vec(),
         };
         let is_leader = id == self.leader;
-        let members = self.members.iter().filter(|_| is_leader).map(member).collect();
+        let members =
+            if is_leader { self.members.iter().map(member).collect() } else { Vec::new() };
         Joined {
             member: id.to_owned(),
             generation: self.generation,
@@ -256,13 +253,11 @@ impl ClassicGroup {
         joined: Joined,
         step: &mut Step<'_, R>,
     ) {
-        let is_timed = self.members.values().any(|member| member.owes_sync);
+        let is_timed = self.tally().owing_sync > 0;
         if !is_timed && !step.rules().injects(Bug::NoSyncTimer) {
             step.set_timer(self.sync_key().after(self.rebalance_timeout()));
         }
-        if let Some(member) = self.members.get_mut(&joined.member) {
-            (member.is_new, member.owes_sync) = (false, true);
-        }
+        self.progress(&joined.member, |member| (member.is_new, member.owes_sync) = (false, true));
         step.reply(request, Response::Join(Ok(joined)));
     }
 }

@@ -85,6 +85,8 @@ impl Member {
     }
 
     pub fn has_joined(&self) -> bool {
+        #[cfg(test)]
+        super::visits::note();
         self.parked.as_ref().is_some_and(|parked| parked.kind == ParkedKind::Join)
     }
 
@@ -100,11 +102,15 @@ impl Member {
 
     /// Roughly the bytes that it keeps in memory.
     pub fn bytes(&self) -> usize {
+        #[cfg(test)]
+        super::visits::note();
         bytes(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 
     /// Roughly its size in the group's record, without the assignment.
     pub fn size(&self) -> usize {
+        #[cfg(test)]
+        super::visits::note();
         size(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 }

@@ -1,6 +1,6 @@
 //! Sessions of members, and their removal.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::{Bug, ErrorCode, Rules};
 
@@ -44,9 +44,9 @@ impl GroupService {
             return Err(ErrorCode::InvalidGroupId);
         }
         let mut group = active.take(&leave.group, step.latest());
-        let (mut leaving, statics) = (BTreeSet::new(), group.static_members());
+        let mut leaving = BTreeSet::new();
         let results = leave.members.iter().map(|(member, instance)| {
-            let is_new = leaving.insert(group.leaving(member, instance.as_deref(), &statics)?);
+            let is_new = leaving.insert(group.leaving(member, instance.as_deref())?);
             is_new.then_some(()).ok_or(ErrorCode::UnknownMemberId)
         });
         let results = results.collect();
@@ -76,8 +76,7 @@ impl GroupService {
         step: &mut Step<'_, R>,
     ) {
         let mut group = active.take(group, step.latest());
-        let late = group.members.iter().filter(|(_, member)| member.owes_sync);
-        let late: Vec<String> = late.map(|(id, _)| id.clone()).collect();
+        let late = group.members_that(|member| member.owes_sync);
         group.remove(late, self, "a member has not sent SyncGroup in time", step);
         active.put(group);
     }
@@ -93,10 +92,9 @@ impl GroupService {
         step: &mut Step<'_, R>,
     ) {
         let mut group = active.take(group, step.latest());
-        let waited = group.members.iter().filter(|(_, member)| {
+        let waited = group.members_that(|member| {
             member.parked.as_ref().is_some_and(|parked| parked.connection == connection)
         });
-        let waited: Vec<String> = waited.map(|(id, _)| id.clone()).collect();
         let mut gone = Vec::new();
         for id in waited {
             group.supersede(&id, step);
@@ -112,18 +110,13 @@ impl GroupService {
 
 impl ClassicGroup {
     /// The member that a LeaveGroup request names by member id, instance id, or both.
-    fn leaving(
-        &self,
-        member: &str,
-        instance: Option<&str>,
-        statics: &BTreeMap<&str, &str>,
-    ) -> Result<String, ErrorCode> {
+    fn leaving(&self, member: &str, instance: Option<&str>) -> Result<String, ErrorCode> {
         if member.is_empty() {
-            let member = instance.and_then(|instance| statics.get(instance));
-            return member.map(|&member| member.to_owned()).ok_or(ErrorCode::UnknownMemberId);
+            let member = instance.and_then(|instance| self.static_member(instance));
+            return member.map(str::to_owned).ok_or(ErrorCode::UnknownMemberId);
         }
         if !self.pending.contains(member) {
-            self.check(member, instance, |instance| statics.contains_key(instance))?;
+            self.check_member(member, instance)?;
         }
         Ok(member.to_owned())
     }
@@ -139,7 +132,7 @@ impl ClassicGroup {
     ) {
         let (mut members, mut pending) = (false, false);
         for id in ids {
-            if let Some(member) = self.members.remove(&id) {
+            if let Some(member) = self.remove_member(&id) {
                 members = true;
                 if let Some(parked) = member.parked {
                     parked.refuse(ErrorCode::UnknownMemberId, "", step);
@@ -167,12 +160,10 @@ impl ClassicGroup {
     /// G17: a client sends no other request while one is waiting. If it does, the connection of the
     /// waiting request is lost, so that request is answered.
     pub fn supersede<R: Rules>(&mut self, id: &str, step: &mut Step<'_, R>) {
-        let parked = self.members.get_mut(id).and_then(|member| member.parked.take());
+        let parked = self.progress(id, |member| member.parked.take()).flatten();
         if let Some(parked) = parked.filter(|_| !step.rules().injects(Bug::ParkedTwice)) {
-            if parked.kind == ParkedKind::Sync
-                && let Some(member) = self.members.get_mut(id)
-            {
-                member.owes_sync = true;
+            if parked.kind == ParkedKind::Sync {
+                self.progress(id, |member| member.owes_sync = true);
             }
             step.reply(parked.request, Response::NotCoordinator);
         }

@@ -27,6 +27,7 @@ pub mod codec;
 mod config;
 mod consumer;
 mod copied;
+mod counts;
 mod delete;
 mod describe;
 mod description;
@@ -49,8 +50,13 @@ mod service;
 mod state;
 mod store;
 mod sync;
+mod tally;
+#[cfg(test)]
+mod tests;
 mod traced;
 mod transactions;
+#[cfg(test)]
+mod visits;
 
 pub use crate::coordinator::{OFFSETS_TOPIC, partition_of};
 #[cfg(feature = "check")]

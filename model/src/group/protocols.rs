@@ -17,19 +17,15 @@ impl ClassicGroup {
         if self.members.is_empty() {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
-        let common = self.common_protocols();
-        let is_common = |protocol: &Protocol| common.contains(protocol.name.as_str());
-        self.protocol_type == protocol_type && protocols.iter().any(is_common)
+        self.protocol_type == protocol_type && protocols.iter().any(|own| self.is_common(own))
     }
 
     /// Each member votes for the first of its protocols that all members support. If two have the
     /// same number of votes, the name that sorts first wins.
     pub fn elect_protocol(&self) -> String {
-        let common = self.common_protocols();
-        let is_common = |protocol: &&Protocol| common.contains(protocol.name.as_str());
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.members.values() {
-            if let Some(vote) = member.protocols.iter().find(is_common) {
+            if let Some(vote) = member.protocols.iter().find(|own| self.is_common(own)) {
                 *votes.entry(&vote.name).or_default() += 1;
             }
         }
@@ -37,15 +33,9 @@ impl ClassicGroup {
         elected.map_or_else(String::new, |(name, _)| name.to_owned())
     }
 
-    /// The protocols that all members support.
-    fn common_protocols(&self) -> BTreeSet<&str> {
-        let mut members = self.members.values();
-        let first = members.next().into_iter().flat_map(|member| &member.protocols);
-        let mut common: BTreeSet<&str> = first.map(|protocol| protocol.name.as_str()).collect();
-        for member in members {
-            common.retain(|protocol| member.supports(protocol));
-        }
-        common
+    /// Whether all members support the protocol.
+    fn is_common(&self, protocol: &Protocol) -> bool {
+        self.tally().protocols.of(protocol.name.as_str()) == self.members.len()
     }
 
     /// The topics that the members subscribe to.
@@ -135,7 +125,7 @@ mod tests {
             // Only the last member decides it.
             let protocols = if number == 2_999 { all[15..].to_vec() } else { all.clone() };
             let id = format!("member{number:04}");
-            group.members.insert(id, Member::joining(number, join(protocols)));
+            group.insert_member(id, Member::joining(number, join(protocols)));
         }
         assert_eq!(group.elect_protocol(), "protocol15");
     }

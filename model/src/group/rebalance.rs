@@ -1,7 +1,6 @@
 //! The beginning and the end of rebalances.
 
 use std::collections::BTreeMap;
-use std::mem;
 
 use crate::limits::{MIN_ABSENCE_MILLISECONDS, QUIET_JOIN_MILLISECONDS};
 use crate::{ErrorCode, Rules};
@@ -27,7 +26,9 @@ impl ClassicGroup {
         for (member, parked) in self.release(ParkedKind::Sync, step) {
             parked.refuse(ErrorCode::RebalanceInProgress, &member, step);
         }
-        self.members.values_mut().for_each(|member| member.owes_sync = false);
+        for id in self.members_that(|member| member.owes_sync) {
+            self.progress(&id, |member| member.owes_sync = false);
+        }
         if is_first {
             step.set_timer(self.join_key().after(service.config.initial_rebalance_delay));
             self.wait_for_quiet(step);
@@ -51,12 +52,19 @@ impl ClassicGroup {
         kind: ParkedKind,
         step: &mut Step<'_, R>,
     ) -> Vec<(String, Parked)> {
-        let waiting = self.members.iter_mut().filter_map(|(id, member)| {
-            Some((id.clone(), member.parked.take_if(|parked| parked.kind == kind)?))
-        });
-        let released: Vec<_> = waiting.collect();
-        released.iter().for_each(|(member, _)| self.touch(member, step));
-        released
+        let waits = |member: &Member| member.parked.as_ref().is_some_and(|it| it.kind == kind);
+        self.members_that(waits).into_iter().filter_map(|id| self.release_one(id, step)).collect()
+    }
+
+    /// The same for one member, with a request of any kind.
+    pub(super) fn release_one<R: Rules>(
+        &mut self,
+        id: String,
+        step: &mut Step<'_, R>,
+    ) -> Option<(String, Parked)> {
+        let parked = self.progress(&id, |member| member.parked.take()).flatten();
+        self.touch(&id, step);
+        parked.map(|parked| (id, parked))
     }
 
     /// G26: completes the rebalance if all members have joined, and no client still has to join
@@ -67,8 +75,7 @@ impl ClassicGroup {
         step: &mut Step<'_, R>,
     ) {
         let Phase::Preparing { is_first } = self.phase else { return };
-        let has_everybody =
-            self.pending.is_empty() && self.members.values().all(Member::has_joined);
+        let has_everybody = self.pending.is_empty() && self.tally().joined == self.members.len();
         if self.members.is_empty() || (!is_first && has_everybody) {
             self.complete_join(service, step);
         }
@@ -79,11 +86,11 @@ impl ClassicGroup {
     pub fn complete_join<R: Rules>(&mut self, service: &GroupService, step: &mut Step<'_, R>) {
         step.cancel_timer(self.quiet_key().after(0));
         step.cancel_timer(self.join_key().after(0));
-        let members = mem::take(&mut self.members).into_iter();
-        let (present, absent): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            members.partition(|(_, member)| member.has_joined() || member.instance.is_some());
-        self.members = present;
-        absent.keys().for_each(|id| step.cancel_timer(self.session_key(id).after(0)));
+        for absent in self.members_that(|member| !member.has_joined() && member.instance.is_none())
+        {
+            self.remove_member(&absent);
+            step.cancel_timer(self.session_key(&absent).after(0));
+        }
         if self.members.is_empty() {
             return self.become_empty(service, step);
         }

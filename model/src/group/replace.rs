@@ -23,7 +23,7 @@ impl ClassicGroup {
         step: &mut Step<'_, R>,
     ) {
         step.cancel_timer(self.session_key(holder).after(0));
-        if let Some(parked) = self.members.remove(holder).and_then(|member| member.parked) {
+        if let Some(parked) = self.remove_member(holder).and_then(|member| member.parked) {
             parked.refuse(ErrorCode::FencedInstanceId, holder, step);
         }
         let is_leader = self.leader == holder;
@@ -43,9 +43,7 @@ impl ClassicGroup {
                 step,
             );
         }
-        if let Some(member) = self.members.get_mut(&id) {
-            member.parked = None;
-        }
+        self.progress(&id, |member| member.parked = None);
         self.touch(&id, step);
         if !step.rules().injects(Bug::StaticNotWritten) {
             step.append(record.into_iter().collect());

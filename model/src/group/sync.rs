@@ -66,19 +66,20 @@ impl ClassicGroup {
         let id = &sync.caller.member;
         self.supersede(id, step);
         step.cancel_timer(self.session_key(id).after(0));
-        if let Some(member) = self.members.get_mut(id) {
+        self.progress(id, |member| {
             let connection = sync.connection;
             member.parked = Some(Parked { kind: ParkedKind::Sync, request, connection });
             member.owes_sync = false;
-        }
-        if self.members.values().all(|member| !member.owes_sync) {
+        });
+        if self.tally().owing_sync == 0 {
             step.cancel_timer(self.sync_key().after(0));
         }
-        if self.phase == Phase::Completing && *id == self.leader {
-            self.assign(service, sync.assignments, step);
-        }
         if self.phase == Phase::Stable {
-            self.answer_syncs(step);
+            // No other member waits in a stable group.
+            let released = self.release_one(id.clone(), step);
+            self.answer_syncs(released, step);
+        } else if *id == self.leader {
+            self.assign(service, sync.assignments, step);
         }
     }
 
@@ -107,11 +108,17 @@ impl ClassicGroup {
         }
         step.append(vec![record]);
         self.phase = Phase::Stable;
+        let released = self.release(ParkedKind::Sync, step);
+        self.answer_syncs(released, step);
     }
 
-    /// Sends each waiting member its assignment from the group's record.
-    fn answer_syncs<R: Rules>(&mut self, step: &mut Step<'_, R>) {
-        for (id, parked) in self.release(ParkedKind::Sync, step) {
+    /// Sends each of these members its assignment from the group's record.
+    fn answer_syncs<R: Rules>(
+        &self,
+        released: impl IntoIterator<Item = (String, Parked)>,
+        step: &mut Step<'_, R>,
+    ) {
+        for (id, parked) in released {
             let stored = step.latest().group(&self.name);
             let member = stored.and_then(|group| group.members.get(&id));
             let assignment = member.map_or_else(Vec::new, |member| member.assignment.clone());

@@ -29,7 +29,7 @@ impl ConsumerGroup {
             return match holder {
                 Some(id) if self.member(id).is_some_and(is_free) => Ok(()),
                 Some(_) => Err(ErrorCode::UnreleasedInstanceId),
-                None if member.is_none() && self.members().count() >= max_size => {
+                None if member.is_none() && self.tally().members >= max_size => {
                     Err(ErrorCode::GroupMaxSizeReached)
                 }
                 None => Ok(()),

@@ -10,8 +10,10 @@ use super::{range, uniform};
 /// it.
 type Assignor = fn(&[Candidate<'_>]) -> Vec<Partitions>;
 
+const UNIFORM: &str = "uniform";
+
 /// The first one is the default.
-const ASSIGNORS: &[(&str, Assignor)] = &[("uniform", uniform::assign), ("range", range::assign)];
+const ASSIGNORS: &[(&str, Assignor)] = &[(UNIFORM, uniform::assign), ("range", range::assign)];
 
 pub fn is_known(name: &str) -> bool {
     ASSIGNORS.iter().any(|(own, _)| *own == name)
@@ -23,10 +25,7 @@ pub fn elected(group: &ConsumerGroup) -> &'static str {
 }
 
 fn choose(group: &ConsumerGroup) -> (&'static str, Assignor) {
-    let votes = |name: &str| {
-        let wishes = group.members().filter_map(|(_, it)| it.subscriber.assignor.as_deref());
-        wishes.filter(|wish| *wish == name).count()
-    };
+    let votes = |name: &str| group.tally().assignors.of(name);
     // The first one of several with the same number of votes.
     let elected = ASSIGNORS.iter().rev().max_by_key(|(name, _)| votes(name));
     *elected.unwrap_or(&ASSIGNORS[0])
@@ -50,11 +49,27 @@ pub fn assign(group: &ConsumerGroup, topics: &Topics) -> Vec<(String, Partitions
     candidates.iter().map(|it| it.id.to_owned()).zip(targets).collect()
 }
 
+/// As [`assign`], for a group whose targets were computed for the topics that it still has. It may
+/// leave out members that keep their targets, so that a join costs only what it moves.
+pub fn reassign(group: &ConsumerGroup, topics: &Topics) -> Vec<(String, Partitions)> {
+    let known = group.topics().into_iter().filter_map(|name| topics.get(name));
+    let partitions: usize = known.map(|topic| topic.partitions as usize).sum();
+    let tally = group.tally();
+    // The target of a member that was deleted without a new epoch is missing.
+    let is_complete = tally.load() == partitions;
+    match elected(group) == UNIFORM && tally.has_one_subscription() && is_complete {
+        true => uniform::level(group),
+        false => assign(group, topics),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+    use crate::group::consumer::record::{ConsumerRecord, Subscriber};
+    use crate::group::consumer::topics::KnownTopic;
     use crate::{TopicId, TopicPartition};
 
     /// Members by their names, each with its topics. A topic has as many partitions as its number
@@ -109,6 +124,35 @@ mod tests {
         assert!([at(2, 0), at(2, 1)].iter().all(|it| targets["a"].contains(it)));
         let fewer = assigned(uniform::assign, &[("a", &[2]), ("b", &[6])], &targets);
         assert_eq!(loads(&fewer), [2, 6]);
+    }
+
+    #[test]
+    fn reading_only_some_members_gives_the_same_targets_for_any_loads() {
+        let subscriber =
+            Subscriber { topics: ["orders".to_owned()].into(), ..Subscriber::default() };
+        let write = |mut group: ConsumerGroup, (member, target)| {
+            group.replay(&ConsumerRecord::Target { member, partitions: Some(target) });
+            group
+        };
+        // The digits of `loads` are those of five members. The last partition may be in no target.
+        for (loads, missing) in (0..5_i32.pow(5)).flat_map(|loads| [(loads, 0), (loads, 1)]) {
+            let (mut group, mut next) = (ConsumerGroup::default(), 0);
+            for place in 0..5 {
+                let (member, load) = (place.to_string(), loads / 5_i32.pow(place) % 5);
+                let target = (next..next + load).map(|partition| at(1, partition)).collect();
+                group = write(group, (member.clone(), target));
+                group.replay(&ConsumerRecord::Member {
+                    member,
+                    subscriber: Some(subscriber.clone()),
+                });
+                next += load;
+            }
+            let (name, partitions) = ("orders".to_owned(), next + missing);
+            let topics = Topics::from(vec![KnownTopic { name, id: TopicId(1), partitions }]);
+            let [some, all] = [reassign, assign]
+                .map(|it| it(&group, &topics).into_iter().fold(group.clone(), write));
+            assert_eq!(some, all);
+        }
     }
 
     #[test]

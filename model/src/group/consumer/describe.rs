@@ -2,20 +2,17 @@
 
 use super::assignor;
 use super::group::ConsumerGroup;
-use super::record::{ClassicMember, MemberPhase, Subscriber};
+use super::record::{ClassicMember, Subscriber};
 use crate::group::description::{ConsumerGroupDescription, DescribedConsumer, GroupPhase};
 
 /// Stable: every member has the partitions of its target.
 pub fn phase(group: &ConsumerGroup) -> GroupPhase {
     let epoch = group.assignment_epoch();
-    let mut members = group.members();
     if !group.has_members() {
         GroupPhase::Empty
     } else if group.epoch().epoch > epoch {
         GroupPhase::Assigning
-    } else if members
-        .all(|(_, it)| it.current.phase == MemberPhase::Stable && it.current.epoch == epoch)
-    {
+    } else if group.tally().stable.of(&epoch) == group.tally().members {
         GroupPhase::Stable
     } else {
         GroupPhase::Reconciling

@@ -20,15 +20,17 @@ pub struct Draft {
     pub name: String,
     pub group: ConsumerGroup,
     records: Vec<Record>,
+    /// The digest of the topics for which the targets were computed, if they were up to date before this decision.
+    assigned_topics: Option<i64>,
 }
 
 impl Draft {
     pub fn of(name: &str, state: &GroupState) -> Draft {
-        let mut draft = Draft {
-            name: name.to_owned(),
-            group: state.consumer_group(name).cloned().unwrap_or_default(),
-            records: Vec::new(),
-        };
+        let group = state.consumer_group(name).cloned().unwrap_or_default();
+        let GroupEpoch { epoch, topics } = group.epoch();
+        let assigned_topics = (group.assignment_epoch() == epoch).then_some(topics);
+        let mut draft =
+            Draft { name: name.to_owned(), group, records: Vec::new(), assigned_topics };
         if state.group(name).is_some() {
             // N20: the group had members of the classic protocol.
             draft.records.push(Record::Group { group: name.to_owned(), metadata: None });
@@ -77,7 +79,11 @@ impl Draft {
     pub fn assigned(mut self, topics: &Topics) -> Result<Draft, ErrorCode> {
         let epoch = self.group.epoch().epoch;
         if self.group.assignment_epoch() < epoch {
-            for (member, partitions) in assignor::assign(&self.group, topics) {
+            let targets = match self.assigned_topics == Some(self.group.epoch().topics) {
+                true => assignor::reassign(&self.group, topics),
+                false => assignor::assign(&self.group, topics),
+            };
+            for (member, partitions) in targets {
                 if self.group.member(&member).is_some_and(|it| *it.target != partitions) {
                     self.write(ConsumerRecord::Target { member, partitions: Some(partitions) });
                 }

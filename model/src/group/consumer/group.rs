@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::group::counts::Sign;
 use crate::shared_map::SharedMap;
 use crate::{Bug, ErrorCode, Rules, TopicPartition};
 
 use super::record::{
     AssignmentEpoch, ConsumerRecord, Current, GroupEpoch, Partitions, ResolvedPattern, Subscriber,
 };
+use super::tally::Tally;
 
 /// So many topics are searched in each subscription rather than compared with it as a whole.
 const FEW_TOPICS: usize = 16;
@@ -22,10 +24,11 @@ const FEW_TOPICS: usize = 16;
 pub struct ConsumerGroup {
     epoch: Option<GroupEpoch>,
     assignment: AssignmentEpoch,
-    members: SharedMap<String, Stored>,
+    members: SharedMap<Arc<str>, Stored>,
     patterns: SharedMap<String, Arc<ResolvedPattern>>,
     /// Roughly the bytes of all subscriptions.
     bytes: usize,
+    tally: Arc<Tally>,
 }
 
 /// The values of a member. It is one as long as it has a subscription.
@@ -62,8 +65,29 @@ impl Stored {
     }
 
     fn consumer(&self) -> Option<Consumer<'_>> {
+        #[cfg(test)]
+        crate::group::visits::note();
         let subscriber = self.subscriber.as_ref()?;
         Some(Consumer { subscriber, target: &self.target, current: &self.current })
+    }
+
+    /// Counts the values that the member does not share with `other`, its state on the other side of a record.
+    fn count(&self, id: &Arc<str>, other: &Stored, sign: Sign, tally: &mut Tally) {
+        let Some(subscriber) = &self.subscriber else { return };
+        let Some(other_subscriber) = &other.subscriber else {
+            tally.count_subscriber(id, subscriber, sign);
+            tally.count_target(id, &self.target, sign);
+            return tally.count_current(&self.current, &Current::default(), sign);
+        };
+        if !Arc::ptr_eq(subscriber, other_subscriber) {
+            tally.count_subscriber(id, subscriber, sign);
+        }
+        if !Arc::ptr_eq(&self.target, &other.target) {
+            tally.count_target(id, &self.target, sign);
+        }
+        if !Arc::ptr_eq(&self.current, &other.current) {
+            tally.count_current(&self.current, &other.current, sign);
+        }
     }
 }
 
@@ -74,6 +98,10 @@ impl ConsumerGroup {
 
     pub fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    pub(super) fn tally(&self) -> &Tally {
+        &self.tally
     }
 
     pub fn assignment_epoch(&self) -> i32 {
@@ -91,25 +119,21 @@ impl ConsumerGroup {
 
     /// By their ids.
     pub fn members(&self) -> impl Iterator<Item = (&str, Consumer<'_>)> {
-        self.members.iter().filter_map(|(id, stored)| Some((id.as_str(), stored.consumer()?)))
+        self.members.iter().filter_map(|(id, stored)| Some((id.as_ref(), stored.consumer()?)))
     }
 
     pub fn has_members(&self) -> bool {
-        self.members().next().is_some()
+        self.tally.members > 0
     }
 
     /// The member that has this instance id.
     pub fn static_member(&self, instance: &str) -> Option<&str> {
-        let mut members = self.members();
-        let found =
-            members.find(|(_, member)| member.subscriber.instance.as_deref() == Some(instance));
-        found.map(|(id, _)| id)
+        self.tally.instances.first(instance).map(|id| &**id)
     }
 
-    /// The static members by their instance ids, for requests that name many.
+    /// The static members by their instance ids.
     pub fn static_members(&self) -> BTreeMap<&str, &str> {
-        let members = self.members();
-        members.filter_map(|(id, it)| Some((it.subscriber.instance.as_deref()?, id))).collect()
+        self.tally.instances.names()
     }
 
     pub fn pattern(&self, pattern: &str) -> Option<&ResolvedPattern> {
@@ -118,7 +142,7 @@ impl ConsumerGroup {
 
     /// Whether a member subscribes by the pattern.
     pub fn is_used(&self, pattern: &str) -> bool {
-        self.members().any(|(_, member)| member.subscriber.pattern.as_deref() == Some(pattern))
+        self.tally.patterns.of(pattern) > 0
     }
 
     pub fn patterns(&self) -> impl Iterator<Item = &str> {
@@ -127,7 +151,7 @@ impl ConsumerGroup {
 
     /// The patterns by which members subscribe.
     pub fn used_patterns(&self) -> BTreeSet<&str> {
-        self.members().filter_map(|(_, member)| member.subscriber.pattern.as_deref()).collect()
+        self.tally.patterns.keys().map(|pattern| &**pattern).collect()
     }
 
     /// The topics that the member names, and those that match its pattern.
@@ -139,10 +163,10 @@ impl ConsumerGroup {
 
     /// The topics of all members.
     pub fn topics(&self) -> BTreeSet<&str> {
-        let named = self.members().flat_map(|(_, member)| &member.subscriber.topics);
+        let named = self.tally.topics.keys().map(|topic| &**topic);
         let used = self.used_patterns().into_iter().filter_map(|pattern| self.pattern(pattern));
         let matching = used.flat_map(|resolved| &resolved.topics);
-        named.chain(matching).map(String::as_str).collect()
+        named.chain(matching.map(String::as_str)).collect()
     }
 
     /// Whether a member subscribes to one of these topics. If there are many of them, all groups may.
@@ -150,39 +174,33 @@ impl ConsumerGroup {
         let mut used = self.used_patterns().into_iter().filter_map(|pattern| self.pattern(pattern));
         let is_in = |names: &BTreeSet<String>| topics.clone().any(|topic| names.contains(topic));
         topics.len() > FEW_TOPICS
-            || self.members().any(|(_, member)| is_in(&member.subscriber.topics))
+            || topics.clone().any(|topic| self.tally.topics.of(topic) > 0)
             || used.any(|resolved| is_in(&resolved.topics))
     }
 
     /// The number of topics, counted for each member.
     pub fn subscriptions(&self) -> usize {
-        let topics = self.members().map(|(_, Consumer { subscriber, .. })| {
-            let pattern = subscriber.pattern.as_deref().and_then(|pattern| self.pattern(pattern));
-            subscriber.topics.len() + pattern.map_or(0, |resolved| resolved.topics.len())
+        let named = self.tally.topics.iter().map(|(_, members)| members);
+        let matching = self.tally.patterns.iter().map(|(pattern, members)| {
+            members * self.pattern(pattern).map_or(0, |resolved| resolved.topics.len())
         });
-        topics.sum()
+        named.chain(matching).sum()
     }
 
-    /// N12: those of the partitions that no other member has, or had and may still be reading. All
-    /// at once, because a group can have many members and many partitions.
+    /// N12: those of the partitions that no other member has, or had and may still be reading.
     pub fn free<'a>(
         &self,
         partitions: impl Iterator<Item = &'a TopicPartition>,
         for_member: &str,
         rules: impl Rules,
     ) -> BTreeSet<&'a TopicPartition> {
-        let mut free: BTreeSet<_> = partitions.collect();
-        for (_, other) in self.members().filter(|(id, _)| *id != for_member) {
-            if free.is_empty() {
-                break;
-            }
-            let revoking = other.current.revoking.keys();
-            let revoking = revoking.filter(|_| !rules.injects(Bug::PendingIsFree));
-            for partition in other.current.assigned.keys().chain(revoking) {
-                free.remove(partition);
-            }
-        }
-        free
+        let nothing = Current::default();
+        let own = self.member(for_member).map_or(&nothing, |member| member.current);
+        let Tally { assigned, revoking, .. } = self.tally();
+        let is_assigned = |it| assigned.of(it) > usize::from(own.assigned.contains_key(it));
+        let is_revoked = |it| revoking.of(it) > usize::from(own.revoking.contains_key(it));
+        let unassigned = partitions.filter(|&it| !is_assigned(it));
+        unassigned.filter(|&it| !is_revoked(it) || rules.injects(Bug::PendingIsFree)).collect()
     }
 
     /// Whether all records of the group are deleted.
@@ -220,13 +238,16 @@ impl ConsumerGroup {
 
     fn change(&mut self, member: &str, change: impl FnOnce(&mut Stored)) {
         let mut stored = self.members.get(member).cloned().unwrap_or_default();
-        let before = stored.size(member);
+        let before = stored.clone();
         change(&mut stored);
-        self.bytes = self.bytes - before + stored.size(member);
+        self.bytes = self.bytes - before.size(member) + stored.size(member);
+        let (id, tally) = (Arc::from(member), Arc::make_mut(&mut self.tally));
+        before.count(&id, &stored, Sign::Minus, tally);
+        stored.count(&id, &before, Sign::Plus, tally);
         if stored == Stored::default() {
             self.members.remove(member);
         } else {
-            self.members.insert(member.to_owned(), stored);
+            self.members.insert(id, stored);
         }
     }
 
@@ -237,7 +258,7 @@ impl ConsumerGroup {
             ConsumerRecord::AssignmentEpoch(Some(self.assignment)),
         ];
         for (id, stored) in &self.members {
-            let (member, subscriber) = (id.clone(), stored.subscriber.as_deref().cloned());
+            let (member, subscriber) = (id.to_string(), stored.subscriber.as_deref().cloned());
             records.push(ConsumerRecord::Member { member: member.clone(), subscriber });
             let partitions = Some(Partitions::clone(&stored.target));
             records.push(ConsumerRecord::Target { member: member.clone(), partitions });

@@ -161,7 +161,7 @@ impl GroupService {
             GroupPhase::Stable if !is_busy => CALM_HEARTBEAT_MILLISECONDS,
             _ => BUSY_HEARTBEAT_MILLISECONDS,
         };
-        let members = i32::try_from(group.members().count()).unwrap_or(i32::MAX);
+        let members = i32::try_from(group.tally().members).unwrap_or(i32::MAX);
         let interval = members.saturating_mul(HEARTBEAT_MILLISECONDS_PER_MEMBER).max(least);
         interval.min(self.config.consumer_heartbeat_interval)
     }

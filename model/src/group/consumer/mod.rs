@@ -16,6 +16,7 @@
 //! | what | where |
 //! |---|---|
 //! | the group as its records describe it | `group.rs`, `record.rs` |
+//! | sums over its members, so that a heartbeat need not read them | `tally.rs` |
 //! | a heartbeat, from the request to the response | `heartbeat.rs`, with `admit.rs`, `draft.rs` and `reconcile.rs` |
 //! | the target assignment | `assignor.rs`, `uniform.rs`, `range.rs` |
 //! | the partitions that a member may still be reading | `held.rs` |
@@ -37,9 +38,12 @@ mod record;
 mod request;
 mod sessions;
 mod subscribe;
+mod tally;
 mod topics;
 mod uniform;
 
+#[cfg(all(test, feature = "check"))]
+pub use assignor::assign;
 pub use describe::{describe, phase};
 pub use draft::Draft;
 pub use group::{Consumer, ConsumerGroup};

@@ -7,6 +7,7 @@ use crate::limits::BALANCING_ROUNDS;
 use crate::{TopicId, TopicPartition};
 
 use super::candidate::{Candidate, by_topic};
+use super::group::ConsumerGroup;
 use super::record::Partitions;
 
 /// N18
@@ -20,6 +21,36 @@ pub fn assign(candidates: &[Candidate<'_>]) -> Vec<Partitions> {
     }
 }
 
+/// The same targets as those of [`assign`], if all members have the same topics and each partition is in
+/// one target. Only the members whose targets can change are read and returned.
+pub fn level(group: &ConsumerGroup) -> Vec<(String, Partitions)> {
+    let tally = group.tally();
+    let Shares { least, more, .. } = Shares::new(tally.load(), tally.members);
+    let above = tally.loads.iter().filter(|&(&load, _)| load > least);
+    let above: usize = above.map(|(_, ids)| ids.distinct()).sum();
+    // Exactly `more` members have a further partition. The highest ids lose it, and the lowest get it.
+    let (losing, gaining) = (above.saturating_sub(more), more.saturating_sub(above));
+    let ids = tally.loads.iter().flat_map(|(&load, ids)| {
+        let (skipped, affected) = if load == least + 1 {
+            (0, losing)
+        } else if load == least {
+            (ids.distinct().saturating_sub(gaining), gaining)
+        } else {
+            (0, ids.distinct())
+        };
+        ids.keys().skip(skipped).take(affected).map(|id| &*id.0)
+    });
+    let last: BTreeMap<&str, &Partitions> =
+        ids.filter_map(|id| group.member(id).map(|member| (id, member.target))).collect();
+    let mut shares = Shares::new(last.values().map(|target| target.len()).sum(), last.len());
+    let mut free = Partitions::new();
+    for target in last.values() {
+        let lost = target.len() - shares.keep(target).len();
+        free.extend(target.iter().rev().take(lost));
+    }
+    last.into_keys().map(str::to_owned).zip(shares.fill(free)).collect()
+}
+
 fn all(topics: &BTreeMap<TopicId, i32>) -> Partitions {
     let partitions = topics.iter().flat_map(|(&topic, &partitions)| {
         (0..partitions).map(move |partition| TopicPartition { topic, partition })
@@ -27,34 +58,52 @@ fn all(topics: &BTreeMap<TopicId, i32>) -> Partitions {
     partitions.collect()
 }
 
-/// Everybody can have every partition. Those members that have more than the others keep what
-/// cannot be divided.
+/// Everybody can have every partition.
 fn share(candidates: &[Candidate<'_>], mut free: Partitions) -> Vec<Partitions> {
-    let (least, mut more) = (free.len() / candidates.len(), free.len() % candidates.len());
-    let mut targets: Vec<(usize, Partitions)> = Vec::new();
+    let mut shares = Shares::new(free.len(), candidates.len());
     for candidate in candidates {
-        let mut target = candidate.before & &free;
-        let mut quota = least;
-        if target.len() > least && more > 0 {
-            (quota, more) = (quota + 1, more - 1);
-        }
-        while target.len() > quota {
-            target.pop_last();
-        }
-        for partition in &target {
+        for partition in shares.keep(&(candidate.before & &free)) {
             free.remove(partition);
         }
-        targets.push((quota, target));
     }
-    let mut free = free.into_iter();
-    let targets = targets.into_iter().map(|(mut quota, mut target)| {
-        if quota == least && more > 0 {
-            (quota, more) = (quota + 1, more - 1);
+    shares.fill(free)
+}
+
+/// Equal shares. Those members that have more than the others keep what cannot be divided.
+struct Shares {
+    /// The partitions that each member gets at least.
+    least: usize,
+    /// So many members can still get a further one.
+    more: usize,
+    targets: Vec<Partitions>,
+}
+
+impl Shares {
+    fn new(partitions: usize, members: usize) -> Shares {
+        let members = members.max(1);
+        Shares { least: partitions / members, more: partitions % members, targets: Vec::new() }
+    }
+
+    /// The next member has these partitions. Returns the first ones, which it keeps.
+    fn keep(&mut self, own: &Partitions) -> &Partitions {
+        let mut quota = self.least;
+        if own.len() > quota && self.more > 0 {
+            (quota, self.more) = (quota + 1, self.more - 1);
         }
-        target.extend(free.by_ref().take(quota - target.len()));
-        target
-    });
-    targets.collect()
+        self.targets.push(own.iter().take(quota).copied().collect());
+        &self.targets[self.targets.len() - 1]
+    }
+
+    /// Gives out the partitions that no member has kept.
+    fn fill(mut self, free: Partitions) -> Vec<Partitions> {
+        let mut free = free.into_iter();
+        let open = self.targets.iter_mut().filter(|target| target.len() <= self.least);
+        for (place, target) in open.enumerate() {
+            let quota = self.least + usize::from(place < self.more);
+            target.extend(free.by_ref().take(quota - target.len()));
+        }
+        self.targets
+    }
 }
 
 /// The members subscribe to different topics.

@@ -29,19 +29,17 @@ impl GroupService {
             Some((id.to_owned(), member(it.subscriber, session)?))
         });
         let is_allowed = self.config.migration.allows_downgrade();
-        let members = members.collect::<Option<_>>().filter(|_| is_allowed);
+        let members = members.collect::<Option<Vec<_>>>().filter(|_| is_allowed);
+        let Some(members) = members else { return Some(draft) };
         let mut classic = ClassicGroup::load(&draft.name, None);
-        classic.members = match members {
-            Some(members) => members,
-            None => return Some(draft),
-        };
+        members.into_iter().for_each(|(id, member)| classic.insert_member(id, member));
         // The members that have reached their targets have this epoch.
         classic.generation = draft.group.assignment_epoch();
         classic.protocol_type = CONSUMER.to_owned();
         classic.protocol = classic.elect_protocol();
         classic.phase = Phase::Stable;
         // All of them must have room when they join again.
-        let size = classic.members.values().map(Member::size).sum::<usize>();
+        let size = classic.tally().size;
         let has_room = (1..=self.config.max_size).contains(&classic.members.len());
         if !has_room || size > MAX_BATCH_BYTES / 2 {
             return Some(draft);

@@ -106,11 +106,8 @@ impl GroupService {
         leave: &Leave,
         step: &mut Step<'_, R>,
     ) -> Vec<Result<(), ErrorCode>> {
-        let (named, statics) = (leave.members.iter(), group.static_members());
-        let found = named.map(|(member, instance)| match instance {
-            Some(instance) => confirm(member, statics.get(instance.as_str()).copied()),
-            None => group.named(member, None),
-        });
+        let named = leave.members.iter();
+        let found = named.map(|(member, instance)| group.named(member, instance.as_deref()));
         // A request may name a member any number of times.
         let mut leaving = BTreeSet::new();
         let results = found.map(|found| found.map(|id| _ = leaving.insert(id))).collect();
