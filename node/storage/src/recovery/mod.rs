@@ -1,6 +1,7 @@
 //! Opening a log. After a clean stop the indexes are enough; otherwise the unflushed part is
 //! scanned.
 
+mod damage;
 mod epochs;
 mod found;
 mod names;
@@ -11,7 +12,6 @@ use std::sync::Arc;
 
 use kraft_model::Offset;
 
-use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
@@ -22,11 +22,9 @@ use crate::read::{HeaderWalk, locate};
 use crate::scan::{Verdict, former_end, scan_below};
 use crate::segment::{ActiveSegment, Segment};
 
+use damage::{missing, remembered};
 use epochs::EpochReader;
 pub use found::{Damage, OpenState, Recovery, mark_as_reported};
-
-/// How much of a damaged segment's valid part is copied at once.
-const COPIED_AT_ONCE: u64 = 1 << 20;
 
 pub(super) use names::segment_base;
 
@@ -93,34 +91,6 @@ impl SegmentedLog {
         }
         recovery.high_watermark = state.high_watermark.min(log.end());
         Ok((log, recovery))
-    }
-}
-
-/// An earlier process has found damage, and may have ended before it could report it.
-fn remembered(log: &SegmentedLog, state: OpenState, set_aside: Vec<PathBuf>) -> Damage {
-    let at = log.end();
-    Damage {
-        file: log.home.path(FileKind::Log, log.active.base),
-        at,
-        position: log.active.size,
-        reason: "an earlier start has found damage".to_owned(),
-        set_aside,
-        below_recovery_point: at < state.recovery_point,
-        below_high_watermark: at < state.high_watermark,
-        former_end: at.max(state.known_end()),
-    }
-}
-
-fn missing(dir: &Path, state: OpenState) -> Damage {
-    Damage {
-        file: dir.to_owned(),
-        at: state.log_start,
-        position: 0,
-        reason: format!("its segments are missing; the log reached at least {}", state.known_end()),
-        set_aside: Vec::new(),
-        below_recovery_point: state.log_start < state.recovery_point,
-        below_high_watermark: state.log_start < state.high_watermark,
-        former_end: state.known_end(),
     }
 }
 
@@ -390,92 +360,4 @@ impl Opening<'_> {
         };
         cut().context("truncate", &self.path(base))
     }
-
-    /// Keeps the valid beginning of a damaged segment, and renames the original file.
-    fn keep_valid_front(
-        &mut self,
-        base: Offset,
-        end: Offset,
-        position: u64,
-        reason: String,
-        former_end: Offset,
-    ) -> Result<(), StorageError> {
-        let path = self.path(base);
-        self.report(base, end, position, reason, former_end);
-        let front = with_suffix(&path, "tmp");
-        let copied = (|| {
-            let (whole, copy) = (fs::open(&path)?, fs::create(&front)?);
-            let mut copied = 0;
-            while copied < position {
-                let part = (position - copied).min(COPIED_AT_ONCE);
-                copy.write_all_at(&whole.read_at(copied, part as usize)?, copied)?;
-                copied += part;
-            }
-            copy.sync_all()
-        })();
-        copied.context("save the valid part of", &path)?;
-        self.set_damaged_aside(base)?;
-        fs::rename(&front, &path).context("rename", &front)?;
-        durable::sync_parent(&path).context("sync the directory of", &path)
-    }
-
-    fn set_damaged_aside(&mut self, base: Offset) -> Result<(), StorageError> {
-        let path = self.path(base);
-        let away = with_suffix(&path, "damaged");
-        fs::rename(&path, &away).context("rename", &path)?;
-        self.log.home.files.forget(self.log.home.key(FileKind::Log, base));
-        if let Some(damage) = &mut self.recovery.damage {
-            damage.set_aside.push(away);
-        }
-        Ok(())
-    }
-
-    fn report(
-        &mut self,
-        base: Offset,
-        at: Offset,
-        position: u64,
-        reason: String,
-        former_end: Offset,
-    ) {
-        self.recovery.damage = Some(Damage {
-            file: self.path(base),
-            at,
-            position,
-            reason,
-            set_aside: Vec::new(),
-            below_recovery_point: at < self.state.recovery_point,
-            below_high_watermark: at < self.state.high_watermark,
-            former_end: former_end.max(self.state.recovery_point),
-        });
-    }
-
-    /// Removes the segments after the new end of the log. After damage they are kept under other
-    /// names. After an incomplete write they are deleted, because they were never flushed.
-    fn drop_segments(&mut self, bases: &[Offset]) -> Result<(), StorageError> {
-        for &base in bases {
-            let path = self.path(base);
-            let size = self.size(base)?;
-            self.remove_indexes(base)?;
-            if self.recovery.damage.is_some() {
-                let file = fs::open(&path).context("open", &path)?;
-                let end = former_end(&file, 0, base).context("read", &path)?;
-                self.set_damaged_aside(base)?;
-                if let Some(damage) = &mut self.recovery.damage {
-                    damage.former_end = damage.former_end.max(end);
-                }
-            } else {
-                self.recovery.truncated_bytes += size;
-                self.log.set_aside(base).context("rename", &path)?;
-            }
-        }
-        Ok(())
-    }
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".");
-    name.push(suffix);
-    name.into()
 }
