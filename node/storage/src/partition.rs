@@ -85,17 +85,19 @@ impl PartitionLog {
         files: Arc<OpenFiles>,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery), StorageError> {
-        PartitionLog::load(SegmentedLog::empty(dir, config, files, state.log_start), topic, state)
+        let log = SegmentedLog::empty(dir, config, files, state.log_start);
+        PartitionLog::load(log, topic, read_topic(dir)?, state)
     }
 
-    /// As [`PartitionLog::open`], for a log that has not read its directory yet.
+    /// As [`PartitionLog::open`], for a log that has not read its directory yet. `found` is the topic in its
+    /// `partition.metadata`.
     pub(crate) fn load(
         log: SegmentedLog,
         topic: TopicId,
+        found: Option<TopicId>,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery), StorageError> {
         let (dir, config) = (&log.dir(), log.config);
-        let found = read_topic(dir)?;
         let mismatch = || StorageError::TopicId { dir: dir.to_owned(), expected: topic, found };
         if found.is_some_and(|found| found != topic) {
             return Err(mismatch());

@@ -159,7 +159,7 @@ fn is_no_failure(error: &io::Error) -> bool {
 
 /// The newest valid snapshot at or below `at`; otherwise an empty state at offset 0.
 fn latest_snapshot(place: &LogPath, at: Offset) -> (Offset, Producers) {
-    let mut known = snapshots(place);
+    let mut known = if at > Offset::ZERO { snapshots(place) } else { Vec::new() };
     known.retain(|end| *end <= at);
     known.sort_unstable();
     for end in known.into_iter().rev() {
@@ -202,13 +202,15 @@ fn snapshot_name(at: Offset) -> String {
     format!("{:020}.snapshot", at.0)
 }
 
+/// The offset in a snapshot's name.
+pub(super) fn snapshot_offset(name: &str) -> Option<Offset> {
+    let digits = name.strip_suffix(".snapshot").filter(|digits| digits.len() == 20)?;
+    digits.parse().ok().map(Offset)
+}
+
 fn snapshots(place: &LogPath) -> Vec<Offset> {
     let Ok(paths) = place.within(|dir| fs::list(dir)) else { return Vec::new() };
-    let offset = |name: &str| {
-        let digits = name.strip_suffix(".snapshot").filter(|digits| digits.len() == 20)?;
-        digits.parse().ok().map(Offset)
-    };
-    paths.iter().filter_map(|path| offset(path.file_name()?.to_str()?)).collect()
+    paths.iter().filter_map(|path| snapshot_offset(path.file_name()?.to_str()?)).collect()
 }
 
 fn encode(producers: &Producers) -> Vec<u8> {

@@ -76,16 +76,22 @@ impl Directory {
 
     /// Lists the logs. Directories with unfinished deletions are scheduled for deletion.
     pub fn list(&self) -> Result<Listing, OpenError> {
-        self.restore_topic_files()?;
-        let listing = list(&self.path)?;
+        let mut listing = list(&self.path)?;
+        if self.restore_topic_files(&listing)? {
+            listing = list(&self.path)?;
+        }
         lock(&self.doomed).extend(listing.doomed.iter().cloned().map(DeleteJob::of));
         Ok(listing)
     }
 
     /// D7: writes each `partition.metadata` again that is unreadable or differs from the checkpoint in one letter. With any
-    /// other id, the log is that of another topic with this name.
-    fn restore_topic_files(&self) -> Result<(), OpenError> {
-        let topics = if self.is_intact { self.offsets().topics() } else { Vec::new() };
+    /// other id, the log is that of another topic with this name. Returns whether it has written any.
+    fn restore_topic_files(&self, listing: &Listing) -> Result<bool, OpenError> {
+        let mut topics = if self.is_intact { self.offsets().topics() } else { Vec::new() };
+        let found: BTreeMap<_, _> =
+            listing.homes.iter().map(|it| (it.key(), it.id.topic)).collect();
+        topics.retain(|(key, topic)| found.get(key) != Some(topic));
+        let mut has_written = false;
         for ((name, partition), topic) in topics {
             let path = self.path.join(format!("{name}-{partition}"));
             let is_damaged = match read_topic(&path) {
@@ -100,9 +106,10 @@ impl Directory {
             if is_damaged {
                 let restored = topic_file::restore(&LogPath::new(&path), topic);
                 restored.map_err(|source| io_error("repair", &self.path, &path, source))?;
+                has_written = true;
             }
         }
-        Ok(())
+        Ok(has_written)
     }
 
     /// Removes and returns the checkpoints of logs that are not in this directory. If they stayed,

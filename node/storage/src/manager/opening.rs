@@ -210,8 +210,9 @@ impl LogManager {
             SegmentedLog::empty(&home.path, config, Arc::clone(&self.files), state.log_start);
         log.may_repair = directory.may_repair.load(Ordering::Acquire);
         let checked = directory.offsets().checked(&home.key()).filter(|_| directory.is_intact);
-        let read =
-            PartitionLog::load(log, home.id.topic, state).and_then(|(mut log, mut recovery)| {
+        let topic = home.id.topic;
+        let read = PartitionLog::load(log, topic, Some(topic), state).and_then(
+            |(mut log, mut recovery)| {
                 if let Some(at) = checked.and_then(|checked| wrong_epoch(&log, &checked)) {
                     let damage = Damage::of_epoch(&log, at);
                     if !state.scan_all {
@@ -228,7 +229,8 @@ impl LogManager {
                 let (producers, ending) =
                     (log.producers()?, log.ended_from(recovery.high_watermark)?);
                 Ok((log, recovery, ending, producers))
-            });
+            },
+        );
         match read {
             // The damaged records were flushed, so that the first attempt did not look at them.
             Err(error) if error.is_damage() && !state.scan_all => self.read(

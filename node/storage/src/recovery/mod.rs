@@ -25,6 +25,7 @@ use crate::segment::{ActiveSegment, Segment};
 use damage::{missing, remembered};
 use epochs::EpochReader;
 pub use found::{Damage, OpenState, Recovery, mark_as_reported};
+use names::Names;
 
 pub(super) use names::segment_base;
 
@@ -47,7 +48,8 @@ impl SegmentedLog {
     /// As [`SegmentedLog::open`], for a log that has not read its directory yet.
     pub(crate) fn load(self, state: OpenState) -> Result<(SegmentedLog, Recovery), StorageError> {
         let (dir, mut log) = (&self.dir(), self);
-        let (mut bases, mut state, set_aside) = log.recover_names(state)?;
+        let (names, mut state) = log.recover_names(state)?;
+        let Names { mut bases, damaged: set_aside, mut snapshots, has_aborted, .. } = names;
         log.start = state.log_start.max(log.start);
         if log.lacks_first_segment(&bases, state) {
             // With an empty one, the missing records are found like others that are missing in the middle.
@@ -71,10 +73,12 @@ impl SegmentedLog {
         if recovery.damage.is_none() && !set_aside.is_empty() {
             recovery.damage = Some(remembered(&log, state, set_aside));
         }
-        producers::remove_snapshots_above(&log.home.place, log.end());
-        producers::remove_snapshots_below(&log.home.place, log.first_base());
+        snapshots.retain(|at| !(log.first_base()..=log.end()).contains(at));
+        producers::remove_snapshots_at(&log.home.place, &snapshots);
         log.fit_holes();
-        recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
+        if has_aborted || recovery.with_markers.is_some() {
+            recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
+        }
         if log.end() < log.start {
             // The records below were deleted, and their offsets must not be used again.
             log.restart_at(log.start);

@@ -1,5 +1,6 @@
 //! The files in a log's directory, and operations that the last process did not complete.
 
+use std::mem::take;
 use std::path::PathBuf;
 
 use kraft_model::Offset;
@@ -10,7 +11,7 @@ use crate::hole::Hole;
 use crate::log::SegmentedLog;
 use crate::truncate::{RESTARTING, restart_path};
 use crate::truncation_notes::TruncationNote;
-use crate::{fs, start_note};
+use crate::{aborted_checksums, fs, producers, start_note};
 
 use super::{DAMAGED, OpenState};
 
@@ -19,26 +20,30 @@ const SEGMENT_NAME: usize = 24;
 
 /// The information in the file names.
 #[derive(Default)]
-struct Names {
-    /// The base offsets of the segments.
-    bases: Vec<Offset>,
+pub(super) struct Names {
+    /// The base offsets of the segments, in order.
+    pub bases: Vec<Offset>,
     /// The offsets of incomplete restarts.
     begun: Vec<Offset>,
     /// New segments that have not replaced others yet.
     swaps: Vec<Swap>,
     /// Damaged segments that were not reported yet.
-    damaged: Vec<PathBuf>,
+    pub damaged: Vec<PathBuf>,
+    /// The offsets of the producer snapshots.
+    pub snapshots: Vec<Offset>,
+    /// Whether there may be indexes of aborted transactions, or their checksums.
+    pub has_aborted: bool,
 }
 
 impl SegmentedLog {
-    /// Returns the base offsets of the segments in order, the state of the log, and the segments
-    /// that an earlier start has found damaged. If a kill has interrupted a restart of the log, it
+    /// Returns the files and the state of the log. If a kill has interrupted a restart of the log, it
     /// is completed, and the earlier state is no longer valid.
     pub(super) fn recover_names(
         &mut self,
         state: OpenState,
-    ) -> Result<(Vec<Offset>, OpenState, Vec<PathBuf>), StorageError> {
-        let Names { mut bases, mut begun, swaps, damaged } = self.list()?;
+    ) -> Result<(Names, OpenState), StorageError> {
+        let mut names = self.list()?;
+        let (mut begun, swaps) = (take(&mut names.begun), take(&mut names.swaps));
         let truncation_notes =
             self.truncation_notes.iter().filter_map(|name| TruncationNote::parse(name));
         let state = truncation_notes.fold(state, |state, note| state.limited_by(note));
@@ -51,9 +56,9 @@ impl SegmentedLog {
         let dir = self.dir();
         let Some(start) = begun.pop() else {
             for swap in swaps {
-                self.finish_swap(&swap, &mut bases).context("replace segments in", &dir)?;
+                self.finish_swap(&swap, &mut names.bases).context("replace segments in", &dir)?;
             }
-            return Ok((bases, state, damaged));
+            return Ok((names, state));
         };
         for swap in swaps {
             let path = dir.join(swap.name);
@@ -64,7 +69,8 @@ impl SegmentedLog {
             fs::remove_file(&path).context("delete", &path)?;
         }
         let path = restart_path(&dir, start);
-        self.replace_segments(bases.into_iter(), start).context("complete the new log", &path)?;
+        self.replace_segments(names.bases.drain(..), start)
+            .context("complete the new log", &path)?;
         let state = OpenState {
             recovery_point: Offset::ZERO,
             high_watermark: state.high_watermark.min(start),
@@ -72,7 +78,7 @@ impl SegmentedLog {
             clean: false,
             ..state
         };
-        Ok((vec![start], state, damaged))
+        Ok((Names { bases: vec![start], ..names }, state))
     }
 
     /// Whether the log begins after its checkpointed start, although it has neither been shortened nor restarted. Until the
@@ -110,6 +116,7 @@ impl SegmentedLog {
                 fs::remove_dir_all(&path).context("delete", &path)?;
             } else if let Some(swap) = Swap::parse(name) {
                 names.swaps.push(swap);
+                names.has_aborted = true;
             } else if name.ends_with(DAMAGED) {
                 names.damaged.push(path);
             } else if TruncationNote::parse(name).is_some() {
@@ -125,6 +132,10 @@ impl SegmentedLog {
                 names.bases.push(base);
             } else if let Some(start) = name.strip_suffix(RESTARTING).and_then(segment_base) {
                 names.begun.push(start);
+            } else if let Some(at) = producers::snapshot_offset(name) {
+                names.snapshots.push(at);
+            } else if name.ends_with(".txnindex") || name == aborted_checksums::NAME {
+                names.has_aborted = true;
             }
         }
         self.noted_start = starts.map(|(start, _)| start);
