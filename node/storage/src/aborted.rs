@@ -42,7 +42,7 @@ pub struct AbortedTransaction {
 pub(super) struct Aborted {
     producer: ProducerId,
     first: Offset,
-    marker: Offset,
+    pub marker: Offset,
     /// No later entry has a transaction that begins below this offset.
     stable: Offset,
 }

@@ -14,10 +14,11 @@ use crate::fs;
 use crate::index::Entry;
 use crate::log::SegmentedLog;
 use crate::producers::{SnapshotSource, has_snapshot};
+use crate::segment::Segment;
 
 impl SegmentedLog {
-    /// Finds the indexes when the log is opened, and rebuilds those that disagree with their checksums. Segments from
-    /// `scanned` on have none after a crash, and get one if they have markers.
+    /// Finds the indexes when the log is opened, and rebuilds those that disagree with their checksums. The markers
+    /// from `scanned` on have no entries after a crash, and get them.
     pub(super) fn load_aborted(&mut self, scanned: Option<Offset>) -> Result<u32, StorageError> {
         let dir = self.dir();
         for path in fs::list(&dir).context("list", &dir)? {
@@ -44,7 +45,7 @@ impl SegmentedLog {
         bases.dedup();
         bases.retain(|base| {
             let found = self.with_aborted.get(base).map(|index| index.checksum);
-            *base < end.min(scanned.unwrap_or(end))
+            *base < end.min(scanned.map_or(end, |from| self.segment_at(from).0.base))
                 && self.segment_at(*base).0.base == *base
                 && found.unwrap_or_default() != known.get(base).copied().unwrap_or_default()
         });
@@ -53,6 +54,30 @@ impl SegmentedLog {
             self.rebuild_aborted(offsets).context("read the batches in", &dir)?;
         }
         Ok(bases.len() as u32 + u32::from(is_damaged))
+    }
+
+    /// Cuts the index of a segment to the markers below a resume point. False unless the checksums confirm these entries.
+    pub(super) fn keep_aborted_below(&self, base: Offset, at: Offset) -> io::Result<bool> {
+        let stored = durable::read_if_there(&self.dir().join(aborted_checksums::NAME))?;
+        let checksum = match stored.map(|content| aborted_checksums::parse(&content)) {
+            None => Checksum::default(),
+            Some(Some((end, known))) if end >= at => known.get(&base).copied().unwrap_or_default(),
+            Some(_) => return Ok(false),
+        };
+        let file = match self.home.open(FileKind::Aborted, base) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Ok(checksum == Checksum::default());
+            }
+            file => file?,
+        };
+        let bytes = file.read_all()?;
+        let entries = bytes.chunks_exact(Aborted::SIZE).map(Aborted::take);
+        let kept = (entries.take_while(|entry| entry.marker < at).count() * Aborted::SIZE) as u64;
+        let is_right = bytes.get(..checksum.size as usize).map(Checksum::of) == Some(checksum);
+        if !is_right || kept > checksum.size {
+            return Ok(false);
+        }
+        file.set_len(kept).map(|()| true)
     }
 
     /// Rebuilds the index of this segment if its file is wrong, or has fewer than `entries`. That happens if it was lost
@@ -75,29 +100,34 @@ impl SegmentedLog {
         let _ = self.rebuild_aborted(offsets);
     }
 
-    /// Rebuilds the indexes of whole segments. If that fails, their entries are unknown, and reads that need them fail.
+    /// Rebuilds the indexes of whole segments; the first may keep its entries below a resume point. If that fails, their
+    /// entries are unknown, and reads that need them fail.
     fn rebuild_aborted(&mut self, offsets: Range<Offset>) -> io::Result<()> {
-        let (mut base, mut producers) = (offsets.start, None);
-        while base < offsets.end {
-            let end = self.segment_at(base).1;
-            self.home.remove(FileKind::Aborted, base)?;
-            self.with_aborted.insert(base, Checksum::UNKNOWN.into());
+        let (mut from, mut producers) = (offsets.start, None);
+        while from < offsets.end {
+            let (Segment { base, .. }, end) = self.segment_at(from);
+            if from == base {
+                self.home.remove(FileKind::Aborted, base)?;
+            }
+            let kept =
+                self.with_aborted.insert(base, Checksum::UNKNOWN.into()).filter(|_| from > base);
             // Behind a hole only a snapshot has the right state.
             let known = producers
                 .take()
                 .filter(|_| !self.has_holes() || !has_snapshot(&self.home.place, base));
-            let mut state = known.map_or_else(|| self.try_producers_at(base), Ok)?;
+            let mut state = known.map_or_else(|| self.try_producers_at(from), Ok)?;
             let mut ended = Vec::new();
             SnapshotSource::below(self, end)
-                .visit(base, |it| ended.extend(state.replay_and_look(&it)))?;
+                .visit(from, |it| ended.extend(state.replay_and_look(&it)))?;
             self.with_aborted.remove(&base);
+            self.with_aborted.extend(kept.map(|index| (base, index)));
             for (aborted, stable) in ended.iter().filter(|(transaction, _)| !transaction.commits) {
                 self.note_aborted(aborted, *stable);
             }
             if let Some(segment) = self.sealed.iter_mut().find(|it| it.base == base) {
                 segment.is_unsynced = true;
             }
-            (base, producers) = (end, Some(state));
+            (from, producers) = (end, Some(state));
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
 use super::producers::{self, Expired, SnapshotSource};
+use super::resume_point::ResumeJob;
 use super::{aborted_checksums, checkpoint};
 use crate::fs::{self, File};
 use crate::limits::FLUSH_SEGMENTS;
@@ -40,6 +41,7 @@ pub struct FlushJob {
     limit: FlushLimit,
     /// The producers that the snapshots leave out.
     expired: Option<Expired>,
+    pub(super) resume_point: Option<ResumeJob>,
 }
 
 /// The result of a successful flush job, for [`SegmentedLog::flushed_up_to`].
@@ -102,6 +104,11 @@ impl FlushJob {
         }
         if self.sync_dir {
             in_place(place.sync())?;
+        }
+        if let Some(Err(error)) =
+            self.resume_point.map(|job| job.run(place, &self.limit, self.expired))
+        {
+            tracing::debug!(log = %place.dir().display(), %error, "no resume point was written");
         }
         Ok(Flushed { end: self.end, limit: self.limit })
     }
@@ -212,6 +219,23 @@ impl SegmentedLog {
             producers,
             limit: self.flush_limits.for_job(),
             expired: None,
+            resume_point: None,
+        }
+    }
+
+    /// A job that flushes nothing, and counts for no offset.
+    pub(super) fn empty_job(&mut self) -> FlushJob {
+        FlushJob {
+            end: Offset(-1),
+            place: self.home.place.clone(),
+            files: Vec::new(),
+            sync_dir_first: false,
+            sync_dir: false,
+            texts: Vec::new(),
+            producers: Vec::new(),
+            limit: self.flush_limits.for_job(),
+            expired: None,
+            resume_point: None,
         }
     }
 
@@ -222,7 +246,7 @@ impl SegmentedLog {
     }
 
     /// The file for the segments that begin below `end`. A log without aborted transactions needs none.
-    fn aborted_checksums(&mut self, end: Offset) -> Option<(&'static str, String)> {
+    pub(super) fn aborted_checksums(&mut self, end: Offset) -> Option<(&'static str, String)> {
         self.has_aborted_checksums |= !self.with_aborted.is_empty();
         let text = || (aborted_checksums::NAME, aborted_checksums::text(&self.with_aborted, end));
         self.has_aborted_checksums.then(text)

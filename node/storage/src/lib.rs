@@ -49,6 +49,7 @@ mod reading;
 mod recent;
 mod recovery;
 mod repair;
+mod resume_point;
 mod retention;
 mod scan;
 mod segment;

@@ -26,3 +26,7 @@ pub const FLUSH_SEGMENTS: usize = 8;
 /// producer's timestamps could make a segment of each batch, and one truncation would block the thread for
 /// minutes: renaming the files of so many takes half a second.
 pub const MANY_SEGMENTS: usize = 10_000;
+
+/// A checkpoint gives a log a new resume point if it has grown by so much, or by a quarter of a segment. Less is not worth
+/// the files: a start scans it in about a millisecond.
+pub const RESUME_BYTES: u64 = 1024 * 1024;

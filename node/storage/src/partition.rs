@@ -22,6 +22,7 @@ use super::log_path::{self, LogPath};
 use super::producers::Expired;
 use super::read_plan::ReadPlan;
 use super::recovery::{OpenState, Recovery};
+use super::resume_point::ResumePoints;
 use super::timestamp::TimestampPlan;
 use super::topic_file::{self, read_topic};
 use super::truncation_notes::{DeleteTruncationNotes, TruncationNote};
@@ -40,6 +41,7 @@ pub struct PartitionLog {
     unsynced_start: Option<Offset>,
     /// The producers that new snapshots leave out. A truncation makes this void.
     expired: Option<Expired>,
+    resume_points: ResumePoints,
 }
 
 impl PartitionLog {
@@ -126,7 +128,14 @@ impl PartitionLog {
     }
 
     fn of(log: SegmentedLog, topic: TopicId) -> PartitionLog {
-        PartitionLog { log, topic, metadata_is_unsynced: true, unsynced_start: None, expired: None }
+        PartitionLog {
+            log,
+            topic,
+            metadata_is_unsynced: true,
+            unsynced_start: None,
+            expired: None,
+            resume_points: ResumePoints::default(),
+        }
     }
 
     pub fn topic(&self) -> TopicId {
@@ -212,7 +221,8 @@ impl PartitionLog {
     /// A job that flushes the whole log. Report its result to [`PartitionLog::flushed_up_to`].
     pub fn flush_job(&mut self) -> FlushJob {
         self.sync_metadata();
-        self.log.flush_job().without(self.expired)
+        let job = self.log.flush_job();
+        self.complete(job)
     }
 
     /// Whether [`PartitionLog::flush_job`] would open too many files. Flush the sealed segments first then.
@@ -222,16 +232,28 @@ impl PartitionLog {
 
     /// Whether [`PartitionLog::sealed_flush_job`] has work.
     pub fn has_unflushed_segments(&self) -> bool {
-        self.log.has_unflushed_segments()
+        self.log.has_unflushed_segments() || self.resume_points.is_wanted()
     }
 
-    /// A job that flushes the oldest sealed segments that are not flushed yet. Call this after appends even
-    /// without `log.flush`: it limits how much the next start must scan after a crash.
+    /// A job that flushes the oldest sealed segments that are not flushed yet, or else writes a resume point. Call this
+    /// after appends even without `log.flush`: it limits how much the next start must scan after a crash.
     pub fn sealed_flush_job(&mut self) -> Option<FlushJob> {
         if self.log.has_unflushed_segments() {
             self.sync_metadata();
         }
-        self.log.sealed_flush_job().map(|job| job.without(self.expired))
+        let job = self.log.sealed_flush_job();
+        let job = job.or_else(|| self.resume_points.is_wanted().then(|| self.log.empty_job()))?;
+        Some(self.complete(job))
+    }
+
+    fn complete(&mut self, mut job: FlushJob) -> FlushJob {
+        job.resume_point = self.resume_points.take_job(&mut self.log);
+        job.without(self.expired)
+    }
+
+    /// The checkpoints get this high watermark, so it may become a resume point.
+    pub(crate) fn checkpointed(&mut self, high_watermark: Offset) {
+        self.resume_points.checkpointed(&self.log, high_watermark);
     }
 
     /// A flush job has succeeded. After a truncation it may count for less than its end.

@@ -1,5 +1,5 @@
 //! Producer snapshots: the state of the idempotent producers at an offset (I1), so that a start
-//! reads only the last segment and not all of them.
+//! reads only the batches behind it.
 //!
 //! The file has Kafka's format (`<offset>.snapshot`, version 1), which contains each producer's
 //! last batch. After the part that Kafka reads come the last five batches of each producer, for the
@@ -24,7 +24,7 @@ use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
 use super::read::{Floor, HeaderWalk, locate};
-use super::segment::LogFiles;
+use super::segment::{LogFiles, Segment};
 use crate::fs;
 
 const VERSION: u16 = 1;
@@ -41,12 +41,22 @@ pub(super) struct SnapshotSource {
 }
 
 impl SnapshotSource {
-    /// The segments of `log` below `at`, where a segment ends.
+    /// The segments of `log` that begin below `at`.
     pub fn below(log: &SegmentedLog, at: Offset) -> SnapshotSource {
         let active = (log.active.base, log.active.size);
         let sealed = log.sealed.iter().map(|segment| (segment.base, segment.size));
         let segments = sealed.chain([active]).filter(|(base, _)| *base < at).collect();
         SnapshotSource { home: log.home.clone(), segments }
+    }
+
+    pub fn has_base(&self, offset: Offset) -> bool {
+        self.segments.binary_search_by_key(&offset, |(base, _)| *base).is_ok()
+    }
+
+    /// [`Segment::border`] in the last segment.
+    pub fn border(&self, offset: Offset) -> io::Result<Option<u64>> {
+        let Some(&(base, size)) = self.segments.last() else { return Ok(None) };
+        segment(base, size).border(&self.home, offset)
     }
 
     /// Calls `visit` with the headers of idempotent batches from `from` on.
@@ -57,7 +67,12 @@ impl SnapshotSource {
                 continue;
             }
             let file = self.home.open(FileKind::Log, base)?;
-            let position = locate(&file, size, Floor::START, from)?;
+            let floor = if from > base {
+                segment(base, size).floor(&self.home, from)
+            } else {
+                Floor::START
+            };
+            let position = locate(&file, size, floor, from)?;
             HeaderWalk::new(&file, size).visit(position, |_, batch| {
                 let header = batch.header();
                 if header.producer.is_some() {
@@ -68,6 +83,10 @@ impl SnapshotSource {
         }
         Ok(())
     }
+}
+
+fn segment(base: Offset, size: u64) -> Segment {
+    Segment { base, size, largest: None, is_unsynced: false }
 }
 
 /// The producers that a replica has forgotten. It forgets those first whose last batches are furthest back.
@@ -112,7 +131,9 @@ pub(super) fn write_snapshot(
     }
     let (from, mut producers) = latest_snapshot(place, at);
     let found = source.visit(from, |header| {
-        producers.replay(&header);
+        if header.end <= at {
+            producers.replay(&header);
+        }
     });
     match found {
         Ok(()) => {}
@@ -158,7 +179,7 @@ fn is_no_failure(error: &io::Error) -> bool {
 }
 
 /// The newest valid snapshot at or below `at`; otherwise an empty state at offset 0.
-fn latest_snapshot(place: &LogPath, at: Offset) -> (Offset, Producers) {
+pub(super) fn latest_snapshot(place: &LogPath, at: Offset) -> (Offset, Producers) {
     let mut known = if at > Offset::ZERO { snapshots(place) } else { Vec::new() };
     known.retain(|end| *end <= at);
     known.sort_unstable();
@@ -208,7 +229,7 @@ pub(super) fn snapshot_offset(name: &str) -> Option<Offset> {
     digits.parse().ok().map(Offset)
 }
 
-fn snapshots(place: &LogPath) -> Vec<Offset> {
+pub(super) fn snapshots(place: &LogPath) -> Vec<Offset> {
     let Ok(paths) = place.within(|dir| fs::list(dir)) else { return Vec::new() };
     paths.iter().filter_map(|path| snapshot_offset(path.file_name()?.to_str()?)).collect()
 }
@@ -290,14 +311,15 @@ fn decode_entry(mut entry: &[u8], batches: &mut &[u8]) -> Option<ProducerEntry> 
 }
 
 impl SegmentedLog {
-    /// Deletes the snapshots inside sealed segments: those of segments that compaction has merged, and of orderly stops.
-    /// The one at the segment's base serves instead.
+    /// Deletes the snapshots inside flushed segments: those of segments that compaction has merged, of orderly stops, and
+    /// of resume points. The one at the segment's base serves instead.
     pub(super) fn remove_inner_snapshots(&self) {
         if self.sealed.is_empty() {
             return;
         }
         let is_base = |at| self.sealed.binary_search_by_key(&at, |segment| segment.base).is_ok();
-        remove_snapshots(&self.home.place, |at| at < self.active.base && !is_base(at));
+        let unflushed = self.segment_base(self.flushed);
+        remove_snapshots(&self.home.place, |at| at < unflushed && !is_base(at));
     }
 
     /// I1: the producer state after all records below `to`.

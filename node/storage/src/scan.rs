@@ -53,19 +53,34 @@ pub fn scan_segment(
     base: Offset,
     visit: impl FnMut(u64, &RecordBatch),
 ) -> io::Result<Scan> {
-    scan_below(file, base, None, visit)
+    scan_below(file, ScanStart::of_segment(base), None, visit)
 }
 
-/// As [`scan_segment`], but it also ends where the `next` segment begins.
+/// The first batch of a scan.
+#[derive(Clone, Copy)]
+pub(super) struct ScanStart {
+    pub position: u64,
+    pub offset: Offset,
+    /// Its lowest valid epoch.
+    pub epoch: i32,
+}
+
+impl ScanStart {
+    pub fn of_segment(base: Offset) -> ScanStart {
+        ScanStart { position: 0, offset: base, epoch: i32::MIN }
+    }
+}
+
+/// As [`scan_segment`], but it may begin later, and also ends where the `next` segment begins.
 pub(super) fn scan_below(
     file: &File,
-    base: Offset,
+    from: ScanStart,
     next: Option<Offset>,
     mut visit: impl FnMut(u64, &RecordBatch),
 ) -> io::Result<Scan> {
     let size = file.size()?;
     let mut window = Window::new(file, size);
-    let (mut position, mut end, mut epoch) = (0, base, i32::MIN);
+    let ScanStart { mut position, offset: mut end, mut epoch } = from;
     let verdict = loop {
         if position == size || next == Some(end) {
             break Verdict::Whole;

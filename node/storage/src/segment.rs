@@ -1,5 +1,7 @@
 //! Segments: sealed ones, which need little memory, and the active one at the log's end.
 
+mod load;
+
 use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -140,6 +142,14 @@ impl Segment {
         }
     }
 
+    /// The position behind the batch that ends at `offset`, if there is one.
+    pub fn border(&self, home: &LogFiles, offset: Offset) -> io::Result<Option<u64>> {
+        let (log, last) = (home.open(FileKind::Log, self.base)?, offset.plus(-1));
+        let position = super::read::locate(&log, self.size, self.floor(home, last), last)?;
+        let batch = HeaderWalk::new(&log, self.size).at(position)?;
+        Ok((batch.end() == offset).then_some(position + batch.size as u64))
+    }
+
     /// Checks a time entry against the log.
     pub fn confirm(
         &self,
@@ -272,12 +282,13 @@ impl ActiveSegment {
         }
     }
 
+    /// Times first: after a kill they must cover all batches that the offsets cover.
     pub fn spill(&mut self, home: &LogFiles) -> io::Result<()> {
-        if self.offsets.has_pending() {
-            self.offsets.spill(&*home.create(FileKind::OffsetIndex, self.base)?)?;
-        }
         if self.times.has_pending() {
             self.times.spill(&*home.create(FileKind::TimeIndex, self.base)?)?;
+        }
+        if self.offsets.has_pending() {
+            self.offsets.spill(&*home.create(FileKind::OffsetIndex, self.base)?)?;
         }
         Ok(())
     }
@@ -329,79 +340,6 @@ impl ActiveSegment {
     pub fn time_floor(&self, home: &LogFiles, timestamp: i64) -> Option<TimeEntry> {
         let open = || home.open(FileKind::TimeIndex, self.base);
         self.times.last_where(open, |entry| entry.timestamp < timestamp).ok().flatten()
-    }
-
-    /// Opens a segment of `size` bytes with its index files, after a clean stop or a truncation,
-    /// and adds index entries for the batches beyond the last entry. If the indexes do not agree
-    /// with the log, they are rebuilt; the result is then true.
-    pub fn load(
-        home: &LogFiles,
-        base: Offset,
-        size: u64,
-        interval_bytes: u32,
-    ) -> io::Result<(ActiveSegment, bool)> {
-        let mut active = ActiveSegment::new(base);
-        if size == 0 {
-            home.remove_indexes(base)?;
-            return Ok((active, false));
-        }
-        let log = home.open(FileKind::Log, base)?;
-        let first = HeaderWalk::new(&log, size).at(0)?;
-        let resumed = active.resume(home, &log, size)?;
-        let had_indexes = fs::exists(home.path(FileKind::OffsetIndex, base))?;
-        if resumed.is_none() {
-            home.remove_indexes(base)?;
-            active = ActiveSegment::new(base);
-        }
-        let position = resumed.unwrap_or(0);
-        HeaderWalk::new(&log, size).visit(position, |at, batch| {
-            active.note(at, batch, interval_bytes);
-            ControlFlow::Continue(())
-        })?;
-        active.first_timestamp = Some(roll_time(&first));
-        active.note_append(active.end, active.size);
-        Ok((active, resumed.is_none() && had_indexes))
-    }
-
-    /// Checks the index files against the log. Returns the position from which batches must still
-    /// be indexed, or `None` if the indexes must be rebuilt.
-    fn resume(&mut self, home: &LogFiles, log: &File, size: u64) -> io::Result<Option<u64>> {
-        let open = |kind| match home.open(kind, self.base) {
-            Ok(file) => Ok(Some(file)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        };
-        let (Some(offsets), Some(times)) =
-            (open(FileKind::OffsetIndex)?, open(FileKind::TimeIndex)?)
-        else {
-            return Ok(None);
-        };
-        if !index::offsets_are_sane(&offsets, size)? || !index::times_are_sane(&times)? {
-            return Ok(None);
-        }
-        let offset_count = index::entry_count::<OffsetEntry>(&offsets)?;
-        let time_count = index::entry_count::<TimeEntry>(&times)?;
-        if offset_count == 0 || time_count == 0 {
-            return Ok(None);
-        }
-        let entry: OffsetEntry = index::entry_at(&offsets, offset_count - 1)?;
-        let time: TimeEntry = index::entry_at(&times, time_count - 1)?;
-        let position = u64::from(entry.position);
-        let Ok(batch) = HeaderWalk::new(log, size).at(position) else { return Ok(None) };
-        if batch.last_offset() != self.base.plus(i64::from(entry.last)) {
-            return Ok(None);
-        }
-        let segment = Segment { base: self.base, size, largest: None, is_unsynced: false };
-        let Some(largest) = segment.confirm(home, log, time)? else { return Ok(None) };
-        self.largest = Some(largest);
-        self.last_indexed_time = Some(largest.timestamp);
-        self.offsets = GrowingIndex::after(offset_count);
-        self.times = GrowingIndex::after(time_count);
-        // The indexed batch itself is already counted; continue after it.
-        self.bytes_since_entry = batch.size as u64;
-        self.size = position + batch.size as u64;
-        self.end = batch.end();
-        Ok(Some(self.size))
     }
 
     /// Removes the index entries of batches that end above `to`.

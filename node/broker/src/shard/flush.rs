@@ -151,6 +151,8 @@ impl Shard {
                 Ok(flushed) => {
                     slot.log.flushed_up_to(flushed);
                     let to = slot.log.flushed();
+                    // With an old recovery point, the next start would scan these segments.
+                    self.watermarks_moved.insert(id);
                     // More segments may have become full. Compaction waits for their flush, and
                     // there may be no further append that requests it.
                     self.flushes.want_full_segments(id, &slot.log);

@@ -96,7 +96,7 @@ impl Shard {
             marks.push(slot.mark(id));
             self.maintenance.hidden.extend(slot.log.has_hidden_segments().then_some(id));
             // Full segments are flushed in the background, so that only one of them must be read
-            // after a crash.
+            // after a power failure. The same jobs write the resume point that the mark may ask for.
             self.flushes.want_full_segments(id, &slot.log);
         }
         let disks = std::sync::Arc::clone(&self.disks);

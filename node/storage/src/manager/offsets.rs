@@ -63,6 +63,7 @@ impl Mark {
         log: &mut PartitionLog,
         high_watermark: Offset,
     ) -> Mark {
+        log.checkpointed(high_watermark);
         Mark {
             directory: Arc::clone(directory),
             topic: Arc::clone(topic),

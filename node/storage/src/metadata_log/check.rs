@@ -12,7 +12,7 @@ use kraft_records::{BatchError, RecordBatch, Records};
 use super::MetadataLog;
 use crate::files::FileKind;
 use crate::fs;
-use crate::scan::{Verdict, scan_below};
+use crate::scan::{ScanStart, Verdict, scan_below};
 use crate::snapshot::Snapshots;
 
 /// A check pauses after so many bytes, and so reads at most 50 MiB a second.
@@ -69,14 +69,15 @@ impl MetadataCheck {
 
     fn check_segment(&self, path: &Path, base: Offset, end: Offset) -> io::Result<()> {
         let (mut unpaused, mut has_wrong_epoch) = (0, false);
-        let scan = scan_below(&fs::open(path)?, base, Some(end), |_, batch| {
-            has_wrong_epoch |= !has_known_epoch(batch, self.start, &self.epochs);
-            unpaused += batch.size;
-            if unpaused >= BURST_BYTES {
-                unpaused = 0;
-                std::thread::sleep(PAUSE);
-            }
-        })?;
+        let scan =
+            scan_below(&fs::open(path)?, ScanStart::of_segment(base), Some(end), |_, batch| {
+                has_wrong_epoch |= !has_known_epoch(batch, self.start, &self.epochs);
+                unpaused += batch.size;
+                if unpaused >= BURST_BYTES {
+                    unpaused = 0;
+                    std::thread::sleep(PAUSE);
+                }
+            })?;
         match scan.verdict {
             Verdict::Damaged(error) => Err(io::Error::other(error)),
             _ if scan.end != end => {

@@ -46,14 +46,14 @@ impl Log for PartitionLog {
                 .note_truncation(TruncationNote { recovery_point, log_start: Offset(i64::MAX) });
         }
         self.log.truncate(to);
-        self.expired = None;
+        (self.expired, self.resume_points) = Default::default();
     }
 
     fn restart_at(&mut self, start: Offset) {
         self.log.note_truncation(TruncationNote { recovery_point: start, log_start: start });
         self.log.restart_at(start);
         self.unsynced_start = Some(start);
-        self.expired = None;
+        (self.expired, self.resume_points) = Default::default();
     }
 }
 

@@ -56,12 +56,8 @@ impl Opening<'_> {
             self.log.epochs = EpochCache::default();
             return Ok(());
         }
-        if let Some(mut epochs) = self.stored_epochs()? {
-            epochs.truncate(end);
-            self.log.epochs = epochs;
-            if self.epochs_hold(end).context("read a segment in", &self.log.dir())? {
-                return Ok(());
-            }
+        if self.take_stored_epochs(end)? {
+            return Ok(());
         }
         self.log.epochs = EpochCache::default();
         self.recovery.epochs_rebuilt = true;
@@ -82,6 +78,14 @@ impl Opening<'_> {
         }
         self.log.epochs.advance_start(self.log.start);
         Ok(())
+    }
+
+    /// Loads the epochs below `end` from their checkpoint. False if it is missing or disagrees with the log.
+    pub(super) fn take_stored_epochs(&mut self, end: Offset) -> Result<bool, StorageError> {
+        let Some(mut epochs) = self.stored_epochs()? else { return Ok(false) };
+        epochs.truncate(end);
+        self.log.epochs = epochs;
+        self.epochs_hold(end).context("read a segment in", &self.log.dir())
     }
 
     pub(super) fn stored_epochs(&self) -> Result<Option<EpochCache>, StorageError> {

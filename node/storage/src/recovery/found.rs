@@ -70,7 +70,7 @@ pub struct Recovery {
     pub truncated_bytes: u64,
     pub indexes_rebuilt: u32,
     pub epochs_rebuilt: bool,
-    /// The first segment whose CRCs were checked and that has a transaction's marker.
+    /// Where the first scan of a segment began that found a transaction's marker.
     pub with_markers: Option<Offset>,
     pub damage: Option<Damage>,
 }

@@ -1,10 +1,11 @@
 //! Opening a log. After a clean stop the indexes are enough; otherwise the unflushed part is
-//! scanned.
+//! scanned, after a kill only from the last resume point on.
 
 mod damage;
 mod epochs;
 mod found;
 mod names;
+mod resume;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,9 +18,8 @@ use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
 use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
-use crate::producers;
 use crate::read::{HeaderWalk, locate};
-use crate::scan::{Verdict, former_end, scan_below};
+use crate::scan::{ScanStart, Verdict, former_end, scan_below};
 use crate::segment::{ActiveSegment, Segment};
 
 use damage::{missing, remembered};
@@ -49,7 +49,7 @@ impl SegmentedLog {
     pub(crate) fn load(self, state: OpenState) -> Result<(SegmentedLog, Recovery), StorageError> {
         let (dir, mut log) = (&self.dir(), self);
         let (names, mut state) = log.recover_names(state)?;
-        let Names { mut bases, damaged: set_aside, mut snapshots, has_aborted, .. } = names;
+        let Names { mut bases, damaged: set_aside, snapshots, has_aborted, .. } = names;
         log.start = state.log_start.max(log.start);
         if log.lacks_first_segment(&bases, state) {
             // With an empty one, the missing records are found like others that are missing in the middle.
@@ -62,7 +62,9 @@ impl SegmentedLog {
         let mut recovery = Recovery::default();
         if let Some(&last) = bases.last() {
             log.start = state.log_start.max(bases[0]);
-            let mut opening = Opening { log: &mut log, recovery: &mut recovery, state, bases };
+            let has_snapshots = !snapshots.is_empty();
+            let mut opening =
+                Opening { log: &mut log, recovery: &mut recovery, state, bases, has_snapshots };
             if !(state.clean && opening.open_clean()?) {
                 opening.recover(last)?;
             }
@@ -73,8 +75,7 @@ impl SegmentedLog {
         if recovery.damage.is_none() && !set_aside.is_empty() {
             recovery.damage = Some(remembered(&log, state, set_aside));
         }
-        snapshots.retain(|at| !(log.first_base()..=log.end()).contains(at));
-        producers::remove_snapshots_at(&log.home.place, &snapshots);
+        log.remove_void_snapshots(snapshots, state);
         log.fit_holes();
         if has_aborted || recovery.with_markers.is_some() {
             recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
@@ -104,6 +105,7 @@ struct Opening<'a> {
     state: OpenState,
     /// The base offsets of the segments; at least one.
     bases: Vec<Offset>,
+    has_snapshots: bool,
 }
 
 impl Opening<'_> {
@@ -163,8 +165,8 @@ impl Opening<'_> {
         }
     }
 
-    /// Scans from the recovery point on. The last segment is always scanned, because a truncation
-    /// may have made it the last one after the checkpoint was written.
+    /// Scans from the resume point on, or else from the recovery point's segment. That is at least the last one, because
+    /// a truncation may have made it the last one after the checkpoint was written.
     fn recover_from_point(&mut self, last: Offset) -> Result<(), StorageError> {
         let bases = self.bases.clone();
         let point = self.state.recovery_point;
@@ -175,14 +177,21 @@ impl Opening<'_> {
         if self.state.scan_all {
             first = 0;
         }
+        let resume_point = self.resume_point();
+        first = resume_point.map_or(first, |(index, _)| index.max(first));
         for index in 0..first {
             if !self.open_sealed(bases[index], bases[index + 1])? {
                 first = index;
                 break;
             }
         }
-        self.log.active = ActiveSegment::new(bases[first]);
-        self.load_epochs(bases[first])?;
+        // If an error is more than a wrong index, the scan meets it again.
+        let resumes =
+            |(index, at)| index == first && self.resume(bases[first], at).unwrap_or(false);
+        if !resume_point.is_some_and(resumes) {
+            self.log.active = ActiveSegment::new(bases[first]);
+            self.load_epochs(bases[first])?;
+        }
         let mut epochs = EpochReader::new(self.stored_epochs()?);
         for (index, &base) in bases.iter().enumerate().skip(first) {
             let next = bases.get(index + 1).copied();
@@ -263,8 +272,8 @@ impl Opening<'_> {
         home.remove_indexes(base).context("delete the indexes of", &self.path(base))
     }
 
-    /// Scans a segment, which becomes the active one. False if the log ends in it; later segments
-    /// must then be removed.
+    /// Scans the rest of the active segment, or the next one if that is empty. False if the log ends in it; later
+    /// segments must then be removed.
     fn recover_segment(
         &mut self,
         base: Offset,
@@ -273,13 +282,11 @@ impl Opening<'_> {
     ) -> Result<bool, StorageError> {
         let path = self.path(base);
         let file = self.file(base)?;
-        self.remove_indexes(base)?;
-        self.log.home.remove(FileKind::Aborted, base).context("delete the index of", &path)?;
-        self.log.active = ActiveSegment::new(base);
+        let from = self.begin_scan(base)?;
         let log = &mut *self.log;
         let interval = log.config.index_interval_bytes;
         let mut has_marker = false;
-        let scan = scan_below(&file, base, next, |position, batch| {
+        let scan = scan_below(&file, from, next, |position, batch| {
             has_marker |= batch.marker.is_some();
             epochs.note(&mut log.epochs, batch);
             log.active.note(position, batch, interval);
@@ -287,18 +294,23 @@ impl Opening<'_> {
         })
         .context("read", &path)?;
         let is_whole = scan.verdict == Verdict::Whole && next.is_none_or(|next| next == scan.end);
-        if !is_whole && self.bridge(base, next)? {
+        // A kill can interrupt a write. That is no reason to read the part below the resume point.
+        let is_interrupted = from.position > 0
+            && next.is_none()
+            && resume::is_last_write(&file, &scan).context("read", &path)?;
+        if !is_whole && !is_interrupted && self.bridge(base, next)? {
+            self.log.active = ActiveSegment::new(base);
             self.log.epochs.truncate(base);
             return self.recover_segment(base, next, epochs);
         }
         let log = &mut *self.log;
         // The marker of a transaction may be in a hole, or the index may have the entry of one.
         if has_marker || log.has_holes() {
-            self.recovery.with_markers.get_or_insert(base);
+            self.recovery.with_markers.get_or_insert(from.offset);
         }
         log.epochs_changed = true;
         log.active.note_append(scan.end, scan.valid_bytes);
-        self.recovery.scanned_bytes += scan.size;
+        self.recovery.scanned_bytes += scan.size - from.position;
         let point = self.state.recovery_point;
         match scan.verdict {
             Verdict::Whole => match next {
@@ -335,6 +347,25 @@ impl Opening<'_> {
                 Ok(false)
             }
         }
+    }
+
+    /// Removes the files that the scan of a whole segment rebuilds, unless the scan continues at a resume point.
+    fn begin_scan(&mut self, base: Offset) -> Result<ScanStart, StorageError> {
+        let ActiveSegment { size: position, end: offset, .. } = self.log.active;
+        if position > 0 {
+            return Ok(ScanStart {
+                position,
+                offset,
+                epoch: self.log.last_epoch().unwrap_or(i32::MIN),
+            });
+        }
+        self.remove_indexes(base)?;
+        self.log
+            .home
+            .remove(FileKind::Aborted, base)
+            .context("delete the index of", &self.path(base))?;
+        self.log.active = ActiveSegment::new(base);
+        Ok(ScanStart::of_segment(base))
     }
 
     /// D9: keeps the records behind damage, as far as there are any.
