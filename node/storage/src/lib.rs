@@ -87,7 +87,8 @@ pub use limits::SEGMENTS_AT_ONCE;
 pub use log::{LogConfig, SegmentedLog};
 pub use log_path::LogPath;
 pub use manager::{
-    Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray, sync_names,
+    Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray,
+    read_high_watermarks, sync_names,
 };
 pub use metadata_log::{
     ForgetDamage, LogVersion, METADATA_LOG, MetadataCheck, MetadataLog, MetadataRecovery,

@@ -30,3 +30,11 @@ pub const MANY_SEGMENTS: usize = 10_000;
 /// A checkpoint gives a log a new resume point if it has grown by so much, or by a quarter of a segment. Less is not worth
 /// the files: a start scans it in about a millisecond.
 pub const RESUME_BYTES: u64 = 1024 * 1024;
+
+/// A directory with fewer logs writes its checkpoints completely each time. That costs little more than their fsyncs, and
+/// keeps Kafka's files up to date.
+pub const JOURNAL_FROM_LOGS: usize = 256;
+
+/// The longest journal of checkpoints. A start reads it, and the complete write that replaces it costs about as much as its
+/// lines have.
+pub const JOURNAL_LINES_PER_LOG: usize = 2;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use kraft_model::{NodeId, TopicPartition};
 use kraft_storage::{
-    Checkpoint, DataView, Depth, PartitionOffsets, StorageError, find_replica, is_intact,
+    DataView, Depth, PartitionOffsets, StorageError, find_replica, is_intact, read_high_watermarks,
 };
 
 use super::data::Replica;
@@ -46,7 +46,7 @@ impl<'a> BrokerDirs<'a> {
                      failed); start it: recovery shows what is missing"
                 ));
             }
-            self.high_watermarks.extend(Checkpoint::HighWatermark.read(dir).map_err(failed)?);
+            self.high_watermarks.extend(read_high_watermarks(dir).map_err(failed)?);
         }
         Ok(dirs)
     }

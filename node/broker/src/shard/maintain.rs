@@ -209,7 +209,7 @@ impl Shard {
             for (id, mut log) in found {
                 marks.extend(is_closed(id, &mut log.log).then(|| Mark::of_found(id, &log)));
             }
-            if let Err(error) = disks.checkpoint(marks) {
+            if let Err(error) = disks.last_checkpoint(marks) {
                 tracing::error!(%error, "cannot write the checkpoints");
                 durability.lower_to(Durability::after(&DiskFailure::from(&error)));
             }

@@ -23,6 +23,17 @@ pub(super) struct Entry {
     pub epoch: i32,
 }
 
+impl Entry {
+    /// Whether all that `before` says of the log is still true. A log without an entry begins at 0.
+    pub fn continues(&self, before: Option<Entry>) -> bool {
+        let Some(before) = before else { return self.log_start == Offset::ZERO };
+        (self.topic, self.log_start) == (before.topic, before.log_start)
+            && self.high_watermark >= before.high_watermark
+            && self.recovery_point >= before.recovery_point
+            && self.epoch >= before.epoch
+    }
+}
+
 pub(super) type Entries = BTreeMap<(String, i32), Entry>;
 
 pub(super) fn text(entries: &Entries) -> String {

@@ -13,11 +13,12 @@ use kraft_model::Offset;
 use super::Background;
 use super::found::{DirectoryState, OpenError, io_error};
 use super::homes::{Home, Listing, has_records, list};
+use super::journal::Journal;
 use super::offsets::{Key, Offsets};
 use crate::free_space::drop_ballast;
 use crate::truncation_notes::has_truncation_notes;
 use crate::{Checkpoint, DeleteJob, DirSuffix, LogPath, OpenState, PartitionOffsets, StorageError};
-use crate::{durable, fs, read_topic, topic_file};
+use crate::{durable, fs, is_disk_full, read_topic, topic_file};
 
 pub(super) struct Directory {
     pub path: Arc<Path>,
@@ -35,7 +36,8 @@ pub(super) struct Directory {
     /// different shards. Locked before `offsets`.
     names: Mutex<()>,
     /// Locked while the checkpoints are written. Locked before `offsets`.
-    writing: Mutex<()>,
+    /// Without a journal the next write is a complete one: at first, and after a failure.
+    writing: Mutex<Option<Journal>>,
     /// Logs to delete when the checkpoints no longer contain them.
     doomed: Mutex<Vec<DeleteJob>>,
     background: Background,
@@ -134,9 +136,30 @@ impl Directory {
         synced.map_err(|source| io_error("sync", &self.path, &self.path, source))
     }
 
-    /// Writes the checkpoints. Waits for the disk.
+    /// Adds the changes to the journal if that is enough, and writes the checkpoints otherwise. Waits for the disk.
+    pub fn write_changes(&self) -> Result<(), OpenError> {
+        let mut writing = lock(&self.writing);
+        let changes = writing.as_ref().and_then(|journal| self.offsets().take_changes(journal));
+        if let Some((journal, changes)) = writing.take().zip(changes) {
+            match journal.append(&self.path, &changes) {
+                Ok(journal) => {
+                    *writing = Some(journal);
+                    return Ok(());
+                }
+                Err(error) if error.kind() == io::ErrorKind::NotFound || is_disk_full(&error) => {}
+                Err(error) => {
+                    return Err(io_error("write checkpoints in", &self.path, &self.path, error));
+                }
+            }
+        }
+        drop(writing);
+        self.write()
+    }
+
+    /// Writes the checkpoints completely. Waits for the disk.
     pub fn write(&self) -> Result<(), OpenError> {
-        let _alone = lock(&self.writing);
+        let mut journal = lock(&self.writing);
+        *journal = None;
         let marks = self.offsets().begin_write();
         let write = || marks.write(&self.path, self.may_repair.load(Ordering::Acquire));
         // Deleted logs and segments free their space only after this.
@@ -144,7 +167,7 @@ impl Directory {
             Err(error) if error.is_full() && drop_ballast(&self.path) => write(),
             written => written,
         };
-        written.map_err(|source| self.failed(source))?;
+        *journal = written.map_err(|source| self.failed(source))?;
         self.offsets().written();
         Ok(())
     }

@@ -4,7 +4,9 @@ mod checked_offsets;
 mod directory;
 mod found;
 mod homes;
+mod journal;
 mod losses;
+mod mark;
 mod offsets;
 mod opening;
 #[cfg(test)]
@@ -30,7 +32,8 @@ use losses::Losses;
 use offsets::{Key, key};
 
 pub use found::{DirectoryState, FoundLog, OpenError};
-pub use offsets::Mark;
+pub use journal::read_high_watermarks;
+pub use mark::Mark;
 pub use opening::Opened;
 
 /// Runs work that waits for the disk, on another thread.
@@ -301,6 +304,19 @@ impl LogManager {
 
     /// Writes the checkpoints with these marks, and deletes what the logs no longer need then. Waits for the disk.
     pub fn checkpoint(&self, marks: Vec<Mark>) -> Result<(), OpenError> {
+        self.write_marks(marks, Directory::write_changes)
+    }
+
+    /// As [`LogManager::checkpoint`], for an orderly stop: it leaves no journal, so that Kafka's files are up to date.
+    pub fn last_checkpoint(&self, marks: Vec<Mark>) -> Result<(), OpenError> {
+        self.write_marks(marks, Directory::write)
+    }
+
+    fn write_marks(
+        &self,
+        marks: Vec<Mark>,
+        write: fn(&Directory) -> Result<(), OpenError>,
+    ) -> Result<(), OpenError> {
         if !self.is_registered.load(Ordering::Acquire) {
             return Ok(());
         }
@@ -310,7 +326,7 @@ impl LogManager {
             let noted = marks.map(|mark| offsets.note(mark)).count();
             drop(offsets);
             if noted > 0 {
-                directory.write()?;
+                write(directory)?;
             }
         }
         for Mark { cuts, garbage, .. } in

@@ -3,95 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use kraft_model::log::Log;
 use kraft_model::{Offset, TopicId, TopicPartition};
 
 use super::checked_offsets::{self, Entries, Entry};
-use super::found::{FoundLog, OpenError, io_error};
+use super::found::{OpenError, io_error};
+use super::journal::{self, Journal};
+use super::mark::{Mark, next_number};
 use crate::error::Context;
-use crate::{
-    Checkpoint, DeleteJob, DeleteTruncationNotes, LogPath, OpenState, PartitionLog,
-    PartitionOffsets, StorageError,
-};
+use crate::{Checkpoint, LogPath, OpenState, PartitionOffsets, StorageError};
 use crate::{durable, fs};
-
-/// The checkpointed offsets of a partition.
-pub struct Mark {
-    pub(super) directory: Arc<Path>,
-    pub(super) topic: Arc<str>,
-    pub(super) id: TopicPartition,
-    /// The log's number.
-    pub(super) log: u64,
-    pub(super) high_watermark: Offset,
-    pub(super) recovery_point: Offset,
-    pub(super) log_start: Offset,
-    /// That of the last committed record, or -1.
-    pub(super) epoch: i32,
-    /// When it was taken; see [`next_number`].
-    pub(super) taken: u64,
-    /// Notes about truncations that can be deleted when this mark was written.
-    pub(super) cuts: Option<DeleteTruncationNotes>,
-    /// Old segments that can be deleted then. Until then they show that the log's first records are not lost.
-    pub(super) garbage: Option<DeleteJob>,
-}
-
-impl Mark {
-    /// For a log that no metadata has mentioned yet.
-    pub fn of_found(id: TopicPartition, found: &FoundLog) -> Mark {
-        Mark {
-            directory: Arc::clone(&found.directory),
-            topic: Arc::clone(&found.topic),
-            id,
-            log: found.log.number(),
-            high_watermark: found.high_watermark,
-            recovery_point: found.log.flushed(),
-            log_start: found.log.start(),
-            epoch: committed_epoch(&found.log, found.high_watermark),
-            taken: next_number(),
-            cuts: None,
-            garbage: None,
-        }
-    }
-
-    /// For a log that is in use, in this log directory.
-    pub fn of(
-        id: TopicPartition,
-        topic: &Arc<str>,
-        directory: &Arc<Path>,
-        log: &mut PartitionLog,
-        high_watermark: Offset,
-    ) -> Mark {
-        log.checkpointed(high_watermark);
-        Mark {
-            directory: Arc::clone(directory),
-            topic: Arc::clone(topic),
-            id,
-            log: log.number(),
-            high_watermark,
-            recovery_point: log.flushed(),
-            log_start: log.start(),
-            epoch: committed_epoch(log, high_watermark),
-            taken: next_number(),
-            cuts: log.take_truncation_notes(),
-            garbage: log.take_garbage(),
-        }
-    }
-}
-
-/// The epoch of the last record below `high_watermark`. It is -1 if there is none, or a hole may have changed it.
-pub(super) fn committed_epoch(log: &PartitionLog, high_watermark: Offset) -> i32 {
-    let is_known = !log.has_holes() && high_watermark > log.start() && high_watermark <= log.end();
-    log.epoch_at(high_watermark.plus(-1)).filter(|_| is_known).map_or(-1, |epoch| epoch.0)
-}
-
-/// Numbers the marks in the order in which they are taken, because they may be written in another
-/// order.
-pub(super) fn next_number() -> u64 {
-    static TAKEN: AtomicU64 = AtomicU64::new(1);
-    TAKEN.fetch_add(1, Ordering::Relaxed)
-}
 
 /// The log with a name.
 struct Owner {
@@ -125,6 +46,10 @@ pub(super) struct Offsets {
     pub is_lost: bool,
     /// One of the files is damaged, and the others have its content.
     is_damaged: bool,
+    /// The entries that have changed since the last write.
+    changes: Entries,
+    /// A change has made an entry in the files wrong, and not only old.
+    is_void: bool,
 }
 
 /// The content of the files.
@@ -138,16 +63,43 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    /// Log starts are written first, because deleted records need not be on disk.
-    pub fn write(&self, directory: &Path, with_checksum: bool) -> Result<(), StorageError> {
+    /// Log starts are written first, because deleted records need not be on disk. Returns the journal that may follow.
+    pub fn write(
+        &self,
+        directory: &Path,
+        with_checksum: bool,
+    ) -> Result<Option<Journal>, StorageError> {
+        let mut next = None;
         if with_checksum {
             let (path, text) =
                 (directory.join(checked_offsets::NAME), checked_offsets::text(&self.checked));
             durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
+            next = Some(Journal::after(text.as_bytes()));
         }
         Checkpoint::LogStart.write(directory, &self.log_starts)?;
         Checkpoint::HighWatermark.write(directory, &self.high_watermarks)?;
-        Checkpoint::RecoveryPoint.write(directory, &self.recovery_points)
+        // The last write syncs the directory.
+        journal::remove(directory)?;
+        Checkpoint::RecoveryPoint.write(directory, &self.recovery_points)?;
+        Ok(next)
+    }
+
+    /// Returns the previous entry.
+    fn insert(&mut self, key: &Key, entry: Entry) -> Option<Entry> {
+        self.high_watermarks.insert(key.clone(), entry.high_watermark);
+        self.recovery_points.insert(key.clone(), entry.recovery_point);
+        self.log_starts.insert(key.clone(), entry.log_start);
+        self.checked.insert(key.clone(), entry)
+    }
+
+    /// Adds the journal to Kafka's files, and to `checked` unless an interrupted write has already replaced that.
+    fn add(&mut self, changes: journal::Changes, checked: Option<&mut Entries>) {
+        for (key, entry) in &changes.entries {
+            self.insert(key, *entry);
+        }
+        if let Some(checked) = checked.filter(|_| changes.is_current) {
+            checked.extend(changes.entries);
+        }
     }
 }
 
@@ -157,7 +109,7 @@ impl Offsets {
         let path = directory.join(checked_offsets::NAME);
         let content = durable::read_if_there(&path);
         let content = content.map_err(|source| io_error("read", directory, &path, source))?;
-        let checked = content.as_ref().and_then(|content| checked_offsets::parse(content));
+        let mut checked = content.as_ref().and_then(|content| checked_offsets::parse(content));
         let is_damaged = content.is_some() && checked.is_none();
         if is_damaged {
             tracing::warn!(path = %path.display(), "a checkpoint is damaged; Kafka's checkpoints are used");
@@ -187,12 +139,15 @@ impl Offsets {
             is_lost = true;
             Ok(PartitionOffsets::default())
         };
-        let checkpoints = Checkpoints {
+        let mut checkpoints = Checkpoints {
             high_watermarks: read(Checkpoint::HighWatermark)?,
             recovery_points: read(Checkpoint::RecoveryPoint)?,
             log_starts: read(Checkpoint::LogStart)?,
             checked: Entries::new(),
         };
+        let changes = journal::read(directory, &content.unwrap_or_default());
+        let failed = |source| OpenError::Log { directory: directory.to_owned(), path, source };
+        checkpoints.add(changes.map_err(Box::new).map_err(failed)?, checked.as_mut());
         let Some(checked) = checked else {
             return Ok(Offsets { checkpoints, is_lost, is_damaged, ..Offsets::default() });
         };
@@ -297,20 +252,21 @@ impl Offsets {
     /// Adds a mark, unless the name has another log now or a later mark was already added. A
     /// truncation may have lowered the offsets since.
     pub fn note(&mut self, mark: &Mark) {
+        self.is_void |= mark.cuts.is_some();
         let key = key(&mark.topic, mark.id);
         if let Some(owner) = self.owners.get_mut(&key)
             && owner.log == mark.log
             && owner.noted < mark.taken
         {
             owner.noted = mark.taken;
-            let Checkpoints { high_watermarks, recovery_points, log_starts, checked } =
-                &mut self.checkpoints;
-            high_watermarks.insert(key.clone(), mark.high_watermark);
-            recovery_points.insert(key.clone(), mark.recovery_point);
-            log_starts.insert(key.clone(), mark.log_start);
             let Mark { high_watermark, recovery_point, log_start, epoch, .. } = *mark;
             let topic = mark.id.topic;
-            checked.insert(key, Entry { topic, log_start, high_watermark, recovery_point, epoch });
+            let entry = Entry { topic, log_start, high_watermark, recovery_point, epoch };
+            let before = self.checkpoints.insert(&key, entry);
+            self.is_void |= !entry.continues(before);
+            if before != Some(entry) {
+                self.changes.insert(key, entry);
+            }
         }
     }
 
@@ -325,9 +281,17 @@ impl Offsets {
         }
     }
 
+    /// The changes since the last write, if it is enough to add them to this journal.
+    pub fn take_changes(&mut self, journal: &Journal) -> Option<Entries> {
+        let fits = journal.takes(self.changes.len(), self.checkpoints.checked.len());
+        (fits && !self.is_void && self.forgotten.is_empty())
+            .then(|| std::mem::take(&mut self.changes))
+    }
+
     /// The contents to write now. [`Offsets::written`] must follow before the next write.
     pub fn begin_write(&mut self) -> Checkpoints {
         self.being_forgotten.append(&mut self.forgotten);
+        (self.changes, self.is_void) = (Entries::new(), false);
         self.checkpoints.clone()
     }
 

@@ -30,7 +30,8 @@ use super::directory::Directory;
 use super::found::{FoundLog, OpenError};
 use super::homes::{Home, Listing, none_twice};
 use super::losses::Losses;
-use super::offsets::{Key, Mark, committed_epoch};
+use super::mark::{Mark, committed_epoch};
+use super::offsets::Key;
 use crate::truncation_notes::has_truncation_notes;
 use crate::{
     Damage, Hole, LogConfig, OpenState, PartitionLog, Recovery, SegmentedLog, StorageError, fs,

@@ -11,7 +11,7 @@ use std::{fs, thread};
 use kraft_model::TopicId;
 use kraft_model::log::Log;
 
-use super::offsets::next_number;
+use super::mark::next_number;
 use super::*;
 use crate::{Checkpoint, Records, read_topic, write_empty_checkpoints};
 
