@@ -6,7 +6,7 @@
 //! ```
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -31,6 +31,8 @@ pub(super) struct Cleaner {
     /// waits for a permit or compacts a log.
     look_at: Option<Instant>,
     is_busy: bool,
+    /// The partitions of compacted topics, so that a search costs nothing for the others.
+    compacted: BTreeSet<TopicPartition>,
     /// Logs that could not be compacted, and when to try again.
     resting: HashMap<TopicPartition, Instant>,
     /// C12: how far other replicas have compacted their logs.
@@ -40,11 +42,19 @@ pub(super) struct Cleaner {
 impl Cleaner {
     pub fn new(turns: Arc<Semaphore>) -> Cleaner {
         let (resting, others) = (HashMap::new(), Reports::default());
-        Cleaner { turns, look_at: None, is_busy: false, resting, others }
+        Cleaner {
+            turns,
+            look_at: None,
+            is_busy: false,
+            compacted: BTreeSet::new(),
+            resting,
+            others,
+        }
     }
 
-    /// There is a log that must be compacted when it is dirty.
-    pub fn expect_dirt(&mut self, now: Instant) {
+    /// This log must be compacted when it is dirty.
+    pub fn expect_dirt(&mut self, id: TopicPartition, now: Instant) {
+        self.compacted.insert(id);
         if !self.is_busy {
             self.look_at.get_or_insert(now);
         }
@@ -75,7 +85,9 @@ impl Shard {
         let now = self.now;
         self.cleaner.resting.retain(|_, until| *until > now);
         self.cleaner.others.retain(|id| self.slots.contains_key(&id));
-        let is_expected = self.slots.values().any(|slot| slot.settings.cleaning.is_some());
+        let is_compacted = |slot: &HostedReplica| slot.settings.cleaning.is_some();
+        self.cleaner.compacted.retain(|id| self.slots.get(id).is_some_and(is_compacted));
+        let is_expected = !self.cleaner.compacted.is_empty();
         let interval = self.live.cleaner.interval;
         let is_on = self.live.cleaner.threads > 0;
         self.cleaner.look_at = (is_expected && is_on).then(|| now + interval);
@@ -96,6 +108,10 @@ impl Shard {
         }));
     }
 
+    fn compacted(&self) -> impl Iterator<Item = (&TopicPartition, &HostedReplica)> {
+        self.cleaner.compacted.iter().filter_map(|id| self.slots.get_key_value(id))
+    }
+
     /// C1: the log with the largest dirty part of those that are due.
     fn dirtiest(&self) -> Option<TopicPartition> {
         let now = self.outside.clock.now();
@@ -111,8 +127,7 @@ impl Shard {
             policy.is_due(dirt, oldest, now.ms).then(|| dirt.ratio())
         };
         let slots = self
-            .slots
-            .iter()
+            .compacted()
             .filter(|(id, slot)| !slot.is_offline && !self.cleaner.resting.contains_key(id));
         let due = slots.filter_map(|(&id, slot)| Some((dirt(slot)?, Reverse(id))));
         due.max().map(|(_, Reverse(id))| id)
@@ -211,7 +226,7 @@ impl Shard {
     /// change of a partition.
     fn send_clean_points(&mut self) {
         let mut messages: BTreeMap<NodeId, Vec<CleanPoint>> = BTreeMap::new();
-        for (&id, slot) in &self.slots {
+        for (&id, slot) in self.compacted() {
             let end = reportable_end(Shipped, slot.log.clean_point(), slot.end());
             if slot.is_offline || slot.settings.cleaning.is_none() {
                 continue;

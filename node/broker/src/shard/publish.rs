@@ -97,7 +97,7 @@ impl Shard {
         let before = Gauges::of(slot);
         slot.partition = view.partition;
         if slot.settings.cleaning.is_some() {
-            self.cleaner.expect_dirt(self.now);
+            self.cleaner.expect_dirt(id, self.now);
         }
         if self.image.format_level() >= FormatLevel::REPAIRS && !slot.replica.may_report() {
             slot.log.allow_repairs();

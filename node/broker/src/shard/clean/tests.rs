@@ -36,3 +36,14 @@ async fn clean_points_count_only_for_the_present_replicas() {
     have(&mut shard, &[1, 2, 3], 6);
     assert_eq!(shard.clean_everywhere(ID), Offset(0), "another replica may have been added");
 }
+
+#[tokio::test]
+async fn a_search_for_dirt_leaves_out_a_log_that_is_no_longer_compacted() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let (mut shard, _commands) = shard(home.path());
+    create(&mut shard);
+    shard.cleaner.expect_dirt(ID, shard.now);
+    assert_eq!(shard.compacted().count(), 1);
+    shard.look_for_dirt();
+    assert_eq!((shard.compacted().count(), shard.cleaner.next_due()), (0, None));
+}
