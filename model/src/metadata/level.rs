@@ -26,7 +26,7 @@ impl FormatLevel {
     pub const GROUPS: FormatLevel = FormatLevel(2);
     /// UpdateFeatures, and the level itself in the metadata and in `meta.properties`.
     pub const FEATURES: FormatLevel = FormatLevel(3);
-    /// Reports about logs, their repair from other replicas, and checksums of checkpoints.
+    /// Reports about logs, their repair from other replicas, and the checksums and the journal of checkpoints.
     pub const REPAIRS: FormatLevel = FormatLevel(4);
     /// Configurations of groups, and of subscriptions to the metrics of clients.
     pub const GROUP_CONFIGS: FormatLevel = FormatLevel(5);
