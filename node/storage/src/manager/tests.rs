@@ -1,7 +1,10 @@
 //! Names and checkpoints of logs that are created and deleted.
 
 mod case;
+mod counting;
 mod losses;
+mod many;
+mod restarts;
 
 use std::path::PathBuf;
 use std::sync::Barrier;
@@ -58,6 +61,36 @@ fn running(home: &Path) -> LogManager {
     disks.losses_are_known().expect("the checkpoints are written");
     disks
 }
+
+/// A process that has registered, at a format level with repairs.
+fn with_repairs(home: &Path, was_clean: bool) -> (LogManager, Opened) {
+    if !home.join(Checkpoint::LogStart.file_name()).exists() {
+        write_empty_checkpoints(home).expect("the directory is formatted");
+    }
+    let directory = DirectoryState { path: home.to_owned(), was_clean, is_intact: true };
+    let disks = LogManager::new(vec![directory], 64, background).expect("the directory is usable");
+    disks.allow_repairs();
+    let opened = disks.open_all(LogConfig::default(), 1).expect("it opens");
+    disks.losses_are_known().expect("the checkpoints are written");
+    (disks, opened)
+}
+
+fn mark_of(found: &mut FoundLog, topic: u64) -> Mark {
+    Mark::of(id(topic), &found.topic, &found.directory, &mut found.log, found.high_watermark)
+}
+
+fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
+    let mut bytes = fs::read(path).expect("a file");
+    change(&mut bytes);
+    fs::write(path, bytes).expect("it is written");
+}
+
+const DAMAGES: [fn(&Path); 4] = [
+    |path| fs::remove_file(path).expect("a file"),
+    |path| edit(path, Vec::clear),
+    |path| edit(path, |bytes| bytes.truncate(24.min(bytes.len() / 2))),
+    |path| edit(path, |bytes| bytes[8] ^= 2),
+];
 
 /// For deletions in the background.
 fn deletes() -> tokio::runtime::Runtime {

@@ -1,0 +1,190 @@
+//! What a start reads, and what it still finds.
+
+use kraft_model::replica::{DataLog, Marker};
+use kraft_model::{ProducerEpoch, ProducerId};
+use kraft_records::{BatchBuilder, Identity, marker_batch};
+
+use super::counting::count;
+use super::*;
+
+const SEGMENT: &str = "t-0/00000000000000000000.log";
+
+/// A process with one log, in which two producers commit and abort overlapping transactions.
+struct Writer {
+    home: tempfile::TempDir,
+    disks: LogManager,
+    found: FoundLog,
+}
+
+impl Writer {
+    fn new() -> Writer {
+        let home = tempfile::tempdir().expect("a temporary directory");
+        let disks = with_repairs(home.path(), false).0;
+        let mut found = new(&disks, 1, LogConfig::default());
+        found.log.allow_repairs();
+        Writer { home, disks, found }
+    }
+
+    /// With a resume point behind these batches, and a few more records.
+    fn after(batches: usize) -> Writer {
+        let mut writer = Writer::new();
+        writer.write(batches + 3, 64_000);
+        writer.checkpoint(3);
+        writer.write(12, 100);
+        writer
+    }
+
+    fn write(&mut self, batches: usize, size: usize) {
+        let FoundLog { log, producers, .. } = &mut self.found;
+        for at in (log.end().0..).take(batches) {
+            let mut batch = BatchBuilder::new(0);
+            batch.append(at, None, Some(&vec![7; size]));
+            let (producer_id, marker) =
+                (at % 2, Marker { commits: at % 3 == 0, coordinator_epoch: 1 });
+            let identity = Identity { producer_id, producer_epoch: 0, base_sequence: at as i32 };
+            let bytes = match at % 5 {
+                1 => marker_batch(ProducerId(producer_id), ProducerEpoch(0), marker, at),
+                _ => batch.seal_transactional(identity).bytes,
+            };
+            let records =
+                Records::parse(bytes).expect("a batch").stamp(Offset(at), i32::from(at > 9));
+            let header = PartitionLog::headers(&records).next().expect("a batch");
+            log.append(records);
+            if let Some((ended, stable)) = producers.replay_and_look(&header)
+                && !ended.commits
+            {
+                log.note_aborted(&ended, stable);
+            }
+        }
+    }
+
+    fn checkpoint(&mut self, uncommitted: i64) {
+        self.found.high_watermark = self.found.log.end().plus(-uncommitted);
+        self.disks.checkpoint(vec![mark_of(&mut self.found, 1)]).expect("it is written");
+        while let Some(job) = self.found.log.sealed_flush_job() {
+            self.found.log.flushed_up_to(job.run().expect("it is flushed"));
+        }
+    }
+
+    /// After `change`, the next process knows all that this one does. Returns the part of the log that it has read.
+    fn restart(self, was_clean: bool, change: impl FnOnce(&Path)) -> f64 {
+        let knowledge = |FoundLog { log, producers, .. }: &FoundLog| {
+            let aborted = log.aborted_transactions(Offset::ZERO, log.end()).expect("an index");
+            let hit = |time| log.offset_for_timestamp(time).run().expect("a search");
+            let of_offsets: Vec<_> =
+                (0..log.end().0).map(|at| (log.epoch_at(Offset(at)), hit(at))).collect();
+            (log.size(), producers.clone(), aborted, of_offsets)
+        };
+        let known = knowledge(&self.found);
+        change(self.home.path());
+        let ((_, opened), work) = count(|| with_repairs(self.home.path(), was_clean));
+        assert!(!opened.has_damage);
+        assert_eq!(knowledge(&opened.logs[0].1), known);
+        println!("{} of {} bytes", work.read, self.found.log.size());
+        work.read as f64 / self.found.log.size() as f64
+    }
+
+    fn damaged(&self, change: impl FnOnce(&mut Vec<u8>)) -> Opened {
+        edit(&self.home.path().join(SEGMENT), change);
+        with_repairs(self.home.path(), false).1
+    }
+}
+
+#[test]
+fn a_start_after_a_kill_reads_a_hundredth_of_the_log_also_after_an_interrupted_write() {
+    for torn in [0, 5_000] {
+        let tear = |home: &Path| {
+            let next = batch(1_015, 1, &[&[7; 9_000]]);
+            edit(&home.join(SEGMENT), |bytes| bytes.extend(&next.bytes[..torn]));
+        };
+        let read = Writer::after(1_000).restart(false, tear);
+        assert!(read < 0.01, "{read}");
+    }
+}
+
+#[test]
+fn a_resume_point_serves_after_its_segment_has_become_full() {
+    let mut writer = Writer::after(1_000);
+    writer.found.log.set_config(LogConfig { segment_bytes: 9_000, ..LogConfig::default() });
+    writer.write(12, 100);
+    let read = writer.restart(false, |_| {});
+    assert!(read < 0.01, "{read}");
+}
+
+#[test]
+fn a_start_after_an_orderly_stop_does_not_walk_the_segment_to_its_uncommitted_records() {
+    let mut writer = Writer::after(1_000);
+    writer.found.log.close_job().run().expect("it is flushed");
+    let read = writer.restart(true, |_| {});
+    assert!(read < 0.005, "{read}");
+}
+
+#[test]
+fn a_start_after_an_orderly_stop_reads_a_thousandth_of_the_log() {
+    let mut writer = Writer::after(3_000);
+    writer.found.log.close_job().run().expect("it is flushed");
+    writer.checkpoint(0);
+    let read = writer.restart(true, |_| {});
+    assert!(read < 0.001, "{read}");
+}
+
+#[test]
+fn a_log_keeps_two_resume_points_and_gets_none_for_a_few_records() {
+    let mut writer = Writer::new();
+    for size in [64_000, 64_000, 64_000, 100] {
+        writer.write(30, size);
+        writer.checkpoint(0);
+    }
+    let kept = BTreeSet::from_iter(crate::producers::snapshots(writer.found.log.place()));
+    assert_eq!(kept, [Offset(60), Offset(90)].into());
+}
+
+#[test]
+fn no_damaged_file_of_a_resume_point_changes_what_a_start_knows() {
+    for name in [".index", ".timeindex", ".txnindex", ".snapshot", "-checksums", "-checkpoint"] {
+        for damage in DAMAGES {
+            Writer::after(40).restart(false, |home| damage(&entries(&home.join("t-0"), name)[0]));
+        }
+    }
+}
+
+#[test]
+fn a_log_that_ends_below_its_resume_point_has_lost_records() {
+    assert!(Writer::after(40).damaged(|bytes| bytes.truncate(1_000_000)).is_damaged);
+}
+
+#[test]
+fn a_start_finds_damage_behind_the_resume_point() {
+    let opened =
+        Writer::after(40).damaged(|bytes| *bytes.iter_mut().nth_back(9_000).expect("a byte") ^= 1);
+    assert!(opened.logs[0].1.log.has_holes());
+}
+
+#[test]
+fn reads_and_checks_find_damage_below_the_resume_point() {
+    let writer = Writer::after(40);
+    let mut opened = writer.damaged(|bytes| bytes[9_000] ^= 1);
+    let log = &mut opened.logs[0].1.log;
+    assert!(log.read(Offset::ZERO, 1, log.end()).and_then(|plan| plan.run()).is_err());
+    log.checked(log.check_job(Offset::ZERO).run().expect("a check"));
+    assert_eq!(log.holes(), [crate::Hole { from: Offset(0), to: Offset(1) }]);
+}
+
+#[test]
+fn a_resume_point_is_void_after_a_power_failure() {
+    let writer = Writer::after(40);
+    let disks = disks(writer.home.path(), false);
+    disks.allow_repairs();
+    let (_, work) = count(|| disks.open_all(LogConfig::default(), 1).expect("it opens"));
+    assert!(work.read >= writer.found.log.size());
+    assert!(entries(&writer.found.log.dir(), ".snapshot").is_empty());
+}
+
+#[test]
+fn an_empty_log_is_opened_with_four_lookups() {
+    let mut writer = Writer::new();
+    writer.checkpoint(0);
+    let (_, mut work) = count(|| with_repairs(writer.home.path(), false));
+    work.paths.retain(|path| path.starts_with(writer.found.log.dir()));
+    assert_eq!(work.paths.len(), 4, "{work:?}");
+}
