@@ -21,11 +21,13 @@ pub(super) struct HeaderWalk<'a> {
     size: u64,
     buffer: Vec<u8>,
     buffer_at: u64,
+    /// The size of the next read. After a large batch, a full buffer would probably hold only one header.
+    ahead: usize,
 }
 
 impl<'a> HeaderWalk<'a> {
     pub fn new(file: &'a File, size: u64) -> HeaderWalk<'a> {
-        HeaderWalk { file, size, buffer: Vec::new(), buffer_at: 0 }
+        HeaderWalk { file, size, buffer: Vec::new(), buffer_at: 0, ahead: WALK_BUFFER }
     }
 
     /// The batch header at `position`. The batch must end within the file.
@@ -39,7 +41,7 @@ impl<'a> HeaderWalk<'a> {
         let start = match offset {
             Some(offset) if offset + needed <= self.buffer.len() => offset,
             _ => {
-                self.buffer.resize(WALK_BUFFER.min(left as usize), 0);
+                self.buffer.resize(self.ahead.min(left as usize), 0);
                 self.file.read_exact_at(&mut self.buffer, position)?;
                 self.buffer_at = position;
                 0
@@ -49,6 +51,7 @@ impl<'a> HeaderWalk<'a> {
         if batch.size as u64 > left {
             return Err(not_a_batch(BatchError::Short { have: left as usize }));
         }
+        self.ahead = if batch.size > WALK_BUFFER { MARKER_BATCH } else { WALK_BUFFER };
         Ok(batch)
     }
 
