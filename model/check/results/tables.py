@@ -26,6 +26,10 @@ PAGE = ROOT / "model/check/results/proof.md"
 STEPS = ROOT / "model/check/results/first-steps.txt"
 RESULTS = ROOT / "tla/results"
 
+# Some fields of each entry in a report.
+OUTCOME = {"model", "tier", "mutation", "bounds", "unique", "depth", "seconds", "verdict"}
+SEARCH = {"mutation", "property", "seed", "seeds", "seconds"}
+
 # Mutations that were bugs of other systems, or that affect only availability. The others were derived from the rules, to
 # test whether the checkers find bugs for which they were not written.
 KNOWN = set("""
@@ -115,7 +119,9 @@ def invented(rows):
 
 def simulation(path):
     """The totals, which are the last line."""
-    last = pathlib.Path(path).read_text().strip().splitlines()[-1]
+    last = contents(path).strip().rpartition("\n")[2]
+    if not last:
+        sys.exit(f"{path} is empty: expected what kraft-simulation prints")
     return re.sub(r"\d{4,}", lambda number: f"{int(number[0]):,}", last) + "."
 
 
@@ -158,6 +164,20 @@ def updated(old, new):
     return re.sub(r"^\| all of (\w+) \|.*$", lambda found: total(old, found), old, flags=re.M)
 
 
+def rewritten(old, new):
+    """The new page, with the old one's tiers that have not run, and its sections from other reports and scripts."""
+    for tier in re.findall(r"^\| all of (\w+) \|", old, re.M):
+        if f"| all of {tier} |" not in new:
+            *rows, sums = re.findall(rf"^\| [^|]+ \| {tier} \|.*\n", old, re.M)
+            there, totals = names(new), "".join(re.findall(r"^\| all of .*\n", new, re.M))
+            kept = "".join(line for line in rows if not names(line) & there)
+            new = new.replace(totals, kept + totals + sums)
+    for section in re.finditer(r"^(## [^\n]*\n).*?(?=^## |\Z)", old, re.M | re.S):
+        if section[1] not in new:
+            new = new.replace("## Mutations\n", section[0] + "## Mutations\n")
+    return new
+
+
 def total(text, found):
     """The row with the sums of a tier."""
     cells = [row.strip("| ").split(" | ") for row in rows_of(text).values()]
@@ -172,13 +192,31 @@ def names(page):
     return set(re.findall(r"^\| (`[^`]+`) \|", page, re.M))
 
 
-def read(path):
-    return json.loads(pathlib.Path(path).read_text())
+def contents(path):
+    try:
+        return pathlib.Path(path).read_text(errors="replace")
+    except OSError as error:
+        sys.exit(f"{path}: {error.strerror}")
+
+
+def read(path, command, fields, has_mutations):
+    """The entries of a report of this command. Those of another would overwrite the wrong rows."""
+    def fits(entry):
+        return isinstance(entry, dict) and fields <= entry.keys() and bool(entry["mutation"]) == has_mutations
+
+    wrong = f"{path} is not the JSON of `{command} --report`"
+    try:
+        entries = json.loads(contents(path))
+    except ValueError as error:
+        sys.exit(f"{wrong}: {error}")
+    if not isinstance(entries, list) or not entries or not all(map(fits, entries)):
+        sys.exit(wrong)
+    return entries
 
 
 def checked(asked):
     """The outcomes of all reports. The models of the deep tier have a report each."""
-    return [outcome for path in asked.check for outcome in read(path)]
+    return [outcome for path in asked.check for outcome in read(path, "kraft check", OUTCOME, has_mutations=False)]
 
 
 def first_steps(outcomes):
@@ -198,8 +236,9 @@ def page(asked):
              "`quorum-deep-net` needs 5 GB of memory.\n",
              "## Models, checked completely within their bounds\n"]
     parts.append(models(checked(asked)) + "\n")
-    judged = mutations(read(asked.mutations) if asked.mutations else [],
-                       read(asked.sim_mutations) if asked.sim_mutations else [])
+    judged = mutations(
+        read(asked.mutations, "kraft check --mutate NAME", OUTCOME, has_mutations=True) if asked.mutations else [],
+        read(asked.sim_mutations, "kraft-simulation --bug NAME", SEARCH, has_mutations=True) if asked.sim_mutations else [])
     if asked.sim:
         parts += ["## Simulation\n", simulation(asked.sim) + "\n"]
     parts += ["## Mutations\n",
@@ -228,7 +267,7 @@ def explained(outcomes, reasons):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--check", default=[], nargs="+")
     parser.add_argument("--mutations")
     parser.add_argument("--sim")
@@ -241,10 +280,12 @@ def main():
         parser.error("--check and --mutations are required without --update")
     text = page(asked)
     if not asked.compare:
+        if failed := [f"{it['model']} is {it['verdict']}" for it in checked(asked) if it["verdict"] != "holds"]:
+            sys.exit("\n".join([*failed, "Nothing is written: the page lists only models that hold in all their states."]))
         if reasons := explained(checked(asked), asked.because):
             print("For the commit's message:", *reasons, sep="\n")
         STEPS.write_text(first_steps(checked(asked)))
-        PAGE.write_text(updated(PAGE.read_text(), text) if asked.update else text)
+        PAGE.write_text((updated if asked.update else rewritten)(PAGE.read_text(), text))
         return
     # A quick run has fewer results than the page, and each of them must be on it.
     documented = PAGE.read_text()
