@@ -1,5 +1,6 @@
 """What reach.py and mutants.py share: the files of the machines, and the program that explores models."""
 
+import argparse
 import fnmatch
 import os
 import pathlib
@@ -51,6 +52,18 @@ def files(patterns: list[str]) -> list[str]:
     return sorted(name for name in names if matches(name, patterns) and not matches(name, NO_DECISIONS))
 
 
+def file_pattern(argument: str) -> str:
+    if not files([argument]):
+        raise argparse.ArgumentTypeError(f"no file of a machine in {SOURCE} matches '{argument}'; try one like 'group/*'")
+    return argument
+
+
+def positive(argument: str) -> int:
+    if not argument.isdecimal() or int(argument) == 0:
+        raise argparse.ArgumentTypeError(f"expected a number from 1 on, not '{argument}'")
+    return int(argument)
+
+
 def shipped(name: str) -> str:
     """The text of a file without its unit tests."""
     return re.split(r"^#\[cfg\(test\)\]\nmod \w+ \{", (ROOT / SOURCE / name).read_text(), flags=re.MULTILINE)[0]
@@ -64,7 +77,8 @@ def cargo_environment(**more: str) -> dict[str, str]:
 def build(tree: pathlib.Path, target: pathlib.Path, *options: str, **variables: str) -> pathlib.Path:
     """Builds the example `explore` from the source in `tree`."""
     command = ["cargo", "build", "--quiet", "-p", "kraft-check", "--example", "explore", "--target-dir", str(target)]
-    subprocess.run([*command, *options], cwd=tree, env=cargo_environment(**variables), check=True)
+    if subprocess.run([*command, *options], cwd=tree, env=cargo_environment(**variables), check=False).returncode != 0:
+        raise SystemExit(f"cargo cannot build the models in {tree}")
     return target / "debug/examples/explore"
 
 
@@ -76,13 +90,23 @@ def write_section(title: str, text: str) -> None:
 
 
 def reasons(folder: pathlib.Path) -> dict[str, str]:
-    """Reads lists in which a comment gives the reason for the lines below it, up to the next empty line."""
+    """Reads lists in which a comment gives the reason for the lines below it, up to the next empty line or comment."""
     found: dict[str, str] = {}
     for path in sorted(folder.glob("*.txt")):
-        for block in re.split(r"\n{2,}", path.read_text().strip()):
-            lines = block.splitlines()
-            reason = " ".join(line.lstrip("# ") for line in lines if line.startswith("#"))
-            if lines and not reason:
-                raise SystemExit(f"{path}: '{lines[0]}' needs a comment with its reason above it")
-            found |= {line: reason for line in lines if not line.startswith("#")}
+        reason, previous = "", ""
+        for number, line in enumerate(map(str.strip, path.read_text(errors="replace").splitlines()), 1):
+            if not line:
+                reason = ""
+            elif line.startswith("#"):
+                begun = reason if previous.startswith("#") else ""
+                reason = f"{begun} {line.lstrip('# ')}".strip()
+            elif not re.match(r"\S+\.rs:? ", line):
+                raise SystemExit(f"{path}:{number}: '{line}' must begin with '#', or with a file such as group/join.rs")
+            elif not reason:
+                raise SystemExit(f"{path}:{number}: '{line}' needs a comment with its reason above it")
+            elif line in found:
+                raise SystemExit(f"{path}:{number}: '{line}' is listed twice")
+            else:
+                found[line] = reason
+            previous = line
     return found

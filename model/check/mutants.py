@@ -33,6 +33,7 @@ TREE = TARGET / "tree"
 LISTS = ROOT / "model/check/results/survivors"
 VERSION = "27.1.0"
 LEAST_PERCENT = 85
+SAMPLE = 200
 FILES = ["group/*", "transaction/*", "cleaner/*"]
 MODELS = ("group", "consumers", "migration", "transactions", "cleaner")
 
@@ -182,20 +183,25 @@ def summary(results: dict[Mutant, str | None], invisible: int, seed: int) -> str
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--files", nargs="+", default=FILES, help=f"in model/src; default: {' '.join(FILES)}")
-    parser.add_argument("--sample", type=int, default=200)
+    parser.add_argument("--files", nargs="+", type=machines.file_pattern, default=FILES,
+                        help=f"in model/src; default: {' '.join(FILES)}")
+    parser.add_argument("--sample", type=machines.positive, default=SAMPLE, help=f"how many mutants; default: {SAMPLE}")
     parser.add_argument("--seed", type=int, default=1, help="chooses the sample")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="mutants at once")
+    parser.add_argument("--jobs", type=machines.positive, default=os.cpu_count(), help="mutants at once")
     parser.add_argument("--record", action="store_true", help="write the result into model/check/results/proof.md")
     asked = parser.parse_args()
     files, reasons = machines.files(asked.files), machines.reasons(LISTS)
-    if not files:
-        parser.error(f"no file of a machine in model/src matches {asked.files}")
+    if asked.record and (files != machines.files(FILES) or asked.sample < SAMPLE):
+        parser.error(f"--record needs the default files, and a sample of at least {SAMPLE}")
+    if unjudged := [name for name in files if not machines.matches(name, [*FILES, "coordinator/*"])]:
+        parser.error(f"{unjudged[0]} cannot be judged: only the models of groups, transactions and the cleaner run")
 
     shuffled = sorted(mutants(files), key=lambda it: hashlib.sha256(f"{asked.seed} {it.name}".encode()).digest())
     copy_source()
     # Between a third and a half of the mutants do not compile.
     sample = compiling(shuffled[:3 * asked.sample], files)[:asked.sample]
+    if not sample:
+        sys.exit("no mutant of the sample compiles: choose more files, or a larger --sample")
     plant(sample, files)
     program = machines.build(TREE, TARGET, RUSTFLAGS="--cap-lints=allow")
 
@@ -207,6 +213,8 @@ def main() -> None:
     survivors = sorted(mutant.name for mutant, said in results.items() if not said)
     invisible = sum(reasons.get(name, "").startswith("Invisible:") for name in survivors)
     unexplained = [name for name in survivors if name not in reasons]
+    for name in sorted(mutant.name for mutant, said in results.items() if said and mutant.name in reasons):
+        print(f"found, so remove it from its list: {name}", file=sys.stderr)
     text = summary(results, invisible, asked.seed)
     print(*unexplained, text, sep="\n")
     if asked.record:

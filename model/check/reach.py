@@ -18,7 +18,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -179,15 +178,13 @@ def faults_of_all(branches: list[Branch], listed: dict[str, str]) -> Iterator[st
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--models", nargs="+", default=["*"], help="such as 'group*' or consumers-late")
-    parser.add_argument("--files", nargs="+", default=["*"], help="in model/src, such as 'group/*'")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="models at once")
-    parser.add_argument("--keep", action="store_true", help="the earlier results of other models count too")
+    parser.add_argument("--files", nargs="+", type=machines.file_pattern, default=["*"], help="in model/src, such as 'group/*'")
+    parser.add_argument("--jobs", type=machines.positive, default=os.cpu_count(), help="models at once")
+    parser.add_argument("--keep", action="store_true", help="the earlier results of other models count too, if the build is the same")
     parser.add_argument("--record", action="store_true", help="write the table into model/check/results/proof.md")
     asked = parser.parse_args()
     is_all = asked.models == ["*"] and asked.files == ["*"]
     files = machines.files(asked.files)
-    if not files:
-        parser.error(f"no file of a machine in model/src matches {asked.files}")
     if asked.record and not is_all:
         parser.error("--record needs all models and files")
     listed = machines.reasons(LISTS)
@@ -195,9 +192,10 @@ def main() -> None:
 
     program = instrumented()
     profiles = TARGET / "profiles"
-    if not asked.keep:
-        shutil.rmtree(profiles, ignore_errors=True)
     profiles.mkdir(exist_ok=True)
+    for profile in profiles.glob("*.profraw"):
+        if not asked.keep or profile.stat().st_mtime < program.stat().st_mtime:
+            profile.unlink()
     faults = [] if explore(program, asked.models, profiles, asked.jobs) else ["a model does not hold"]
     branches = measured(program, profiles, files)
 
