@@ -1,7 +1,7 @@
-//! The two messages of each replicated write, in the bytes that serde_cbor gives them, but without its detours.
+//! The two messages of each replicated write, in the bytes that [`cbor`](super::cbor) gives them, but without serde.
 //!
 //! Only their usual forms are here: positions, records and watermarks. For anything else the functions return `None`, and
-//! [`cbor`](super::cbor) decides, also about errors.
+//! that module decides, also about errors.
 
 use bytes::{Buf, BufMut, Bytes};
 use kraft_base::limits::MESSAGE_PARTITIONS;
@@ -219,7 +219,7 @@ mod tests {
     use super::super::cbor;
     use super::*;
 
-    /// Also with any one bit changed, whatever is accepted here means the same to serde_cbor.
+    /// Also with any one bit changed, whatever is accepted here means the same to the general decoder.
     fn agrees<T: Direct + Serialize + DeserializeOwned + PartialEq + Debug>(body: T) {
         let header = (vec![70_000, 1], body);
         let bytes = cbor::encode(&header).expect("plain types");
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bytes_are_those_of_serde_cbor() {
+    fn the_bytes_are_those_of_the_general_encoder() {
         let limits = [0, 23, 24, 255, 256, 65_535, 65_536, (1 << 32) - 1, 1 << 32, i64::MAX];
         for number in limits.into_iter().flat_map(|it| [it, !it]) {
             let id = TopicPartition { topic: TopicId(number as u128), partition: number as i32 };

@@ -51,19 +51,20 @@ fn a_watch_knows_of_a_record_when_its_producer_has_the_response() {
     });
 }
 
-/// The index makes the shard expect the first batch, too. So each fetch reads, and finds too little.
+/// The shard knows no border behind the first batch, and expects that too. So each fetch reads, and finds too little.
 #[test]
 fn many_fetches_that_wait_do_not_read_their_records_again_and_again() {
     run(async {
         let cluster = Cluster::start(1, &[]).await;
         cluster.create_topic(1, &[1]);
         let (leader, large) = (cluster.broker(1), "x".repeat(500_000));
-        for values in [&[&*large][..], &["a", "b"], &[&large]] {
+        for values in [&[&large[..20_000]][..], &["a", "b"], &[&large]] {
             produce_batch(&leader, 0, values, Acks::All).await.expect("it is written");
         }
+        fetch(&leader, 0, 0, Duration::ZERO).await.expect("it is read");
         let waits = Waits::default();
         let spec =
-            || FetchSpec { min_bytes: 900_000, ..asks(wanted(0, 1), Duration::from_secs(60)) };
+            || FetchSpec { min_bytes: 510_000, ..asks(wanted(0, 1), Duration::from_secs(60)) };
         let fetches = select_all((0..40).map(|_| Box::pin(leader.fetch(spec(), &waits))));
         let began = Instant::now();
         let ((fetched, ..), _) = tokio::join!(fetches, produce(&leader, 0, "c", Acks::All));
