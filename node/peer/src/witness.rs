@@ -31,6 +31,9 @@ pub trait Witness {
     /// The active controller has allowed this broker to stop.
     fn may_stop(&self, broker: NodeId, epoch: BrokerEpoch);
 
+    /// The next steps of replicas are those of the shard with this number, on whichever thread.
+    fn shard_turn(&self, _shard: u32) {}
+
     fn replica_event(
         &self,
         place: (NodeId, TopicPartition),

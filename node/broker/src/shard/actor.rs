@@ -35,6 +35,7 @@ impl Shard {
         let mut turns = Turns::new(commands, self.config.time_slice);
         while let Some(mut turn) = turns.next(self.next_due()).await {
             self.now = turn.began;
+            kraft_peer::witness::with(|witness| witness.shard_turn(self.index));
             self.watch_space();
             self.forget_old_appends();
             for envelope in &mut turn {

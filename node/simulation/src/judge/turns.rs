@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use actix_rt::System;
 use kraft_model::replica::Event;
 use kraft_model::{NodeId, Offset, TopicPartition};
 use kraft_records::Records;
@@ -17,14 +16,16 @@ type Place = (NodeId, TopicPartition);
 
 #[derive(Default)]
 pub struct Turns {
+    /// The shard of the present step.
+    pub shard: u32,
     /// The end of the log before the present step.
     end: Offset,
     waiting: BTreeMap<Place, Waiting>,
 }
 
 struct Waiting {
-    thread: usize,
-    /// How often each other log of the thread was flushed meanwhile.
+    shard: (NodeId, u32),
+    /// How often each other log of the shard was flushed meanwhile.
     others: BTreeMap<TopicPartition, u32>,
 }
 
@@ -37,8 +38,8 @@ impl Turns {
         if !matches!(event, Event::Flushed(_)) {
             return Ok(());
         }
-        let thread = System::current().id();
-        for ((node, id), waiting) in self.waiting.iter_mut().filter(|(_, it)| it.thread == thread) {
+        let shard = (place.0, self.shard);
+        for ((node, id), waiting) in self.waiting.iter_mut().filter(|(_, it)| it.shard == shard) {
             let turns = waiting.others.entry(place.1).or_default();
             *turns += 1;
             ensure(*turns <= MOST_TURNS, FAIR, || {
@@ -50,12 +51,31 @@ impl Turns {
 
     pub fn after_step(&mut self, place: Place, end: Offset) {
         if end > self.end {
-            let waiting = || Waiting { thread: System::current().id(), others: BTreeMap::new() };
+            let waiting = || Waiting { shard: (place.0, self.shard), others: BTreeMap::new() };
             self.waiting.entry(place).or_insert_with(waiting);
         }
     }
 
     pub fn ended(&mut self, node: NodeId) {
         self.waiting.retain(|(of, _), _| *of != node);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_flushes_of_the_same_shard_overtake_a_log() {
+        let place =
+            |node, partition| (NodeId(node), TopicPartition { partition, ..Default::default() });
+        let is_fair = |(node, shard, flushes)| {
+            let (mut turns, flushed) = (Turns::default(), Event::Flushed(Offset(1)));
+            turns.after_step(place(1, 0), Offset(1));
+            turns.shard = shard;
+            (0..flushes).all(|_| turns.before_step(place(node, 1), Offset(1), &flushed).is_ok())
+        };
+        let cases = [(1, 0, 3), (1, 0, 4), (1, 1, 4), (2, 0, 4)];
+        assert_eq!(cases.map(is_fair), [true, false, true, true]);
     }
 }

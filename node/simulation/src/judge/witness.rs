@@ -81,6 +81,10 @@ impl Witness for Judge {
         self.judge(|state| state.metadata.may_stop(broker, epoch));
     }
 
+    fn shard_turn(&self, shard: u32) {
+        self.state.borrow_mut().turns.shard = shard;
+    }
+
     fn replica_event(
         &self,
         place: (NodeId, TopicPartition),
