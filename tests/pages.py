@@ -24,6 +24,7 @@ NOT_RUN = {
     "*cargo *": "compiles for minutes; .ci/run builds the same, and runs these tests",
     "dist/build.sh*": "compiles for minutes; .ci/long does it",
     "model/check/reach.py*": "compiles for minutes; .ci/long does it",
+    "model/check/mutants.py*": "compiles for each mutant; .ci/long does it",
     "node/simulation/defects.py*": "hours",
     "KRAFT_DEFECT=*": "needs the build of defects.py",
     "kraft check": "a step of .ci/run, with a report",
