@@ -88,9 +88,12 @@ fn a_partition_whose_creation_was_interrupted_is_created_again() {
         let mut cluster = Cluster::start(1, &["min.insync.replicas=1"]).await;
         cluster.create_topic(3, &[1]);
         assert!(produce(&cluster.broker(1), 1, "kept", Acks::All).await.is_ok());
+        let home = cluster.home(1).to_owned();
+        let path = |log| home.join(log).join("partition.metadata");
+        let are_created = async || path("orders-0").exists() && path("orders-2").exists();
+        eventually("the other logs are created", are_created).await;
         cluster.stop(1).await;
         // The power failed before one of the files, or the name of the other, was on disk.
-        let path = |log| cluster.home(1).join(log).join("partition.metadata");
         std::fs::write(path("orders-0"), "").expect("the file of a partition");
         std::fs::remove_file(path("orders-2")).expect("the file of a partition");
         cluster.boot(NodeId(1), true).await;
