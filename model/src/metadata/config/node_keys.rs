@@ -117,7 +117,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
 
     // Replication.
     key("replica.lag.time.max.ms", Kind::Long(1, ANY), "30000", "The time after which a follower that has not caught up leaves the ISR."),
-    key("replica.fetch.wait.max.ms", Kind::Int(1, INT), "500", "The longest time that a follower's fetch waits for new records at the leader."),
+    key("replica.fetch.wait.max.ms", Kind::Int(1, INT), "500", "How often a follower without new records repeats its fetch. At rest it waits a tenth of replica.lag.time.max.ms, if that is longer."),
     key("replica.fetch.max.bytes", Kind::Int(0, INT), "1048576", "The most bytes of one partition in the response to a follower. A larger batch is sent alone."),
     key("replica.fetch.response.max.bytes", Kind::Int(0, INT), "10485760", "The most bytes in the response to a follower. A larger batch is sent alone."),
     live("leader.replication.throttled.rate", Kind::Long(0, ANY), "9223372036854775807", "The bytes a second that a leader sends to followers outside the ISR, for replicas in leader.replication.throttled.replicas."),
