@@ -128,8 +128,10 @@ async fn write_or_flush(
         }
         let mut slices = [IoSlice::new(&[]); SLICES];
         let filled = outgoing.chunks_vectored(&mut slices);
-        let stand_in = slices[..filled].iter().position(|slice| FileRanges::is_stand_in(slice));
-        socket.poll_write(cx, &slices[..stand_in.unwrap_or(filled)])
+        match slices[..filled].iter().position(|slice| FileRanges::is_stand_in(slice)) {
+            Some(stand_in) => socket.poll_write_prefix(cx, &slices[..stand_in]),
+            None => socket.poll_write(cx, &slices[..filled]),
+        }
     });
     let written = written.await?;
     outgoing.advance(written);

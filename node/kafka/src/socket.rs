@@ -14,17 +14,29 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The bytes of a file that are copied at once. TLS buffers no more.
 const COPIED: usize = 64 * 1024;
 
-/// Sends the beginning of a range without a copy, and returns its size. `None` if the stream cannot.
-pub type SendFile<S> = fn(&mut S, &mut Context<'_>, &FileRange) -> Poll<io::Result<Option<usize>>>;
+/// A part of a response with ranges of files.
+pub enum Part<'a> {
+    /// The bytes before a range.
+    Prefix(&'a [IoSlice<'a>]),
+    Range(&'a FileRange),
+}
+
+/// Sends the beginning of a part, a range without a copy, and returns its size. `None` if the stream cannot.
+pub type SendFile<S> = fn(&mut S, &mut Context<'_>, Part<'_>) -> Poll<io::Result<Option<usize>>>;
 
 /// The [`SendFile`] of a listener's streams.
 pub fn by_kernel(
     stream: &mut Faulty<Connection>,
     cx: &mut Context<'_>,
-    range: &FileRange,
+    part: Part<'_>,
 ) -> Poll<io::Result<Option<usize>>> {
-    let File::Linux(file) = &*range.file else { return Poll::Ready(Ok(None)) };
-    ready!(stream.writer(cx)).poll_send_file(cx, file, range.position, range.size)
+    match part {
+        Part::Prefix(slices) => ready!(stream.writer(cx)).poll_send_prefix(cx, slices),
+        Part::Range(range) => {
+            let File::Linux(file) = &*range.file else { return Poll::Ready(Ok(None)) };
+            ready!(stream.writer(cx)).poll_send_file(cx, file, range.position, range.size)
+        }
+    }
 }
 
 pub struct Socket<S> {
@@ -49,9 +61,22 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
         }
     }
 
+    /// As [`Socket::poll_write`], for bytes that a range follows at once.
+    pub fn poll_write_prefix(
+        &self,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let sent =
+            ready!((self.send_file)(&mut self.stream.borrow_mut(), cx, Part::Prefix(slices)))?;
+        sent.map_or_else(|| self.poll_write(cx, slices), |sent| Poll::Ready(Ok(sent)))
+    }
+
     /// Sends the beginning of a range, and returns its size.
     pub fn poll_send(&self, cx: &mut Context<'_>, range: &FileRange) -> Poll<io::Result<usize>> {
-        if let Some(sent) = ready!((self.send_file)(&mut self.stream.borrow_mut(), cx, range))? {
+        if let Some(sent) =
+            ready!((self.send_file)(&mut self.stream.borrow_mut(), cx, Part::Range(range)))?
+        {
             return Poll::Ready(Ok(sent));
         }
         // What a full buffer does not take would be read twice.

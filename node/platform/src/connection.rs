@@ -7,6 +7,7 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use rustix::net::{SendFlags, sendmsg};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, ToSocketAddrs};
 
@@ -83,19 +84,7 @@ impl Connection {
         mut position: u64,
         size: usize,
     ) -> Poll<io::Result<Option<usize>>> {
-        use io::ErrorKind::{Interrupted, InvalidInput, Unsupported, WouldBlock};
-        let Connection::Tcp(stream) = self else { return Poll::Ready(Ok(None)) };
-        loop {
-            std::task::ready!(stream.poll_write_ready(cx))?;
-            let send = || Ok(rustix::fs::sendfile(stream, file, Some(&mut position), size)?);
-            match stream.try_io(tokio::io::Interest::WRITABLE, send) {
-                Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {}
-                Err(error) if matches!(error.kind(), InvalidInput | Unsupported) => {
-                    return Poll::Ready(Ok(None));
-                }
-                sent => return Poll::Ready(sent.map(Some)),
-            }
-        }
+        self.poll_send(cx, |stream| rustix::fs::sendfile(stream, file, Some(&mut position), size))
     }
 
     /// Only Linux sends files without a copy.
@@ -108,6 +97,39 @@ impl Connection {
         _: usize,
     ) -> Poll<io::Result<Option<usize>>> {
         Poll::Ready(Ok(None))
+    }
+
+    /// Sends bytes that wait for those of the next write, so that they need no packet of their own. `None` if this
+    /// connection cannot do that.
+    pub fn poll_send_prefix(
+        &self,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<Option<usize>>> {
+        #[cfg(target_os = "linux")]
+        let flags = SendFlags::MORE | SendFlags::NOSIGNAL;
+        #[cfg(not(target_os = "linux"))]
+        let flags = SendFlags::empty();
+        self.poll_send(cx, |stream| sendmsg(stream, slices, &mut Default::default(), flags))
+    }
+
+    fn poll_send(
+        &self,
+        cx: &mut Context<'_>,
+        mut send: impl FnMut(&TcpStream) -> rustix::io::Result<usize>,
+    ) -> Poll<io::Result<Option<usize>>> {
+        use io::ErrorKind::{Interrupted, InvalidInput, Unsupported, WouldBlock};
+        let Connection::Tcp(stream) = self else { return Poll::Ready(Ok(None)) };
+        loop {
+            std::task::ready!(stream.poll_write_ready(cx))?;
+            match stream.try_io(tokio::io::Interest::WRITABLE, || Ok(send(stream)?)) {
+                Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {}
+                Err(error) if matches!(error.kind(), InvalidInput | Unsupported) => {
+                    return Poll::Ready(Ok(None));
+                }
+                sent => return Poll::Ready(sent.map(Some)),
+            }
+        }
     }
 
     /// A second descriptor of a TCP socket, which keeps it open.
