@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds kraft's packages: dist/build.sh [--target TARGET] [program] [image] [deb] [python] [java] [node], by default all
 # that the target has. They go to target/dist, or with --target to target/dist/TARGET, and all have the same program.
-# KRAFT names one to use instead of building it. docs/install.md lists the tools for each target.
+# KRAFT names one to use instead of building it; KRAFT_PGO=0 builds it without a profile. docs/install.md lists
+# the tools for each target.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() {
@@ -47,6 +48,9 @@ for_linux() {
   # Since this version, static programs unpack such relocations, which need 0.6 MB less.
   elif printf 'glibc 2.36\n%s\n' "$(getconf GNU_LIBC_VERSION)" | sort --check=quiet --version-sort; then
     flags+=' -C link-arg=-Wl,-z,pack-relative-relocs'
+  fi
+  if [ "$target" = "$host" ] && [ "${KRAFT_PGO:-1}" != 0 ]; then
+    flags+=" $(RUSTFLAGS=$flags dist/pgo/profile.sh "$target")"
   fi
   RUSTFLAGS=$flags cargo build "$@"
 }
