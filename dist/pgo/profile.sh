@@ -5,12 +5,14 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 target=${1:?usage: dist/pgo/profile.sh TARGET}
 profdata=${LLVM_PROFDATA:-$(rustc --print target-libdir)/../bin/llvm-profdata}
-if ! command -v "$profdata" > /dev/null; then
-  echo "llvm-profdata is missing, so the program gets no profile-guided optimisation:" \
-    "run 'rustup component add llvm-tools', or set LLVM_PROFDATA" >&2
-  exit 0
-fi
 home=$(realpath -m "${CARGO_TARGET_DIR:-target}/pgo")
+skip() {
+  echo "the program gets no profile-guided optimisation, because $*" >&2
+  exit 0
+}
+command -v "$profdata" > /dev/null || skip "llvm-profdata is missing: run 'rustup component add llvm-tools', or set LLVM_PROFDATA"
+# Cargo splits flags at spaces, and the linker's driver at commas.
+[[ $home != *[[:space:],]* ]] || skip "'$home' has a space or a comma: set CARGO_TARGET_DIR to a path without them"
 counts=$home/counts
 
 # The counters are a mapped file (%c below), so that killed nodes count, too. That rules out profiles of values.
@@ -30,10 +32,13 @@ done
 "$profdata" merge --output "$counts/all" "$counts"/*.profdata
 echo -n "-C profile-use=$counts/all $without_values"
 
-# The kernel maps code in blocks of 64 KB or more, so an idle node is smaller if its functions lie together. This needs LLD.
-if [ "$target" = x86_64-unknown-linux-gnu ]; then
-  for stage in "${stages[@]}"; do
-    "$profdata" show --covered "$counts/$stage.profdata" | sed 's/.*;//' | sort
-  done | awk '!seen[$0]++' > "$counts/order"
-  echo -n " -C link-arg=-Wl,--symbol-ordering-file=$counts/order,--no-warn-symbol-ordering,-z,keep-text-section-prefix"
+# The kernel maps code in blocks of 64 KB or more, so an idle node is smaller if its functions lie together.
+for stage in "${stages[@]}"; do
+  "$profdata" show --covered "$counts/$stage.profdata" | sed 's/.*;//' | sort
+done | awk '!seen[$0]++' > "$counts/order"
+ordered=link-arg=-Wl,--symbol-ordering-file=$counts/order,--no-warn-symbol-ordering,-z,keep-text-section-prefix
+if rustc -C "$ordered" -o "$counts/probe" - <<< 'fn main() {}' 2> "$counts/probe.txt"; then
+  echo -n " -C $ordered"
+else
+  echo "idle nodes will need more memory, because this linker cannot order functions as LLD does: see $counts/probe.txt" >&2
 fi
