@@ -27,9 +27,11 @@ pub const PREFACE: [u8; 4] = [0xff, b'K', b'R', b'F'];
 /// The fixed fields that the length includes.
 const FIXED: usize = 1 + 1 + 4 + 4;
 
-/// The read buffer grows at most this far ahead of the received bytes, whatever length was
-/// declared. Each time, it copies those.
-const READ_AHEAD: usize = 16 * 1024 * 1024;
+/// How far the read buffer grows ahead of the `received` bytes at most, whatever length was declared. Growing copies
+/// those, so the steps are large.
+fn read_ahead(received: usize) -> usize {
+    2 * 1024 * 1024 + 8 * received
+}
 
 /// The type of a frame. Numbers are never reused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -307,7 +309,7 @@ impl Decoder for FrameCodec {
             }
         }
         let (Some(header_length), true) = (header_length, src.len() >= 4 + length) else {
-            src.reserve((4 + length - src.len()).min(READ_AHEAD));
+            src.reserve((4 + length - src.len()).min(read_ahead(src.len())));
             return Ok(None);
         };
         let mut frame = src.split_to(4 + length);
@@ -350,4 +352,16 @@ fn checksum(version: u8, kind: u8, header: &[u8]) -> u32 {
 fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     let four = bytes.get(at..at + 4)?;
     Some(u32::from_be_bytes([four[0], four[1], four[2], four[3]]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_declared_length_reserves_little_memory() {
+        let mut received = BytesMut::from(&(16_u32 << 20).to_be_bytes()[..]);
+        assert!(matches!(FrameCodec::link(Trust::new(true)).decode(&mut received), Ok(None)));
+        assert!(received.capacity() < 4 << 20, "{}", received.capacity());
+    }
 }
