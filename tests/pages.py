@@ -40,7 +40,6 @@ NOT_RUN = {
     "docs/security.md#tls-between-nodes": "tests/interop/secure.py does the same",
     "docs/security.md#sasl-with-passwords": "tests/interop/secure.py does the same",
     "docs/recovery.md#open-transactions": "a transaction that hangs; tests/tests/cluster/transactions.rs does the same",
-    "docs/operating.md#moving-partitions-and-removing-brokers": "needs a JVM; tests/applications/tools.txt does the same",
     "docs/operating.md#growing-and-shrinking-the-quorum": "several machines; tests/tests/cluster/voters.rs does the same",
     "docs/recovery.md#a-controllers-disk-is-dead": "a dead disk; tests/tests/cluster/voters.rs does the same",
     "docs/recovery.md#most-controllers-are-lost-restoring-metadata-from-a-backup": "dead disks; tests/tests/cluster/restore.rs does the same",

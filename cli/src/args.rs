@@ -10,9 +10,9 @@ use clap::{FromArgMatches, Subcommand};
 use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_commands::{
-    acls, bench, brokers, check, completion, configs, consume, control, down, faults, features,
-    groups, log_dump, logs, produce, quorum, quotas, roll, run, sim, status, storage, topics,
-    trace, transactions, ui, up, users, wait,
+    acls, balance, bench, brokers, check, completion, configs, consume, control, down, faults,
+    features, groups, health, log_dump, logs, partitions, produce, quorum, quotas, roll, run,
+    scale, sim, status, storage, topics, trace, transactions, ui, up, users, wait,
 };
 
 use crate::node::{self, NodeArgs};
@@ -26,6 +26,8 @@ pub enum Command {
     Status(status::StatusArgs),
     #[command(alias = "stop")]
     Down(down::DownArgs),
+    Add(scale::AddArgs),
+    Remove(scale::RemoveArgs),
     Logs(logs::LogsArgs),
     Kill(control::KillArgs),
     Pause(control::PauseArgs),
@@ -44,6 +46,10 @@ pub enum Command {
     Storage(storage::StorageArgs),
     #[command(alias = "topic")]
     Topics(topics::TopicsArgs),
+    #[command(alias = "partition")]
+    Partitions(partitions::PartitionsArgs),
+    Balance(balance::BalanceArgs),
+    Health(health::HealthArgs),
     #[command(alias = "group")]
     Groups(groups::GroupsArgs),
     Transactions(transactions::TransactionsArgs),
@@ -86,6 +92,8 @@ impl Command {
             Command::Run(args) => run::run(args),
             Command::Status(args) => status::run(args),
             Command::Down(args) => down::run(args),
+            Command::Add(args) => scale::add(args),
+            Command::Remove(args) => scale::remove(args),
             Command::Logs(args) => logs::run(args),
             Command::Kill(args) => control::kill(args),
             Command::Pause(args) => control::pause(args),
@@ -102,6 +110,9 @@ impl Command {
             Command::Node(args) => node::run(args),
             Command::Storage(args) => storage::run(args),
             Command::Topics(args) => topics::run(args),
+            Command::Partitions(args) => partitions::run(args),
+            Command::Balance(args) => balance::run(args),
+            Command::Health(args) => health::run(args),
             Command::Groups(args) => groups::run(args),
             Command::Transactions(args) => transactions::run(args),
             Command::Quorum(args) => quorum::run(args),

@@ -119,6 +119,29 @@ func (c *Cluster) Answer(api, of, error string, times int) {
 // Heal ends all cuts, delays and ordered answers, and resumes paused nodes.
 func (c *Cluster) Heal() { c.t.Helper(); c.Run("heal") }
 
+// Add adds a "broker" or a "controller", and returns its id. A broker is empty until Balance.
+func (c *Cluster) Add(role string) int { c.t.Helper(); return c.scale("add", role) }
+
+// Remove moves a node's replicas to others, and removes it.
+func (c *Cluster) Remove(node int) { c.t.Helper(); c.scale("remove", fmt.Sprint(node), "--drain") }
+
+// Balance evens out replicas and leaders among the brokers.
+func (c *Cluster) Balance() { c.t.Helper(); c.Run("balance") }
+
+func (c *Cluster) scale(command ...string) int {
+	c.t.Helper()
+	var answer struct {
+		ID        int
+		Bootstrap []string
+	}
+	// Notices come before the JSON. Without it, Run has failed the test.
+	lines := strings.Split(strings.TrimSpace(c.Run(append(command, "--output", "json")...)), "\n")
+	if json.Unmarshal([]byte(lines[len(lines)-1]), &answer) == nil {
+		c.Brokers = answer.Bootstrap
+	}
+	return answer.ID
+}
+
 // Wait waits until all replicas of these topics are in sync; of all topics if none is named.
 func (c *Cluster) Wait(topics ...string) { c.t.Helper(); c.Run(append([]string{"wait"}, topics...)...) }
 

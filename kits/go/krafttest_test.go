@@ -49,3 +49,13 @@ func TestOptionsDescribeTheCluster(t *testing.T) {
 		t.Fatal(cluster.Brokers)
 	}
 }
+
+func TestANewBrokerReplacesAnOldOne(t *testing.T) {
+	cluster := Start(t, Topic("orders", 2))
+	first, added := cluster.Brokers[0], cluster.Add("broker")
+	cluster.Balance()
+	cluster.Remove(1)
+	if added != 4 || len(cluster.Brokers) != 3 || cluster.Brokers[0] == first {
+		t.Fatal(added, cluster.Brokers)
+	}
+}

@@ -22,6 +22,9 @@ export class Kafka {
   slow(node: number, delay: string): Promise<string>
   answer(api: string, of: string, error: string, times?: number): Promise<string>
   heal(): Promise<string>
+  add(role?: 'broker' | 'controller' | 'combined'): Promise<number>
+  remove(node: number): Promise<void>
+  balance(): Promise<string>
   wait(...topics: string[]): Promise<string>
   verify(): Promise<void>
   stop(): Promise<void>

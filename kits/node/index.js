@@ -74,6 +74,22 @@ class Kafka {
   /** Ends all cuts, delays and ordered answers, and resumes paused nodes. */
   heal() { return this.run('heal') }
 
+  /** Adds a 'broker' or a 'controller', and returns its id. A broker is empty until `balance`. */
+  add(role = 'broker') { return this.#scale('add', role) }
+
+  /** Moves a node's replicas to others, and removes it. */
+  async remove(node) { await this.#scale('remove', String(node), '--drain') }
+
+  /** Evens out replicas and leaders among the brokers. */
+  balance() { return this.run('balance') }
+
+  async #scale(...command) {
+    const { id, bootstrap } = JSON.parse(await this.run(...command, '--output', 'json'))
+    this.brokers = bootstrap
+    this.bootstrap = bootstrap.join(',')
+    return id
+  }
+
   /** Waits until all replicas of these topics are in sync; of all topics if none is named. */
   wait(...topics) { return this.run('wait', ...topics) }
 

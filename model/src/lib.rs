@@ -14,6 +14,7 @@
 //! Rules are cited by name (`Q7`, `P3`, `L2` ...); docs/internals/rules.md defines them.
 
 pub mod access;
+pub mod balance;
 pub mod broker;
 pub mod cleaner;
 mod codec;

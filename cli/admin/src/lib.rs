@@ -2,12 +2,15 @@
 //!
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
 //! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
+//! [`placement`] plans and moves replicas, and [`health`] finds what is wrong.
 
 pub mod access;
 pub mod delay;
+pub mod health;
 pub mod ids;
 pub mod moment;
 pub mod output;
+pub mod placement;
 pub mod quorum;
 pub mod report;
 pub mod requests;

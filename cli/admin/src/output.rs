@@ -127,6 +127,23 @@ pub fn duration(duration: Duration) -> String {
     }
 }
 
+/// `512 B`, `1.5 MB`, in powers of 1,000.
+pub fn size(bytes: u64) -> String {
+    match bytes.checked_ilog(1_000).unwrap_or(0) as usize {
+        0 => format!("{bytes} B"),
+        power => format!(
+            "{:.1} {}B",
+            bytes as f64 / 1e3_f64.powi(power as i32),
+            &"kMGTPE"[power - 1..power]
+        ),
+    }
+}
+
+/// `1 partition`, `2 partitions`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", grouped(count as u64), if count == 1 { "" } else { "s" })
+}
+
 /// `1,234,567`.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
@@ -160,6 +177,11 @@ mod tests {
     fn numbers_are_grouped_by_thousands() {
         assert_eq!(grouped(7), "7");
         assert_eq!(grouped(1_234_567), "1,234,567");
+    }
+
+    #[test]
+    fn sizes_have_decimal_units() {
+        assert_eq!([0, 999, 1_500_000, u64::MAX].map(size), ["0 B", "999 B", "1.5 MB", "18.4 EB"]);
     }
 
     #[test]

@@ -56,8 +56,9 @@ mod versions;
 
 pub use admin::{
     ActiveProducer, AlterOp, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
-    GroupDescription, GroupEpochs, GroupMember, ListedGroup, MemberEpoch, NewTopic, Reassignment,
-    Synonym, TransactionDescription, UserDescription, VoterListener, is_unknown_topic,
+    GroupDescription, GroupEpochs, GroupMember, ListedGroup, LogDir, LogSize, MemberEpoch,
+    NewTopic, Outcomes, PartitionName, Reassignment, Synonym, TransactionDescription,
+    UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerConfig, Fetched, Start};
@@ -65,7 +66,7 @@ pub use delays::Delays;
 pub use error::{ClientError, is_retriable_code};
 pub use group::{GroupConsumer, GroupConsumerConfig, Next, Offsets, Partitions};
 pub use kraft_model::Secret;
-pub use kraft_model::metadata::{ResourceKind, ScramMechanism};
+pub use kraft_model::metadata::{ElectionType, ResourceKind, ScramMechanism};
 pub use kraft_tls::Invalid;
 pub use login::Login;
 pub use metadata::{Broker, ClusterMetadata, PartitionMetadata, TopicMetadata};

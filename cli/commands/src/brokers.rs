@@ -1,16 +1,19 @@
 //! `kraft brokers`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, or_dash, table};
+use kraft_admin::output::{OutputArgs, or_dash, size, table};
+use kraft_admin::placement::{Survey, plans};
 use kraft_admin::report::Failure;
 use kraft_admin::requests::brokers::{self, Brokers};
 use kraft_local::target::Target;
 
 use super::configs::config_table;
+use super::moving::MoveArgs;
 
-/// List and describe brokers
+/// List, describe, drain and remove brokers
 ///
-/// JSON: list: {cluster_id, controller, brokers: [{id, host, port, rack, fenced}]}; describe: {id,
+/// JSON: list: {cluster_id, controller, brokers: [{id, host, port, rack, fenced, replicas,
+/// size_bytes, free_bytes}]}; drain, maintenance: as 'kraft balance'; remove: {id, done}; describe: {id,
 /// configs: [{name, value, source, read_only, sensitive}]}. As in Kafka, 'controller' is a random
 /// broker. 'kraft quorum status' shows the active controller.
 #[derive(Debug, clap::Args)]
@@ -34,6 +37,35 @@ enum BrokersCommand {
         #[arg(long)]
         all: bool,
     },
+    /// Move all replicas off these brokers, which may be dead
+    ///
+    /// It refuses if a partition would lose a replica or records. Ctrl-C cancels the moves that
+    /// are running.
+    Drain {
+        #[arg(required = true, value_delimiter = ',')]
+        brokers: Vec<i32>,
+        #[command(flatten)]
+        moving: MoveArgs,
+    },
+    /// Unregister a broker that is drained and has stopped
+    Remove {
+        broker: i32,
+        /// Only check whether it could be removed
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Check that a broker can stop without harm, and move its leaderships to others
+    ///
+    /// It stays a follower, also after restarts, until --end or the next 'kraft balance'.
+    Maintenance {
+        broker: i32,
+        /// Let it lead again, by evening out the leaders of all brokers
+        #[arg(long)]
+        end: bool,
+        /// Only show the plan
+        #[arg(long)]
+        dry_run: bool,
+    },
 }
 
 pub fn run(args: &BrokersArgs) -> Result<(), Failure> {
@@ -44,6 +76,22 @@ pub fn run(args: &BrokersArgs) -> Result<(), Failure> {
             BrokersCommand::Describe { broker, all } => {
                 let described = brokers::describe(&client, broker, all).await?;
                 args.output.answer(&described, |described| config_table(&described.configs))
+            }
+            BrokersCommand::Drain { ref brokers, moving } => {
+                let plan = plans::drain(&Survey::of(&client).await?, brokers)?;
+                moving.run(&client, &plan, args.output).await
+            }
+            BrokersCommand::Remove { broker, dry_run } => {
+                brokers::remove(&client, broker, dry_run).await?;
+                let done = if dry_run { "could be removed" } else { "removed" };
+                args.output.answer(&serde_json::json!({"id": broker, "done": done}), |_| {
+                    format!("broker {broker}: {done}")
+                })
+            }
+            BrokersCommand::Maintenance { broker, end, dry_run } => {
+                let plan = if end { plans::end_of_maintenance } else { plans::maintenance };
+                let plan = plan(&Survey::of(&client).await?, broker)?;
+                MoveArgs::of_leaders(dry_run).run(&client, &plan, args.output).await
             }
         }
     })
@@ -56,7 +104,10 @@ fn list_table(listed: &Brokers) -> String {
             format!("{}:{}", broker.host, broker.port),
             or_dash(broker.rack.as_ref()),
             if broker.fenced { "fenced" } else { "unfenced" }.to_owned(),
+            or_dash(broker.replicas),
+            or_dash(broker.size_bytes.map(size)),
+            or_dash(broker.free_bytes.map(size)),
         ]
     });
-    table(&["id", "address", "rack", "state"], rows)
+    table(&["id", "address", "rack", "state", "replicas", "size", "free"], rows)
 }

@@ -56,7 +56,8 @@ impl Display<'_> {
         if !self.is_terminal {
             return;
         }
-        let table = node_table(&ClusterStatus::from_state(self.dir, self.cluster, state));
+        let table =
+            node_table(&ClusterStatus::from_state(self.dir, &self.cluster.latest(self.dir), state));
         let address = self.address.iter().map(|address| format!("{address}\n"));
         let text = format!("{table}\n{}{}", address.collect::<String>(), self.event);
         drop(output::overwrite(self.lines, &text));

@@ -4,6 +4,7 @@
 #![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
 
 pub mod acls;
+pub mod balance;
 pub mod bench;
 pub mod brokers;
 pub mod check;
@@ -17,15 +18,19 @@ pub mod down;
 pub mod faults;
 pub mod features;
 pub mod groups;
+pub mod health;
 pub mod log_dump;
 pub mod logs;
+mod moving;
 mod new_cluster;
+pub mod partitions;
 pub mod produce;
 mod progress;
 pub mod quorum;
 pub mod quotas;
 pub mod roll;
 pub mod run;
+pub mod scale;
 mod select;
 pub mod sim;
 pub mod status;
@@ -33,6 +38,7 @@ pub mod storage;
 pub mod topics;
 pub mod trace;
 pub mod transactions;
+mod trim;
 pub mod ui;
 pub mod up;
 pub mod users;

@@ -7,7 +7,7 @@ use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
-use kraft_local::cluster::{Cluster, Shape, add_first_users};
+use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct NewClusterArgs {
@@ -25,6 +25,9 @@ pub struct NewClusterArgs {
         value_parser = clap::value_parser!(u8).range(1..=7)
     )]
     combined: Option<u8>,
+    /// The racks of a new cluster's brokers, which take them in turns: a,b,c
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    racks: Vec<String>,
     /// Encrypt all connections, and accept only clients with a certificate or a password. Their
     /// properties are in DIR/secure
     #[arg(long)]
@@ -48,6 +51,17 @@ impl NewClusterArgs {
                 controllers: count(self.controllers),
                 brokers: count(self.brokers),
             }),
+        }
+    }
+
+    /// A cluster on any free ports.
+    pub fn wanted(&self, default: Shape) -> NewCluster<'_> {
+        let shape = self.shape().unwrap_or(default);
+        NewCluster {
+            secure: self.secure,
+            settings: &self.set,
+            racks: &self.racks,
+            ..NewCluster::of(shape)
         }
     }
 

@@ -17,15 +17,27 @@ pub struct Progress {
 impl Progress {
     /// Counts up to `total`, or without end.
     pub fn counting(what: &'static str, total: Option<u64>) -> Progress {
-        let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::hidden());
         let template = match total {
             Some(_) => "{msg} {wide_bar} {human_pos}/{human_len} {per_sec} {eta}",
             None => "{msg} {spinner} {human_pos} {per_sec}",
         };
+        let progress = Progress::new(template, total);
+        progress.bar.set_message(what);
+        progress
+    }
+
+    pub fn of_bytes(total: u64) -> Progress {
+        Progress::new(
+            "{msg} {wide_bar} {decimal_bytes}/{decimal_total_bytes} {decimal_bytes_per_sec}, {eta} left",
+            Some(total),
+        )
+    }
+
+    fn new(template: &str, total: Option<u64>) -> Progress {
+        let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::hidden());
         if let Ok(style) = ProgressStyle::with_template(template) {
             bar.set_style(style);
         }
-        bar.set_message(what);
         let terminal = std::io::stderr().is_terminal();
         Progress { bar, shows_at: terminal.then(|| Instant::now() + QUIET) }
     }
@@ -36,6 +48,10 @@ impl Progress {
             self.bar.set_draw_target(ProgressDrawTarget::stderr());
         }
         self.bar.set_position(position);
+    }
+
+    pub fn say(&self, message: String) {
+        self.bar.set_message(message);
     }
 
     pub fn finish(self) {

@@ -8,7 +8,7 @@ use std::process::{Command, ExitStatus};
 use kraft_admin::block_on;
 use kraft_admin::output::notice;
 use kraft_admin::report::{Context, Failure};
-use kraft_local::cluster::{Ephemeral, ProcessId, Shape, Signal, SupervisorState};
+use kraft_local::cluster::{Cluster, Ephemeral, ProcessId, Shape, Signal, SupervisorState};
 use kraft_local::docker::StandIn;
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
@@ -51,7 +51,7 @@ pub struct RunArgs {
     /// Experimental: start no cluster, but take the place of Docker for the command, whose Testcontainers
     /// then run Kafka without containers
     #[arg(long, conflicts_with_all = [
-        "controllers", "brokers", "combined", "secure", "set", "topic", "verify", "keep"
+        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "verify", "keep"
     ])]
     docker_api: bool,
     #[arg(last = true, required = true, value_name = "COMMAND")]
@@ -71,9 +71,8 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         kraft_storage::fs::skip_syncs();
     }
     block_on(async {
-        let shape = args.new.shape().unwrap_or(Shape::Combined(3));
         let cluster =
-            Ephemeral::start(&program, shape, &args.new.set, args.new.secure, args.keep).await?;
+            Ephemeral::start(&program, args.new.wanted(Shape::Combined(3)), args.keep).await?;
         args.new.populate(&cluster.dir, &cluster.cluster).await?;
         let bootstrap = cluster.cluster.bootstrap().join(",");
         let mut command = to_run(&args.command)?;
@@ -135,11 +134,13 @@ async fn execute(command: &mut Command) -> Result<ExitStatus, Failure> {
 }
 
 async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
+    // The command may have added or removed nodes.
+    let nodes = Cluster::load(&cluster.dir)?;
     // Logs of nodes that were just killed cannot be checked yet.
-    if !whole::restore(&cluster.dir, &cluster.cluster).await? {
+    if !whole::restore(&cluster.dir, &nodes).await? {
         return Err(Failure::new("the cluster cannot be checked, because not all nodes run"));
     }
-    let local = ClusterRef { dir: &cluster.dir, cluster: &cluster.cluster };
+    let local = ClusterRef { dir: &cluster.dir, cluster: &nodes };
     let report = verify(local, Depth::Headers).await?;
     if !report.is_violated() {
         return Ok(());

@@ -1,19 +1,24 @@
 //! `kraft topics`.
 
-use kraft_admin::output::{OutputArgs, list, or_dash, table};
+use kraft_admin::output::{OutputArgs, list, or_dash, size, table};
+use kraft_admin::placement::{Survey, plans};
 use kraft_admin::report::Failure;
 use kraft_admin::requests::configs::changes;
 use kraft_admin::requests::topics::{self, Done, Topic, TopicDescription};
 use kraft_admin::visible::visible;
 use kraft_admin::{block_on, key_value};
-use kraft_client::{ConfigEntry, NewTopic};
+use kraft_client::{Client, ConfigEntry, NewTopic};
 use kraft_local::target::Target;
 
-/// Create, list, describe, alter and delete topics
+use super::moving::MoveArgs;
+use super::trim::TrimArgs;
+
+/// Create, list, describe, alter, trim and delete topics
 ///
 /// JSON: list: [{name, id, partitions, replication_factor, internal}]; describe: [{name, id,
-/// internal, partitions: [{partition, leader, leader_epoch, replicas, isr, offline}], configs:
-/// [{name, value, source, read_only, sensitive}]}]; create, alter, delete: {topic, done}.
+/// internal, partitions: [{partition, leader, leader_epoch, replicas, isr, offline, size_bytes}], configs:
+/// [{name, value, source, read_only, sensitive}]}]; create, alter, delete: {topic, done}; alter
+/// with --replication-factor: as 'kraft balance'; trim: [{partition, start_before, start, end}].
 #[derive(Debug, clap::Args)]
 pub struct TopicsArgs {
     #[command(subcommand)]
@@ -59,18 +64,10 @@ enum TopicsCommand {
         #[arg(long)]
         under_replicated: bool,
     },
-    /// Raise the partition count or change configuration
-    Alter {
-        topic: String,
-        /// The new number of partitions. It can only increase
-        #[arg(long, short)]
-        partitions: Option<i32>,
-        #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
-        set: Vec<(String, String)>,
-        /// Reset this key to its default
-        #[arg(long, value_name = "KEY")]
-        delete: Vec<String>,
-    },
+    /// Raise the partition count, or change the replication factor or configuration
+    Alter(AlterArgs),
+    /// Delete the oldest records: kraft topics trim orders --before @-7d
+    Trim(TrimArgs),
     /// Delete topics and all their records
     Delete {
         #[arg(required = true)]
@@ -79,6 +76,39 @@ enum TopicsCommand {
         #[arg(long)]
         if_exists: bool,
     },
+}
+
+#[derive(Debug, clap::Args)]
+struct AlterArgs {
+    topic: String,
+    /// The new number of partitions. It can only increase
+    #[arg(long, short, conflicts_with = "dry_run")]
+    partitions: Option<i32>,
+    #[arg(long, value_name = "KEY=VALUE", value_parser = key_value, conflicts_with = "dry_run")]
+    set: Vec<(String, String)>,
+    /// Reset this key to its default
+    #[arg(long, value_name = "KEY", conflicts_with = "dry_run")]
+    delete: Vec<String>,
+    /// Add or remove replicas until each partition has so many, and wait for that
+    #[arg(long, short, conflicts_with_all = ["partitions", "set", "delete"], value_parser = clap::value_parser!(u16).range(1..))]
+    replication_factor: Option<u16>,
+    #[command(flatten)]
+    moving: MoveArgs,
+}
+
+impl AlterArgs {
+    async fn run(&self, client: &Client, output: OutputArgs) -> Result<(), Failure> {
+        let (topic, changes) = (&self.topic, changes(&self.set, &self.delete));
+        if let Some(factor) = self.replication_factor {
+            let plan = plans::factor(&Survey::of(client).await?, topic, factor.into())?;
+            return self.moving.run(client, &plan, output).await;
+        }
+        if self.partitions.is_none() && changes.is_empty() {
+            return Err(Failure::usage(format!("nothing to change in topic '{topic}'"))
+                .next("pass --partitions, --replication-factor, --set KEY=VALUE or --delete KEY"));
+        }
+        output.answer(&topics::alter(client, topic, self.partitions, &changes).await?, done_line)
+    }
 }
 
 pub fn run(args: &TopicsArgs) -> Result<(), Failure> {
@@ -110,14 +140,8 @@ pub fn run(args: &TopicsArgs) -> Result<(), Failure> {
                 let described = topics::describe(&client, topics, *under_replicated).await?;
                 args.output.answer(&described, |all| all.iter().map(describe_table).collect())
             }
-            TopicsCommand::Alter { topic, partitions, set, delete } => {
-                let changes = changes(set, delete);
-                if partitions.is_none() && changes.is_empty() {
-                    return Err(Failure::usage(format!("nothing to change in topic '{topic}'"))
-                        .next("pass --partitions, --set KEY=VALUE or --delete KEY"));
-                }
-                done(&topics::alter(&client, topic, *partitions, &changes).await?)
-            }
+            TopicsCommand::Alter(wanted) => wanted.run(&client, args.output).await,
+            TopicsCommand::Trim(wanted) => wanted.run(&client, args.output).await,
             TopicsCommand::Delete { topics, if_exists } => {
                 for topic in topics {
                     done(&topics::delete(&client, topic, *if_exists).await?)?;
@@ -165,9 +189,10 @@ fn describe_table(topic: &TopicDescription) -> String {
             list(&partition.replicas),
             list(&partition.isr),
             list(&partition.offline),
+            or_dash(partition.size_bytes.map(size)),
         ]
     });
-    let header = ["partition", "leader", "epoch", "replicas", "isr", "offline"];
+    let header = ["partition", "leader", "epoch", "replicas", "isr", "offline", "size"];
     format!(
         "topic {} ({}), configuration: {}\n{}\n",
         topic.name,
@@ -191,6 +216,7 @@ mod tests {
             replicas: vec![4, 5],
             isr: vec![4],
             offline: vec![],
+            size_bytes: Some(1_500),
         };
         let text = describe_table(&TopicDescription {
             name: "orders".to_owned(),
@@ -200,7 +226,7 @@ mod tests {
             configs: Some(vec![]),
         });
         assert!(text.starts_with("topic orders (x), configuration: -\n"));
-        assert!(text.contains("\n0          4       3      4,5       4    -\n"));
+        assert!(text.contains("\n0          4       3      4,5       4    -        1.5 kB\n"));
         assert!(text.contains("\n1          -       3"));
     }
 }

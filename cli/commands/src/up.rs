@@ -192,14 +192,10 @@ fn prepare(args: &UpArgs) -> Result<(Cluster, Vec<String>), Failure> {
     let is_new = !dir.exists();
     let _lock = lock_directory(dir)?;
     let Some(cluster) = Cluster::load_if_any(dir)? else {
-        let shape = wanted.unwrap_or(DEFAULT_SHAPE);
-        let host = args.host.as_deref();
         let new = NewCluster {
-            shape,
             port: args.port,
-            host,
-            secure: args.new.secure,
-            settings: &args.new.set,
+            host: args.host.as_deref(),
+            ..args.new.wanted(DEFAULT_SHAPE)
         };
         let cluster = create(dir, new).inspect_err(|_| {
             if is_new {
@@ -345,10 +341,8 @@ async fn end_of_input() -> Result<(), Failure> {
 
 /// Runs a new cluster until standard input closes.
 async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
-    let shape = args.new.shape().unwrap_or(DEFAULT_SHAPE);
     kraft_storage::fs::skip_syncs();
-    let running =
-        Ephemeral::start(&this_binary()?, shape, &args.new.set, args.new.secure, false).await?;
+    let running = Ephemeral::start(&this_binary()?, args.new.wanted(DEFAULT_SHAPE), false).await?;
     args.new.populate(&running.dir, &running.cluster).await?;
     let started = Started::of(&running.dir, &running.cluster);
     args.output.first_line(&started, |_| {

@@ -27,7 +27,7 @@ pub struct Step {
 
 /// The last [`DECISIONS`].
 pub async fn steps(local: &Local) -> Result<Vec<Step>, Failure> {
-    let decisions = history(ClusterRef { dir: &local.dir, cluster: &local.cluster }).await?;
+    let decisions = history(ClusterRef { dir: &local.dir, cluster: &local.cluster() }).await?;
     let first = decisions.len().saturating_sub(DECISIONS);
     let (mut steps, mut picture) = (Vec::new(), Picture::default());
     let (mut before, mut epoch) = (Image::default(), 0);

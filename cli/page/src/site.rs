@@ -23,7 +23,7 @@ pub struct Site {
 #[derive(Clone, Debug)]
 pub struct Local {
     pub dir: PathBuf,
-    pub cluster: Cluster,
+    cluster: Cluster,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +56,11 @@ impl Site {
     }
 
     pub fn options(&self) -> ClientOptions {
-        self.access.options(self.bootstrap.clone())
+        self.access.options(
+            self.local
+                .as_ref()
+                .map_or_else(|| self.bootstrap.clone(), |it| it.cluster().bootstrap()),
+        )
     }
 
     /// A client without retries, for questions that the page repeats anyway.
@@ -81,20 +85,26 @@ impl Site {
 }
 
 impl Local {
+    /// Nodes come and go.
+    pub fn cluster(&self) -> Cluster {
+        self.cluster.latest(&self.dir)
+    }
+
     pub fn status(&self) -> Result<ClusterStatus, Failure> {
-        ClusterStatus::of(&self.dir, &self.cluster)
+        ClusterStatus::of(&self.dir, &self.cluster())
     }
 
     /// Waits until the nodes know it.
     pub fn set_network(&self, id: i32, network: Network) -> Result<(), Failure> {
-        self.cluster.node(id)?;
-        order(&self.dir, &self.cluster, |orders| {
+        let cluster = self.cluster();
+        cluster.node(id)?;
+        order(&self.dir, &cluster, |orders| {
             orders.cuts.retain(|(one, other)| ![*one, *other].contains(&id));
             orders.unreachable.remove(&id);
             orders.delays.remove(&id);
             match network {
                 Network::Works => {}
-                Network::Cut { clients } => cut_off(orders, &self.cluster, id, clients),
+                Network::Cut { clients } => cut_off(orders, &cluster, id, clients),
                 Network::Slow(delay) => _ = orders.delays.insert(id, delay),
             }
         })
@@ -102,11 +112,12 @@ impl Local {
 
     /// Ends all faults but those of nodes that are down.
     pub fn heal(&self) -> Result<(), Failure> {
-        heal(&self.dir, &self.cluster).map(drop)
+        heal(&self.dir, &self.cluster()).map(drop)
     }
 
     pub fn inflict(&self, fault: Fault, id: i32) -> Result<(), Failure> {
-        let node = self.cluster.node(id)?;
+        let cluster = self.cluster();
+        let node = cluster.node(id)?;
         let state = SupervisorState::load(&self.dir)?;
         let process = state.node(id).and_then(NodeState::running);
         match fault {

@@ -103,7 +103,7 @@ impl View<'_> {
     async fn quorum(&self, site: &Site) {
         let access = match &site.local {
             Some(local) if site.bootstrap.is_empty() => {
-                QuorumAccess::Controllers(local.cluster.controllers(), site.access.clone())
+                QuorumAccess::Controllers(local.cluster().controllers(), site.access.clone())
             }
             _ => QuorumAccess::Broker(site.looking()),
         };

@@ -6,7 +6,7 @@ use clap::{Command, Subcommand};
 
 /// The commands by subject. All others come last.
 const GROUPS: [(&str, &[&str]); 5] = [
-    ("A cluster on this machine", &["up", "run", "ui", "status", "logs", "down"]),
+    ("A cluster on this machine", &["up", "run", "ui", "status", "logs", "add", "remove", "down"]),
     (
         "Break it",
         &["kill", "pause", "resume", "restart", "roll", "cut", "slow", "answer", "heal", "wait"],
@@ -15,7 +15,9 @@ const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Administration, of any Kafka cluster",
         &[
+            "health",
             "topics",
+            "partitions",
             "groups",
             "transactions",
             "configs",
@@ -23,6 +25,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "users",
             "quotas",
             "brokers",
+            "balance",
             "quorum",
             "features",
         ],

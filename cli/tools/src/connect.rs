@@ -27,7 +27,7 @@ pub struct Connect {
     )]
     bootstrap_server: Vec<String>,
     /// A file with the properties of Kafka's clients, such as security.protocol=SSL
-    #[arg(long, aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
+    #[arg(long, aliases = ["producer.config", "consumer.config", "admin.config"], global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     #[command(flatten)]
     dir: Dir,

@@ -81,6 +81,9 @@ pub fn message(error: &ClientError) -> String {
         Some(ErrorCode::UnknownTopicOrPartition) => {
             "This server does not host this topic-partition."
         }
+        Some(ErrorCode::OffsetOutOfRange) => {
+            "The requested offset is not within the range of offsets maintained by the server."
+        }
         Some(ErrorCode::InvalidGroupId) => "The group id is invalid.",
         Some(ErrorCode::TopicAuthorizationFailed) => "Topic authorization failed.",
         Some(ErrorCode::GroupAuthorizationFailed) => "Group authorization failed.",

@@ -58,6 +58,11 @@ pub fn joined(numbers: &[i32]) -> String {
     numbers.iter().map(i32::to_string).collect::<Vec<_>>().join(",")
 }
 
+/// `orders-0`.
+pub fn partition((topic, index): &(String, i32)) -> String {
+    format!("{topic}-{index}")
+}
+
 /// The width of a column that is as wide as its widest cell.
 #[derive(Clone, Copy)]
 pub enum Width {

@@ -8,14 +8,18 @@ mod cluster;
 mod configs;
 mod connect;
 mod consumer;
+mod delete_records;
+mod election;
 mod fault;
 mod groups;
 mod java;
+mod log_dirs;
 mod offsets;
 mod pattern;
 mod producer;
 mod properties;
 mod reader;
+mod reassign;
 mod signals;
 mod storage;
 mod topics;
@@ -44,6 +48,10 @@ enum Tool {
     Acls,
     Offsets,
     Cluster,
+    Reassign,
+    Election,
+    LogDirs,
+    DeleteRecords,
     Storage,
     Transactions,
     Versions,
@@ -51,7 +59,7 @@ enum Tool {
 }
 
 /// The image has a link for each of these names.
-const TOOLS: [(&str, Tool); 12] = [
+const TOOLS: [(&str, Tool); 16] = [
     ("kafka-topics", Tool::Topics),
     ("kafka-console-producer", Tool::Producer),
     ("kafka-console-consumer", Tool::Consumer),
@@ -60,6 +68,10 @@ const TOOLS: [(&str, Tool); 12] = [
     ("kafka-acls", Tool::Acls),
     ("kafka-get-offsets", Tool::Offsets),
     ("kafka-cluster", Tool::Cluster),
+    ("kafka-reassign-partitions", Tool::Reassign),
+    ("kafka-leader-election", Tool::Election),
+    ("kafka-log-dirs", Tool::LogDirs),
+    ("kafka-delete-records", Tool::DeleteRecords),
     ("kafka-storage", Tool::Storage),
     ("kafka-transactions", Tool::Transactions),
     ("kafka-broker-api-versions", Tool::Versions),
@@ -67,7 +79,7 @@ const TOOLS: [(&str, Tool); 12] = [
 ];
 
 /// For `kafka-run-class`, without their packages, which differ between Kafka's releases.
-const CLASSES: [(&str, Tool); 11] = [
+const CLASSES: [(&str, Tool); 15] = [
     ("TopicCommand", Tool::Topics),
     ("ConsoleProducer", Tool::Producer),
     ("ConsoleConsumer", Tool::Consumer),
@@ -76,6 +88,10 @@ const CLASSES: [(&str, Tool); 11] = [
     ("AclCommand", Tool::Acls),
     ("GetOffsetShell", Tool::Offsets),
     ("ClusterTool", Tool::Cluster),
+    ("ReassignPartitionsCommand", Tool::Reassign),
+    ("LeaderElectionCommand", Tool::Election),
+    ("LogDirsCommand", Tool::LogDirs),
+    ("DeleteRecordsCommand", Tool::DeleteRecords),
     ("StorageTool", Tool::Storage),
     ("TransactionsCommand", Tool::Transactions),
     ("BrokerApiVersionsCommand", Tool::Versions),
@@ -109,6 +125,10 @@ impl Tool {
             Tool::Acls => parse::<acls::Args>(words)?.run(),
             Tool::Offsets => parse::<offsets::Args>(words)?.run(),
             Tool::Cluster => parse::<cluster::Args>(words)?.run(),
+            Tool::Reassign => parse::<reassign::Args>(words)?.run(),
+            Tool::Election => parse::<election::Args>(words)?.run(),
+            Tool::LogDirs => parse::<log_dirs::Args>(words)?.run(),
+            Tool::DeleteRecords => parse::<delete_records::Args>(words)?.run(),
             Tool::Storage => parse::<storage::Args>(words)?.run(),
             Tool::Transactions => parse::<transactions::Args>(words)?.run(),
             Tool::Versions => parse::<versions::Args>(words)?.run(),

@@ -46,3 +46,13 @@ test('a producer survives errors and a slow network', async () => {
 test('a wrong setting is an error with its reason', async () => {
   await assert.rejects(Kafka.start({ config: { 'num.partitions': 'four' } }), /num.partitions/)
 })
+
+test('a new broker replaces an old one', async () => {
+  const kafka = await Kafka.start({ topics: ['orders:2'] })
+  const [first] = kafka.brokers
+  assert.equal(await kafka.add('broker'), 4)
+  await kafka.balance()
+  await kafka.remove(1)
+  assert.ok(kafka.brokers.length === 3 && !kafka.bootstrap.includes(first))
+  await kafka.stop()
+})

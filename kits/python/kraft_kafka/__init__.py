@@ -81,6 +81,24 @@ class Kafka:
         """Ends all cuts, delays and ordered answers, and resumes paused nodes."""
         self.run("heal")
 
+    def add(self, role: str = "broker") -> int:
+        """Adds a "broker" or a "controller", and returns its id. A broker is empty until `balance`."""
+        return self._scale("add", role)
+
+    def remove(self, node: int) -> None:
+        """Moves a node's replicas to others, and removes it."""
+        self._scale("remove", str(node), "--drain")
+
+    def balance(self) -> None:
+        """Evens out replicas and leaders among the brokers."""
+        self.run("balance")
+
+    def _scale(self, *command: str) -> int:
+        answer = json.loads(self.run(*command, "--output", "json"))
+        self.brokers = answer["bootstrap"]
+        self.bootstrap = ",".join(self.brokers)
+        return answer["id"]
+
     def wait(self, *topics):
         """Waits until all replicas of these topics are in sync; of all topics if none is named."""
         self.run("wait", *topics)

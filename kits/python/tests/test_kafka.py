@@ -62,3 +62,12 @@ def test_a_lost_record_fails_the_test(kafka):
     with pytest.raises(KraftError, match="violated"):
         kafka.verify()
     kafka.run("topics", "delete", "t")
+
+
+def test_a_new_broker_replaces_an_old_one():
+    with Kafka(topics=["orders:2"]) as kafka:
+        first = kafka.brokers[0]
+        assert kafka.add("broker") == 4
+        kafka.balance()
+        kafka.remove(1)
+        assert len(kafka.brokers) == 3 and first not in kafka.bootstrap

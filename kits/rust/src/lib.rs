@@ -85,10 +85,8 @@ impl Kafka {
             drop(process.stderr.take().map(|mut it| it.read_to_string(&mut errors)));
             panic!("the cluster does not start: {errors}")
         });
-        let brokers = started["bootstrap"].as_array().into_iter().flatten();
-        let bootstrap: Vec<_> = brokers.filter_map(Value::as_str).collect();
         let dir = started["dir"].as_str().unwrap_or_default().to_owned();
-        Kafka { bootstrap: bootstrap.join(","), dir, program, process }
+        Kafka { bootstrap: bootstrap(&started), dir, program, process }
     }
 
     /// The cluster's directory, with a folder for each node.
@@ -165,6 +163,32 @@ impl Kafka {
         self.run(&["heal"]);
     }
 
+    /// Adds a `broker` or a `controller`, and returns its id. A broker is empty until [`balance`](Self::balance).
+    #[track_caller]
+    pub fn add(&mut self, role: &str) -> i32 {
+        self.scale(&["add", role])
+    }
+
+    /// Moves a node's replicas to others, and removes it.
+    #[track_caller]
+    pub fn remove(&mut self, node: i32) {
+        self.scale(&["remove", &node.to_string(), "--drain"]);
+    }
+
+    /// Evens out replicas and leaders among the brokers.
+    #[track_caller]
+    pub fn balance(&self) {
+        self.run(&["balance"]);
+    }
+
+    #[track_caller]
+    fn scale(&mut self, command: &[&str]) -> i32 {
+        let printed = self.run(&[command, &["--output", "json"]].concat());
+        let answer: Value = serde_json::from_str(&printed).expect("the command prints JSON");
+        self.bootstrap = bootstrap(&answer);
+        answer["id"].as_i64().expect("the command prints the node's id") as i32
+    }
+
     /// Waits until all replicas of all topics are in sync.
     #[track_caller]
     pub fn wait(&self) {
@@ -188,6 +212,11 @@ impl Kafka {
             Which::CoordinatorOf(group) => self.run(&[command, "--coordinator", group]),
         };
     }
+}
+
+fn bootstrap(answer: &Value) -> String {
+    let brokers = answer["bootstrap"].as_array().into_iter().flatten();
+    brokers.filter_map(Value::as_str).collect::<Vec<_>>().join(",")
 }
 
 impl Drop for Kafka {

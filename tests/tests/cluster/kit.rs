@@ -67,3 +67,20 @@ fn a_lost_record_fails_the_test() {
     let message = message.downcast_ref::<String>().expect("a message");
     assert!(message.contains("violated"), "{message}");
 }
+
+#[test]
+fn new_nodes_replace_all_nodes_of_a_cluster() {
+    for options in [&[][..], &["--secure"]] {
+        let mut kafka = kafka(&[&["--combined", "1", "--topic", "orders:2"], options].concat());
+        let (first, line) = (kafka.bootstrap.clone(), kafka.dir().join("line"));
+        std::fs::write(&line, "one\n").expect("it is writable");
+        kafka.run(&["produce", "orders", "--file", line.to_str().expect("a plain path")]);
+        assert_eq!([kafka.add("broker"), kafka.add("controller")], [2, 3]);
+        kafka.balance();
+        kafka.remove(1);
+        assert!(!kafka.bootstrap.contains(&first) && !kafka.dir().join("node-1").exists());
+        kafka.restart(Which::Node(2));
+        kafka.wait();
+        assert_eq!(kafka.run(&["consume", "orders", "--from-beginning", "--exit-at-end"]), "one\n");
+    }
+}

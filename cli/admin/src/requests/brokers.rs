@@ -1,9 +1,11 @@
 //! The registered brokers.
 
 use kraft_client::{Client, ResourceKind};
+use kraft_model::ErrorCode;
 use serde::Serialize;
 
 use super::configs::{Config, configs_of};
+use crate::placement::{Disks, Survey, plans};
 use crate::report::{Context, Failure};
 
 #[derive(Serialize)]
@@ -20,6 +22,10 @@ pub struct Broker {
     pub port: i32,
     pub rack: Option<String>,
     pub fenced: bool,
+    /// These are unknown if the broker does not respond, or the client may not describe the cluster.
+    pub replicas: Option<usize>,
+    pub size_bytes: Option<u64>,
+    pub free_bytes: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -30,12 +36,20 @@ pub struct BrokerDescription {
 
 pub async fn list(client: &Client) -> Result<Brokers, Failure> {
     let cluster = client.describe_cluster().await.doing(|| "cannot list brokers".to_owned())?;
+    let alive = cluster.brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0);
+    let disks = Disks::glance(client, alive, None).await;
     let brokers = cluster.brokers.into_iter().map(|broker| Broker {
         id: broker.broker_id.0,
         host: broker.host.to_string(),
         port: broker.port,
         rack: broker.rack.map(|rack| rack.to_string()),
         fenced: broker.is_fenced,
+        replicas: disks
+            .dirs
+            .get(&broker.broker_id.0)
+            .map(|dirs| dirs.iter().map(|it| it.logs.len()).sum()),
+        size_bytes: disks.used(broker.broker_id.0),
+        free_bytes: disks.free(broker.broker_id.0),
     });
     let mut brokers: Vec<_> = brokers.collect();
     brokers.sort_by_key(|broker| broker.id);
@@ -55,4 +69,27 @@ pub async fn describe(
     let configs = configs_of(client, ResourceKind::Broker, &id.to_string(), defaults).await;
     let configs = configs.doing(|| format!("cannot describe broker {id}"))?;
     Ok(BrokerDescription { id, configs })
+}
+
+/// Unregisters a broker that is empty and has stopped.
+pub async fn remove(client: &Client, id: i32, dry_run: bool) -> Result<(), Failure> {
+    let survey = Survey::of(client).await?;
+    survey.check_broker(id)?;
+    plans::check_empty(&survey, id)?;
+    if survey.is_alive(id) {
+        return Err(Failure::new(format!("cannot remove broker {id}"))
+            .because("it still runs")
+            .next(format!(
+                "stop its process first; in a local cluster, 'kraft remove {id}' does all steps"
+            )));
+    }
+    if dry_run { Ok(()) } else { unregister(client, id).await }
+}
+
+/// Also succeeds if it is not registered, because a response may have been lost.
+pub async fn unregister(client: &Client, id: i32) -> Result<(), Failure> {
+    match client.unregister_broker(id).await {
+        Err(error) if error.code() == Some(ErrorCode::BrokerIdNotRegistered.code()) => Ok(()),
+        result => result.doing(|| format!("cannot unregister broker {id}")),
+    }
 }

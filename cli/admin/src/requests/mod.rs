@@ -13,5 +13,6 @@ pub mod quorum;
 pub mod quotas;
 pub mod topics;
 pub mod transactions;
+pub mod trim;
 pub mod users;
 pub mod voters;

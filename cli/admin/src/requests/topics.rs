@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::configs::{Config, configs_of};
 use crate::output;
+use crate::placement::Disks;
 use crate::report::{Context, Failure};
 
 /// The outcome of a command for a topic: `created`, `exists`, `altered`, `deleted`, `absent` ...
@@ -45,6 +46,8 @@ pub struct Partition {
     pub replicas: Vec<i32>,
     pub isr: Vec<i32>,
     pub offline: Vec<i32>,
+    /// On its leader. Unknown if that does not respond, or the client may not describe the cluster.
+    pub size_bytes: Option<u64>,
 }
 
 pub async fn list(client: &Client, internal: bool) -> Result<Vec<Topic>, Failure> {
@@ -95,7 +98,26 @@ pub async fn describe(
             name: topic.name,
         });
     }
+    add_sizes(client, &mut described).await;
     Ok(described)
+}
+
+async fn add_sizes(client: &Client, topics: &mut [TopicDescription]) {
+    let all = || {
+        topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|it| ((topic.name.clone(), it.partition), it.leader))
+        })
+    };
+    let names = Vec::from_iter(BTreeSet::from_iter(all().map(|it| it.0)));
+    let disks =
+        Disks::glance(client, BTreeSet::from_iter(all().filter_map(|it| it.1)), Some(&names)).await;
+    for topic in topics {
+        for it in &mut topic.partitions {
+            it.size_bytes = it
+                .leader
+                .and_then(|leader| disks.size(&(topic.name.clone(), it.partition), leader));
+        }
+    }
 }
 
 fn partitions(topic: &TopicMetadata, only_under_replicated: bool) -> Vec<Partition> {
@@ -108,6 +130,7 @@ fn partitions(topic: &TopicMetadata, only_under_replicated: bool) -> Vec<Partiti
         replicas: p.replicas.clone(),
         isr: sorted_like(&p.replicas, &p.isr),
         offline: p.offline.clone(),
+        size_bytes: None,
     };
     shown.map(partition).collect()
 }

@@ -1,7 +1,9 @@
 //! DescribeConfigs, IncrementalAlterConfigs and ListConfigResources.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kraft_model::ErrorCode;
 use kraft_model::metadata::ResourceKind;
 use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::incremental_alter_configs_request::{
@@ -19,6 +21,7 @@ use crate::routing::Client;
 
 /// The protocol's number for the loggers of a broker.
 const LOGGERS: i8 = 8;
+const TOPICS_PER_REQUEST: usize = 500;
 
 /// One change of one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -66,6 +69,37 @@ impl Client {
         name: &str,
     ) -> Result<Vec<(ConfigEntry, Vec<Synonym>)>, ClientError> {
         self.describe_resource(number(kind), name, true).await
+    }
+
+    /// The value of one key for each of these topics that exists.
+    pub async fn topic_values(
+        &self,
+        topics: &[&str],
+        key: &str,
+    ) -> Result<BTreeMap<String, String>, ClientError> {
+        let mut values = BTreeMap::new();
+        for topics in topics.chunks(TOPICS_PER_REQUEST) {
+            let resources = topics.iter().map(|name| {
+                DescribeConfigsResource::default()
+                    .with_resource_type(number(ResourceKind::Topic))
+                    .with_resource_name(text(name))
+                    .with_configuration_keys(Some(vec![text(key)]))
+            });
+            let request = DescribeConfigsRequest::default().with_resources(resources.collect());
+            for result in self.call_any(&request).await?.results {
+                if result.error_code != ErrorCode::UnknownTopicOrPartition.code() {
+                    ClientError::check(
+                        ApiKey::DescribeConfigs,
+                        result.error_code,
+                        result.error_message.as_deref(),
+                    )?;
+                }
+                let value =
+                    result.configs.into_iter().find(|it| *it.name == *key).and_then(|it| it.value);
+                values.extend(value.map(|it| (result.resource_name.to_string(), it.to_string())));
+            }
+        }
+        Ok(values)
     }
 
     /// The level of each logger of a broker.

@@ -1,6 +1,5 @@
 //! Making a cluster: ids, ports, one directory per node.
 
-use std::fmt::Write as _;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,11 +9,10 @@ use kraft_admin::report::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};
+use super::node_files::{RACK, make_node};
 use super::place;
 use super::ports::{self, Ports};
 use super::{logins, secure};
-use crate::configuration::configuration;
-use crate::storage;
 
 /// The settings of a new cluster.
 #[derive(Clone, Copy, Debug)]
@@ -30,12 +28,21 @@ pub struct NewCluster<'a> {
     pub secure: bool,
     /// Keys of every node's configuration.
     pub settings: &'a [(String, String)],
+    /// The brokers take them in turns.
+    pub racks: &'a [String],
+}
+
+impl NewCluster<'_> {
+    /// On any free ports.
+    pub fn of(shape: Shape) -> Self {
+        NewCluster { shape, port: Some(0), host: None, secure: false, settings: &[], racks: &[] }
+    }
 }
 
 /// Formats `dir`, which must be empty or absent.
 pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
     let dir = prepare(dir)?;
-    let NewCluster { shape, port, host, secure, settings } = new;
+    let NewCluster { shape, port, host, secure, settings, racks } = new;
     let (controllers, brokers) = match shape {
         Shape::Separate { controllers, brokers } => (controllers, brokers),
         Shape::Combined(nodes) => (nodes, nodes),
@@ -64,7 +71,12 @@ pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
             node.login_port = ports.take(ports::login_base(port), 1, false)?.pop();
         }
     }
-    let make = |node| make_node(&dir, &cluster, node, settings);
+    let mut racks = racks.iter().cycle().map(|rack| (RACK.to_owned(), rack.clone()));
+    let make = |node: &Node| {
+        let rack = node.broker_port.and_then(|_| racks.next());
+        let voters = if node.controller_port.is_some() { cluster.voters()? } else { Vec::new() };
+        make_node(&dir, &cluster, node, &[settings, rack.as_slice()].concat(), &voters)
+    };
     let certificates = if secure { make_credentials(&dir, &cluster) } else { Ok(()) };
     let made = certificates.and_then(|()| cluster.nodes.iter().try_for_each(make));
     if let Err(failure) = made {
@@ -85,10 +97,7 @@ pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
 /// Passwords, and certificates for the names by which clients reach this machine.
 fn make_credentials(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     let nodes: Vec<i32> = cluster.nodes.iter().map(|node| node.id).collect();
-    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let mut hosts = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
-    hosts.extend(cluster.host.clone());
-    hosts.extend(Some(machine).filter(|name| !name.is_empty() && !hosts.contains(name)));
+    let hosts = secure::names_of_machine(cluster.host.as_deref());
     secure::create(dir, &cluster.cluster_id, &nodes, &hosts, &cluster.bootstrap().join(","))?;
     logins::save_profiles(dir, cluster)
 }
@@ -156,75 +165,6 @@ fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
     checked.map(|()| path)
 }
 
-fn make_node(
-    dir: &Path,
-    cluster: &Cluster,
-    node: &Node,
-    settings: &[(String, String)],
-) -> Result<(), Failure> {
-    let data = node.data(dir);
-    std::fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
-    let identity = storage::Identity {
-        cluster_id: cluster.cluster_id.clone(),
-        node_id: node.id,
-        directory_id: node.directory_id.clone(),
-    };
-    let voters = if node.controller_port.is_some() { cluster.voters()? } else { Vec::new() };
-    storage::format(&data, &identity, &voters, None)?;
-    let path = node.config(dir);
-    let properties = properties(dir, cluster, node, settings);
-    // The settings may contain passwords.
-    secure::save(&path, properties.as_bytes())?;
-    // Otherwise the node would refuse an invalid setting at its start, and at each later one.
-    configuration(&path, &[]).map(drop)
-}
-
-/// A node's configuration in Kafka's own words.
-fn properties(dir: &Path, cluster: &Cluster, node: &Node, settings: &[(String, String)]) -> String {
-    let brokers = cluster.brokers().count();
-    let (replication, protocol) = (brokers.clamp(1, 3), cluster.protocol());
-    let mut keys: Vec<(String, String)> = [
-        ("process.roles", node.roles().to_owned()),
-        ("node.id", node.id.to_string()),
-        ("controller.quorum.bootstrap.servers", cluster.controllers().join(",")),
-        ("controller.listener.names", "CONTROLLER".to_owned()),
-        ("listeners", cluster.listeners(node)),
-        ("listener.security.protocol.map", cluster.protocols(node)),
-        ("log.dirs", node.data(dir).display().to_string()),
-        ("default.replication.factor", replication.to_string()),
-        ("offsets.topic.replication.factor", replication.to_string()),
-        ("transaction.state.log.replication.factor", replication.to_string()),
-        ("transaction.state.log.min.isr", replication.saturating_sub(1).max(1).to_string()),
-        // Two of three: a record that was acknowledged outlives any one broker.
-        ("min.insync.replicas", replication.saturating_sub(1).max(1).to_string()),
-    ]
-    .map(|(key, value)| (key.to_owned(), value))
-    .into();
-    if node.broker_port.is_some() {
-        keys.push(("inter.broker.listener.name".to_owned(), protocol.to_owned()));
-    }
-    if let Some(advertised) = cluster.advertised(node) {
-        keys.push(("advertised.listeners".to_owned(), advertised));
-        if !cluster.secure {
-            // The listener accepts connections from other machines, which --host asks for.
-            keys.push(("allow.plaintext".to_owned(), "true".to_owned()));
-        }
-    }
-    if cluster.secure {
-        let set = secure::settings(dir, node.id, node.broker_port.is_some());
-        keys.extend(set.into_iter().map(|(key, value)| (key.to_owned(), value)));
-    }
-    for (key, value) in settings {
-        keys.retain(|(known, _)| known != key);
-        keys.push((key.clone(), value.clone()));
-    }
-    keys.iter().fold(String::new(), |mut text, (key, value)| {
-        // Writing to a String cannot fail. A backslash would be an escape.
-        let _ = writeln!(text, "{key}={}", value.replace('\\', "\\\\"));
-        text
-    })
-}
-
 /// Whether the cluster was made with these settings.
 pub fn has_settings(dir: &Path, cluster: &Cluster, settings: &[(String, String)]) -> bool {
     let has = |node: &Node| {
@@ -266,7 +206,7 @@ mod tests {
     }
 
     fn new(shape: Shape, settings: &[(String, String)]) -> NewCluster<'_> {
-        NewCluster { shape, port: Some(0), host: None, secure: false, settings }
+        NewCluster { settings, ..NewCluster::of(shape) }
     }
 
     #[test]

@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 
 use super::background::{Background, Lifetime};
 use super::create::{NewCluster, create};
-use super::layout::{Cluster, Shape};
+use super::layout::Cluster;
 use super::process;
 use super::spawn::Options;
 use super::state::{NodeState, SupervisorState};
@@ -34,9 +34,7 @@ impl Ephemeral {
     /// A ready cluster in a new temporary directory, on free ports.
     pub async fn start(
         program: &Path,
-        shape: Shape,
-        settings: &[(String, String)],
-        secure: bool,
+        new: NewCluster<'_>,
         keep: bool,
     ) -> Result<Ephemeral, Failure> {
         loop {
@@ -44,7 +42,6 @@ impl Ephemeral {
             let program = program.to_owned();
             let (dir_of_it, set) = (dir.clone(), Vec::new());
             let options = Options { dir: dir_of_it, program, restart: true, set, page: None };
-            let new = NewCluster { shape, port: Some(0), host: None, secure, settings };
             let started = create(&dir, new).and_then(|cluster| {
                 let supervisor = Background::start(&options, Lifetime::Ephemeral { keep })?;
                 Ok((cluster, supervisor))

@@ -37,7 +37,7 @@ pub struct Cluster {
     /// Connections are encrypted, with the certificates in `secure`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub secure: bool,
-    /// Controllers first.
+    /// By their ids.
     pub nodes: Vec<Node>,
     /// How kraft's own commands connect.
     #[serde(skip)]
@@ -104,6 +104,13 @@ impl Cluster {
             Failure::new(format!("there is no cluster in '{}'", dir.display()))
                 .next("start one with 'kraft up', or name its directory with --dir")
         })
+    }
+
+    /// With the nodes that it has now, if its file can be read.
+    pub fn latest(&self, dir: &Path) -> Cluster {
+        let read =
+            std::fs::read(dir.join(CLUSTER)).ok().and_then(|it| serde_json::from_slice(&it).ok());
+        Cluster { access: self.access.clone(), ..read.unwrap_or_else(|| self.clone()) }
     }
 
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
@@ -252,6 +259,12 @@ impl Node {
             (Some(_), None) => "controller",
             _ => "broker",
         }
+    }
+
+    pub fn ports(&self) -> impl Iterator<Item = u16> {
+        [self.broker_port, self.controller_port, self.host_port, self.login_port]
+            .into_iter()
+            .flatten()
     }
 
     fn login_listener(&self) -> Option<String> {

@@ -3,7 +3,7 @@
 //! ```text
 //! .kraft/
 //!   .gitignore        keeps all of this out of git
-//!   cluster.json      ids, roles and ports of the nodes; written once, when the cluster is made
+//!   cluster.json      ids, roles and ports of the nodes
 //!   supervisor.json   pids with their start times, restarts, last exits
 //!   supervisor.log    output of a detached supervisor
 //!   secure/           certificates and properties for clients, with `kraft up --secure`
@@ -21,6 +21,7 @@ mod files;
 mod layout;
 mod level;
 mod logins;
+mod node_files;
 mod place;
 mod port_owner;
 mod ports;
@@ -28,6 +29,7 @@ mod process;
 mod ps;
 mod readiness;
 mod restart;
+mod scale;
 mod secure;
 mod spawn;
 mod state;
@@ -45,6 +47,7 @@ pub use place::keep_out_of_git;
 pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports};
 pub use process::{ProcessId, Signal, Stat, end};
 pub use readiness::{READY_LIMIT, wait_until_ready};
+pub use scale::{NewNode, add_node, check_removal, remove_node};
 pub use spawn::{Options as SupervisorOptions, check_ports, faults_dir};
 pub use state::{LastExit, NodeOrder, NodeState, SupervisorState, page_address};
 pub use supervisor::{Notice, supervise};

@@ -127,22 +127,26 @@ fn files_of_clients(here: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-/// Replaces a file as a whole, by one with the same permissions.
 fn rewrite(file: &Path, origin: &Path, here: &Path) -> Result<(), Failure> {
     let failed = || format!("cannot write the cluster's new place into {}", file.display());
     let is_javas = file.extension().is_some_and(|it| it == "properties");
     let [old, new] = [origin, here].map(|dir| format!("{}/", dir.display()));
     let [old, new] = if is_javas { [escaped(&old), escaped(&new)] } else { [old, new] };
-    let before = read_properties(file).doing(failed)?;
-    let after = with_prefix(&before, &old, &new);
+    edit(file, |text| with_prefix(text, &old, &new)).doing(failed)
+}
+
+/// Replaces a file as a whole, by one with the same permissions.
+pub fn edit(file: &Path, change: impl FnOnce(&str) -> String) -> std::io::Result<()> {
+    let before = read_properties(file)?;
+    let after = change(&before);
     if after == before {
         return Ok(());
     }
-    let mode = metadata(file).doing(failed)?.permissions().mode();
+    let mode = metadata(file)?.permissions().mode();
     let next = file.with_extension(format!("{}.new", std::process::id()));
     let opened = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&next);
     let written = opened.and_then(|mut it| it.write_all(after.as_bytes()).and(it.sync_all()));
-    written.and_then(|()| std::fs::rename(&next, file)).doing(failed)
+    written.and_then(|()| std::fs::rename(&next, file))
 }
 
 /// Replaces `old` where a value or an item of a list begins with it.

@@ -27,6 +27,11 @@ pub struct Ports {
 }
 
 impl Ports {
+    /// Never these, also while they are free.
+    pub fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
+        Ports { taken: taken.collect() }
+    }
+
     /// `count` ports, beginning with `first`. If one of them is in use, others are chosen, unless
     /// `insist` is set.
     pub fn take(&mut self, first: u16, count: usize, insist: bool) -> Result<Vec<u16>, Failure> {

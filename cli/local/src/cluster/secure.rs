@@ -66,14 +66,7 @@ pub fn create(
         save(&format!("{name}.pem"), authority.certificate.as_bytes())?;
         save(&format!("{name}.key"), authority.key().expose())?;
     }
-    for id in nodes {
-        let issued = made(for_clients.issue(&format!("node-{id}"), hosts))?;
-        save(&format!("node-{id}.pem"), &whole(&issued))?;
-        let uri = format!("kraft://{cluster_id}/node/{id}");
-        let issued = made(for_nodes.issue(&format!("node-{id}"), &[uri]))?;
-        save(&format!("node-{id}-peer.pem"), issued.certificate.as_bytes())?;
-        save(&format!("node-{id}-peer.key"), issued.key.expose())?;
-    }
+    nodes.iter().try_for_each(|&id| certify(cluster, cluster_id, id, hosts))?;
     let tool = made(for_nodes.issue("admin", &[format!("kraft://{cluster_id}/tool/admin")]))?;
     save("tool.pem", tool.certificate.as_bytes())?;
     save("tool.key", tool.key.expose())?;
@@ -85,6 +78,39 @@ pub fn create(
     let peers = [("ca", "nodes-ca.pem"), ("certificate", "tool.pem"), ("key", "tool.key")];
     let peers = peers.map(|(key, name)| escaped(&format!("peer.tls.{key}={}\n", at(name))));
     save("kraft.properties", format!("{javas}{}", peers.concat()).as_bytes())
+}
+
+/// Makes a node's certificates, for its listeners and for its links.
+pub fn certify(cluster: &Path, cluster_id: &str, id: i32, hosts: &[String]) -> Result<(), Failure> {
+    let failed = || format!("cannot make the certificates of node {id}");
+    let issue = |authority: &str, names: &[String]| {
+        let read = |kind| {
+            std::fs::read_to_string(dir(cluster).join(authority).with_extension(kind)).doing(failed)
+        };
+        let authority = Authority::open(read("key")?.as_bytes(), read("pem")?);
+        let authority = authority.map_err(|why| Failure::new(failed()).because(why))?;
+        authority
+            .issue(&format!("node-{id}"), names)
+            .map_err(|error| Failure::new(failed()).because(error))
+    };
+    let [listeners, certificate, key] = files_of(cluster, id);
+    save(&listeners, &whole(&issue("clients-ca", hosts)?))?;
+    let issued = issue("nodes-ca", &[format!("kraft://{cluster_id}/node/{id}")])?;
+    save(&certificate, issued.certificate.as_bytes())?;
+    save(&key, issued.key.expose())
+}
+
+pub fn files_of(cluster: &Path, id: i32) -> [PathBuf; 3] {
+    [".pem", "-peer.pem", "-peer.key"].map(|end| dir(cluster).join(format!("node-{id}{end}")))
+}
+
+/// Those by which clients reach it.
+pub fn names_of_machine(host: Option<&str>) -> Vec<String> {
+    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let mut hosts = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).to_vec();
+    hosts.extend(host.map(str::to_owned));
+    hosts.extend(Some(machine).filter(|name| !name.is_empty() && !hosts.contains(name)));
+    hosts
 }
 
 /// Writes a client's certificate, and its configurations for Java and for librdkafka. Returns how Java's clients encrypt.

@@ -49,13 +49,11 @@ pub fn faults_dir(cluster: &Path) -> PathBuf {
 /// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
 /// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
 pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
-    let all = cluster
-        .nodes
-        .iter()
-        .flat_map(|node| [node.broker_port, node.controller_port, node.host_port, node.login_port]);
     let is_taken = |port: &u16| !Ports::default().is_free(*port);
     // Another command may have started this cluster a moment ago.
-    let Some(port) = all.flatten().find(is_taken).filter(|_| !is_supervised(dir)) else {
+    let Some(port) =
+        cluster.nodes.iter().flat_map(Node::ports).find(is_taken).filter(|_| !is_supervised(dir))
+    else {
         return Ok(());
     };
     Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))

@@ -71,18 +71,10 @@ impl LastExit {
 
 impl SupervisorState {
     pub fn new(supervisor: ProcessId, cluster: &Cluster) -> SupervisorState {
-        let node = |node: &Node| NodeState {
-            id: node.id,
-            process: None,
-            started_ms: None,
-            restarts: 0,
-            back_off_ms: None,
-            last_exit: None,
-        };
         SupervisorState {
             supervisor: Some(supervisor),
             page: None,
-            nodes: cluster.nodes.iter().map(node).collect(),
+            nodes: cluster.nodes.iter().map(NodeState::new).collect(),
         }
     }
 
@@ -142,6 +134,17 @@ impl SupervisorState {
 }
 
 impl NodeState {
+    pub(super) fn new(node: &Node) -> NodeState {
+        NodeState {
+            id: node.id,
+            process: None,
+            started_ms: None,
+            restarts: 0,
+            back_off_ms: None,
+            last_exit: None,
+        }
+    }
+
     /// Its process, if it runs.
     pub fn running(&self) -> Option<ProcessId> {
         self.process.filter(|process| process.is_alive())

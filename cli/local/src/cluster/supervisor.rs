@@ -18,7 +18,7 @@ use super::layout::{Cluster, Node};
 use super::process::{ProcessId, Signal};
 use super::restart::{STABLE, back_off, is_due};
 use super::spawn::{Options, faults_dir, last_lines, spawn};
-use super::state::{LastExit, NodeOrder, SupervisorState};
+use super::state::{LastExit, NodeOrder, NodeState, SupervisorState};
 
 /// How often nodes that are down are checked for an order or the end of their back-off.
 const TICK: Duration = Duration::from_millis(50);
@@ -57,7 +57,7 @@ impl fmt::Display for Notice {
 
 struct Supervisor<'a> {
     options: &'a Options,
-    cluster: &'a Cluster,
+    cluster: Cluster,
     state: SupervisorState,
     /// Beside `state.nodes`, in the same order.
     processes: Vec<Option<Running>>,
@@ -76,6 +76,8 @@ struct Running {
 
 struct Signals {
     child: SignalStream,
+    /// `cluster.json` has changed. Releases that cannot follow it ignore this signal.
+    nodes: SignalStream,
     interrupt: SignalStream,
     terminate: SignalStream,
 }
@@ -89,6 +91,7 @@ pub async fn supervise(
     let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
     let mut signals = Signals {
         child: listen(SignalKind::child())?,
+        nodes: listen(SignalKind::window_change())?,
         interrupt: listen(SignalKind::interrupt())?,
         terminate: listen(SignalKind::terminate())?,
     };
@@ -98,7 +101,7 @@ pub async fn supervise(
     let count = cluster.nodes.len();
     let mut supervisor = Supervisor {
         options,
-        cluster,
+        cluster: cluster.clone(),
         state,
         processes: (0..count).map(|_| None).collect(),
         quick_exits: vec![0; count],
@@ -137,12 +140,47 @@ impl Supervisor<'_> {
             let any_down = self.processes.iter().any(Option::is_none);
             tokio::select! {
                 _ = signals.child.recv() => {}
+                _ = signals.nodes.recv() => self.follow_file()?,
                 _ = signals.interrupt.recv() => return Ok(()),
                 _ = signals.terminate.recv() => return Ok(()),
                 () = tokio::time::sleep(TICK), if any_down => {}
             }
             self.reap()?;
             self.restart_due()?;
+        }
+    }
+
+    /// Starts the nodes that were added, and forgets those that were stopped and removed.
+    fn follow_file(&mut self) -> Result<(), Failure> {
+        self.reap()?;
+        let wanted = self.cluster.latest(&self.options.dir).nodes;
+        for index in (0..self.processes.len()).rev() {
+            if self.processes[index].is_none() && !wanted.contains(&self.cluster.nodes[index]) {
+                self.cluster.nodes.remove(index);
+                self.state.nodes.remove(index);
+                self.processes.remove(index);
+                self.quick_exits.remove(index);
+            }
+        }
+        for node in wanted {
+            if self.state.node(node.id).is_none() {
+                self.state.nodes.push(NodeState::new(&node));
+                self.cluster.nodes.push(node);
+                self.processes.push(None);
+                self.quick_exits.push(0);
+                self.try_start(self.processes.len() - 1);
+            }
+        }
+        self.save();
+        Ok(())
+    }
+
+    /// The binary may be replaced at this moment, or the disk is full. Other nodes need not stop for it.
+    fn try_start(&mut self, index: usize) {
+        if let Err(failure) = self.start(index) {
+            let log = vec![failure.to_string()];
+            let exit = LastExit { at_ms: now_ms(), code: None, signal: None, log };
+            self.note_exit(index, exit, Duration::ZERO);
         }
     }
 
@@ -187,12 +225,6 @@ impl Supervisor<'_> {
         self.note_exit(index, exit, lived);
     }
 
-    fn cannot_start(&mut self, index: usize, failure: &Failure) {
-        let log = vec![failure.to_string()];
-        let exit = LastExit { at_ms: now_ms(), code: None, signal: None, log };
-        self.note_exit(index, exit, Duration::ZERO);
-    }
-
     fn note_exit(&mut self, index: usize, exit: LastExit, lived: Duration) {
         let node = &self.cluster.nodes[index];
         let exits = &mut self.quick_exits[index];
@@ -220,10 +252,7 @@ impl Supervisor<'_> {
             if is_due(order, due_ms, now_ms()) {
                 NodeOrder::clear(&self.options.dir, node);
                 self.state.nodes[index].restarts += 1;
-                // The binary may be replaced at this moment, or the disk is full. Other nodes need not stop for it.
-                if let Err(failure) = self.start(index) {
-                    self.cannot_start(index, &failure);
-                }
+                self.try_start(index);
                 self.save();
             }
         }
@@ -240,12 +269,12 @@ impl Supervisor<'_> {
         }
         (self.watcher)(&self.state, Notice::Stopping);
         let is_controller = |node: &Node| node.controller_port.is_some();
-        let is_broker = |index: &usize| self.cluster.nodes[*index].broker_port.is_some();
         let mut patient = true;
         for controllers in [false, true] {
             let group: Vec<usize> = (0..self.processes.len())
                 .filter(|&index| is_controller(&self.cluster.nodes[index]) == controllers)
                 .collect();
+            let is_broker = |index: &usize| self.cluster.nodes[*index].broker_port.is_some();
             let limit = if group.iter().any(is_broker) { BROKER_STOP } else { CONTROLLER_STOP };
             self.signal(&group, if patient { Signal::TERM } else { Signal::KILL });
             let mut deadline = Instant::now() + limit;
@@ -290,85 +319,4 @@ impl Supervisor<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// A cluster of one node whose process is `sleep`.
-    fn sleeping_cluster(dir: &Path) -> (Cluster, Options) {
-        use std::os::unix::fs::PermissionsExt;
-        let program = dir.join("program");
-        std::fs::write(&program, "#!/bin/sh\nexec sleep 60\n").expect("it is writable");
-        let executable = std::fs::Permissions::from_mode(0o755);
-        std::fs::set_permissions(&program, executable).expect("it is ours");
-        let dir = dir.join("cluster");
-        let shape = crate::cluster::Shape::Combined(1);
-        let new = crate::cluster::NewCluster {
-            shape,
-            port: Some(0),
-            host: None,
-            secure: false,
-            settings: &[],
-        };
-        let cluster = crate::cluster::create(&dir, new);
-        let options = Options { dir, program, restart: true, set: vec![], page: None };
-        (cluster.expect("the directory is empty"), options)
-    }
-
-    /// The supervisor's notices while each process is killed as soon as it is started.
-    async fn notices(cluster: &Cluster, options: &Options, count: usize) -> Vec<String> {
-        let (notices, mut story) = tokio::sync::mpsc::unbounded_channel();
-        let mut watcher = |state: &SupervisorState, notice: Notice| {
-            // The test may have ended.
-            let _ = notices.send((notice, state.nodes[0].process));
-        };
-        let supervised = supervise(cluster, options, &mut watcher);
-        let reported = async {
-            let mut reported = Vec::new();
-            while reported.len() < count {
-                match story.recv().await {
-                    Some((Notice::Ended { how, .. }, _)) => reported.push(how),
-                    Some((Notice::Unsaved { .. }, _)) => reported.push("unsaved".to_owned()),
-                    Some((_, Some(process))) => {
-                        reported.push("started".to_owned());
-                        process.signal(Signal::KILL);
-                    }
-                    _ => break,
-                }
-            }
-            reported
-        };
-        tokio::select! {
-            ended = supervised => panic!("the supervisor ended: {ended:?}"),
-            reported = tokio::time::timeout(Duration::from_secs(20), reported) => reported.expect("in time"),
-        }
-    }
-
-    #[tokio::test]
-    async fn a_killed_node_is_started_again() {
-        let temporary = tempfile::tempdir().expect("a temporary directory can be made");
-        let (cluster, options) = sleeping_cluster(temporary.path());
-        let notices = notices(&cluster, &options, 3).await;
-        assert_eq!(notices, ["started", "killed by signal 9", "started"]);
-        assert!(SupervisorState::load(&options.dir).is_ok_and(|state| state.running().is_some()));
-    }
-
-    #[tokio::test]
-    async fn nodes_keep_running_while_the_state_cannot_be_saved() {
-        let temporary = tempfile::tempdir().expect("a temporary directory can be made");
-        let (cluster, options) = sleeping_cluster(temporary.path());
-        // As on a full disk, the file cannot be replaced.
-        std::fs::create_dir(options.dir.join("supervisor.json")).expect("the directory is ours");
-        let notices = notices(&cluster, &options, 4).await;
-        assert_eq!(notices, ["started", "unsaved", "killed by signal 9", "started"]);
-    }
-
-    #[test]
-    fn one_directory_has_one_supervisor() {
-        let dir = tempfile::tempdir().expect("a temporary directory can be made");
-        let first = lock(dir.path()).expect("it is free");
-        let second = lock(dir.path()).expect_err("it is held");
-        assert!(second.to_string().contains("running already"));
-        drop(first);
-        assert!(lock(dir.path()).is_ok());
-    }
-}
+mod tests;

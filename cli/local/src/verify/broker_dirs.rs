@@ -87,7 +87,7 @@ mod tests {
     fn a_broker_that_may_have_lost_records_is_checked_only_while_it_runs() {
         let dir = tempfile::tempdir().expect("a temporary directory can be made");
         let shape = Shape::Separate { controllers: 1, brokers: 1 };
-        let new = NewCluster { shape, port: Some(0), host: None, secure: false, settings: &[] };
+        let new = NewCluster::of(shape);
         let cluster = create(dir.path(), new).expect("the directory is empty");
         let local = ClusterRef { dir: dir.path(), cluster: &cluster };
         let why = |running: &[i32]| brokers(local, running)[&NodeId(2)].dirs.clone().err();

@@ -16,12 +16,16 @@ import java.util.stream.Stream;
 public final class Kafka implements AutoCloseable {
     private final Process process;
     private final String dir;
-    private final String bootstrap;
+    private volatile String bootstrap;
 
     private Kafka(Process process, String started) {
         this.process = process;
         this.dir = field(started, "\"dir\":\"([^\"]*)\"");
-        this.bootstrap = field(started, "\"bootstrap\":\\[([^]]*)]").replace("\"", "");
+        this.bootstrap = brokers(started);
+    }
+
+    private static String brokers(String answer) {
+        return field(answer, "\"bootstrap\":\\[([^]]*)]").replace("\"", "");
     }
 
     /** Topics are names, or "NAME:PARTITIONS"; settings are "KEY=VALUE". */
@@ -116,6 +120,23 @@ public final class Kafka implements AutoCloseable {
     /** Ends all cuts, delays and ordered answers, and resumes paused nodes. */
     public void heal() {
         run("heal");
+    }
+
+    /** Adds a "broker" or a "controller", and returns its id. A broker is empty until {@link #balance}. */
+    public int add(String role) {
+        String answer = run("add", role, "--output", "json");
+        bootstrap = brokers(answer);
+        return Integer.parseInt(field(answer, "\"id\":([0-9]+)"));
+    }
+
+    /** Moves a node's replicas to others, and removes it. */
+    public void remove(int node) {
+        bootstrap = brokers(run("remove", String.valueOf(node), "--drain", "--output", "json"));
+    }
+
+    /** Evens out replicas and leaders among the brokers. */
+    public void balance() {
+        run("balance");
     }
 
     /** Waits until all replicas of all topics are in sync. */

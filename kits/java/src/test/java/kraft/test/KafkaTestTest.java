@@ -53,6 +53,15 @@ class KafkaTestTest {
         }
     }
 
+    @KafkaTest(topics = "orders:2")
+    void aNewBrokerReplacesAnOldOne(Kafka kafka) {
+        String second = kafka.bootstrapServers().split(",")[1];
+        assertEquals(4, kafka.add("broker"));
+        kafka.balance();
+        kafka.remove(1);
+        assertTrue(kafka.bootstrapServers().startsWith(second), kafka.bootstrapServers());
+    }
+
     @Test
     void aWrongSettingIsAnErrorWithItsReason() {
         var error = assertThrows(IllegalStateException.class,

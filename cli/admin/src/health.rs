@@ -1,0 +1,211 @@
+//! What is wrong with a cluster, and the command that mends it.
+
+use std::time::Duration;
+
+use kraft_client::Client;
+use serde::Serialize;
+
+use crate::output::{counted, size};
+use crate::placement::{Partition, Survey, named, plans, some, throttle};
+use crate::quorum::Quorum;
+use crate::report::{Context, Failure};
+use crate::requests::quorum::QuorumAccess;
+
+/// A broker that knows no active controller waits for one.
+const QUORUM_PATIENCE: Duration = Duration::from_secs(10);
+/// A voter fetches at least twice a second.
+const SILENT_VOTER_MS: i64 = 5_000;
+/// Free space below a tenth of a disk is a hint, and a problem if it is also below this.
+const FULL_BYTES: u64 = 2_000_000_000;
+
+#[derive(Debug, Serialize)]
+pub struct Health {
+    /// Whether there is no problem. There may be hints.
+    pub healthy: bool,
+    pub brokers: usize,
+    pub brokers_alive: usize,
+    pub active_controller: Option<i32>,
+    pub partitions: usize,
+    pub size_bytes: u64,
+    pub problems: Vec<Finding>,
+    pub hints: Vec<Finding>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Finding {
+    pub kind: &'static str,
+    pub what: String,
+    pub next: String,
+    pub partitions: Vec<String>,
+}
+
+fn finding(kind: &'static str, what: String, next: &str) -> Finding {
+    Finding { kind, what, next: next.to_owned(), partitions: Vec::new() }
+}
+
+pub async fn health(client: &Client) -> Result<Health, Failure> {
+    let survey = Survey::of(client).await?;
+    let quorum =
+        tokio::time::timeout(QUORUM_PATIENCE, QuorumAccess::Broker(client.clone()).describe())
+            .await;
+    let quorum = quorum.ok().and_then(Result::ok).unwrap_or_default();
+    let throttled =
+        throttle::topics_of_moves(client).await.doing(|| "cannot read the throttles".to_owned())?;
+    let mut health = Health {
+        healthy: true,
+        brokers: survey.brokers.len(),
+        brokers_alive: survey.alive().count(),
+        active_controller: quorum.leader,
+        partitions: survey.partitions.len(),
+        size_bytes: survey.alive().filter_map(|id| survey.disks.used(id)).sum(),
+        problems: Vec::new(),
+        hints: Vec::new(),
+    };
+    // Clusters with ZooKeeper have no quorum.
+    if client.any().await.is_ok_and(|it| it.version(kraft_client::ApiKey::DescribeQuorum).is_ok()) {
+        health.check_quorum(&quorum);
+    }
+    health.check_brokers(&survey);
+    health.check_disks(&survey);
+    health.check_partitions(&survey);
+    health.healthy = health.problems.is_empty();
+    health.check_placement(&survey, throttled.len());
+    Ok(health)
+}
+
+impl Health {
+    fn check_quorum(&mut self, quorum: &Quorum) {
+        if quorum.leader.is_none() {
+            let next = "start a majority of the controllers; see 'kraft quorum status --bootstrap-controller HOST:PORT'";
+            return self.problems.push(finding(
+                "no-controller",
+                "no active controller responds".to_owned(),
+                next,
+            ));
+        }
+        let now_ms = quorum.replicas.iter().map(|it| it.last_fetch_ms).max().unwrap_or(0);
+        for voter in quorum.replicas.iter().filter(|it| it.status == "follower") {
+            if now_ms.saturating_sub(voter.last_fetch_ms) > SILENT_VOTER_MS {
+                let next = format!(
+                    "start it; if it is gone for good: kraft quorum remove-voter {}",
+                    voter.id
+                );
+                self.problems.push(finding(
+                    "controller-down",
+                    format!("controller {} does not follow the active one", voter.id),
+                    &next,
+                ));
+            }
+        }
+    }
+
+    fn check_brokers(&mut self, survey: &Survey) {
+        for (id, usage) in
+            survey.usage(&Default::default()).into_iter().filter(|it| !survey.is_alive(it.0))
+        {
+            let what = format!("broker {id} is down, with {}", counted(usage.replicas, "replica"));
+            let command = if usage.replicas > 0 { "drain" } else { "remove" };
+            self.problems.push(finding(
+                "broker-down",
+                what,
+                &format!("start it; if it is gone for good: kraft brokers {command} {id}"),
+            ));
+        }
+        for (id, why) in &survey.disks.silent {
+            let what = format!("broker {id} does not describe its logs: {why}");
+            self.problems.push(finding(
+                "broker-silent",
+                what,
+                "check its process, and its address in 'kraft brokers list'",
+            ));
+        }
+    }
+
+    fn check_disks(&mut self, survey: &Survey) {
+        for (id, dir) in
+            survey.disks.dirs.iter().flat_map(|(id, dirs)| dirs.iter().map(move |it| (id, it)))
+        {
+            let name = format!("{} of broker {id}", dir.path);
+            if dir.error.is_some() {
+                let next = format!(
+                    "replace the disk and restart the broker, or run 'kraft brokers drain {id}'"
+                );
+                self.problems.push(finding("disk-failed", format!("{name} has failed"), &next));
+            } else if let Some((free, total)) = dir.usable_bytes.zip(dir.total_bytes) {
+                let what = format!("{name} has {} of {} free", size(free), size(total));
+                let next = "enlarge it, delete records with 'kraft topics trim', or add a broker and run 'kraft balance'";
+                if free < survey.brokers[id].reserve.unwrap_or(0).max(FULL_BYTES.min(total / 10)) {
+                    self.problems.push(finding("disk-full", what, next));
+                } else if free < total / 10 {
+                    self.hints.push(finding("disk-low", what, next));
+                }
+            }
+        }
+    }
+
+    fn check_partitions(&mut self, survey: &Survey) {
+        let takes_writes = |it: &Partition| it.leader.is_some() && it.isr.len() >= it.needed();
+        let lags = |it: &Partition| {
+            it.replicas.iter().any(|id| !it.isr.contains(id) && !it.adding.contains(id))
+        };
+        let unclean = "start their brokers; 'kraft partitions elect --unclean TOPIC' goes on without them, and can lose records";
+        let wait = "start the brokers that are down, then run 'kraft wait'";
+        let found = [
+            about(survey, "offline", "without a leader", unclean, |it| it.leader.is_none()),
+            about(
+                survey,
+                "under-min-isr",
+                "below min.insync.replicas, so acks=all fails",
+                wait,
+                |it| it.leader.is_some() && !takes_writes(it),
+            ),
+            about(survey, "under-replicated", "with a replica that is not in sync", wait, |it| {
+                takes_writes(it) && lags(it)
+            }),
+        ];
+        self.problems.extend(found.into_iter().flatten());
+    }
+
+    fn check_placement(&mut self, survey: &Survey, throttled_topics: usize) {
+        if let Some(moving) = about(
+            survey,
+            "moving",
+            "on the move",
+            "kraft partitions list --moving",
+            Partition::is_moving,
+        ) {
+            return self.hints.push(moving);
+        }
+        if throttled_topics > 0 {
+            let what =
+                format!("a move has left its throttle on {}", counted(throttled_topics, "topic"));
+            self.hints.push(finding("throttled", what, "kraft partitions cancel"));
+        }
+        let plan = plans::balance(survey, &[]).ok().filter(|_| self.healthy);
+        // Each new topic makes a cluster a little uneven.
+        if let Some(plan) = plan.filter(|it| it.partitions.len() > self.partitions / 10) {
+            let what = format!(
+                "the brokers are uneven: a balance changes {}, and copies {}",
+                counted(plan.partitions.len(), "partition"),
+                size(plan.copied_bytes)
+            );
+            self.hints.push(finding("uneven", what, "kraft balance"));
+        }
+    }
+}
+
+fn about(
+    survey: &Survey,
+    kind: &'static str,
+    state: &str,
+    next: &str,
+    holds: impl Fn(&Partition) -> bool,
+) -> Option<Finding> {
+    let found = Some(survey.those(holds)).filter(|it| !it.is_empty())?;
+    let what =
+        format!("{} {state}: {}", counted(found.len(), "partition"), some(found.iter().copied()));
+    Some(Finding {
+        partitions: found.into_iter().map(named).collect(),
+        ..finding(kind, what, next)
+    })
+}

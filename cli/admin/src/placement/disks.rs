@@ -1,0 +1,82 @@
+//! The log directories of several brokers.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use kraft_client::{Client, LogDir, PartitionName};
+
+/// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
+const PATIENCE: Duration = Duration::from_secs(5);
+const GLANCE: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub struct Disks {
+    pub dirs: BTreeMap<i32, Vec<LogDir>>,
+    /// The brokers that have not described theirs, and why.
+    pub silent: BTreeMap<i32, String>,
+    sizes: BTreeMap<PartitionName, Vec<(i32, u64)>>,
+}
+
+impl Disks {
+    pub async fn of(client: &Client, brokers: impl IntoIterator<Item = i32>) -> Disks {
+        Disks::within(PATIENCE, client, brokers, None).await
+    }
+
+    /// For sizes that are only shown: those of these partitions, which are sorted, or of all.
+    pub async fn glance(
+        client: &Client,
+        brokers: impl IntoIterator<Item = i32>,
+        partitions: Option<&[PartitionName]>,
+    ) -> Disks {
+        Disks::within(GLANCE, client, brokers, partitions).await
+    }
+
+    async fn within(
+        time: Duration,
+        client: &Client,
+        brokers: impl IntoIterator<Item = i32>,
+        partitions: Option<&[PartitionName]>,
+    ) -> Disks {
+        let ask =
+            async |id| (id, tokio::time::timeout(time, client.log_dirs(id, partitions)).await);
+        let mut disks = Disks::default();
+        for (id, answer) in join_all(brokers.into_iter().map(ask)).await {
+            let answer = answer.map_err(|_| format!("no response in {time:?}"));
+            match answer.and_then(|it| it.map_err(|error| error.to_string())) {
+                Ok(dirs) => {
+                    for log in dirs.iter().flat_map(|dir| &dir.logs).filter(|it| !it.is_future) {
+                        disks.sizes.entry(log.partition.clone()).or_default().push((id, log.bytes));
+                    }
+                    disks.dirs.insert(id, dirs);
+                }
+                Err(why) => _ = disks.silent.insert(id, why),
+            }
+        }
+        disks
+    }
+
+    pub fn size(&self, partition: &PartitionName, broker: i32) -> Option<u64> {
+        self.sizes.get(partition)?.iter().find(|it| it.0 == broker).map(|it| it.1)
+    }
+
+    /// Of its largest replica.
+    pub fn largest(&self, partition: &PartitionName) -> Option<u64> {
+        self.sizes.get(partition)?.iter().map(|it| it.1).max()
+    }
+
+    /// By all logs that were described.
+    pub fn used(&self, broker: i32) -> Option<u64> {
+        let logs = self.dirs.get(&broker)?.iter().flat_map(|dir| &dir.logs);
+        Some(logs.fold(0, |sum: u64, it| sum.saturating_add(it.bytes)))
+    }
+
+    /// Directories with the same figures are taken to be on one disk.
+    pub fn free(&self, broker: i32) -> Option<u64> {
+        let dirs = self.dirs.get(&broker)?.iter();
+        let disks: BTreeMap<_, _> = dirs
+            .filter_map(|it| Some(((it.total_bytes, it.usable_bytes), it.usable_bytes?)))
+            .collect();
+        disks.into_values().reduce(u64::saturating_add)
+    }
+}

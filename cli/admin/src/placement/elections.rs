@@ -1,0 +1,45 @@
+//! Elections on request.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use kraft_client::{Client, ElectionType, Outcomes, PartitionName};
+use kraft_model::ErrorCode;
+
+use crate::report::{Context, Failure};
+
+/// For the new leaders to show in the metadata.
+const PATIENCE: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(10);
+
+/// Leaves out the partitions that need no election, or are deleted.
+pub async fn elect(
+    client: &Client,
+    kind: ElectionType,
+    partitions: &[PartitionName],
+) -> Result<Outcomes, Failure> {
+    let failed = || "cannot elect leaders".to_owned();
+    let mut outcomes = client.elect_leaders(kind, partitions).await.doing(failed)?;
+    let needless = [ErrorCode::ElectionNotNeeded, ErrorCode::UnknownTopicOrPartition]
+        .map(|it| Some(it.code()));
+    outcomes.retain(|_, outcome| {
+        !outcome.as_ref().is_err_and(|error| needless.contains(&error.code()))
+    });
+    let elected = || outcomes.iter().filter(|(_, outcome)| outcome.is_ok()).map(|(name, _)| name);
+    let (topics, began) =
+        (Vec::from_iter(BTreeSet::from_iter(elected().map(|it| it.0.as_str()))), Instant::now());
+    while began.elapsed() < PATIENCE {
+        let metadata = client.metadata(Some(&topics)).await.doing(failed)?;
+        let mut found = elected().filter_map(|(topic, index)| {
+            metadata.topics.get(topic)?.partitions.get(*index as usize)
+        });
+        if found.all(|it| {
+            it.leader
+                .is_some_and(|id| kind == ElectionType::Unclean || it.replicas.first() == Some(&id))
+        }) {
+            break;
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    Ok(outcomes)
+}

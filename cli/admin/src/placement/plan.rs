@@ -1,0 +1,187 @@
+//! Moves of replicas, with their cost. A plan exists only if it can complete.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_client::PartitionName;
+use serde::Serialize;
+
+use super::names::{named, some};
+use super::survey::{Partition, Survey, Usage};
+use crate::output::{list, size};
+use crate::report::Failure;
+
+/// Its JSON is also a file for `kafka-reassign-partitions`.
+#[derive(Debug, Serialize)]
+pub struct Plan {
+    version: u32,
+    pub partitions: Vec<Step>,
+    pub brokers: Vec<Change>,
+    pub copied_bytes: u64,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Step {
+    pub topic: String,
+    pub partition: i32,
+    pub replicas: Vec<i32>,
+    pub from: Vec<i32>,
+    /// Of one replica.
+    pub size_bytes: u64,
+    pub reason: &'static str,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Change {
+    pub id: i32,
+    pub rack: Option<String>,
+    pub before: Usage,
+    pub after: Usage,
+    pub received_bytes: u64,
+    pub sent_bytes: u64,
+}
+
+impl Step {
+    pub fn new(
+        (topic, partition): PartitionName,
+        now: &Partition,
+        replicas: Vec<i32>,
+        reason: &'static str,
+    ) -> Step {
+        Step {
+            topic,
+            partition,
+            replicas,
+            from: now.replicas.clone(),
+            size_bytes: now.size_bytes.unwrap_or(0),
+            reason,
+        }
+    }
+
+    pub fn name(&self) -> PartitionName {
+        (self.topic.clone(), self.partition)
+    }
+
+    pub fn added(&self) -> impl Iterator<Item = i32> + '_ {
+        self.replicas.iter().copied().filter(|it| !self.from.contains(it))
+    }
+
+    pub fn copied_bytes(&self) -> u64 {
+        self.size_bytes * self.added().count() as u64
+    }
+
+    /// Whether more changes than the order of the replicas, or the leader.
+    pub fn moves_replicas(&self) -> bool {
+        self.replicas.len() != self.from.len() || self.added().next().is_some()
+    }
+}
+
+impl Plan {
+    /// `what` says what has failed, if the plan is refused.
+    pub fn checked(survey: &Survey, mut steps: Vec<Step>, what: &str) -> Result<Plan, Failure> {
+        steps.sort_by_cached_key(Step::name);
+        check_form(survey, &steps, what)?;
+        check_rest(survey, what)?;
+        check_replicas(survey, &steps, what)?;
+        let (mut received, mut sent) = (BTreeMap::<_, u64>::new(), BTreeMap::<_, u64>::new());
+        for step in &steps {
+            step.added().for_each(|id| *received.entry(id).or_default() += step.size_bytes);
+            *sent.entry(survey.partitions[&step.name()].leader).or_default() += step.copied_bytes();
+        }
+        received.iter().try_for_each(|(&id, &bytes)| check_space(survey, id, bytes, what))?;
+        let before = survey.usage(&BTreeMap::new());
+        let after = survey.usage(&steps.iter().map(|it| (it.name(), &it.replicas[..])).collect());
+        let brokers = survey.brokers.iter().map(|(&id, broker)| Change {
+            id,
+            rack: broker.rack.clone(),
+            before: before[&id],
+            after: after[&id],
+            received_bytes: received.get(&id).copied().unwrap_or(0),
+            sent_bytes: sent.get(&Some(id)).copied().unwrap_or(0),
+        });
+        Ok(Plan {
+            version: 1,
+            brokers: brokers.collect(),
+            copied_bytes: received.values().sum(),
+            partitions: steps,
+        })
+    }
+}
+
+fn check_form(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Failure> {
+    let mut seen = BTreeSet::new();
+    for step in steps {
+        step.replicas.iter().try_for_each(|&id| survey.check_broker(id))?;
+        let fault = if !seen.insert(step.name()) {
+            "is named twice"
+        } else if step.replicas.is_empty() {
+            "would have no replica"
+        } else if BTreeSet::from_iter(&step.replicas).len() < step.replicas.len() {
+            "would have two replicas on one broker"
+        } else {
+            continue;
+        };
+        return Err(Failure::new(what)
+            .because(format!("{} {fault}", named(&step.name())))
+            .next("name each partition once, with a list of different brokers"));
+    }
+    Ok(())
+}
+
+/// Two plans would share the brokers' throttles, and each would count the other's replicas twice.
+pub(super) fn check_rest(survey: &Survey, what: &str) -> Result<(), Failure> {
+    let moving = survey.those(Partition::is_moving);
+    if moving.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new(what)
+        .because(format!("other moves are running: {}", some(moving)))
+        .next("watch them with 'kraft partitions list --moving', or end them with 'kraft partitions cancel'"))
+}
+
+fn check_replicas(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Failure> {
+    let moving = || steps.iter().filter(|it| it.moves_replicas());
+    let refuse = |holds: &dyn Fn(&Step, &Partition) -> bool, why: &str, next: &str| {
+        let found = moving().filter(|it| holds(it, &survey.partitions[&it.name()]));
+        match found.map(Step::name).collect::<Vec<_>>() {
+            none if none.is_empty() => Ok(()),
+            names => Err(Failure::new(what).because(format!("{why}: {}", some(&names))).next(next)),
+        }
+    };
+    refuse(
+        &|_, now| now.leader.is_none(),
+        "no leader has the records of these partitions",
+        "start one of their brokers; 'kraft health' has the other ways",
+    )?;
+    let down: BTreeSet<_> =
+        moving().flat_map(|it| &it.replicas).filter(|&&id| !survey.is_alive(id)).collect();
+    refuse(
+        &|step, _| step.replicas.iter().any(|id| down.contains(id)),
+        &format!(
+            "these partitions would wait for brokers that are down ({})",
+            list(down.iter().copied())
+        ),
+        "start these brokers, or name all that are gone in one 'kraft brokers drain'",
+    )?;
+    refuse(
+        &|step, now| step.replicas.len() < now.needed(),
+        "these partitions would have fewer replicas than min.insync.replicas",
+        "lower it first: kraft topics alter TOPIC --set min.insync.replicas=N",
+    )
+}
+
+fn check_space(survey: &Survey, broker: i32, bytes: u64, what: &str) -> Result<(), Failure> {
+    match survey
+        .disks
+        .free(broker)
+        .map(|it| it.saturating_sub(survey.brokers[&broker].reserve.unwrap_or(0)))
+    {
+        Some(free) if free < bytes => Err(Failure::new(what)
+            .because(format!(
+                "broker {broker} would get {}, and has {} free",
+                size(bytes),
+                size(free)
+            ))
+            .next("add a broker or a disk, or delete records with 'kraft topics trim'")),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,201 @@
+//! Where a cluster's replicas are, and how large.
+
+use std::collections::BTreeMap;
+
+use kraft_client::{Client, PartitionName, ResourceKind};
+use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
+use serde::Serialize;
+
+use super::disks::Disks;
+use super::names::{Selector, named};
+use crate::output::{counted, list};
+use crate::report::{Context, Failure};
+
+#[derive(Debug, Default)]
+pub struct Survey {
+    /// Those that are registered or have replicas.
+    pub brokers: BTreeMap<i32, Broker>,
+    pub partitions: BTreeMap<PartitionName, Partition>,
+    pub disks: Disks,
+}
+
+#[derive(Debug, Default)]
+pub struct Broker {
+    pub rack: Option<String>,
+    pub is_alive: bool,
+    /// The free bytes below which a broker of kraft refuses producers, if they are configured.
+    pub reserve: Option<u64>,
+}
+
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Partition {
+    pub leader: Option<i32>,
+    /// During a move: those before it and those after it.
+    pub replicas: Vec<i32>,
+    pub isr: Vec<i32>,
+    pub adding: Vec<i32>,
+    pub removing: Vec<i32>,
+    pub min_isr: usize,
+    pub size_bytes: Option<u64>,
+    #[serde(skip)]
+    pub is_internal: bool,
+}
+
+/// What a broker has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct Usage {
+    pub replicas: usize,
+    pub leaders: usize,
+    pub size_bytes: u64,
+}
+
+impl Partition {
+    pub fn is_moving(&self) -> bool {
+        !self.adding.is_empty() || !self.removing.is_empty()
+    }
+
+    /// The replicas that it has when its move is complete.
+    pub fn target(&self) -> Vec<i32> {
+        self.replicas.iter().copied().filter(|it| !self.removing.contains(it)).collect()
+    }
+
+    /// The in-sync replicas that `acks=all` needs.
+    pub fn needed(&self) -> usize {
+        self.min_isr.min(self.replicas.len()).max(1)
+    }
+}
+
+impl Survey {
+    pub async fn of(client: &Client) -> Result<Survey, Failure> {
+        let failed = || "cannot describe the cluster's partitions".to_owned();
+        let registered = client.describe_cluster().await.doing(failed)?.brokers.into_iter();
+        let brokers = registered.map(|it| {
+            (
+                it.broker_id.0,
+                Broker {
+                    rack: it.rack.map(|it| it.to_string()),
+                    is_alive: !it.is_fenced,
+                    reserve: None,
+                },
+            )
+        });
+        let mut survey = Survey { brokers: brokers.collect(), ..Survey::default() };
+        // In this order, the replicas of a move that ends meanwhile are not taken for the final ones.
+        let mut moves = client.reassignments().await.doing(failed)?;
+        let topics = client.metadata(None).await.doing(failed)?.topics;
+        let names: Vec<_> = topics.keys().map(String::as_str).collect();
+        let min_isrs = client.topic_values(&names, MIN_INSYNC_REPLICAS).await.doing(failed)?;
+        survey.disks = Disks::of(client, survey.alive()).await;
+        for (id, broker) in
+            survey.brokers.iter_mut().filter(|(id, _)| survey.disks.dirs.contains_key(id))
+        {
+            let keys = client
+                .describe_configs(ResourceKind::Broker, &id.to_string())
+                .await
+                .unwrap_or_default();
+            broker.reserve = keys
+                .into_iter()
+                .find(|it| it.name == "log.min.free.bytes")
+                .and_then(|it| it.value?.parse().ok());
+        }
+        for (topic, described) in topics {
+            let min_isr = min_isrs.get(&topic).and_then(|it| it.trim().parse().ok()).unwrap_or(1);
+            let is_internal = described.internal;
+            for it in described.partitions {
+                let name = (topic.clone(), it.index);
+                let (adding, removing) =
+                    moves.remove(&name).map(|it| (it.adding, it.removing)).unwrap_or_default();
+                it.replicas.iter().for_each(|&id| _ = survey.brokers.entry(id).or_default());
+                let isr = it.replicas.iter().copied().filter(|id| it.isr.contains(id)).collect();
+                let (leader, replicas, size_bytes) =
+                    (it.leader, it.replicas, survey.disks.largest(&name));
+                survey.partitions.insert(
+                    name,
+                    Partition {
+                        leader,
+                        replicas,
+                        isr,
+                        adding,
+                        removing,
+                        min_isr,
+                        size_bytes,
+                        is_internal,
+                    },
+                );
+            }
+        }
+        Ok(survey)
+    }
+
+    pub fn alive(&self) -> impl Iterator<Item = i32> + '_ {
+        self.brokers.iter().filter(|(_, it)| it.is_alive).map(|(&id, _)| id)
+    }
+
+    pub fn is_alive(&self, id: i32) -> bool {
+        self.brokers.get(&id).is_some_and(|it| it.is_alive)
+    }
+
+    pub fn check_broker(&self, id: i32) -> Result<(), Failure> {
+        if self.brokers.contains_key(&id) {
+            return Ok(());
+        }
+        Err(Failure::new(format!("the cluster has no broker {id}"))
+            .next(format!("its brokers are {}", list(self.brokers.keys()))))
+    }
+
+    pub fn those(&self, holds: impl Fn(&Partition) -> bool) -> Vec<&PartitionName> {
+        self.partitions.iter().filter(|(_, it)| holds(it)).map(|(name, _)| name).collect()
+    }
+
+    /// All partitions if there is no selector.
+    pub fn select(
+        &self,
+        selectors: &[Selector],
+    ) -> Result<BTreeMap<&PartitionName, &Partition>, Failure> {
+        if selectors.is_empty() {
+            return Ok(self.partitions.iter().collect());
+        }
+        let mut selected = BTreeMap::new();
+        for Selector { topic, index } in selectors {
+            let first = (topic.clone(), index.unwrap_or(0));
+            self.partition(&first)?;
+            selected
+                .extend(self.partitions.range(first..=(topic.clone(), index.unwrap_or(i32::MAX))));
+        }
+        Ok(selected)
+    }
+
+    pub fn partition(&self, name: &PartitionName) -> Result<&Partition, Failure> {
+        let topic = &name.0;
+        self.partitions.get(name).ok_or_else(|| {
+            match self.partitions.keys().filter(|it| it.0 == *topic).count() {
+                0 => Failure::new(format!("topic '{topic}' does not exist"))
+                    .next("list the topics with 'kraft topics list'"),
+                count => Failure::new(format!("there is no partition {}", named(name)))
+                    .because(format!(
+                        "the topic has {}, numbered from 0",
+                        counted(count, "partition")
+                    ))
+                    .next(format!("list them with 'kraft partitions list {topic}'")),
+            }
+        })
+    }
+
+    /// If these partitions had these replicas, and the first one led.
+    pub fn usage(&self, targets: &BTreeMap<PartitionName, &[i32]>) -> BTreeMap<i32, Usage> {
+        let mut usage: BTreeMap<_, _> =
+            self.brokers.keys().map(|&id| (id, Usage::default())).collect();
+        for (name, it) in &self.partitions {
+            let (replicas, leader) = targets
+                .get(name)
+                .map_or((&it.replicas[..], it.leader), |to| (*to, to.first().copied()));
+            for &id in replicas {
+                let usage = usage.entry(id).or_default();
+                usage.replicas += 1;
+                usage.leaders += usize::from(leader == Some(id));
+                usage.size_bytes = usage.size_bytes.saturating_add(it.size_bytes.unwrap_or(0));
+            }
+        }
+        usage
+    }
+}

@@ -1,0 +1,136 @@
+//! The keys that limit the rate of a move (KIP-73).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic};
+
+use super::plan::Step;
+
+/// For the side that sends, and for the side that receives.
+const RATES: [&str; 2] =
+    ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
+const REPLICAS: [&str; 2] =
+    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
+
+/// The changes that bring back what the keys were before.
+#[derive(Default)]
+pub struct Throttle(Vec<(ResourceKind, String, Vec<AlterOp>)>);
+
+impl Throttle {
+    /// In bytes a second, for each broker that runs.
+    pub async fn set_rate(
+        &mut self,
+        client: &Client,
+        steps: &[Step],
+        rate: u64,
+    ) -> Result<(), ClientError> {
+        let copying = steps.iter().filter(|it| it.added().next().is_some());
+        let involved: BTreeSet<_> =
+            copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect();
+        for id in running(client).await?.iter().filter(|id| involved.contains(id)) {
+            self.set(
+                client,
+                ResourceKind::Broker,
+                &id.to_string(),
+                RATES.map(|key| (key, rate.to_string())),
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Names the replicas to which the rate applies. With `*`, Kafka would count all traffic of a topic against it.
+    pub async fn set_replicas(
+        &mut self,
+        client: &Client,
+        steps: &[Step],
+    ) -> Result<(), ClientError> {
+        let mut topics = BTreeMap::<_, [Vec<String>; 2]>::new();
+        for step in steps.iter().filter(|it| it.added().next().is_some()) {
+            let [senders, receivers] = topics.entry(&step.topic).or_default();
+            senders.extend(step.from.iter().map(|id| format!("{}:{id}", step.partition)));
+            receivers.extend(step.added().map(|id| format!("{}:{id}", step.partition)));
+        }
+        for (topic, lists) in topics {
+            let values = [0, 1].map(|side| (REPLICAS[side], lists[side].join(",")));
+            unless_deleted(self.set(client, ResourceKind::Topic, topic, values).await)?;
+        }
+        Ok(())
+    }
+
+    async fn set(
+        &mut self,
+        client: &Client,
+        kind: ResourceKind,
+        name: &str,
+        values: [(&str, String); 2],
+    ) -> Result<(), ClientError> {
+        // A topic can be in several waves of a plan.
+        if !self.0.iter().any(|it| it.0 == kind && it.1 == name) {
+            let mut own = client.describe_configs(kind, name).await?;
+            own.retain(|it| ["dynamic-topic", "dynamic-broker"].contains(&it.source));
+            let undo = values.iter().map(|&(key, _)| {
+                match own.iter().find(|it| it.name == key).and_then(|it| it.value.clone()) {
+                    Some(value) => AlterOp::Set(key.to_owned(), value),
+                    None => AlterOp::Delete(key.to_owned()),
+                }
+            });
+            self.0.push((kind, name.to_owned(), undo.collect()));
+        }
+        client
+            .alter_configs(
+                kind,
+                name,
+                &values.map(|(key, value)| AlterOp::Set(key.to_owned(), value)),
+                false,
+            )
+            .await
+    }
+
+    /// A broker that is down keeps its rate, which has no effect without the keys of a topic.
+    pub async fn undo(self, client: &Client) -> Result<(), ClientError> {
+        let alive: Vec<_> = running(client).await?.iter().map(i32::to_string).collect();
+        for (kind, name, changes) in self.0.into_iter().rev() {
+            if kind == ResourceKind::Topic || alive.contains(&name) {
+                unless_deleted(client.alter_configs(kind, &name, &changes, false).await)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Deletes the keys of these topics, and of all brokers that run.
+pub async fn clear(
+    client: &Client,
+    topics: impl IntoIterator<Item = &String>,
+) -> Result<(), ClientError> {
+    let deleted = |keys: [&str; 2]| keys.map(|key| AlterOp::Delete(key.to_owned())).to_vec();
+    let brokers = running(client).await?.into_iter();
+    let brokers = brokers.map(|id| (ResourceKind::Broker, id.to_string(), deleted(RATES)));
+    let topics =
+        topics.into_iter().map(|name| (ResourceKind::Topic, name.clone(), deleted(REPLICAS)));
+    Throttle(brokers.chain(topics).collect()).undo(client).await
+}
+
+/// Those that list single replicas, as moves do. `*` is an operator's lasting choice.
+pub async fn topics_of_moves(client: &Client) -> Result<BTreeSet<String>, ClientError> {
+    let (topics, mut found) = (client.metadata(None).await?.topics, BTreeSet::new());
+    for key in REPLICAS {
+        let values =
+            client.topic_values(&Vec::from_iter(topics.keys().map(String::as_str)), key).await?;
+        found.extend(
+            values.into_iter().filter(|(_, value)| value.contains(':')).map(|(topic, _)| topic),
+        );
+    }
+    Ok(found)
+}
+
+/// Metadata still lists a broker for a while after its death.
+async fn running(client: &Client) -> Result<Vec<i32>, ClientError> {
+    let brokers = client.describe_cluster().await?.brokers;
+    Ok(brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0).collect())
+}
+
+fn unless_deleted(result: Result<(), ClientError>) -> Result<(), ClientError> {
+    result.or_else(|error| if is_unknown_topic(&error) { Ok(()) } else { Err(error) })
+}

@@ -1,0 +1,49 @@
+//! `kraft health`.
+
+use kraft_admin::block_on;
+use kraft_admin::health::{Health, health};
+use kraft_admin::output::{OutputArgs, counted, or_dash, size};
+use kraft_admin::report::Failure;
+use kraft_admin::visible::visible;
+use kraft_local::target::Target;
+
+/// Show what is wrong with a cluster, and the command that mends it
+///
+/// The exit code is 0 without problems, 3 with some, and 1 if the cluster cannot be asked. Hints
+/// do not count.
+///
+/// JSON: {healthy, brokers, brokers_alive, active_controller, partitions, size_bytes, problems:
+/// [{kind, what, next, partitions}], hints}.
+#[derive(Debug, clap::Args)]
+pub struct HealthArgs {
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+pub fn run(args: &HealthArgs) -> Result<(), Failure> {
+    let health = block_on(health(&args.target.client()?))?;
+    let shown = args.output.answer(&health, text);
+    if health.healthy { shown } else { Err(Failure::Violation) }
+}
+
+fn text(health: &Health) -> String {
+    let mut text = format!(
+        "{}: {} of {} up, active controller {}, {}, {} on disks\n",
+        if health.healthy { "healthy" } else { "not healthy" },
+        health.brokers_alive,
+        counted(health.brokers, "broker"),
+        or_dash(health.active_controller),
+        counted(health.partitions, "partition"),
+        size(health.size_bytes),
+    );
+    for (title, findings) in [("problem", &health.problems), ("hint", &health.hints)] {
+        text.extend(
+            findings
+                .iter()
+                .map(|it| format!("{title}: {}\n  next: {}\n", visible(&it.what), it.next)),
+        );
+    }
+    text
+}

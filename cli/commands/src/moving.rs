@@ -1,0 +1,175 @@
+//! What the commands that move replicas share: their options, the plan's tables, and the progress.
+
+use std::time::{Duration, Instant};
+
+use kraft_admin::output::{
+    Format, OutputArgs, counted, duration, line, list, notice, or_dash, size, table,
+};
+use kraft_admin::placement::{Plan, Status, carry_out, named};
+use kraft_admin::report::{Context, Failure};
+use kraft_client::Client;
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::progress::Progress;
+
+/// A longer plan is shown in full only by `--dry-run`.
+const SHOWN_STEPS: usize = 20;
+const STALL: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub struct MoveArgs {
+    /// Only show the plan
+    #[arg(long)]
+    pub dry_run: bool,
+    /// The bytes a second that each broker may send and receive for the moves, such as 500kB or 1GiB, or 'none'
+    #[arg(long, value_name = "RATE", default_value = "50MB", value_parser = rate)]
+    throttle: Rate,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Rate(Option<u64>);
+
+fn rate(text: &str) -> Result<Rate, &'static str> {
+    const WRONG: &str = "a rate of at least 1kB, such as 50MB, or 'none' is expected";
+    let text = text.to_lowercase();
+    if text == "none" {
+        return Ok(Rate(None));
+    }
+    let text = text.trim_end_matches("/s").trim_end_matches('b');
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let (prefix, base) = unit.strip_suffix('i').map_or((unit, 1e3_f64), |prefix| (prefix, 1024.0));
+    let power = ["", "k", "m", "g"].iter().position(|it| *it == prefix).ok_or(WRONG)?;
+    let bytes = number.trim().parse::<f64>().map_err(|_| WRONG)? * base.powi(power as i32);
+    (1e3..1e18).contains(&bytes).then_some(Rate(Some(bytes as u64))).ok_or(WRONG)
+}
+
+impl MoveArgs {
+    /// For plans that copy nothing.
+    pub fn of_leaders(dry_run: bool) -> MoveArgs {
+        MoveArgs { dry_run, throttle: Rate(None) }
+    }
+
+    /// Shows the plan, and carries it out.
+    pub async fn run(
+        self,
+        client: &Client,
+        plan: &Plan,
+        output: OutputArgs,
+    ) -> Result<(), Failure> {
+        let shown = output.answer(plan, |plan| self.text(plan));
+        if self.dry_run || plan.partitions.is_empty() {
+            return shown;
+        }
+        // Output that nobody reads (`| head`) must not look like a plan that was carried out.
+        let began = Instant::now();
+        self.carry_out(client, plan).await?;
+        match output.output {
+            Format::Table => line(&format!("done after {}", duration(began.elapsed()))),
+            Format::Json => shown,
+        }
+    }
+
+    pub async fn carry_out(self, client: &Client, plan: &Plan) -> Result<(), Failure> {
+        let (first, again) = (interrupts(1)?, interrupts(2)?);
+        let mut progress = Progress::of_bytes(plan.copied_bytes);
+        let (mut last, mut changed) = (Status::default(), Some(Instant::now()));
+        let mut show = |status: Status| {
+            progress.say(format!("{}/{} partitions", status.partitions, plan.partitions.len()));
+            progress.set(status.copied_bytes);
+            if std::mem::replace(&mut last, status) != status {
+                changed = Some(Instant::now());
+            } else if changed.take_if(|at| at.elapsed() > STALL).is_some() {
+                notice(
+                    "the moves make no progress: producers may write faster than --throttle, or see 'kraft health'",
+                );
+            }
+        };
+        let result = tokio::select! {
+            result = carry_out(client, plan, self.throttle.0, first, &mut show) => result,
+            () = again => Err(Failure::new("the moves may still run").next("end them with 'kraft partitions cancel'")),
+        };
+        progress.finish();
+        result
+    }
+
+    fn text(self, plan: &Plan) -> String {
+        if plan.partitions.is_empty() {
+            return "nothing has to move".to_owned();
+        }
+        let mut steps = Vec::from_iter(&plan.partitions);
+        steps.sort_by_key(|it| (std::cmp::Reverse(it.copied_bytes()), it.topic.starts_with("__")));
+        steps.truncate(if self.dry_run { usize::MAX } else { SHOWN_STEPS });
+        let rows = steps.iter().map(|it| {
+            vec![
+                named(&it.name()),
+                list(&it.from),
+                list(&it.replicas),
+                size(it.copied_bytes()),
+                it.reason.to_owned(),
+            ]
+        });
+        let mut text = table(&["partition", "from", "to", "copies", "reason"], rows);
+        if steps.len() < plan.partitions.len() {
+            text += &format!("and {} more\n", plan.partitions.len() - steps.len());
+        }
+        let change = |before: String, after: String| {
+            if before == after { after } else { format!("{before} -> {after}") }
+        };
+        let rows = plan.brokers.iter().map(|it| {
+            vec![
+                it.id.to_string(),
+                or_dash(it.rack.as_ref()),
+                change(it.before.replicas.to_string(), it.after.replicas.to_string()),
+                change(it.before.leaders.to_string(), it.after.leaders.to_string()),
+                change(size(it.before.size_bytes), size(it.after.size_bytes)),
+            ]
+        });
+        let brokers = table(&["broker", "rack", "replicas", "leaders", "size"], rows);
+        let busiest =
+            plan.brokers.iter().map(|it| it.received_bytes.max(it.sent_bytes)).max().unwrap_or(0);
+        let time = self.throttle.0.filter(|&rate| busiest > rate).map(|rate| {
+            format!(
+                ", in about {} at {}/s",
+                duration(Duration::from_secs(busiest / rate)),
+                size(rate)
+            )
+        });
+        let (partitions, copied) =
+            (counted(plan.partitions.len(), "partition"), size(plan.copied_bytes));
+        format!(
+            "{text}\n{brokers}\nthe plan changes {partitions} and copies {copied}{}",
+            time.unwrap_or_default()
+        )
+    }
+}
+
+/// Ends after so many signals.
+fn interrupts(count: usize) -> Result<impl Future<Output = ()>, Failure> {
+    let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
+    let (mut interrupt, mut terminate) =
+        (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+    Ok(async move {
+        for _ in 0..count {
+            tokio::select! {
+                _ = interrupt.recv() => {}
+                _ = terminate.recv() => {}
+            }
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_has_a_unit_or_is_in_bytes() {
+        let rates =
+            ["50MB", "1.5 kB/s", "1GiB", "2m", "4096", "none"].map(|it| rate(it).expect(it).0);
+        assert_eq!(
+            rates,
+            [Some(50_000_000), Some(1_500), Some(1 << 30), Some(2_000_000), Some(4096), None]
+        );
+        assert!(["", "0", "50", "-1MB", "MB", "5TB", "nan"].iter().all(|it| rate(it).is_err()));
+    }
+}

@@ -1,0 +1,246 @@
+//! `kraft partitions`.
+
+use std::path::PathBuf;
+
+use kraft_admin::block_on;
+use kraft_admin::output::{OutputArgs, counted, list, notice, or_dash, size, table};
+use kraft_admin::placement::{
+    self, Partition, Selector, Survey, elections, file, named, plans, some, throttle,
+};
+use kraft_admin::report::{Context, Failure};
+use kraft_client::{Client, ElectionType, PartitionName};
+use kraft_local::target::Target;
+use serde::Serialize;
+
+use super::moving::MoveArgs;
+
+/// List and move partitions, cancel moves, and elect leaders
+///
+/// PARTITIONS are topics, or single partitions such as orders/0.
+///
+/// JSON: list: {version, partitions: [{topic, partition, leader, replicas, isr, adding, removing,
+/// min_isr, size_bytes}]}, which 'move --file' and kafka-reassign-partitions read; move: as 'kraft
+/// balance'; cancel, elect: {partitions: [TOPIC/NUMBER], dry_run}.
+#[derive(Debug, clap::Args)]
+pub struct PartitionsArgs {
+    #[command(subcommand)]
+    command: PartitionsCommand,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum PartitionsCommand {
+    /// Show leaders, replicas, sizes and running moves
+    List(ListArgs),
+    /// Give partitions other replicas, and wait until they are there: kraft partitions move orders/0 --to 5,6,7
+    ///
+    /// Ctrl-C cancels the moves that are running.
+    Move {
+        #[arg(required_unless_present = "file", requires = "to")]
+        partitions: Vec<Selector>,
+        /// The brokers; the first one will lead
+        #[arg(long, value_name = "BROKERS", value_delimiter = ',')]
+        to: Vec<i32>,
+        /// The JSON of kafka-reassign-partitions, or - for standard input
+        #[arg(long, short, conflicts_with_all = ["partitions", "to"])]
+        file: Option<PathBuf>,
+        #[command(flatten)]
+        moving: MoveArgs,
+    },
+    /// Return moving partitions to their old replicas. After the last one, remove the throttles of moves
+    Cancel(Chosen),
+    /// Make the first replica of partitions their leader
+    Elect {
+        #[command(flatten)]
+        chosen: Chosen,
+        /// Instead give partitions without a leader any replica that runs. This loses the records that it lacks
+        #[arg(long, requires = "partitions")]
+        unclean: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct ListArgs {
+    /// [default: all, without internal topics]
+    partitions: Vec<Selector>,
+    /// Include internal topics, as the next options do
+    #[arg(long)]
+    internal: bool,
+    /// Only those with a replica on this broker
+    #[arg(long)]
+    broker: Option<i32>,
+    /// Only those that are moving
+    #[arg(long)]
+    moving: bool,
+}
+
+#[derive(Debug, clap::Args)]
+struct Chosen {
+    /// [default: all]
+    partitions: Vec<Selector>,
+    /// Only show the partitions
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Serialize)]
+struct Listed<'a> {
+    version: u32,
+    partitions: Vec<Row<'a>>,
+}
+
+#[derive(Serialize)]
+struct Row<'a> {
+    topic: &'a str,
+    partition: i32,
+    #[serde(flatten)]
+    state: &'a Partition,
+}
+
+pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
+    let (client, output) = (args.target.client()?, args.output);
+    block_on(async {
+        let survey = Survey::of(&client).await?;
+        match &args.command {
+            PartitionsCommand::List(wanted) => wanted.show(&survey, output),
+            PartitionsCommand::Move { partitions, to, file, moving } => {
+                let targets = match file {
+                    Some(path) => file::targets(path)?,
+                    None => survey
+                        .select(partitions)?
+                        .into_keys()
+                        .map(|name| (name.clone(), to.clone()))
+                        .collect(),
+                };
+                moving.run(&client, &plans::given(&survey, targets)?, output).await
+            }
+            PartitionsCommand::Cancel(chosen) => chosen.cancel(&client, &survey, output).await,
+            PartitionsCommand::Elect { chosen, unclean } => {
+                chosen.elect(&client, &survey, *unclean, output).await
+            }
+        }
+    })
+}
+
+impl ListArgs {
+    fn show(&self, survey: &Survey, output: OutputArgs) -> Result<(), Failure> {
+        self.broker.map(|id| survey.check_broker(id)).transpose()?;
+        let has_internal =
+            self.internal || self.moving || self.broker.is_some() || !self.partitions.is_empty();
+        let mut shown = survey.select(&self.partitions)?;
+        shown.retain(|_, it| {
+            (has_internal || !it.is_internal)
+                && (!self.moving || it.is_moving())
+                && self.broker.is_none_or(|id| it.replicas.contains(&id))
+        });
+        let partitions = shown.iter().map(|((topic, partition), state)| Row {
+            topic,
+            partition: *partition,
+            state,
+        });
+        output.answer(&Listed { version: 1, partitions: partitions.collect() }, |_| {
+            let rows = shown.iter().map(|(name, it)| {
+                let copied =
+                    it.adding.iter().map(|&id| survey.disks.size(name, id).unwrap_or(0)).min();
+                let copied =
+                    copied.map(|bytes| format!(" ({} copied)", size(bytes))).unwrap_or_default();
+                let moving = it.is_moving().then(|| format!("{}{copied}", list(&it.target())));
+                vec![
+                    named(name),
+                    or_dash(it.leader),
+                    list(&it.replicas),
+                    list(&it.isr),
+                    or_dash(it.size_bytes.map(size)),
+                    or_dash(moving),
+                ]
+            });
+            match shown.is_empty() {
+                true => "no partitions".to_owned(),
+                false => {
+                    table(&["partition", "leader", "replicas", "isr", "size", "moving to"], rows)
+                }
+            }
+        })
+    }
+}
+
+impl Chosen {
+    fn those(
+        &self,
+        survey: &Survey,
+        holds: impl Fn(&Partition) -> bool,
+    ) -> Result<Vec<PartitionName>, Failure> {
+        Ok(survey
+            .select(&self.partitions)?
+            .into_iter()
+            .filter(|(_, it)| holds(it))
+            .map(|(name, _)| name.clone())
+            .collect())
+    }
+
+    async fn cancel(
+        &self,
+        client: &Client,
+        survey: &Survey,
+        output: OutputArgs,
+    ) -> Result<(), Failure> {
+        let mut moving = self.those(survey, Partition::is_moving)?;
+        let are_the_last = moving.len() == survey.those(Partition::is_moving).len();
+        if !self.dry_run {
+            moving = placement::cancel(client, moving).await?;
+            let failed = || "cannot remove the throttles".to_owned();
+            let topics = throttle::topics_of_moves(client).await.doing(failed)?;
+            if are_the_last && !topics.is_empty() {
+                throttle::clear(client, &topics).await.doing(failed)?;
+                notice(&format!("removed the throttle of {}", counted(topics.len(), "topic")));
+            }
+        }
+        self.report(&moving, "move", "cancelled", output)
+    }
+
+    async fn elect(
+        &self,
+        client: &Client,
+        survey: &Survey,
+        unclean: bool,
+        output: OutputArgs,
+    ) -> Result<(), Failure> {
+        let due = self.those(survey, |it| {
+            it.leader.is_none() || (!unclean && it.leader != it.replicas.first().copied())
+        })?;
+        if self.dry_run {
+            return self.report(&due, "leader", "elected", output);
+        }
+        let kind = if unclean { ElectionType::Unclean } else { ElectionType::Preferred };
+        let outcomes = elections::elect(client, kind, &due).await?;
+        let (elected, refused): (Vec<_>, Vec<_>) =
+            outcomes.keys().cloned().partition(|it| outcomes[it].is_ok());
+        let shown = self.report(&elected, "leader", "elected", output);
+        outcomes.into_values().find_map(Result::err).map_or(shown, |error| {
+            Err(Failure::new(format!("cannot elect a leader for {}", some(&refused)))
+                .because(error)
+                .next("see 'kraft health'"))
+        })
+    }
+
+    fn report(
+        &self,
+        partitions: &[PartitionName],
+        noun: &str,
+        done: &str,
+        output: OutputArgs,
+    ) -> Result<(), Failure> {
+        let json = serde_json::json!({"partitions": Vec::from_iter(partitions.iter().map(named)), "dry_run": self.dry_run});
+        output.answer(&json, |_| {
+            match (partitions.len(), if self.dry_run { "would be " } else { "" }) {
+                (0, mood) => format!("no {noun} {mood}{done}"),
+                (count, mood) => {
+                    format!("{} {mood}{done}: {}", counted(count, noun), some(partitions))
+                }
+            }
+        })
+    }
+}

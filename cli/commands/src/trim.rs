@@ -1,0 +1,52 @@
+//! `kraft topics trim`.
+
+use kraft_admin::moment;
+use kraft_admin::output::{OutputArgs, table};
+use kraft_admin::report::Failure;
+use kraft_admin::requests::trim::{Before, trim};
+use kraft_client::Client;
+
+#[derive(Debug, clap::Args)]
+pub struct TrimArgs {
+    topic: String,
+    /// The first record that stays: an offset, a time such as @-7d or @2026-12-24T01:55, or 'end' to delete all
+    #[arg(long, value_name = "PLACE", value_parser = before)]
+    before: Before,
+    /// Only this partition. Can be repeated
+    #[arg(long, short, value_name = "N")]
+    partition: Vec<i32>,
+    /// Only show what would be deleted
+    #[arg(long)]
+    dry_run: bool,
+}
+
+fn before(text: &str) -> Result<Before, &'static str> {
+    let place = match text.strip_prefix('@') {
+        Some(time) => moment::parse(time, moment::now_ms() as i64).map(Before::Time),
+        None if text == "end" => Some(Before::End),
+        None => text.parse().ok().filter(|&offset| offset >= 0).map(Before::Offset),
+    };
+    place.ok_or("an offset, @TIME or end is expected")
+}
+
+impl TrimArgs {
+    pub async fn run(&self, client: &Client, output: OutputArgs) -> Result<(), Failure> {
+        let trimmed = trim(client, &self.topic, &self.partition, self.before, self.dry_run).await?;
+        output.answer(&trimmed, |trimmed| {
+            let rows = trimmed.iter().map(|it| {
+                [it.partition.into(), it.start - it.start_before, it.start, it.end]
+                    .map(|it| it.to_string())
+                    .into()
+            });
+            table(
+                &[
+                    "partition",
+                    if self.dry_run { "would delete" } else { "deleted" },
+                    "start",
+                    "end",
+                ],
+                rows,
+            )
+        })
+    }
+}

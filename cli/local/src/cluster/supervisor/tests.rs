@@ -1,0 +1,74 @@
+use super::*;
+
+/// A cluster of one node whose process is `sleep`.
+fn sleeping_cluster(dir: &Path) -> (Cluster, Options) {
+    use std::os::unix::fs::PermissionsExt;
+    let program = dir.join("program");
+    std::fs::write(&program, "#!/bin/sh\nexec sleep 60\n").expect("it is writable");
+    let executable = std::fs::Permissions::from_mode(0o755);
+    std::fs::set_permissions(&program, executable).expect("it is ours");
+    let dir = dir.join("cluster");
+    let shape = crate::cluster::Shape::Combined(1);
+    let new = crate::cluster::NewCluster::of(shape);
+    let cluster = crate::cluster::create(&dir, new);
+    let options = Options { dir, program, restart: true, set: vec![], page: None };
+    (cluster.expect("the directory is empty"), options)
+}
+
+/// The supervisor's notices while each process is killed as soon as it is started.
+async fn notices(cluster: &Cluster, options: &Options, count: usize) -> Vec<String> {
+    let (notices, mut story) = tokio::sync::mpsc::unbounded_channel();
+    let mut watcher = |state: &SupervisorState, notice: Notice| {
+        // The test may have ended.
+        let _ = notices.send((notice, state.nodes[0].process));
+    };
+    let supervised = supervise(cluster, options, &mut watcher);
+    let reported = async {
+        let mut reported = Vec::new();
+        while reported.len() < count {
+            match story.recv().await {
+                Some((Notice::Ended { how, .. }, _)) => reported.push(how),
+                Some((Notice::Unsaved { .. }, _)) => reported.push("unsaved".to_owned()),
+                Some((_, Some(process))) => {
+                    reported.push("started".to_owned());
+                    process.signal(Signal::KILL);
+                }
+                _ => break,
+            }
+        }
+        reported
+    };
+    tokio::select! {
+        ended = supervised => panic!("the supervisor ended: {ended:?}"),
+        reported = tokio::time::timeout(Duration::from_secs(20), reported) => reported.expect("in time"),
+    }
+}
+
+#[tokio::test]
+async fn a_killed_node_is_started_again() {
+    let temporary = tempfile::tempdir().expect("a temporary directory can be made");
+    let (cluster, options) = sleeping_cluster(temporary.path());
+    let notices = notices(&cluster, &options, 3).await;
+    assert_eq!(notices, ["started", "killed by signal 9", "started"]);
+    assert!(SupervisorState::load(&options.dir).is_ok_and(|state| state.running().is_some()));
+}
+
+#[tokio::test]
+async fn nodes_keep_running_while_the_state_cannot_be_saved() {
+    let temporary = tempfile::tempdir().expect("a temporary directory can be made");
+    let (cluster, options) = sleeping_cluster(temporary.path());
+    // As on a full disk, the file cannot be replaced.
+    std::fs::create_dir(options.dir.join("supervisor.json")).expect("the directory is ours");
+    let notices = notices(&cluster, &options, 4).await;
+    assert_eq!(notices, ["started", "unsaved", "killed by signal 9", "started"]);
+}
+
+#[test]
+fn one_directory_has_one_supervisor() {
+    let dir = tempfile::tempdir().expect("a temporary directory can be made");
+    let first = lock(dir.path()).expect("it is free");
+    let second = lock(dir.path()).expect_err("it is held");
+    assert!(second.to_string().contains("running already"));
+    drop(first);
+    assert!(lock(dir.path()).is_ok());
+}
