@@ -186,6 +186,7 @@ impl Shard {
         if let Some((base, flaw)) = flawed {
             let what = match flaw {
                 Flaw::Detached => "the file of a segment was removed or replaced",
+                Flaw::LostTimes => "the time index of a segment has lost entries",
                 Flaw::Junk => "a segment has invalid bytes beside its records",
             };
             warn!(%log, %base, "{what}; it is written again");

@@ -55,6 +55,8 @@ pub enum Flaw {
     Detached,
     /// Some bytes are no valid batch: deleted records are damaged, or something follows the last batch.
     Junk,
+    /// The time index of the active segment had lost its end, and with it the largest timestamp.
+    LostTimes,
 }
 
 /// The consequences of a check.
@@ -135,6 +137,10 @@ impl CheckJob {
         let is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
         checked.flaw =
             is_detached.then_some(Flaw::Detached).or((valid < size).then_some(Flaw::Junk));
+        let largest = self.segment.largest.zip(indexed.largest).filter(|_| !self.is_sealed);
+        if largest.is_some_and(|(believed, found)| believed.timestamp < found.timestamp) {
+            checked.flaw.get_or_insert(Flaw::LostTimes);
+        }
         if self.is_sealed && checked.holes.is_empty() {
             let (largest, indexes) = (indexed.largest, indexed.into_indexes());
             let read = |kind: FileKind| {

@@ -78,3 +78,19 @@ fn a_segment_that_is_removed_before_its_flush_is_a_hole_and_no_failed_disk() {
     let to = log.segment_end(Offset::ZERO);
     assert_eq!(check_first_segment(&mut log), [Hole { from: Offset::ZERO, to }]);
 }
+
+#[test]
+fn a_check_finds_the_largest_timestamp_that_a_cut_time_index_has_lost() {
+    let home = Home::new(kraft_storage::LogConfig { segment_bytes: 1 << 20, ..small() });
+    let mut log = home.create();
+    (0..40).for_each(|i| append(&mut log, 1, batch(1, 300, if i < 20 { i } else { 0 })));
+    home.close(log);
+    change(&home.files(".timeindex")[0], |bytes| bytes.truncate(24));
+    let (mut log, _) =
+        home.reopen(OpenState { recovery_point: Offset(40), ..OpenState::default() });
+    log.allow_repairs();
+    let checked = log.check_job(log.start()).run().unwrap();
+    assert!(log.checked(checked).unwrap().flawed.is_some());
+    repair_first_segment(&mut log, None);
+    assert_eq!(log.offset_for_timestamp(15).run().unwrap().map(|hit| hit.offset), Some(Offset(15)));
+}
