@@ -34,6 +34,9 @@ pub struct NodeArgs {
     /// The directory with ordered faults; only for nodes of a local cluster
     #[arg(long, value_name = "DIR", hide = true, requires = "supervisor")]
     pub faults: Option<PathBuf>,
+    /// Serve metrics, by default on any port, and write their address there; only for nodes of a local cluster
+    #[arg(long, value_name = "FILE", hide = true, requires = "supervisor")]
+    pub metrics_address: Option<PathBuf>,
     /// Make no fsync; only for nodes of an ephemeral cluster
     #[arg(long, hide = true, requires = "supervisor")]
     pub no_fsync: bool,
@@ -60,6 +63,10 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
         kraft_node::storage::fs::skip_syncs();
     }
     config.faults.clone_from(&args.faults);
+    if let Some(file) = &args.metrics_address {
+        config.metrics_listener.get_or_insert_with(|| "127.0.0.1:0".to_owned());
+        config.metrics_address_file = Some(file.clone());
+    }
     log::start(args.log.as_deref(), &config.loggers);
     for warning in warnings {
         tracing::warn!("{warning}");

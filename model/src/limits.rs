@@ -145,3 +145,6 @@ pub const PARKED_MILLISECONDS: i64 = 2_000;
 /// The time until a refused marker is sent again, in milliseconds. A partition has its next leader
 /// about as fast.
 pub const MARKER_RETRY_MILLISECONDS: u32 = 20;
+
+/// The moves that the balancer runs at a time. Their list fits into [`MAX_CONFIG_VALUE`].
+pub const MAX_AUTO_MOVES: usize = 200;

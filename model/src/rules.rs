@@ -386,4 +386,20 @@ bugs! {
     BatchNeedsMarker = "batch-needs-marker",
     /// C7: the last batches of a producer stay, if only as headers.
     DropLastBatches = "drop-last-batches",
+    /// P9: a broker is replaced only when it has been down for auto.balance.delay.ms.
+    HealAtOnce = "heal-at-once",
+    /// P10: no move begins while half of the brokers are down.
+    HealInOutage = "heal-in-outage",
+    /// P11: a replica goes only where its bytes fit.
+    MoveWithoutRoom = "move-without-room",
+    /// P11: a report that was measured before a move ended is dropped.
+    BalanceOnOldReport = "balance-on-old-report",
+    /// P12: a partition that an operator reassigns is left alone.
+    OverrideOperator = "override-operator",
+    /// P12: after an operator's reassignment no broker with replicas is new any more.
+    RefillDrained = "refill-drained",
+    /// P13: a move is not cancelled if one of its new replicas has all records.
+    CancelInSync = "cancel-in-sync",
+    /// P13: a partition with fewer replicas than min.insync.replicas stays on brokers that run.
+    MoveBelowMinIsr = "move-below-min-isr",
 }

@@ -28,7 +28,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 import history
 import history_test
-from harness import CACHE, KraftUp, run, run_main
+from harness import CACHE, KraftUp, eventually, run, run_main
 
 HERE = pathlib.Path(__file__).parent
 PARTITIONS = 6
@@ -231,6 +231,22 @@ def run_clients(recorder, arguments):
         check(Reader(kafka, recorder, "judge", "read_committed").read_all(), writer.written, recorder)
         assert pause < arguments.standstill, "the longest pause is too long"
         kafka.verify()
+
+
+def under_load(kafka, recorder, operate):
+    """Calls `operate(kafka)` while the members copy, and judges the records."""
+    with Members(kafka, recorder) as members, concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = Writer(kafka, recorder)
+        eventually("transactions", lambda: writer.write() or len(members.committed) >= 2 * MEMBERS)
+        begin, operated = time.monotonic(), pool.submit(operate, kafka)
+        while concurrent.futures.wait([operated], 0.05).not_done:
+            writer.write()
+        operated.result()
+        assert writer.wait(writer.producer.flush, 60) == 0
+        wait_for_offsets(kafka, writer.written)
+    wait_for_transactions(kafka)
+    check(Reader(kafka, recorder, "judge", "read_committed").read_all(), writer.written, recorder)
+    print(f"{len(members.committed)} transactions committed, longest pause {members.longest_pause(begin):.1f} s")
 
 
 def check(found, written, recorder):

@@ -117,7 +117,8 @@ class Facts:
         if kind == "send":
             self.send(line, process, name, event["records"])
         elif kind == "acknowledged":
-            self.acknowledged += [Sighting(line, process, None, None, *record) for record in event["records"]]
+            # librdkafka has no offset for a batch that only the success of a later one acknowledges.
+            self.acknowledged += [Sighting(line, process, None, None, *it) for it in event["records"] if it[1] is not None]
             for partition, _, value in event["records"] if not name else []:
                 self.owners[partition, value].outcome = "committed"
         elif kind == "commit":

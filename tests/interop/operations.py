@@ -91,6 +91,7 @@ def wrong_input_changes_nothing(it):
     it.refused("brokers remove 1", "kraft brokers drain 1")
     it.refused("brokers remove 4", "still runs")
     it.refused("topics alter orders --replication-factor 5", "4 running brokers")
+    it.refused("topics trim orders --before @2999-01-01", "in the future")
     it.refused("topics trim orders --before 5", "partition 1 ends at offset 0")
 
 
@@ -180,13 +181,24 @@ def only_a_trim_deletes_records(it):
     assert numbers() == []
 
 
+def no_move_stops_producers(it):
+    it.run("topics create single --partitions 6 --replication-factor 1 --config min.insync.replicas=1")
+    eventually("the topic", lambda: "single" in it.run("topics list").stdout)
+    it.run("partitions move single --to 1")
+    it.run("topics alter single --set min.insync.replicas=2")
+    eventually("the new value", lambda: it.partitions("single")[0]["min_isr"] == 2)
+    it.refused("topics alter single --replication-factor 2", "acks=all would fail during the copy")
+    assert all(step["topic"] != "single" for step in it.json("balance --dry-run")["partitions"])
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--kafka", action="store_true")
     with (ApacheKafka if parser.parse_args().kafka else Kraft)(brokers=[1, 2, 3, 4]) as cluster:
         for check in (fill, wrong_input_changes_nothing, ctrl_c_cancels_a_move, a_command_cancels_the_move_of_a_killed_one,
                       a_plan_is_a_file_and_so_is_the_way_back, a_balance_comes_to_rest, the_factor_changes,
-                      a_broker_in_maintenance_leads_nothing, a_dead_broker_is_drained_and_removed, only_a_trim_deletes_records):
+                      a_broker_in_maintenance_leads_nothing, a_dead_broker_is_drained_and_removed, only_a_trim_deletes_records,
+                      no_move_stops_producers):
             check(Operator(cluster))
             print(f"  ok: {check.__name__}", flush=True)
 

@@ -31,7 +31,16 @@ impl Access {
         Access::of(&properties(path)?, &path.display().to_string())
     }
 
-    /// The same for keys and values. Of equal keys the last counts. `source` names them in messages.
+    /// To controllers, with a node's own certificate.
+    pub fn of_node(files: Option<&PeerTls>) -> Result<Access, Failure> {
+        let credentials = files
+            .map(Credentials::load)
+            .transpose()
+            .map_err(|why| Failure::usage("cannot use peer.tls.*").because(why))?;
+        Ok(Access { credentials, ..Access::default() })
+    }
+
+    /// As [`Access::read`], for keys and values. Of equal keys the last counts. `source` names them in messages.
     pub fn of(properties: &[(String, String)], source: &str) -> Result<Access, Failure> {
         let value = |key: &str| {
             let (_, value) = properties.iter().rfind(|(known, _)| known == key)?;

@@ -150,8 +150,16 @@ impl Health {
         };
         let unclean = "start their brokers; 'kraft partitions elect --unclean TOPIC' goes on without them, and can lose records";
         let wait = "start the brokers that are down, then run 'kraft wait'";
+        let has_broker = |it: &Partition| it.replicas.iter().any(|&id| survey.is_alive(id));
+        let lost =
+            "start their brokers; if these are gone, so are the records: kraft topics delete TOPIC";
         let found = [
-            about(survey, "offline", "without a leader", unclean, |it| it.leader.is_none()),
+            about(survey, "offline", "without a leader", unclean, |it| {
+                it.leader.is_none() && has_broker(it)
+            }),
+            about(survey, "offline", "without a running replica", lost, |it| {
+                it.leader.is_none() && !has_broker(it)
+            }),
             about(
                 survey,
                 "under-min-isr",
@@ -167,6 +175,12 @@ impl Health {
     }
 
     fn check_placement(&mut self, survey: &Survey, throttled_topics: usize) {
+        let without_rack = survey.alive().filter(|id| survey.brokers[id].rack.is_none()).count();
+        if (1..self.brokers_alive).contains(&without_rack) {
+            let what =
+                format!("{} without a rack count as one rack", counted(without_rack, "broker"));
+            self.hints.push(finding("racks", what, "set broker.rack on all brokers or on none"));
+        }
         if let Some(moving) = about(
             survey,
             "moving",
@@ -189,7 +203,11 @@ impl Health {
                 counted(plan.partitions.len(), "partition"),
                 size(plan.copied_bytes)
             );
-            self.hints.push(finding("uneven", what, "kraft balance"));
+            self.hints.push(finding(
+                "uneven",
+                what,
+                "kraft balance, with --without for brokers that are drained or in maintenance",
+            ));
         }
     }
 }

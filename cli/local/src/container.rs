@@ -10,6 +10,7 @@ use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_model::ReplicaKey;
 use kraft_storage::{VoterEndpoint, VoterNode};
 
+use crate::founding::founding_address;
 use crate::storage::{Identity, format, read};
 
 /// Where users mount a configuration for Apache's image.
@@ -73,9 +74,16 @@ fn format_for(config: &NodeConfig, cluster: &str, first: &str) -> Result<(), Fai
     let is_new = |dir: &Path| read(dir).map(|found| found.is_none());
     let mut voters = Vec::new();
     if config.roles.controller && config.voters.is_empty() && is_new(&config.metadata_log_dir)? {
-        voters = first_voters(config, first).map_err(|why| {
+        let found = match config.auto_join && first.is_empty() {
+            true => founding_address(config)?.map_or(Ok(Vec::new()), |at| {
+                first_voters(config, &format!("{}@{at}:{}", config.node_id, random_id()))
+            }),
+            false => first_voters(config, first),
+        };
+        voters = found.map_err(|why| {
             Failure::usage(format!("cannot format the directories for cluster {cluster:?}")).because(why).next(
                 "set KAFKA_CONTROLLER_QUORUM_VOTERS=1@HOST:9093, or for a dynamic quorum \
+                 KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true or \
                  KAFKA_INITIAL_CONTROLLERS=1@HOST:9093:DIRECTORY-ID, or format them with 'kraft storage format'",
             )
         })?;

@@ -13,6 +13,7 @@ pub mod container;
 pub mod docker;
 mod first_voters;
 pub mod format;
+mod founding;
 pub mod joining;
 pub mod named_clusters;
 pub mod percent;

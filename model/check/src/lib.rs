@@ -10,6 +10,7 @@
 //! and network. [`models`] lists the configurations that must hold. [`mutations`] lists the known
 //! bugs, each with the configuration that must find it.
 
+pub mod balancer;
 pub mod broker;
 mod charges;
 pub mod cleaner;
@@ -266,6 +267,7 @@ pub fn models() -> Vec<Configuration> {
         transactions::configurations(),
         damage::configurations(),
         levels::configurations(),
+        balancer::configurations(),
         metadata::configurations(),
         broker::configurations(),
         cleaner::configurations(),
@@ -287,6 +289,7 @@ pub fn mutations() -> Vec<Mutation> {
         transactions::mutations(),
         damage::mutations(),
         levels::mutations(),
+        balancer::mutations(),
         broker::mutations(),
         cleaner::mutations(),
     ];

@@ -39,7 +39,8 @@ const ABSENT: [(&str, &str); 1] =
     [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 28] = [
+const MODELS: [&str; 29] = [
+    "balancer-disks",
     "quorum-described",
     "quorum-probed",
     "quorum-probed-elections",

@@ -153,7 +153,8 @@ impl Planner<'_> {
         let may_move = |&&partition: &&usize| {
             let (brokers, neighbours) =
                 (&self.drafts[partition].brokers, |it| self.neighbours(partition, it, Some(from)));
-            brokers.contains(&from)
+            !self.drafts[partition].is_pinned
+                && brokers.contains(&from)
                 && !brokers.contains(&to)
                 && (is_one_rack || neighbours(to) <= neighbours(from))
         };

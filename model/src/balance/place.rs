@@ -27,6 +27,26 @@ impl Planner<'_> {
         stuck
     }
 
+    /// Moves one replica to the best of `takers`. False if none is free, or if an open broker's replica would go to a rack
+    /// that has more of them.
+    pub fn replace(&mut self, partition: usize, giver: NodeId, takers: &[NodeId]) -> bool {
+        let from =
+            self.drafts[partition].brokers.iter().copied().find(|&it| self.loads[it].id == giver);
+        let to = self.best_among(
+            self.open().filter(|&it| takers.contains(&self.loads[it].id)),
+            partition,
+            from,
+        );
+        let neighbours = |broker| self.neighbours(partition, broker, from);
+        let is_good = from.zip(to).is_some_and(|(from, to)| {
+            self.loads[from].standing != Standing::Open || neighbours(to) <= neighbours(from)
+        });
+        if is_good {
+            self.shift(partition, from, to, Reason::Drain);
+        }
+        is_good
+    }
+
     /// False if there are too few open brokers. Replicas outside `in_sync` go first, the preferred leader goes last.
     pub fn resize(&mut self, partition: usize, factor: usize, in_sync: &[NodeId]) -> bool {
         while self.drafts[partition].brokers.len() > factor {
@@ -58,7 +78,9 @@ impl Planner<'_> {
             return;
         }
         for partition in 0..self.drafts.len() {
-            while let Some((from, to)) = self.better_spread(partition) {
+            while !self.drafts[partition].is_pinned
+                && let Some((from, to)) = self.better_spread(partition)
+            {
                 self.shift(partition, Some(from), Some(to), Reason::Racks);
             }
         }
@@ -75,7 +97,16 @@ impl Planner<'_> {
     }
 
     fn best_place(&self, partition: usize, replaced: Option<usize>) -> Option<usize> {
-        let free = self.open().filter(|it| !self.drafts[partition].brokers.contains(it));
+        self.best_among(self.open(), partition, replaced)
+    }
+
+    fn best_among(
+        &self,
+        brokers: impl Iterator<Item = usize>,
+        partition: usize,
+        replaced: Option<usize>,
+    ) -> Option<usize> {
+        let free = brokers.filter(|it| !self.drafts[partition].brokers.contains(it));
         free.min_by_key(|&it| {
             (
                 self.neighbours(partition, it, replaced),

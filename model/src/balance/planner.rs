@@ -86,6 +86,7 @@ pub(super) struct Draft {
     pub brokers: Vec<usize>,
     pub bytes: u64,
     pub reason: Option<Reason>,
+    pub is_pinned: bool,
 }
 
 /// Sizes come from brokers. Up to this one, 16 TiB, a million of them have a sum.
@@ -122,6 +123,7 @@ impl<'a> Planner<'a> {
                 brokers: vec![],
                 bytes: placed.bytes.min(LARGEST),
                 reason: None,
+                is_pinned: false,
             });
             for &id in &placed.replicas {
                 let broker = enter(&mut planner, id, None, Standing::Closed);
@@ -135,7 +137,7 @@ impl<'a> Planner<'a> {
     pub fn moves(&self) -> Vec<Move> {
         let changed = self.drafts.iter().enumerate().filter_map(|(partition, draft)| {
             let reason = draft.reason?;
-            let replicas: Vec<_> = draft.brokers.iter().map(|&it| self.loads[it].id).collect();
+            let replicas: Vec<_> = self.replicas(partition).collect();
             (replicas != self.before[partition].replicas).then_some(Move {
                 partition,
                 replicas,
@@ -143,6 +145,16 @@ impl<'a> Planner<'a> {
             })
         });
         changed.collect()
+    }
+
+    /// A balance leaves the replicas of this partition where they are.
+    pub fn pin(&mut self, partition: usize) {
+        self.drafts[partition].is_pinned = true;
+    }
+
+    /// As planned so far.
+    pub fn replicas(&self, partition: usize) -> impl Iterator<Item = NodeId> {
+        self.drafts[partition].brokers.iter().map(|&it| self.loads[it].id)
     }
 
     pub(super) fn open(&self) -> impl Iterator<Item = usize> + Clone + '_ {

@@ -6,6 +6,7 @@ use crate::coordinator;
 use crate::inline::Nodes;
 use crate::{Incarnation, NodeId};
 
+use super::balancing::BalancerSettings;
 use super::controller::MetadataService;
 use super::level::FormatLevel;
 use super::request::ShrinkReason;
@@ -18,7 +19,7 @@ pub type Effect = coordinator::Effect<MetadataService>;
 
 pub type Effects = Vec<Effect>;
 
-/// News about the processes of other nodes.
+/// News from the shell, mostly about the processes of other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Notice {
     /// This process is certainly dead (docs/internals/node.md, Failure detection).
@@ -33,6 +34,8 @@ pub enum Notice {
     Unlinked { node: NodeId, is_member: bool },
     /// The quorum's voters. `is_dynamic`: they are not in the configuration.
     Voters { voters: Nodes, is_dynamic: bool },
+    /// `auto.balance.interval.ms` has passed (P9). It is no timer, so that a controller without a balancer has none.
+    CheckBalance(BalancerSettings),
 }
 
 /// For logs and metrics: a broker was fenced or left ISRs.

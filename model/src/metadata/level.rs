@@ -30,9 +30,11 @@ impl FormatLevel {
     pub const REPAIRS: FormatLevel = FormatLevel(4);
     /// Configurations of groups, and of subscriptions to the metrics of clients.
     pub const GROUP_CONFIGS: FormatLevel = FormatLevel(5);
+    /// Reports of disk space, for the balancer.
+    pub const BALANCER: FormatLevel = FormatLevel(6);
 
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::GROUP_CONFIGS;
+    pub const NEWEST: FormatLevel = FormatLevel::BALANCER;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
@@ -153,6 +155,7 @@ impl Request {
             | Request::OfClient(_) => FormatLevel::GROUPS,
             Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
             Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
+            Request::ReportSpace(_) => FormatLevel::BALANCER,
         }
     }
 
@@ -183,6 +186,7 @@ impl Request {
             Request::UpdateFeatures { .. } => Response::UpdateFeatures(Err(refusal)),
             Request::RegisterWithLogs(..) => Response::RegisterBroker(Err(refusal)),
             Request::ReportLogs(_) => Response::ReportLogs(Err(refusal.code)),
+            Request::ReportSpace(_) => Response::ReportSpace(Err(refusal.code)),
             Request::OfClient(of_client) => of_client.request.refused(refusal),
             // These are of the first level, and are refused only inside `OfClient`.
             Request::RegisterBroker(_)
@@ -223,6 +227,7 @@ impl Response {
             | Response::AlterQuotas(_) => FormatLevel::GROUPS,
             Response::UpdateFeatures(_) => FormatLevel::FEATURES,
             Response::ReportLogs(_) => FormatLevel::REPAIRS,
+            Response::ReportSpace(_) => FormatLevel::BALANCER,
         }
     }
 }

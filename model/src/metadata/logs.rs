@@ -1,4 +1,4 @@
-//! What brokers tell the controller about their logs (D1 to D4).
+//! What brokers tell the controller about their logs (D1 to D4, P11).
 
 use std::collections::BTreeMap;
 
@@ -57,4 +57,24 @@ pub enum Finding {
     Offline,
     /// D4: the log's disk has no room for more records.
     Full,
+}
+
+/// P11: a broker's disks, for the balancer.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct ReportSpace {
+    pub broker: NodeId,
+    pub epoch: BrokerEpoch,
+    /// The end of the metadata that the broker had replayed before it measured.
+    pub metadata_offset: Offset,
+    /// The bytes that its fullest log directory may still take. Negative if it has too many.
+    pub room: i64,
+    /// The largest ones. The others count as empty.
+    pub logs: Vec<LogSize>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct LogSize {
+    pub id: TopicPartition,
+    pub bytes: u64,
+    pub is_in_fullest_dir: bool,
 }

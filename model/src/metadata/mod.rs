@@ -10,6 +10,7 @@
 //! [`Response`] are the active controller's messages, [`Event`] and [`Effect`] the machine's
 //! interface.
 
+mod balancing;
 mod changes;
 mod conceal;
 pub mod config;
@@ -35,6 +36,7 @@ mod view;
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
 pub use crate::coordinator::RequestId;
+pub use balancing::{AutoMove, AutoMoves, BalancerSettings, MoveReason};
 pub use changes::Changes;
 pub use controller::{
     Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, ReportedEnd, Start,
@@ -44,7 +46,7 @@ pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
 pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};
 pub use image::{Broker, Configs, Image, Partitions, Topic};
 pub use level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
-pub use logs::{Finding, Inventory, LogReport, ReportLogs};
+pub use logs::{Finding, Inventory, LogReport, LogSize, ReportLogs, ReportSpace};
 pub use partition::{Brokers, Partition, effective_min_isr};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,

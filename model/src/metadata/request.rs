@@ -11,7 +11,7 @@ use crate::{
     PartitionEpoch, Secret, TopicId, TopicPartition,
 };
 
-use super::logs::{Inventory, ReportLogs};
+use super::logs::{Inventory, ReportLogs, ReportSpace};
 use super::record::{Endpoint, ResourceKind};
 use super::users::UserChange;
 
@@ -66,6 +66,7 @@ pub enum Request {
     /// The response is [`Response::RegisterBroker`].
     RegisterWithLogs(BrokerRegistration, Inventory),
     ReportLogs(ReportLogs),
+    ReportSpace(ReportSpace),
 }
 
 impl Request {
@@ -76,6 +77,7 @@ impl Request {
                 Some(registration.broker)
             }
             Request::ReportLogs(reports) => Some(reports.broker),
+            Request::ReportSpace(report) => Some(report.broker),
             Request::Heartbeat(heartbeat) => Some(heartbeat.broker),
             Request::AlterPartition(proposals) => Some(proposals.broker),
             Request::AllocateProducerIds { broker, .. } => Some(*broker),
@@ -141,6 +143,7 @@ pub enum Response {
     /// All updates are made, or none.
     UpdateFeatures(Result<(), Refusal>),
     ReportLogs(Result<(), ErrorCode>),
+    ReportSpace(Result<(), ErrorCode>),
 }
 
 /// The result for a topic that was to be deleted: its id and name, or an error.

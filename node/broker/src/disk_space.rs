@@ -106,6 +106,18 @@ impl DiskSpace {
         self.disk(dir).is_none_or(|disk| disk.admits(&disk.stops_followers, bytes))
     }
 
+    /// The bytes that `dir` can take until so much of its disk is used, or only twice `log.min.free.bytes` is left.
+    pub fn room(&self, dir: &Path, max_percent: u64) -> i64 {
+        let room = self.disk(dir).and_then(|disk| {
+            disk.measure();
+            let Space { total, free } = disk.seen().space?;
+            let minimum = disk.configured.unwrap_or_else(|| default_minimum(total));
+            let reserve = minimum.saturating_mul(2).max(total / 100 * (100 - max_percent));
+            Some(i64::try_from(free).ok()?.saturating_sub_unsigned(reserve))
+        });
+        room.unwrap_or(i64::MAX)
+    }
+
     fn disk(&self, dir: &Path) -> Option<&Disk> {
         self.disks.iter().find(|disk| disk.dir == dir)
     }

@@ -8,3 +8,4 @@ mod disk_space;
 pub mod lifecycle;
 pub mod replication;
 pub mod shard;
+pub mod space_reports;

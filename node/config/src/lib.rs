@@ -10,6 +10,7 @@
 //! ([`kraft_model::metadata::config`]), because the controller validates changes with it.
 
 mod access;
+pub mod balancer;
 mod cleaner;
 mod container;
 mod coordinators;
@@ -69,6 +70,8 @@ pub struct NodeConfig {
     pub voters: Vec<Voter>,
     /// `controller.quorum.bootstrap.servers`: host, port.
     pub bootstrap_servers: Vec<(String, u16)>,
+    /// `controller.quorum.auto.join.enable`, on a controller of a dynamic quorum.
+    pub auto_join: bool,
     /// The listeners to bind. Port 0 means any free port.
     pub listeners: Vec<Endpoint>,
     /// The endpoints for clients and brokers. Port 0 means the port that was bound.
@@ -152,6 +155,8 @@ pub struct NodeConfig {
     pub open_files: usize,
     /// Where the node looks for ordered faults. No key sets it: only `kraft up` and `kraft run` do.
     pub faults: Option<PathBuf>,
+    /// Where the node writes the address of its metrics. No key sets it: only `kraft up` does.
+    pub metrics_address_file: Option<PathBuf>,
     /// `trace.dir` and its limits, if the machines are recorded.
     pub trace: Option<TraceConfig>,
     /// The defaults of topic settings by their topic-level names (`retention.ms`,

@@ -81,6 +81,8 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     let Directories { node_id, log_dirs, metadata_log_dir } = read_directories(reader);
     let voters = voters(reader, node_id, roles);
     let bootstrap_servers = bootstrap_servers(reader, &voters);
+    let auto_join =
+        reader.flag("controller.quorum.auto.join.enable") && roles.controller && voters.is_empty();
     let listeners = listeners::read(reader, roles);
     listeners.check_hosts(reader, &voters, &bootstrap_servers);
     let access = access::read(reader);
@@ -93,6 +95,10 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         has_peer_tls,
         access.is_some() || needs_certificates,
     );
+    // Their present values are read while the node runs.
+    kraft_model::metadata::config::node_keys()
+        .filter(|key| key.name.starts_with("auto.balance."))
+        .for_each(|key| _ = reader.is_given(key.name));
     check_pairs(reader);
     check_role(reader, roles);
     NodeConfig {
@@ -102,6 +108,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         metadata_log_dir,
         voters,
         bootstrap_servers,
+        auto_join,
         listeners: listeners.bound,
         advertised_listeners: listeners.advertised,
         inter_broker_listener: listeners.inter_broker,
@@ -167,6 +174,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         worker_threads: worker_threads(reader),
         open_files: reader.count("open.files"),
         faults: None,
+        metrics_address_file: None,
         trace: trace(reader),
         audit: access::audit(reader),
         topic_defaults: topic_defaults(reader),

@@ -12,9 +12,11 @@ use super::call::Call;
 /// The first and the last supported version of an API.
 pub type Versions = RangeInclusive<i16>;
 
-/// A request whose response can report the pause of its connection (KIP-219). The list of APIs implements this.
+/// A request whose response can report the pause of its connection (KIP-219), and errors. The list of APIs implements this.
 pub trait Throttled: Request<Response: Debug> {
     fn set_throttle_time(_response: &mut Self::Response, _millis: i32) {}
+
+    fn first_error(response: &Self::Response) -> Option<i16>;
 }
 
 /// A supported request, with everything that is specific to its API.

@@ -25,6 +25,7 @@ use kraft_model::{
 use kraft_storage::VoterEndpoint;
 
 use super::access::Authorizer;
+use super::request_metrics::RequestMetrics;
 use crate::quota::Usage;
 
 /// The broker behind the client listener. Only [`super::Call`] uses it, on behalf of the APIs.
@@ -47,6 +48,11 @@ pub trait Backend: Authorizer {
 
     /// How much of their quotas the clients have used.
     fn usage(&self) -> &Arc<Usage>;
+
+    /// `None` if nobody can read them.
+    fn request_metrics(&self) -> Option<&RequestMetrics> {
+        None
+    }
 
     fn audit(&self) -> &Audit;
 

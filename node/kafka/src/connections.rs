@@ -16,6 +16,9 @@ use kraft_base::limits::moment::Moment;
 use kraft_config::NodeConfig;
 use kraft_model::access::Principal;
 use kraft_storage::descriptors::Descriptors;
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
 use tokio::task::AbortHandle;
 
 /// One count for all listeners and threads of a node.
@@ -118,6 +121,26 @@ impl Connections {
         let mut table = self.table();
         table.most = most.max(1).min(self.bounds.0);
         table.most_per_ip = per_ip.max(1).min(self.bounds.1).min(table.most);
+    }
+
+    /// Adds the present values.
+    pub fn register(&self, registry: &mut Registry) {
+        let table = self.table();
+        registry.register(
+            "connections",
+            "Connections of clients",
+            ConstGauge::new(table.clients.len() as i64),
+        );
+        registry.register(
+            "connections_limit",
+            "The most connections of clients",
+            ConstGauge::new(table.most as i64),
+        );
+        registry.register(
+            "connections_accepted",
+            "Connections that clients and nodes have opened",
+            ConstCounter::new(table.next),
+        );
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {

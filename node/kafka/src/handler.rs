@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
+use std::time::Instant;
 
 use kraft_base::limits::budget::Taken;
 use kraft_base::limits::memory::RequestMemory;
@@ -45,7 +46,14 @@ impl Visitor for Prepare {
 
 /// Handles a request. Its memory is returned as soon as the request is no longer needed.
 async fn answer<A: Api>(request: A, call: Call) -> Answer {
+    let measured = call.context.metrics().map(|metrics| (metrics, Instant::now()));
     let reply: Reply<A::Response> = request.answer(&call).await.into();
+    if let Some((metrics, began)) = measured {
+        metrics.count_time(A::KEY, began.elapsed());
+        if let Reply::Response(response) = &reply {
+            metrics.count_error(A::KEY, A::first_error(response));
+        }
+    }
     let frame = match reply {
         Reply::Response(mut response) => {
             A::set_throttle_time(&mut response, call.context.throttle.settle());

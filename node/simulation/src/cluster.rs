@@ -281,6 +281,7 @@ impl Cluster {
         counts.insert("changed releases", self.changed_releases);
         counts.insert("read records", self.workload.borrow().history.read_records() as u64);
         counts.insert("metadata records", self.judge.metadata_records());
+        counts.insert("moves of the balancer", self.judge.auto_moves());
         counts.insert("steps", self.judge.steps());
         counts.insert("simulated seconds", clock::elapsed().as_secs());
         counts

@@ -58,6 +58,8 @@ pub struct Shape {
     pub previous_level: FormatLevel,
     /// Files of one broker may be damaged, and all brokers look for that every few seconds.
     pub has_bad_disk: bool,
+    /// The controller moves replicas by itself, a moment after it has fenced a broker.
+    pub has_balancer: bool,
     /// Each broker has two log directories.
     pub has_two_dirs: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
@@ -100,8 +102,9 @@ impl Shape {
             slowness,
             has_busy_administrators: random.bool(),
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
-            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 3) as i16),
+            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 4) as i16),
             has_bad_disk: setup.seed.is_multiple_of(2),
+            has_balancer: setup.seed % 5 == 2 && setup.has("balancer"),
             has_two_dirs: setup.seed.is_multiple_of(3),
             has_short_slices: setup.seed % 8 == 7,
             limits,
@@ -144,6 +147,13 @@ impl Shape {
             set.extend([
                 line("log.scrub.interval.ms", 8_000),
                 line("log.scrub.bytes.per.second", 1 << 28),
+            ]);
+        }
+        if self.has_balancer {
+            set.extend([
+                line("auto.balance.enable", true),
+                line("auto.balance.interval.ms", 100),
+                line("auto.balance.delay.ms", 200),
             ]);
         }
         let sources = Sources { set, ..Sources::default() };

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::SystemTime;
 
@@ -17,7 +17,9 @@ use kraft_base::http::{self, Limits};
 use kraft_base::limits::{METRICS_CONNECTIONS, METRICS_TIME};
 use kraft_broker::shard;
 use kraft_config::Roles;
+use kraft_model::metadata::Image;
 use kraft_protocol::quota::QuotaMetrics;
+use kraft_protocol::{Connections, RequestMetrics};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -28,6 +30,7 @@ use tokio::net::TcpListener;
 use crate::monitoring::held_back::HeldBack;
 use crate::monitoring::hosts::settled::{Settled, Unsettled};
 use crate::monitoring::lag::GroupLags;
+use crate::monitoring::partitions::{register_cluster, register_partitions};
 
 /// Called when a node is healthy for the first time.
 pub type OnReady = Box<dyn FnOnce() + Send>;
@@ -50,6 +53,8 @@ pub struct Metrics {
     pub peers_gone: Counter,
     pub certificate_reload_failed: Gauge,
     pub quotas: QuotaMetrics,
+    image: Mutex<Image>,
+    clients: OnceLock<(Connections, RequestMetrics)>,
     /// When the certificate of each place expires.
     certificates: Mutex<BTreeMap<String, SystemTime>>,
     /// The state behind [`Metrics::is_healthy`].
@@ -73,6 +78,14 @@ impl Metrics {
             on_ready: Mutex::new(Some(on_ready)),
             ..Metrics::default()
         }
+    }
+
+    pub fn replayed(&self, image: &Image) {
+        self.metadata_offset.set(image.end.0);
+        self.topics.set(image.topics.len() as i64);
+        self.brokers_registered.set(image.brokers.len() as i64);
+        self.brokers_active.set(image.active_brokers().count() as i64);
+        *self.image.lock().unwrap_or_else(PoisonError::into_inner) = image.clone();
     }
 
     pub fn leader_known(&self, known: bool) {
@@ -130,6 +143,11 @@ impl Metrics {
         let _ = self.partitions.set(partitions);
     }
 
+    /// Adds the metrics of the broker's clients. Returns where their requests are counted.
+    pub fn of_clients(&self, connections: Connections) -> RequestMetrics {
+        self.clients.get_or_init(|| (connections, RequestMetrics::default())).1.clone()
+    }
+
     /// Adds the lags of the groups that the broker coordinates.
     pub fn of_groups(&self, lags: GroupLags) {
         // Set once, at start.
@@ -142,7 +160,7 @@ impl Metrics {
         let _ = self.held_back.set(held_back);
     }
 
-    fn registry(&self) -> Registry {
+    fn registry(&self, shows_names: bool) -> Registry {
         let mut registry = Registry::with_prefix("kraft");
         let gauges: [(&str, &str, &Gauge); 9] = [
             ("quorum_epoch", "Epoch of the controller quorum", &self.quorum_epoch),
@@ -190,10 +208,19 @@ impl Metrics {
             let help = "Seconds until the certificate of a listener expires";
             registry.register("certificate_expires_seconds", help, expires);
         }
+        let image = self.image.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        register_cluster(&mut registry, &image);
         if let Some(partitions) = self.partitions.get() {
             register_partitions(&mut registry, partitions);
             partitions.space.register(&mut registry);
             self.quotas.register(&mut registry);
+            if shows_names {
+                partitions.topics.register(&mut registry, &image);
+            }
+        }
+        if let Some((connections, requests)) = self.clients.get() {
+            connections.register(&mut registry);
+            requests.register(&mut registry);
         }
         registry
     }
@@ -202,75 +229,8 @@ impl Metrics {
         let held_back = self.held_back.get().filter(|_| shows_names);
         let mut text = held_back.map(|it| it.text()).unwrap_or_default();
         // Writing into a string does not fail.
-        let _ = encode(&mut text, &self.registry());
+        let _ = encode(&mut text, &self.registry(shows_names));
         text
-    }
-}
-
-/// Adds the present values of the shards' metrics.
-fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics) {
-    let gauges: [(&str, &str, &AtomicI64); 7] = [
-        ("partitions_hosted", "Replicas on this broker", &partitions.replicas),
-        ("partitions_led", "Partitions that this broker leads", &partitions.leaders),
-        (
-            "partitions_under_replicated",
-            "Led partitions whose ISR lacks a replica",
-            &partitions.under_replicated,
-        ),
-        (
-            "partitions_under_min_isr",
-            "Led partitions that refuse acks=all",
-            &partitions.under_min_isr,
-        ),
-        ("fetches_waiting", "Fetches that wait for records", &partitions.fetches_waiting),
-        ("partitions_offline", "Replicas in a log directory that has failed", &partitions.offline),
-        (
-            "partitions_damaged",
-            "Replicas with damaged records that wait for their repair",
-            &partitions.damaged,
-        ),
-    ];
-    for (name, help, value) in gauges {
-        let gauge: Gauge = Gauge::default();
-        gauge.set(value.load(Ordering::Relaxed));
-        registry.register(name, help, gauge);
-    }
-    let counters: [(&str, &str, &AtomicU64); 14] = [
-        ("bytes_in", "Bytes of record batches that producers appended", &partitions.bytes_in),
-        ("bytes_out", "Bytes of record batches that consumers read", &partitions.bytes_out),
-        ("bytes_read", "Bytes read from logs for consumers", &partitions.bytes_read),
-        ("batches_in", "Record batches that producers appended", &partitions.batches_in),
-        ("replication_bytes_in", "Bytes fetched from leaders", &partitions.replication_bytes_in),
-        ("replication_bytes_out", "Bytes sent to followers", &partitions.replication_bytes_out),
-        ("isr_shrinks", "ISRs that lost a member", &partitions.isr_shrinks),
-        ("isr_expands", "ISRs that gained a member", &partitions.isr_expands),
-        ("peer_messages", "Messages to other brokers", &partitions.peer_messages),
-        (
-            "log_bytes_scrubbed",
-            "Bytes of logs that were checked for damage",
-            &partitions.bytes_scrubbed,
-        ),
-        (
-            "log_damage_found",
-            "Damaged ranges of records, and damaged indexes of aborted transactions",
-            &partitions.damage_found,
-        ),
-        ("log_repairs", "Logs that were made whole again", &partitions.repairs),
-        (
-            "log_bytes_repaired",
-            "Bytes fetched from other replicas for repairs",
-            &partitions.bytes_repaired,
-        ),
-        (
-            "log_records_given_up",
-            "Committed records that the leader's log has replaced",
-            &partitions.records_given_up,
-        ),
-    ];
-    for (name, help, value) in counters {
-        let counter: Counter = Counter::default();
-        counter.inc_by(value.load(Ordering::Relaxed));
-        registry.register(name, help, counter);
     }
 }
 

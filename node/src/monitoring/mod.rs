@@ -4,4 +4,5 @@ pub mod held_back;
 pub mod hosts;
 pub mod lag;
 pub mod metrics;
+mod partitions;
 mod samples;

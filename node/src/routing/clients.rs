@@ -29,7 +29,7 @@ use kraft_model::{
     BrokerEpoch, ClusterId, ErrorCode, LeaderEpoch, Offset, TopicPartition, group, transaction,
 };
 use kraft_protocol::quota::Usage;
-use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, Resource};
+use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, RequestMetrics, Resource};
 use kraft_storage::{VoterEndpoint, file_system_size};
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout_at;
@@ -56,6 +56,7 @@ pub struct BrokerBackend {
     pub faults: Faults,
     pub audit: Audit,
     pub usage: Arc<Usage>,
+    pub requests: Option<RequestMetrics>,
 }
 
 /// Without `authorizer.class.name` every client is authorized for everything.
@@ -101,6 +102,10 @@ impl Backend for BrokerBackend {
 
     fn now_ms(&self) -> i64 {
         self.partitions.clock().now().ms
+    }
+
+    fn request_metrics(&self) -> Option<&RequestMetrics> {
+        self.requests.as_ref()
     }
 
     fn usage(&self) -> &Arc<Usage> {

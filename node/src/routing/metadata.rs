@@ -68,10 +68,6 @@ impl MetadataRoutes {
         let epoch = *self.broker_epoch.borrow();
         let fenced = me.filter(|broker| broker.epoch == epoch).map(|broker| broker.fenced);
         let end = image.end;
-        self.metrics.topics.set(image.topics.len() as i64);
-        self.metrics.brokers_registered.set(image.brokers.len() as i64);
-        let active = image.brokers.values().filter(|broker| broker.is_active()).count();
-        self.metrics.brokers_active.set(active as i64);
         // Brokers that were fenced before this one served clients do not count.
         if fenced == Some(false) {
             self.recently_fenced.compare(&self.image.borrow(), &image, Instant::now());

@@ -38,11 +38,14 @@ pub struct QuorumListener {
 
 impl quorum::Listener for QuorumListener {
     fn published(&mut self, image: Arc<Image>) {
-        self.metrics.metadata_offset.set(image.end.0);
         self.images.send_replace(image.clone());
         if let Some(broker) = self.broker.get() {
             post_to(broker, QuorumNews::Published(image));
         }
+    }
+
+    fn measure(&mut self, image: &Image) {
+        self.metrics.replayed(image);
     }
 
     fn skipped(&mut self) {

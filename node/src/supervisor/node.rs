@@ -301,6 +301,12 @@ async fn serve_metrics(
             hint: "",
         }
     })?;
+    if let Some(file) = &config.metrics_address_file
+        && let Err(error) =
+            listener.local_addr().and_then(|at| std::fs::write(file, format!("{at}\n")))
+    {
+        tracing::warn!(%error, file = %file.display(), "the live page will not find this node's metrics");
+    }
     let serves = metrics::serve(listener, metrics.clone(), config.allow_plaintext);
     children.spawn("metrics.listener", serves);
     Ok(())

@@ -13,6 +13,7 @@ use kraft_base::trace::Recorder;
 use kraft_broker::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
 use kraft_broker::lifecycle::Lifecycle;
 use kraft_broker::shard::{Dependencies, Partitions, ShardThreads};
+use kraft_broker::space_reports::SpaceReports;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, Image};
@@ -99,6 +100,14 @@ pub async fn start_broker(
     };
     let (coordinators, transactions) =
         start_coordinators(&surroundings, &workers, &metrics, &children)?;
+    let reports = SpaceReports {
+        config: config.clone(),
+        partitions: partitions.clone(),
+        images: image_seen.clone(),
+        epoch: epoch_seen.clone(),
+        controller: controller.clone(),
+    };
+    children.spawn("the reporter of disk space", reports.run());
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
@@ -115,6 +124,10 @@ pub async fn start_broker(
         faults: links.faults().clone(),
         audit: Audit::open(config.audit.as_ref(), config.node_id).map_err(NodeError::Audit)?,
         usage: Arc::new(Usage::new(&config, metrics.quotas.clone())),
+        requests: config
+            .metrics_listener
+            .is_some()
+            .then(|| metrics.of_clients(parts.connections.clone())),
     };
     let advertised = listeners::advertised(&config, &bound);
     let (listening, ends) = watch::channel(());

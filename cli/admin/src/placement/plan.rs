@@ -150,7 +150,8 @@ fn check_replicas(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Fai
     refuse(
         &|_, now| now.leader.is_none(),
         "no leader has the records of these partitions",
-        "start one of their brokers; 'kraft health' has the other ways",
+        "start one of their brokers. If these are gone, 'kraft partitions elect --unclean TOPIC' takes a replica that lags; \
+         without any, run 'kraft topics delete TOPIC'",
     )?;
     let down: BTreeSet<_> =
         moving().flat_map(|it| &it.replicas).filter(|&&id| !survey.is_alive(id)).collect();
@@ -161,6 +162,11 @@ fn check_replicas(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Fai
             list(down.iter().copied())
         ),
         "start these brokers, or name all that are gone in one 'kraft brokers drain'",
+    )?;
+    refuse(
+        &|step, now| now.is_stopped_by_a_copy() && step.added().next().is_some(),
+        "these partitions have fewer replicas than min.insync.replicas, so acks=all would fail during the copy",
+        "set it to their present number first: kraft topics alter TOPIC --set min.insync.replicas=N",
     )?;
     refuse(
         &|step, now| step.replicas.len() < now.needed(),

@@ -152,6 +152,9 @@ pub fn planned<T>(
         .map(|(_, it)| Placed { replicas: nodes(&it.target()), bytes: it.size_bytes.unwrap_or(0) });
     let placed = Vec::from_iter(placed);
     let mut planner = Planner::new(&Vec::from_iter(hosts), &placed);
+    (0..placed.len())
+        .filter(|&at| partitions[at].1.is_stopped_by_a_copy())
+        .for_each(|at| planner.pin(at));
     let result = work(&mut planner);
     let steps = planner.moves().into_iter().map(|it| {
         let (name, now) = partitions[it.partition];

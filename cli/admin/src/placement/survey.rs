@@ -59,6 +59,11 @@ impl Partition {
         self.replicas.iter().copied().filter(|it| !self.removing.contains(it)).collect()
     }
 
+    /// Whether `acks=all` would fail during a copy, because a replica that is being added raises what it needs.
+    pub fn is_stopped_by_a_copy(&self) -> bool {
+        (self.needed()..self.min_isr).contains(&self.isr.len())
+    }
+
     /// The in-sync replicas that `acks=all` needs.
     pub fn needed(&self) -> usize {
         self.min_isr.min(self.replicas.len()).max(1)

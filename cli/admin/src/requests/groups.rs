@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_client::{Client, ClientError, CommitOffset, GroupMember};
 use kraft_model::ErrorCode;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::report::{Context, Failure};
 
@@ -63,7 +63,8 @@ pub struct Deleted {
 }
 
 /// The new position of a group.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Position {
     Earliest,
     Latest,

@@ -1,12 +1,14 @@
 //! Deletes the oldest records of a topic.
 
 use kraft_client::Client;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use crate::moment::{iso, now_ms};
 use crate::report::{Context, Failure};
 
 /// The first record that stays.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Before {
     End,
     Offset(i64),
@@ -31,6 +33,13 @@ pub async fn trim(
     dry_run: bool,
 ) -> Result<Vec<Trimmed>, Failure> {
     let failed = || format!("cannot trim topic '{topic}'");
+    if let Before::Time(ms) = before
+        && ms > now_ms().cast_signed()
+    {
+        return Err(Failure::new(failed())
+            .because(format!("{} is in the future", iso(ms)))
+            .next("choose an earlier time, or trim to the end"));
+    }
     let all: Vec<_> = client
         .existing_topic(topic)
         .await
@@ -51,7 +60,7 @@ pub async fn trim(
     partitions.dedup();
     let starts = client.earliest_offsets(topic, &partitions).await.doing(failed)?;
     let times = match before {
-        Before::Time(ms) => client.offsets_at(topic, &partitions, ms).await.doing(failed)?,
+        Before::Time(ms) => client.offsets_at(topic, &partitions, ms.max(0)).await.doing(failed)?,
         _ => Default::default(),
     };
     let mut trimmed = Vec::new();

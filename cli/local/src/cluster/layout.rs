@@ -283,6 +283,11 @@ impl Node {
         self.dir(cluster).join("node.log")
     }
 
+    /// The file in which its process names the address of its metrics.
+    pub fn metrics_address(&self, cluster: &Path) -> PathBuf {
+        self.dir(cluster).join("metrics-address")
+    }
+
     pub fn data(&self, cluster: &Path) -> PathBuf {
         self.dir(cluster).join("data")
     }

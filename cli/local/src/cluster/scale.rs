@@ -50,6 +50,7 @@ pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Fail
         publish(dir, &cluster).await?;
         await_listed(dir, &cluster, &node).await?;
         if new.is_controller {
+            await_observed(&before, &node).await;
             change_voter(&cluster, &node, VoterAction::Add).await?;
         }
         name_controllers(dir, &cluster)
@@ -111,7 +112,10 @@ async fn check_majority(
     failed: &dyn Fn() -> Failure,
 ) -> Result<(), Failure> {
     let views = quorum::views(&cluster.controllers(), &cluster.access, PATIENCE).await;
-    let newest = views.values().max_by_key(|it| (it.epoch, it.high_watermark));
+    let newest = views
+        .values()
+        .filter(|it| !it.voters.is_empty())
+        .max_by_key(|it| (it.epoch, it.high_watermark));
     let voters = Vec::from_iter(newest.iter().flat_map(|it| &it.voters).map(|it| it.id.0));
     for left_out in [None, without] {
         let (running, down): (Vec<i32>, Vec<i32>) = voters
@@ -231,6 +235,18 @@ async fn await_listed(dir: &Path, cluster: &Cluster, node: &Node) -> Result<(), 
         }
     }
     Ok(())
+}
+
+/// Until then the active controller may take the node for an earlier one with its id.
+async fn await_observed(cluster: &Cluster, node: &Node) {
+    let began = Instant::now();
+    while began.elapsed() < 4 * PATIENCE {
+        let known = quorum::ask(&cluster.controllers(), &cluster.access).await.unwrap_or_default();
+        if known.replicas.iter().any(|it| it.directory_id == node.directory_id) {
+            return;
+        }
+        tokio::time::sleep(POLL).await;
+    }
 }
 
 async fn change_voter(cluster: &Cluster, node: &Node, action: VoterAction) -> Result<(), Failure> {

@@ -75,6 +75,12 @@ pub fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
     command.arg("--supervisor").arg(std::process::id().to_string());
     command.arg("--log").arg(&path).arg("--faults").arg(faults_dir(&options.dir));
     command.args(kraft_storage::fs::skips_syncs().then_some("--no-fsync"));
+    let metrics = node.metrics_address(&options.dir);
+    // That of the last process, if there was one.
+    let _ = std::fs::remove_file(&metrics);
+    if options.page.is_some() {
+        command.arg("--metrics-address").arg(metrics);
+    }
     options.pass_settings(&mut command);
     command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
     command.spawn().doing(failed)

@@ -53,6 +53,7 @@ families!(
     quorum,
     controller,
     metadata,
+    balancer,
     levels,
     broker,
     replica,

@@ -19,7 +19,6 @@ pub const DESCRIBED: &[(&str, Kind, Option<&str>)] = &[
     ("client.quota.callback.class", Class, None),
     ("config.providers", List, Some("")),
     ("controller.quorum.append.linger.ms", INT, Some("25")),
-    ("controller.quorum.auto.join.enable", Bool, Some("false")),
     ("controller.quorum.election.backoff.max.ms", INT, Some("1000")),
     ("controller.quorum.fetch.snapshot.max.bytes", INT, Some("1048576")),
     ("controller.quorum.request.timeout.ms", INT, Some("2000")),

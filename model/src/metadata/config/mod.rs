@@ -40,6 +40,9 @@ pub const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// K3: among the values of all brokers once a request has set their [`MIN_INSYNC_REPLICAS`] to 1. Without it a 1 is only
 /// the default, which a node's file replaces. Clients can neither set nor see this key.
 pub const MIN_ISR_OF_ONE_IS_CHOSEN: &str = "min.insync.replicas.of.one.is.chosen";
+/// P9: what the balancer stores among the values of all brokers.
+pub const BALANCER_MOVES: &str = "auto.balance.moves";
+pub const BALANCER_BROKERS: &str = "auto.balance.known.brokers";
 pub const UNCLEAN_LEADER_ELECTION: &str = "unclean.leader.election.enable";
 
 /// A key of a topic's configuration. All of them can be changed while brokers run.

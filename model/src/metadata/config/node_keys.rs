@@ -100,6 +100,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
 
     // The quorum.
     key("controller.quorum.voters", Kind::List, "", "The voters: id@host:port or id@host:port:directory-id, comma-separated."),
+    key("controller.quorum.auto.join.enable", Kind::Bool, "false", "Whether a controller of a dynamic quorum makes itself a voter after its start, in place of one with its id and another disk."),
     key("controller.quorum.bootstrap.servers", Kind::List, "", "Some controllers, from which a node learns the others: host:port, comma-separated."),
     key("controller.quorum.election.timeout.ms", Kind::Int(1, INT), "1000", "The time after which an election without a result is repeated."),
     key("controller.quorum.fetch.timeout.ms", Kind::Int(1, INT), "2000", "The time without a fetch response after which a voter starts an election."),
@@ -180,6 +181,13 @@ pub const NODE_KEYS: &[NodeKey] = &[
     // Only in kraft.
     key("log.flush", Kind::OneOf(FLUSHES), "page-cache", "When records count as replicated: in the page cache of each in-sync replica, or only on its disk."),
     unset("log.min.free.bytes", Kind::Long(0, ANY), "The free space of a log directory below which the broker refuses producers. If it is unset: 5% of the disk, but at least 16 MiB (a quarter of a disk below 64 MiB) and at most 1 GiB."),
+    live("auto.balance.enable", Kind::Bool, "false", "Whether the controller moves replicas by itself: off dead brokers and full disks, and to new brokers."),
+    live("auto.balance.delay.ms", Kind::Long(0, ANY), "900000", "How long this balancer waits for a broker that is down, and after an operator's reassignment."),
+    live("auto.balance.max.disk.percent", Kind::Int(1, 100), "80", "The use of a disk up to which the balancer fills it, and above which it moves replicas away. It also leaves twice log.min.free.bytes."),
+    live("auto.balance.throttled.rate", Kind::Long(1, ANY), "50000000", "The bytes a second that a broker sends, and that it receives, for the balancer's moves."),
+    key("auto.balance.interval.ms", Kind::Int(100, INT), "10000", "The time between two checks of the balancer. Brokers report their disks twice as often."),
+    live("auto.balance.moves", Kind::Text, "", "Written by the balancer: its running moves, each as topic id, partition, target replicas and reason."),
+    live("auto.balance.known.brokers", Kind::Text, "", "Written by the balancer: the brokers that it does not fill, because they are not new."),
     key("message.max.decompressed.bytes", Kind::Int(0, 100_000_000), "100000000", "The most bytes that a batch may decompress to. The default is the largest value, because librdkafka's consumers accept no more. Below it, 30 times the topic's max.message.bytes, and 4 MiB, are always allowed."),
     key("coordinator.id.max.bytes", Kind::Int(1, SHORT), "4096", "The most bytes of a group's id or a transactional id. Each committed offset is stored with the id."),
     key("allow.plaintext", Kind::Bool, "false", "Whether listeners without encryption can accept connections from other hosts."),

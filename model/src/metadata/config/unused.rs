@@ -62,7 +62,6 @@ pub(super) const UNUSED: &[Unused] = &[
         "internal.metadata.", "metadata.log.max.snapshot.interval.ms", "metadata.log.segment.",
         "metadata.max.idle.interval.ms", "metadata.max.retention.",
     ] },
-    Unused { why: "controllers join with 'kraft quorum add-voter'", names: &["controller.quorum.auto.join.enable"] },
     Unused { why: "a log directory is in use until it fails, and then offline at once", names: &["cordoned.log.dirs", "log.dir.failure.timeout.ms"] },
     Unused { why: "log.flush determines whether acknowledgements wait for the disk", names: &["log.flush.scheduler.interval.ms"] },
     Unused { why: "all addresses have the same limit", names: &["max.connections.per.ip.overrides"] },

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::metadata::{Fenced, Response, ShrinkReason, Timer};
 use crate::{Bug, NodeId, Offset, Rules};
 
+use super::balancer::Balancer;
 use super::defaults::ControllerDefaults;
 use super::reports::LogEnds;
 use super::scope::{ControllerResult, DecisionContext};
@@ -24,6 +25,7 @@ pub struct Active {
     pub(super) log_ends: LogEnds,
     /// D1: how far the last process of each broker has replayed the metadata. This outlasts its session.
     pub(super) replayed: BTreeMap<NodeId, Offset>,
+    pub(super) balancer: Balancer,
 }
 
 /// The data from a broker's heartbeats.
@@ -51,7 +53,7 @@ impl Active {
             step.set_timer(Timer::Balance);
         }
         step.set_timer(Timer::UncleanSweep);
-        Active { sessions, ..Active::default() }
+        Active { sessions, balancer: Balancer::new(step.latest()), ..Active::default() }
     }
 
     /// The timers that may be running.
@@ -64,6 +66,7 @@ impl Active {
     /// Renews the broker's session, because its process is alive.
     pub fn touch<R: Rules>(&mut self, broker: NodeId, step: &mut Step<'_, R>) -> &mut Session {
         step.set_timer(Timer::Session(broker));
+        self.balancer.heard(broker);
         self.sessions.entry(broker).or_default()
     }
 
@@ -84,6 +87,7 @@ impl Active {
         if let Response::UnregisterBroker(Ok(())) = response {
             self.end_session(broker, step);
             self.replayed.remove(&broker);
+            step.append(Balancer::forget_unregistered(step.latest()));
             step.report(Fenced { broker, reason: ShrinkReason::Unregistered });
         }
         response

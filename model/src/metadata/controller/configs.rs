@@ -212,7 +212,14 @@ fn altered<'a>(
 /// Whether a value stays although the configuration is replaced. The cluster's min.insync.replicas
 /// must always exist.
 fn is_kept(kind: ResourceKind, name: &str) -> bool {
-    kind == ResourceKind::Broker && [MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN].contains(&name)
+    kind == ResourceKind::Broker
+        && [
+            MIN_INSYNC_REPLICAS,
+            MIN_ISR_OF_ONE_IS_CHOSEN,
+            config::BALANCER_MOVES,
+            config::BALANCER_BROKERS,
+        ]
+        .contains(&name)
 }
 
 /// The list with the new items appended, or with the given items removed. A list that is not set

@@ -4,10 +4,11 @@
 //! [`ControllerResult`](scope::ControllerResult). Each kind has a file: `registration` (B1),
 //! `heartbeat` (B2 to B4), `peers` (dead processes), `topics` with `placement` (P1), `configs`,
 //! `partitions` (P3, P5 to P8), `users`, `quotas`, `acls` (A41), `features` with `releases` (K7, K8).
-//! `operations` is the list of them.
+//! `operations` is the list of them. The `balancer` acts without a request.
 
 mod acls;
 mod active;
+mod balancer;
 #[cfg(feature = "check")]
 mod checked;
 mod configs;

@@ -57,6 +57,7 @@ impl Service for MetadataService {
             Notice::Disconnected { broker } => self.links.closed(broker),
             Notice::Linked { node, newest } => self.releases.linked(node, newest),
             Notice::Unlinked { node, is_member } => self.releases.unlinked(node, is_member),
+            Notice::CheckBalance(_) => {}
             Notice::Voters { voters, is_dynamic } => {
                 (self.releases.voters, self.releases.is_dynamic) = (voters, is_dynamic);
             }
@@ -73,6 +74,10 @@ impl Service for MetadataService {
                 active.connected(&scope, broker, incarnation, step);
             }
             Notice::Disconnected { broker } => active.disconnected(broker, step),
+            Notice::CheckBalance(settings) => {
+                let records = active.balancer.check(&scope, step.latest(), settings);
+                step.append(records);
+            }
             Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::Voters { .. } => {}
         }
     }
@@ -141,7 +146,12 @@ impl MetadataService {
             }
             Request::AlterPartition(asked) => scope.alter_partition(image, asked),
             Request::ElectLeaders(asked) => scope.elect_leaders(image, &active.log_ends, asked),
-            Request::ReassignPartitions { partitions } => scope.reassign(image, partitions),
+            Request::ReassignPartitions { partitions } => {
+                let ControllerResult { records, response } = scope.reassign(image, partitions);
+                let first = active.balancer.give_way(image, &records, scope.rules);
+                ControllerResult { records: [first, records].concat(), response }
+            }
+            Request::ReportSpace(report) => active.balancer.report(image, report, scope.rules),
             Request::AllocateProducerIds { broker, epoch } => {
                 scope.allocate_producer_ids(image, *broker, *epoch)
             }

@@ -155,7 +155,7 @@ impl<R: Rules> DecisionContext<R> {
         ControllerResult { records, response: Response::ReassignPartitions(results) }
     }
 
-    fn reassign_one(
+    pub(super) fn reassign_one(
         &self,
         image: &Image,
         asked: &ReassignPartition,

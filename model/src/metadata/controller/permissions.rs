@@ -63,6 +63,7 @@ impl Permissions<'_> {
             Request::RegisterBroker(_)
             | Request::RegisterWithLogs(..)
             | Request::ReportLogs(_)
+            | Request::ReportSpace(_)
             | Request::Heartbeat(_)
             | Request::AlterPartition(_)
             | Request::AllocateProducerIds { .. }

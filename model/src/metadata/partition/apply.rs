@@ -1,8 +1,14 @@
 //! Applies a change record to a partition (P2). Only this changes epochs.
 
+use crate::inline::Nodes;
 use crate::metadata::{Partition, PartitionChange};
 
 impl Partition {
+    /// The replicas after the running reassignment, if there is one.
+    pub fn target(&self) -> Nodes {
+        self.replicas.without(&self.removing)
+    }
+
     /// Applies `change`. It raises the partition epoch by one, and also the leader epoch if the
     /// record contains a leader, even the present one. Returns `None` and changes nothing if there
     /// is no next epoch.

@@ -11,8 +11,8 @@ use kraft_base::limits::fair_queue::Requester;
 use kraft_base::trace::{Recorder, TraceError};
 use kraft_model::group::codec::{self, Encoded, Malformed};
 use kraft_model::group::{
-    Caller, Effect, Event, GroupConfig, GroupCoordinator, GroupService, GroupState, Join, Notice,
-    OFFSETS_TOPIC, Record, Report, Request, Response, Sync, Timer, TimerKey,
+    Caller, ConsumerRecord, Effect, Event, GroupConfig, GroupCoordinator, GroupService, GroupState,
+    Join, Notice, OFFSETS_TOPIC, Record, Report, Request, Response, Sync, Timer, TimerKey,
 };
 use kraft_model::metadata::Image;
 use kraft_model::shell::{config_notice, topic_notices};
@@ -22,6 +22,7 @@ use kraft_peer::witness;
 
 use super::kind::{InTransaction, KeyValue, Kind};
 use super::{Coordinators, Surroundings};
+use crate::shard::Metrics;
 
 pub enum Groups {}
 
@@ -98,6 +99,22 @@ impl Kind for Groups {
 
     fn compare(before: &Image, after: &Image) -> Vec<Notice> {
         config_notice(before, after).into_iter().chain(topic_notices(before, after)).collect()
+    }
+
+    /// Each rebalance stores its assignment.
+    fn count(metrics: &Metrics, records: &[Record]) {
+        let assigns = |record: &Record| match record {
+            Record::Group { metadata, .. } => {
+                metadata.as_ref().is_some_and(|it| !it.members.is_empty())
+            }
+            Record::Consumer { record, .. } => {
+                matches!(record, ConsumerRecord::AssignmentEpoch(Some(it)) if it.emptied.is_none())
+            }
+            _ => false,
+        };
+        if records.iter().any(assigns) {
+            metrics.rebalances.fetch_add(1, Ordering::Relaxed);
+        }
     }
 
     /// Clients choose the names of groups, so they are logged as quoted text: a line break in one

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::hash::Hash;
 use std::time::Duration;
 
+use crate::shard::Metrics;
 use kraft_base::trace::Recorder;
 use kraft_model::TopicPartition;
 use kraft_model::coordinator::{Coordinator, Effect, Event, RecordOf, Service};
@@ -108,6 +109,9 @@ pub trait Kind: 'static {
 
     /// The event for a change of the cluster's metadata.
     fn compare(before: &Image, after: &Image) -> Vec<<Self::Service as Service>::Notice>;
+
+    /// Counts records that are being appended.
+    fn count(_metrics: &Metrics, _records: &[RecordOf<Self::Service>]) {}
 
     /// Carries out an effect of the partition's coordinator.
     fn run(

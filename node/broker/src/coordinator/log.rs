@@ -174,6 +174,7 @@ pub(super) async fn append<K: Kind>(
     records: Vec<RecordOf<K::Service>>,
 ) -> Result<Offset, ErrorCode> {
     let now = partitions.clock().now().ms;
+    K::count(partitions.metrics(), &records);
     let transaction = records.first().and_then(K::in_transaction);
     if let Some(InTransaction::Marker(producer, marker)) = transaction {
         let batch = marker_batch(producer.id, producer.epoch, marker, now);

@@ -67,6 +67,9 @@ impl Shard {
         let backlog = &mut self.backlog;
         backlog.settings = None;
         for id in gone {
+            if self.image.topic(id.topic).is_none() {
+                self.metrics.topics.forget(id.topic);
+            }
             backlog.present.remove(&id);
             // The first removal is that of the log.
             backlog.gone.entry(id).or_insert(has_skipped);

@@ -20,6 +20,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::Shard;
 use super::command::{CleanedLog, Command};
 use super::hosted::HostedReplica;
+use super::metrics::add;
 
 #[cfg(test)]
 mod tests;
@@ -180,11 +181,12 @@ impl Shard {
         let interval = self.live.cleaner.interval;
         let slot = self.slots.get_mut(&id).filter(|slot| slot.log.number() == log);
         let Some(slot) = slot else { return self.end_cleaning(None) };
-        let before = slot.log.clean_point();
+        let (before, size_before) = (slot.log.clean_point(), slot.log.size());
         match result {
             Ok(cleaned @ (Cleaned::Group(..) | Cleaned::All(_))) => {
                 let next = slot.log.cleaned(cleaned);
                 let (end, size) = (slot.log.clean_point(), slot.log.size());
+                add(&self.metrics.compacted_bytes, size_before.saturating_sub(size) as usize);
                 // The next checkpoint deletes the segments that were replaced.
                 self.watermarks_moved.insert(id);
                 if let Some(failure) = slot.log.failure() {
@@ -195,12 +197,14 @@ impl Shard {
                 if let Some(job) = next {
                     return self.run_cleaning(id, job, turn);
                 }
+                add(&self.metrics.compactions, 1);
                 tracing::debug!(?id, %end, size, "compacted");
                 // A log without progress must wait. Otherwise it would keep the others waiting.
                 self.end_cleaning((end == before).then_some((id, interval)));
             }
             Ok(Cleaned::Stopped) => self.end_cleaning(Some((id, interval))),
             Err(error) => {
+                add(&self.metrics.compaction_failures, 1);
                 let log = slot.log.dir();
                 slot.log.end_cleaning();
                 if error.is_damage() {

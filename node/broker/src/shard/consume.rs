@@ -283,7 +283,11 @@ fn answer(
         let mut bytes = 0;
         for ((place, item), plan) in items.into_iter().zip(planned) {
             let result = plan.finish(&item, &mut room, &metrics);
-            bytes += result.iter().flat_map(|read| &read.records).map(Bytes::len).sum::<usize>();
+            let size = result.iter().flat_map(|read| &read.records).map(Bytes::len).sum();
+            if size > 0 {
+                bytes += size;
+                metrics.topics.count(item.partition.topic, |it| add(&it.bytes_out, size));
+            }
             if matches!(result, Err(ErrorCode::KafkaStorageError)) {
                 on_failed_read(item.partition, item.offset);
             }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use kraft_config::effective::Effective;
 use kraft_config::{CleanerConfig, NodeConfig};
-use kraft_model::metadata::Image;
+use kraft_model::TopicPartition;
+use kraft_model::metadata::{AutoMoves, Image};
 
 /// The values of this broker or of all brokers, otherwise those of the node's file.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct LiveSettings {
     pub cleaner: CleanerConfig,
     /// `producer.id.expiration.ms`
@@ -16,9 +17,16 @@ pub(super) struct LiveSettings {
     /// second. Never 0.
     pub leader_rate: f64,
     pub follower_rate: f64,
+    /// The balancer's moves, and the rate that replaces those for them.
+    pub auto_moves: AutoMoves,
+    pub auto_rate: f64,
 }
 
 impl LiveSettings {
+    pub fn rate(&self, id: TopicPartition, usual: f64) -> f64 {
+        if self.auto_moves.contains_key(&id) { self.auto_rate } else { usual }
+    }
+
     pub fn of(image: &Image, config: &NodeConfig) -> LiveSettings {
         let effective = Effective { image, config };
         let text = |name| effective.broker_value(name);
@@ -29,6 +37,8 @@ impl LiveSettings {
             producer_id_expiration: expiration.unwrap_or(config.producer_id_expiration),
             leader_rate: rate("leader.replication.throttled.rate"),
             follower_rate: rate("follower.replication.throttled.rate"),
+            auto_moves: image.auto_moves(),
+            auto_rate: rate("auto.balance.throttled.rate"),
         }
     }
 }

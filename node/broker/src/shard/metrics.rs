@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
+use super::traffic::TopicTraffic;
 use crate::disk_space::DiskSpace;
 
 /// Written by the shards and read by the metrics endpoint. Two values may be from different
@@ -45,6 +46,13 @@ pub struct Metrics {
     /// Turns of the shards. An idle broker has few.
     pub turns: AtomicU64,
     pub space: DiskSpace,
+    pub topics: TopicTraffic,
+    /// Logs that were compacted, the bytes that this has removed, and attempts that have failed.
+    pub compactions: AtomicU64,
+    pub compacted_bytes: AtomicU64,
+    pub compaction_failures: AtomicU64,
+    /// Of the groups that this broker coordinates.
+    pub rebalances: AtomicU64,
 }
 
 pub(super) fn add(counter: &AtomicU64, count: usize) {

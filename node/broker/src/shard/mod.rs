@@ -56,6 +56,7 @@ pub(crate) mod testing;
 mod threads;
 mod throttle;
 mod timers;
+mod traffic;
 mod transactions;
 mod turn;
 mod watches;

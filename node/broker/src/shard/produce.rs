@@ -218,6 +218,10 @@ impl Shard {
         }
         add(&self.metrics.bytes_in, batch.bytes.len());
         add(&self.metrics.batches_in, 1);
+        self.metrics.topics.count(id.topic, |it| {
+            add(&it.bytes_in, batch.bytes.len());
+            add(&it.records_in, if header.is_control() { 0 } else { end.since(base) as usize });
+        });
         self.keep_appends(id);
         self.step(id, Event::Append { request, batch, acks, origin });
         Ok(())

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use kraft_base::limits::token_bucket::{Rate, TokenBucket};
+use kraft_model::metadata::Partition;
 use kraft_model::replica::FetchPosition;
 use kraft_model::{NodeId, TopicPartition};
 
@@ -88,10 +89,15 @@ pub(super) struct Waiting {
 const LONGEST: Duration = Duration::from_secs(1);
 
 impl Shard {
+    fn is_balanced_to(&self, id: TopicPartition, partition: &Partition, broker: NodeId) -> bool {
+        partition.adding.contains(&broker) && self.live.auto_moves.contains_key(&id)
+    }
+
     /// Whether this broker throttles what it sends to a follower. Followers in the ISR never wait.
     fn throttles(&self, id: TopicPartition, follower: NodeId) -> bool {
         self.slots.get(&id).is_some_and(|slot| {
-            slot.settings.leader_throttled.contains(id.partition, self.me)
+            (slot.settings.leader_throttled.contains(id.partition, self.me)
+                || self.is_balanced_to(id, &slot.partition, follower))
                 && !slot.replica.isr().contains(&follower)
         })
     }
@@ -99,7 +105,8 @@ impl Shard {
     /// Whether this broker throttles what it fetches for its own replica.
     fn is_throttled(&self, id: TopicPartition) -> bool {
         self.slots.get(&id).is_some_and(|slot| {
-            slot.settings.follower_throttled.contains(id.partition, self.me)
+            (slot.settings.follower_throttled.contains(id.partition, self.me)
+                || self.is_balanced_to(id, &slot.partition, self.me))
                 && !slot.partition.isr.contains(&self.me)
         })
     }
@@ -109,7 +116,7 @@ impl Shard {
         if !self.throttles(id, follower) {
             return false;
         }
-        let wait = self.meters.leader.wait(self.live.leader_rate, self.now);
+        let wait = self.meters.leader.wait(self.live.rate(id, self.live.leader_rate), self.now);
         let waits = self.resume_after(wait);
         if waits {
             self.waiting.led.insert(id);
@@ -137,7 +144,8 @@ impl Shard {
         position: FetchPosition,
     ) {
         if self.is_throttled(id) {
-            let wait = self.meters.follower.wait(self.live.follower_rate, self.now);
+            let wait =
+                self.meters.follower.wait(self.live.rate(id, self.live.follower_rate), self.now);
             if self.resume_after(wait) {
                 self.waiting.followed.insert(id);
                 return;

@@ -41,7 +41,10 @@ impl QuorumActor {
 
     pub(super) fn run_controller_effect(&mut self, effect: Effect, context: &mut Context<Self>) {
         match effect {
-            Effect::Append { base, records } => self.propose(base, &records),
+            Effect::Append { base, records } => {
+                self.log_moves(&records);
+                self.propose(base, &records);
+            }
             Effect::Reply { id, response } => {
                 if let Some(sender) = self.replies.take(id) {
                     sender.answer(response, &self.links);

@@ -15,6 +15,7 @@
 //! and its loop, `platform.rs` the interface that the shell needs.
 
 mod answer_links;
+mod balancer;
 mod clocks;
 mod controller_effects;
 mod damage;
@@ -69,6 +70,9 @@ pub use voters::Requester;
 pub trait Listener: 'static {
     /// The committed metadata was replayed up to `image.end`.
     fn published(&mut self, image: Arc<Image>);
+
+    /// The same for the metrics, also on a node that is no broker.
+    fn measure(&mut self, _: &Image) {}
 
     /// The next image is from a snapshot. The records between the last image and this one are
     /// unknown.
@@ -354,7 +358,9 @@ impl Actor for QuorumActor {
         self.connect_to_voters();
         self.run(Work::Quorum(raft::Event::Started, None), context);
         self.find_voters(context);
+        self.join_voters(context);
         self.compare_clocks(context);
         self.check_files_later(context);
+        self.check_balance(context);
     }
 }

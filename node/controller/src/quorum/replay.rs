@@ -88,6 +88,9 @@ impl QuorumActor {
     }
 
     fn publish(&mut self) {
+        if self.config.metrics_listener.is_some() {
+            self.listener.measure(self.controller.committed());
+        }
         if self.config.roles.broker {
             self.listener.published(Arc::new(self.committed().clone()));
         }

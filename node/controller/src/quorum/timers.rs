@@ -17,6 +17,8 @@ pub enum TimerKey {
     Endpoints,
     Clocks,
     Check,
+    Join,
+    Balancer,
     /// The longest wait of this node's parked fetch.
     ParkedFetch(NodeId),
 }

@@ -16,7 +16,7 @@ use super::replies;
 use super::timers::TimerKey;
 use super::{QuorumActor, Work};
 
-/// The time between two UpdateVoter requests of a voter whose record has old endpoints.
+/// The time between two requests of a controller that joins, or whose record has old endpoints.
 const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The sender of a voter change.
@@ -113,6 +113,31 @@ impl QuorumActor {
             self.step_controller(metadata::Event::Appended { end }, context);
         }
         self.keep_endpoints_updated(context);
+    }
+
+    /// Auto-join of KIP-853: makes an operator's two changes, until this node is a committed voter. If it is removed after
+    /// that, it stays an observer.
+    pub(super) fn join_voters(&mut self, context: &mut Context<Self>) {
+        if !self.config.auto_join {
+            return;
+        }
+        let is_committed = self.quorum.voters_at() < Some(self.quorum.high_watermark());
+        if let Some(leader) = self.quorum.leader().filter(|_| is_committed) {
+            let change = match self.quorum.voters().iter().find(|voter| voter.id == self.me.id) {
+                Some(&voter) if voter == self.me => return,
+                Some(&earlier) => VoterChange::Remove(earlier),
+                None => VoterChange::Add(self.me),
+            };
+            info!(?change, "this controller joins the voters");
+            let endpoints = self.endpoints.clone();
+            let _ = self
+                .links
+                .send(leader, Message::ChangeVoters { id: super::DISCOVERY_ID, change, endpoints });
+        }
+        self.timers.set(context, TimerKey::Join, UPDATE_INTERVAL, |actor, context| {
+            actor.timers.fired(TimerKey::Join);
+            actor.join_voters(context);
+        });
     }
 
     /// UpdateVoter of KIP-853: if the Voters record has old endpoints of this node, sends the new

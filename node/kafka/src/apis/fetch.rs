@@ -11,13 +11,13 @@ use kraft_base::partitions::{Fetched, FileRanges};
 use kraft_model::quota::QuotaKind;
 use proto_kafka::messages::fetch_request::FetchTopic;
 use proto_kafka::messages::{FetchRequest, FetchResponse};
-use proto_kafka::protocol::Encodable;
+use proto_kafka::protocol::{Encodable, Request};
 use tokio::time::Instant;
 
 use super::fetch_asked::Asked;
 use super::repeats::keep_last_partitions;
 use super::wire::{READ_COMMITTED, timeout};
-use super::{Api, Call, Reply, Versions};
+use super::{Api, Call, Reply, Throttled, Versions};
 use crate::answer::{Answer, FetchTurn, Held, encode, encode_records};
 use crate::call::FetchLimits;
 use crate::fetch_session::{self, Circumstances, SessionPartitions};
@@ -63,6 +63,9 @@ impl Api for FetchRequest {
         }
         let mut response = asked.answer(&call.cluster(), fetched.items);
         fetch_session::complete(&mut turn, &mut response);
+        if let Some(metrics) = context.metrics() {
+            metrics.count_error(Self::KEY, Self::first_error(&response));
+        }
         let held = Held::of_fetch(fetched.memory, turn, waiting, request);
         if context.throttle.has(QuotaKind::Fetch) {
             let bytes = response.compute_size(call.version).unwrap_or_default();

@@ -98,21 +98,33 @@ pub trait Visitor {
 }
 
 macro_rules! throttled {
-    ($request:ident without_throttle_time) => {
-        impl Throttled for $request {}
-    };
-    ($request:ident) => {
-        impl Throttled for $request {
-            fn set_throttle_time(response: &mut Self::Response, millis: i32) {
-                response.throttle_time_ms = millis;
-            }
+    (without_throttle_time) => {};
+    () => {
+        fn set_throttle_time(response: &mut Self::Response, millis: i32) {
+            response.throttle_time_ms = millis;
         }
     };
 }
 
+/// All fields but the last are lists.
+macro_rules! first_error {
+    ($of:ident, $code:ident) => {
+        Some($of.$code).filter(|&code| code != 0)
+    };
+    ($of:ident, $list:ident.$($rest:ident).+) => {
+        $of.$list.iter().find_map(|item| first_error!(item, $($rest).+))
+    };
+}
+
 macro_rules! serve {
-    ($($request:ident $(: $exception:ident)?,)*) => {
-        $(throttled!($request $($exception)?);)*
+    ($($request:ident [$($($field:ident).+),+] $(: $exception:ident)?,)*) => {
+        $(impl Throttled for $request {
+            throttled!($($exception)?);
+
+            fn first_error(response: &Self::Response) -> Option<i16> {
+                None$(.or_else(|| first_error!(response, $($field).+)))+
+            }
+        })*
 
         /// Every API that is served.
         pub static TABLE: &[Row] = &[$(Row::of::<$request>()),*];
@@ -132,69 +144,78 @@ macro_rules! serve {
     };
 }
 
-// By key, which is the order in which clients see them.
+// By key, which is the order in which clients see them. In brackets: where the response has error codes, for the metrics.
 serve! {
-    ProduceRequest,
-    FetchRequest,
-    ListOffsetsRequest,
-    MetadataRequest,
-    OffsetCommitRequest,
-    OffsetFetchRequest,
-    FindCoordinatorRequest,
-    JoinGroupRequest,
-    HeartbeatRequest,
-    LeaveGroupRequest,
-    SyncGroupRequest,
-    DescribeGroupsRequest,
-    ListGroupsRequest,
-    SaslHandshakeRequest: without_throttle_time,
-    ApiVersionsRequest,
-    CreateTopicsRequest,
-    DeleteTopicsRequest,
-    DeleteRecordsRequest,
-    InitProducerIdRequest,
-    OffsetForLeaderEpochRequest,
-    AddPartitionsToTxnRequest,
-    AddOffsetsToTxnRequest,
-    EndTxnRequest,
-    WriteTxnMarkersRequest: without_throttle_time,
-    TxnOffsetCommitRequest,
-    DescribeAclsRequest,
-    CreateAclsRequest,
-    DeleteAclsRequest,
-    DescribeConfigsRequest,
-    AlterConfigsRequest,
-    AlterReplicaLogDirsRequest,
-    DescribeLogDirsRequest,
-    SaslAuthenticateRequest: without_throttle_time,
-    CreatePartitionsRequest,
-    CreateDelegationTokenRequest,
-    RenewDelegationTokenRequest,
-    ExpireDelegationTokenRequest,
-    DescribeDelegationTokenRequest,
-    DeleteGroupsRequest,
-    ElectLeadersRequest,
-    IncrementalAlterConfigsRequest,
-    AlterPartitionReassignmentsRequest,
-    ListPartitionReassignmentsRequest,
-    OffsetDeleteRequest,
-    DescribeClientQuotasRequest,
-    AlterClientQuotasRequest,
-    DescribeUserScramCredentialsRequest,
-    AlterUserScramCredentialsRequest,
-    DescribeQuorumRequest: without_throttle_time,
-    UpdateFeaturesRequest,
-    DescribeClusterRequest,
-    DescribeProducersRequest,
-    UnregisterBrokerRequest,
-    DescribeTransactionsRequest,
-    ListTransactionsRequest,
-    ConsumerGroupHeartbeatRequest,
-    ConsumerGroupDescribeRequest,
-    ListConfigResourcesRequest,
-    DescribeTopicPartitionsRequest,
-    AddRaftVoterRequest,
-    RemoveRaftVoterRequest,
+    ProduceRequest [responses.partition_responses.error_code],
+    FetchRequest [error_code, responses.partitions.error_code],
+    ListOffsetsRequest [topics.partitions.error_code],
+    MetadataRequest [error_code, topics.error_code, topics.partitions.error_code],
+    OffsetCommitRequest [topics.partitions.error_code],
+    OffsetFetchRequest [
+        error_code,
+        groups.error_code,
+        topics.partitions.error_code,
+        groups.topics.partitions.error_code
+    ],
+    FindCoordinatorRequest [error_code, coordinators.error_code],
+    JoinGroupRequest [error_code],
+    HeartbeatRequest [error_code],
+    LeaveGroupRequest [error_code, members.error_code],
+    SyncGroupRequest [error_code],
+    DescribeGroupsRequest [groups.error_code],
+    ListGroupsRequest [error_code],
+    SaslHandshakeRequest [error_code]: without_throttle_time,
+    ApiVersionsRequest [error_code],
+    CreateTopicsRequest [topics.error_code],
+    DeleteTopicsRequest [responses.error_code],
+    DeleteRecordsRequest [topics.partitions.error_code],
+    InitProducerIdRequest [error_code],
+    OffsetForLeaderEpochRequest [topics.partitions.error_code],
+    AddPartitionsToTxnRequest [
+        error_code,
+        results_by_topic_v3_and_below.results_by_partition.partition_error_code,
+        results_by_transaction.topic_results.results_by_partition.partition_error_code
+    ],
+    AddOffsetsToTxnRequest [error_code],
+    EndTxnRequest [error_code],
+    WriteTxnMarkersRequest [markers.topics.partitions.error_code]: without_throttle_time,
+    TxnOffsetCommitRequest [topics.partitions.error_code],
+    DescribeAclsRequest [error_code],
+    CreateAclsRequest [results.error_code],
+    DeleteAclsRequest [filter_results.error_code, filter_results.matching_acls.error_code],
+    DescribeConfigsRequest [results.error_code],
+    AlterConfigsRequest [responses.error_code],
+    AlterReplicaLogDirsRequest [results.partitions.error_code],
+    DescribeLogDirsRequest [error_code, results.error_code],
+    SaslAuthenticateRequest [error_code]: without_throttle_time,
+    CreatePartitionsRequest [results.error_code],
+    CreateDelegationTokenRequest [error_code],
+    RenewDelegationTokenRequest [error_code],
+    ExpireDelegationTokenRequest [error_code],
+    DescribeDelegationTokenRequest [error_code],
+    DeleteGroupsRequest [results.error_code],
+    ElectLeadersRequest [error_code, replica_election_results.partition_result.error_code],
+    IncrementalAlterConfigsRequest [responses.error_code],
+    AlterPartitionReassignmentsRequest [error_code, responses.partitions.error_code],
+    ListPartitionReassignmentsRequest [error_code],
+    OffsetDeleteRequest [error_code, topics.partitions.error_code],
+    DescribeClientQuotasRequest [error_code],
+    AlterClientQuotasRequest [entries.error_code],
+    DescribeUserScramCredentialsRequest [error_code, results.error_code],
+    AlterUserScramCredentialsRequest [results.error_code],
+    DescribeQuorumRequest [error_code, topics.partitions.error_code]: without_throttle_time,
+    UpdateFeaturesRequest [error_code, results.error_code],
+    DescribeClusterRequest [error_code],
+    DescribeProducersRequest [topics.partitions.error_code],
+    UnregisterBrokerRequest [error_code],
+    DescribeTransactionsRequest [transaction_states.error_code],
+    ListTransactionsRequest [error_code],
+    ConsumerGroupHeartbeatRequest [error_code],
+    ConsumerGroupDescribeRequest [groups.error_code],
+    ListConfigResourcesRequest [error_code],
+    DescribeTopicPartitionsRequest [topics.error_code, topics.partitions.error_code],
+    AddRaftVoterRequest [error_code],
+    RemoveRaftVoterRequest [error_code],
 }
 
 pub fn find(key: i16) -> Option<&'static Row> {

@@ -63,6 +63,13 @@ impl Api for ProduceRequest {
         let appended =
             call.append(batches.accepted, acks.unwrap_or(Acks::None), patience, order).await;
         let outcomes = outcomes(batches.verdicts, appended);
+        if let Some(metrics) = call.context.metrics().filter(|_| is_silent) {
+            let refused = outcomes.iter().find_map(|it| it.as_ref().err());
+            metrics.count_error(
+                <Self as proto_kafka::protocol::Request>::KEY,
+                refused.map(|it| it.refusal.code.code()),
+            );
+        }
         match is_silent {
             true if outcomes.iter().all(Result::is_ok) => Reply::Silent,
             true => Reply::Close("a batch of a request without acknowledgement was refused"),

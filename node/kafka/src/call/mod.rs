@@ -48,6 +48,7 @@ use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCl
 use super::backend::Backend;
 use super::batches::KnownRules;
 use super::fetch_session::FetchSession;
+use super::request_metrics::RequestMetrics;
 use super::round_trip::RoundTrip;
 use crate::quota::Throttle;
 
@@ -88,6 +89,10 @@ pub struct Context {
 }
 
 impl Context {
+    pub fn metrics(&self) -> Option<&RequestMetrics> {
+        self.backend.request_metrics()
+    }
+
     pub fn new(backend: Rc<dyn Backend>, origin: Origin, memory: Memory) -> Context {
         let (produce_order, fetches) = (Arc::default(), Arc::default());
         let (rules, waits) = (KnownRules::default(), Rc::default());

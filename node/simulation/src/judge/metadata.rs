@@ -17,6 +17,7 @@ const ENOUGH: &str = "replicas are removed only if enough others have every reco
 const STAY: &str = "replicas stay electable while the ISR is below min.insync.replicas";
 const ACCEPTED: &str = "an accepted ISR proposal is committed";
 const SEEN: &str = "a new ISR member has the broker epoch that its leader saw";
+const MOVED: &str = "the balancer lowers no ISR, and leaves an operator's reassignment alone";
 const STOPS: &str = "a broker that may stop is fenced and leads no partition";
 
 /// `min.insync.replicas` of the simulated nodes.
@@ -43,6 +44,7 @@ pub struct Metadata {
     /// Broker epochs that were fenced after they had been active.
     fenced: BTreeSet<(NodeId, BrokerEpoch)>,
     replayed: BTreeMap<NodeId, Offset>,
+    pub auto_moves: u64,
 }
 
 impl Metadata {
@@ -68,6 +70,7 @@ impl Metadata {
             records.iter().any(|it| matches!(it, Record::UnregisterBroker { .. }));
         let may_lose = |broker: &NodeId| is_unregistered || self.may_report_loss.contains(broker);
         let lossy: Vec<NodeId> = registered.iter().copied().filter(may_lose).collect();
+        let earlier = self.image.clone();
         for (offset, record) in (base.0..).zip(records) {
             let before = changed(&self.image, record);
             let replayed = self.image.replay(Offset(offset), record);
@@ -85,6 +88,7 @@ impl Metadata {
                 }
             }
         }
+        self.judge_balancer(&earlier)?;
         self.with_failed_directory.retain(|broker| !registered.contains(broker));
         self.images.insert(self.image.end(), self.image.clone());
         Ok(registered)
@@ -109,6 +113,24 @@ impl Metadata {
             }
             _ => {}
         }
+    }
+
+    /// P12, P13: the moves that a batch has begun.
+    fn judge_balancer(&mut self, earlier: &Image) -> Verdict {
+        let running = earlier.auto_moves();
+        for (id, begun) in
+            self.image.auto_moves().into_iter().filter(|(id, it)| running.get(id) != Some(it))
+        {
+            self.auto_moves += 1;
+            let change = earlier.partition(id).zip(self.image.partition(id));
+            let is_right = change.is_some_and(|(before, after)| {
+                (!before.is_reassigning() || running.contains_key(&id))
+                    && before.target().len() == begun.target.len()
+                    && after.isr.len() >= before.isr.len().min(begun.target.len())
+            });
+            ensure(is_right, MOVED, || format!("{change:?}, because {}", begun.reason))?;
+        }
+        Ok(())
     }
 
     /// P6, P7. `lost`: brokers that may have lost their records.
@@ -171,9 +193,10 @@ impl Metadata {
         self.images.range(since..).map(|(_, image)| image)
     }
 
-    /// All replicas are in sync.
+    /// All replicas are in sync, and the balancer rests.
     pub fn is_in_sync(&self) -> bool {
         self.image.partitions().all(|(_, it)| it.isr.len() == it.replicas.len())
+            && self.image.auto_moves().is_empty()
     }
 
     /// Compaction removes records, and so whole epochs.

@@ -121,6 +121,11 @@ impl Judge {
         self.state.borrow().elections.committed().0.0.unsigned_abs()
     }
 
+    /// The moves that the balancer has begun.
+    pub fn auto_moves(&self) -> u64 {
+        self.state.borrow().metadata.auto_moves
+    }
+
     /// The committed voters.
     pub fn voters(&self) -> raft::Voters {
         self.state.borrow().voters.latest()

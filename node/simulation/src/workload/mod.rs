@@ -41,7 +41,8 @@ pub const PARTITIONS: i32 = 3;
 pub const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub const CLIENTS: [&str; 13] = [
+pub const CLIENTS: [&str; 14] = [
+    "balancer",
     "recreated topic",
     "compacted topic",
     "shortened topic",
@@ -143,11 +144,12 @@ async fn retry<T>(mut call: impl AsyncFnMut() -> Result<T, ClientError>) -> T {
     }
 }
 
-/// Creates a topic with a replica on each broker.
+/// Creates a topic with a replica on each broker, unless it has a replication factor.
 async fn create(client: &Client, topic: &NewTopic, shared: &Workload) {
     let judge = Rc::clone(&shared.borrow().judge);
     let since = judge.since();
-    let topic = NewTopic { replication_factor: Some(3), ..topic.clone() };
+    let topic =
+        NewTopic { replication_factor: topic.replication_factor.or(Some(3)), ..topic.clone() };
     retry(async || match client.create_topic(&topic, false).await {
         // TOPIC_ALREADY_EXISTS: an earlier attempt has succeeded, or a replaced controller has answered (K2).
         Err(ClientError::Response { code: 36, .. }) if judge.has_topic(&topic.name) => Ok(()),
@@ -179,11 +181,17 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
         start(&shared, shortened_topic::run(client("shortener"), Rc::clone(&shared)));
     }
     if is_chosen("moving topic") {
-        start(&shared, moving_topic::write(client("nomad"), Rc::clone(&shared)));
+        start(
+            &shared,
+            moving_topic::write(client("nomad"), moving_topic::TOPIC, 3, Rc::clone(&shared)),
+        );
         start(&shared, moving_topic::rearrange(client("mover"), Rc::clone(&shared)));
     }
     if is_chosen("restarted producer") {
         start(&shared, restarted_producer::run(client("restarted"), Rc::clone(&shared)));
+    }
+    if shape.has_balancer {
+        start(&shared, moving_topic::write(client("balanced"), "balanced", 2, Rc::clone(&shared)));
     }
     if shape.is_crowded {
         start(&shared, crowded_topic::run(client("crowd"), Rc::clone(&shared)));

@@ -20,19 +20,23 @@ use super::{Workload, administrator_pause, consumer, create, pause, producer, re
 use crate::history::History;
 use crate::judge::Judge;
 
-const TOPIC: &str = "nomads";
+pub const TOPIC: &str = "nomads";
 const PARTITIONS: i32 = 2;
 /// The other topics that the administrator reassigns. The first one keeps its replicas, in another order.
 const OTHERS: [&str; 3] = [super::TOPIC, "__consumer_offsets", "__transaction_state"];
 
 /// Writes until the run is over, then judges what is there.
-pub async fn write(client: Client, shared: Workload) {
-    let topic = NewTopic { partitions: Some(PARTITIONS), ..NewTopic::named(TOPIC) };
+pub async fn write(client: Client, name: &'static str, replicas: i16, shared: Workload) {
+    let topic = NewTopic {
+        partitions: Some(PARTITIONS),
+        replication_factor: Some(replicas),
+        ..NewTopic::named(name)
+    };
     create(&client, &topic, &shared).await;
     let mut history = History::default();
     while !shared.borrow().is_over {
         let partition = fastrand::i32(0..PARTITIONS);
-        let Ok(producer) = producer::open(&client, TOPIC, partition).await else { continue };
+        let Ok(producer) = producer::open(&client, name, partition).await else { continue };
         for _ in 0..fastrand::u8(1..20) {
             let lend = |change: &mut dyn FnMut(&mut History)| change(&mut history);
             if producer::write_some(&producer, partition, lend).await.is_err() {
@@ -41,9 +45,9 @@ pub async fn write(client: Client, shared: Workload) {
             pause(&shared, 50).await;
         }
     }
-    history.judge(&retry(async || consumer::read_all(&client, TOPIC).await).await);
+    history.judge(&retry(async || consumer::read_all(&client, name).await).await);
     if let Some(broken) = history.broken {
-        shared.borrow_mut().history.breaks(format!("{TOPIC}: {broken}"));
+        shared.borrow_mut().history.breaks(format!("{name}: {broken}"));
     }
 }
 

@@ -30,6 +30,8 @@ pub enum Unsettled {
     Inactive,
     #[error("under-replicated partitions on this broker: {0}")]
     UnderReplicated(usize),
+    #[error("the controller has not joined the voters")]
+    NoVoter,
 }
 
 type Verdict = Result<(), Unsettled>;
@@ -77,6 +79,11 @@ async fn check(
 ) -> Verdict {
     let quorum = controller.describe(METRICS_PEER_TIME).await.ok_or(Unsettled::NoController)?;
     check_voters(&quorum, config.quorum_fetch_timeout + config.quorum_fetch_max_wait)?;
+    // While the voter of its last disk is listed, it is among the observers.
+    let is_in = |replicas: &[VoterView]| replicas.iter().any(|it| it.id == config.node_id);
+    if config.auto_join && (!is_in(&quorum.voters) || is_in(&quorum.observers)) {
+        return Err(Unsettled::NoVoter);
+    }
     if !config.roles.broker {
         return Ok(());
     }

@@ -182,6 +182,7 @@ pub fn is_cluster_action(request: &Request) -> bool {
             | Request::AlterPartition(_)
             | Request::AllocateProducerIds { .. }
             | Request::ReportLogs(_)
+            | Request::ReportSpace(_)
     )
 }
 

@@ -32,6 +32,7 @@ fn level_of_plain(request: &Request) -> FormatLevel {
             FormatLevel::GROUP_CONFIGS
         }
         Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
+        Request::ReportSpace(_) => FormatLevel::BALANCER,
         Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
         Request::CreateTopics { topics, .. }
             if topics.iter().any(|it| INTERNAL_TOPICS.contains(&&*it.name)) =>

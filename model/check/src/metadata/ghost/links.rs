@@ -64,6 +64,7 @@ impl Peers {
             Notice::Unlinked { node, .. } => {
                 self.releases.remove(&node);
             }
+            Notice::CheckBalance(_) => {}
             Notice::Voters { voters, is_dynamic } => {
                 (self.voters, self.is_dynamic) = (voters, is_dynamic);
             }

@@ -181,6 +181,10 @@ impl Decision<'_> {
             Request::ElectLeaders(asked) => self.elect_leaders(asked),
             Request::ReassignPartitions { partitions } => self.reassign_all(partitions),
             Request::ReportLogs(asked) => Response::ReportLogs(self.report_logs(asked)),
+            Request::ReportSpace(asked) => {
+                let is_stale = self.told.epoch(asked.broker) != Some(asked.epoch);
+                Response::ReportSpace(self.gate.and(unless(is_stale, ErrorCode::StaleBrokerEpoch)))
+            }
             Request::AlterUsers(asked) => self.alter_users(asked),
             Request::CreateAcls { acls } => self.create_acls(acls),
             Request::DeleteAcls { filters } => {

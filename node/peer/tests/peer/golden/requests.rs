@@ -10,9 +10,9 @@ use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange, ConfigOp,
     CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, Finding, FormatLevel,
-    HeartbeatReply, Inventory, IsrProposal, LogReport, NewTopic, OfClient, ReassignPartition,
-    Refusal, ReportLogs, Request, ResourceKind, Response, ScramCredential, ScramMechanism,
-    SecurityProtocol, TopicCreated, TopicRef, UserChange,
+    HeartbeatReply, Inventory, IsrProposal, LogReport, LogSize, NewTopic, OfClient,
+    ReassignPartition, Refusal, ReportLogs, ReportSpace, Request, ResourceKind, Response,
+    ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated, TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
 use kraft_model::{
@@ -146,6 +146,7 @@ fn requests() -> Vec<(&'static str, Request)> {
             "alter-group-configs",
             Request::AlterConfigs { changes: of_group(), validate_only: false },
         ),
+        ("report-space", Request::ReportSpace(space())),
         ("of-client", Request::OfClient(Box::new(of_client))),
     ]
 }
@@ -153,6 +154,11 @@ fn requests() -> Vec<(&'static str, Request)> {
 fn of_group() -> Vec<ConfigChange> {
     let change = |kind| ConfigChange { kind, resource: name(), ops: Vec::new(), replace: true };
     [ResourceKind::Group, ResourceKind::ClientMetrics].map(change).into()
+}
+
+fn space() -> ReportSpace {
+    let logs = vec![LogSize { id: ID, bytes: 5_000, is_in_fullest_dir: true }];
+    ReportSpace { broker: BROKER, epoch: EPOCH, metadata_offset: Offset(9), room: -70, logs }
 }
 
 fn reports() -> Vec<LogReport> {
@@ -225,6 +231,7 @@ fn responses() -> Vec<(&'static str, Response)> {
         ("denied", Response::Denied(ErrorCode::TopicAuthorizationFailed)),
         ("not-controller", Response::NotController { leader: Some(NodeId(3)) }),
         ("update-features", Response::UpdateFeatures(Err(refusal()))),
+        ("report-space", Response::ReportSpace(Ok(()))),
         ("report-logs", Response::ReportLogs(Err(ErrorCode::StaleBrokerEpoch))),
         (
             "alter-group-configs",

@@ -1,0 +1,69 @@
+//! The model's name, its bounds and its steps in words.
+
+use std::fmt::Write;
+
+use crate::Checked;
+use crate::frame::rule_of;
+
+use super::actions::Action;
+use super::config::{BalancerModel, Incident};
+use super::invariants::INVARIANTS;
+use super::state::State;
+
+impl Checked for BalancerModel {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn bounds(&self) -> String {
+        let BalancerModel { capacities, partitions, incidents, most_incidents, .. } = self;
+        format!(
+            "{} brokers, partitions on {partitions:?}, {most_incidents} of {} incidents",
+            capacities.len(),
+            incidents.len()
+        )
+    }
+
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = match *action {
+            Action::Check => "the balancer checks the cluster".to_owned(),
+            Action::Report => "the brokers report their space".to_owned(),
+            Action::DeliverLate => "the delayed reports arrive".to_owned(),
+            Action::CatchUp(_, broker) => format!("a replica on broker {broker} catches up"),
+            Action::Happen(at) => sentence(self.incidents[at]),
+        };
+        for at in 0..self.partitions.len() {
+            let [old, new] = [before, after].map(|state| state.image().partition(state.id(at)));
+            if let Some(it) = new.filter(|_| old != new) {
+                let _ = write!(
+                    text,
+                    "\npartition {at}: replicas {:?}, target {:?}, ISR {:?}",
+                    it.replicas,
+                    it.target(),
+                    it.isr
+                );
+            }
+        }
+        text
+    }
+
+    fn rule_of(&self, property: &str) -> &'static str {
+        rule_of(INVARIANTS, property)
+    }
+}
+
+fn sentence(incident: Incident) -> String {
+    match incident {
+        Incident::Die(broker) => format!("broker {broker} dies"),
+        Incident::Unregister(broker) => format!("broker {broker} is unregistered"),
+        Incident::Return(broker) => format!("broker {broker} returns"),
+        Incident::Fill(broker) => format!("another program writes to the disk of broker {broker}"),
+        Incident::Reassign(at, target) => {
+            format!("the operator reassigns partition {at} to {target:?}")
+        }
+        Incident::Cancel(at) => format!("the operator cancels the move of partition {at}"),
+        Incident::Late => "the brokers send reports that are delayed".to_owned(),
+        Incident::Failover => "another controller takes over".to_owned(),
+        Incident::SwitchOff => "the operator switches the balancer off".to_owned(),
+    }
+}

@@ -1,0 +1,204 @@
+//! The balancer (P9 to P13): restores the replicas of dead brokers, relieves full disks, and fills new brokers.
+//!
+//! Its moves are ordinary reassignments (P7). Which of them are its own, and which brokers it knows, is in the metadata, in
+//! the batch that begins them. All else is here, and a new controller learns it again.
+
+mod round;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::metadata::balancing::write_ids;
+use crate::metadata::config::{BALANCER_BROKERS, BALANCER_MOVES};
+use crate::metadata::{
+    AutoMove, AutoMoves, BalancerSettings, Brokers, ConfigRecord, FormatLevel, Image, Partition,
+    ReassignPartition, Record, ReportSpace, ResourceKind, Response,
+};
+use crate::{Bug, ErrorCode, NodeId, Offset, Rules};
+
+use super::scope::{ControllerResult, DecisionContext};
+use round::{Disk, Round};
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Balancer {
+    /// Brokers with replicas that are not active, each with the checks since its last heartbeat.
+    down: BTreeMap<NodeId, u32>,
+    /// P12: the checks since an operator's reassignment, while it waits because of that.
+    since_operator: Option<u32>,
+    disks: BTreeMap<NodeId, Disk>,
+    /// P11: what a broker has measured before this offset does not show the last moves.
+    reports_from: Offset,
+}
+
+impl Balancer {
+    /// That of a controller which becomes active with this metadata.
+    pub fn new(image: &Image) -> Balancer {
+        let reports_from = image.known_brokers().map_or(Offset::ZERO, |_| image.end);
+        Balancer { reports_from, ..Balancer::default() }
+    }
+
+    /// The record after which a broker that gets the id of an unregistered one is new.
+    pub fn forget_unregistered(image: &Image) -> Vec<Record> {
+        store(image, &image.auto_moves(), image.known_brokers())
+    }
+
+    pub fn heard(&mut self, broker: NodeId) {
+        self.down.remove(&broker);
+    }
+
+    pub fn report(
+        &mut self,
+        image: &Image,
+        report: &ReportSpace,
+        rules: impl Rules,
+    ) -> ControllerResult {
+        if image.epoch(report.broker) != Some(report.epoch) {
+            return ControllerResult::none(Response::ReportSpace(Err(ErrorCode::StaleBrokerEpoch)));
+        }
+        if report.metadata_offset >= self.reports_from || rules.injects(Bug::BalanceOnOldReport) {
+            let logs = report.logs.iter().map(|log| (log.id, *log)).collect();
+            self.disks.insert(report.broker, Disk { room: report.room, logs });
+        }
+        ControllerResult::none(Response::ReportSpace(Ok(())))
+    }
+
+    /// P12: the records that go with those of an operator's reassignment.
+    pub fn give_way(
+        &mut self,
+        image: &Image,
+        reassigned: &[Record],
+        rules: impl Rules,
+    ) -> Vec<Record> {
+        let Some(mut known) = image.known_brokers().filter(|_| !reassigned.is_empty()) else {
+            return Vec::new();
+        };
+        self.since_operator = Some(0);
+        let mut moves = image.auto_moves();
+        for record in reassigned {
+            if let Record::PartitionChange(change) = record {
+                moves.remove(&change.id);
+                known.extend(change.replicas.iter().flat_map(|it| it.iter()));
+            }
+        }
+        known.extend(hosts(image));
+        if rules.injects(Bug::RefillDrained) {
+            Vec::new()
+        } else {
+            store(image, &moves, Some(known))
+        }
+    }
+
+    pub fn check<R: Rules>(
+        &mut self,
+        scope: &DecisionContext<R>,
+        image: &Image,
+        settings: BalancerSettings,
+    ) -> Vec<Record> {
+        if image.format_level() < FormatLevel::BALANCER {
+            return Vec::new();
+        }
+        let (hosts, mut moves) = (hosts(image), image.auto_moves());
+        self.count_check(image, &hosts, settings);
+        let mut known = image.known_brokers().unwrap_or_else(|| Vec::from_iter(hosts));
+        let mut records = self.end_moves(scope, image, &mut moves);
+        if settings.is_on && self.may_plan(image, scope.rules) {
+            let is_dead =
+                |checks: u32| checks > settings.patience || scope.rules.injects(Bug::HealAtOnce);
+            let dead = self
+                .down
+                .iter()
+                .filter(|(_, checks)| is_dead(**checks))
+                .map(|(id, _)| *id)
+                .collect();
+            let round =
+                Round { scope, image, disks: &self.disks, dead, are_all_up: self.down.is_empty() };
+            records.extend(round.plan(&mut moves, &mut known));
+        }
+        records.extend(store(
+            image,
+            &moves,
+            (settings.is_on || !moves.is_empty()).then_some(known),
+        ));
+        records
+    }
+
+    fn count_check(&mut self, image: &Image, hosts: &BTreeSet<NodeId>, settings: BalancerSettings) {
+        let next = |checks: u32| checks.min(settings.patience).saturating_add(1);
+        let down = hosts.iter().filter(|id| !image.is_active(**id));
+        self.down = down.map(|id| (*id, next(self.down.get(id).copied().unwrap_or(0)))).collect();
+        self.since_operator =
+            self.since_operator.map(next).filter(|checks| *checks <= settings.patience);
+        self.disks.retain(|id, _| settings.is_on && image.is_active(*id));
+    }
+
+    /// Forgets the moves that have ended, and cancels those that cannot end. The next ones wait for new reports.
+    fn end_moves<R: Rules>(
+        &mut self,
+        scope: &DecisionContext<R>,
+        image: &Image,
+        moves: &mut AutoMoves,
+    ) -> Vec<Record> {
+        let (mut records, before) = (Vec::new(), moves.len());
+        moves.retain(|&id, own| {
+            let Some(partition) = image.partition(id).filter(|it| own.runs_in(it)) else {
+                return false;
+            };
+            let cancel =
+                || scope.reassign_one(image, &ReassignPartition { id, replicas: None }).ok()?;
+            let cancelled = self.is_in_vain(image, partition, scope.rules).then(cancel).flatten();
+            cancelled.map(|record| records.push(record)).is_none()
+        });
+        if moves.len() < before {
+            self.disks.clear();
+            self.reports_from = image.end;
+        }
+        records
+    }
+
+    /// P13: a new replica that has all records is never given up.
+    fn is_in_vain(&self, image: &Image, partition: &Partition, rules: impl Rules) -> bool {
+        let is_unfit =
+            |id: &NodeId| !image.is_active(*id) || self.disks.get(id).is_some_and(|it| it.room < 0);
+        let has_all = |id: &NodeId| partition.isr.contains(id) || partition.elr.contains(id);
+        (partition.leader.is_none() || partition.adding.iter().any(is_unfit))
+            && (!partition.adding.iter().any(has_all) || rules.injects(Bug::CancelInSync))
+    }
+
+    /// P10, P12
+    fn may_plan(&self, image: &Image, rules: impl Rules) -> bool {
+        let active = image.active_brokers().count();
+        self.since_operator.is_none()
+            && self.disks.len() == active
+            && (self.down.len() < active || rules.injects(Bug::HealInOutage))
+    }
+}
+
+/// The brokers that have replicas, registered or not.
+fn hosts(image: &Image) -> BTreeSet<NodeId> {
+    let mut hosts = BTreeSet::new();
+    image.partitions().for_each(|(_, it)| hosts.extend(it.replicas.iter()));
+    hosts
+}
+
+/// The records for what has changed.
+fn store(image: &Image, moves: &AutoMoves, known: Option<Vec<NodeId>>) -> Vec<Record> {
+    let registered = |known: Vec<NodeId>| {
+        Vec::from_iter(image.brokers.values().map(|it| it.id).filter(|id| known.contains(id)))
+    };
+    let values = [
+        (BALANCER_MOVES, (!moves.is_empty()).then(|| AutoMove::write_all(moves))),
+        (BALANCER_BROKERS, known.map(|known| write_ids(&registered(known), ","))),
+    ];
+    let kind = ResourceKind::Broker;
+    let changed =
+        values.into_iter().filter(|(name, value)| image.config(kind, "", name) != value.as_deref());
+    changed
+        .map(|(name, value)| {
+            Record::Config(ConfigRecord {
+                kind,
+                resource: String::new(),
+                name: name.to_owned(),
+                value,
+            })
+        })
+        .collect()
+}
