@@ -7,12 +7,15 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
+import { dailyWork } from './daily.mjs'
+
 const { KRAFT, CHROMIUM, MODULES } = process.env
 const { chromium } = createRequire(join(MODULES, 'package.json'))('playwright-core')
 const [picture] = process.argv.slice(2)
 
 const work = mkdtempSync(join(tmpdir(), 'kraft-page-'))
 const kraft = (...command) => execFileSync(KRAFT, [...command, '--dir', join(work, 'cluster')], { encoding: 'utf8' })
+const produce = (topic, input, ...options) => execFileSync(KRAFT, ['produce', topic, ...options, '--dir', join(work, 'cluster')], { input, stdio: 'pipe' })
 const browser = await chromium.launch({ executablePath: CHROMIUM })
 const errors = []
 
@@ -133,13 +136,17 @@ async function breakTheNetwork(url) {
 
 try {
   const ports = picture ? [] : ['--port', '0', '--ui-port', '0']
-  const { page: url } = JSON.parse(kraft('up', '--detach', ...ports, '--output', 'json'))
+  const { page: url } = JSON.parse(kraft('up', '--detach', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
   await killUnderLoad(url)
   await writeAndRead(url)
   await travel(url)
   await pauseAndHold(url)
   await breakTheNetwork(url)
   assert.deepEqual(errors, [])
+  kraft('wait')
+  await dailyWork(await open(`${url}/#topics/orders`), url, kraft, produce)
+  // The browser logs the refusals of wrong input.
+  assert.deepEqual(errors.filter((error) => !error.includes('status of 409')), [])
   console.log('the live page works')
 } finally {
   await browser.close()

@@ -1,6 +1,7 @@
 //! The cluster's decisions, each with the picture after it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use kraft_admin::report::Failure;
 use kraft_local::verify::{ClusterRef, Decision, history};
@@ -10,7 +11,7 @@ use serde::Serialize;
 use super::limits::DECISIONS;
 use super::picture::{Changes, Node, Partition, Picture};
 use super::site::Local;
-use super::words::describe;
+use super::words::{describe, is_internal};
 
 #[derive(Debug, Serialize)]
 pub struct Step {
@@ -25,28 +26,31 @@ pub struct Step {
     changes: Option<Changes>,
 }
 
-/// The last [`DECISIONS`].
-pub async fn steps(local: &Local) -> Result<Vec<Step>, Failure> {
+/// The last [`DECISIONS`], with or without what they change in internal topics.
+pub async fn steps(local: &Local, internal: bool) -> Result<Vec<Step>, Failure> {
     let decisions = history(ClusterRef { dir: &local.dir, cluster: &local.cluster() }).await?;
     let first = decisions.len().saturating_sub(DECISIONS);
-    let (mut steps, mut picture) = (Vec::new(), Picture::default());
+    let mut steps = Vec::new();
     let (mut before, mut epoch) = (Image::default(), 0);
     for decision in &decisions[first..] {
-        let after = picture_of(&decision.image);
-        let mut words = describe(decision, &before);
+        let mut words = describe(decision, &before, internal);
         if decision.epoch > epoch {
             words.insert(
                 0,
                 format!("the controllers have elected a leader, for epoch {}", decision.epoch),
             );
         }
-        let changes = after.changes(&picture);
+        let changes = picture_of(&decision.image, &before, internal).changes(&picture_of(
+            &before,
+            &decision.image,
+            internal,
+        ));
         // A batch without effect is none for the user either.
         if !words.is_empty() || changes.is_some() {
             steps.push(step(decision, words, changes));
         }
         epoch = epoch.max(decision.epoch);
-        (before, picture) = (decision.image.clone(), after);
+        before = decision.image.clone();
     }
     Ok(steps)
 }
@@ -56,14 +60,19 @@ fn step(decision: &Decision, words: Vec<String>, changes: Option<Changes>) -> St
     Step { at_ms: *at_ms, offset: image.end.0 - 1, epoch: *epoch, words, changes }
 }
 
-fn picture_of(image: &Image) -> Picture {
+/// Without the topics that `other` shares with it, which are nearly all.
+fn picture_of(image: &Image, other: &Image, internal: bool) -> Picture {
     let nodes = image.brokers.values().map(|broker| (broker.id.0, node(broker)));
-    let partitions = image.topics.values().flat_map(|topic| {
+    let own = image
+        .topics
+        .values()
+        .filter(|it| other.topics.get(&it.id).is_none_or(|same| !Arc::ptr_eq(it, same)));
+    let partitions = own.filter(|it| internal || !is_internal(&it.name)).flat_map(|topic| {
         let ids = |nodes: &[kraft_model::NodeId]| nodes.iter().map(|node| node.0).collect();
         topic.partitions.iter().map(move |(index, it)| {
             let (replicas, isr) = (ids(&it.replicas), ids(&it.isr));
             let leader = it.leader.map(|leader| leader.0);
-            let internal = topic.name.starts_with("__");
+            let internal = is_internal(&topic.name);
             ((topic.name.to_string(), *index), Partition { leader, replicas, isr, internal })
         })
     });

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
-use super::limits::{CALM, CONSEQUENCES, PRECISION, PROMPT, QUICK, SHARE};
+use super::limits::{CALM, CONSEQUENCES, PATIENCE, PRECISION, PROMPT, QUICK, SHARE};
 
 /// Reports of the same event, by a click and by the supervisor, are this close.
 const SAME: Duration = Duration::from_secs(1);
@@ -48,7 +48,7 @@ impl Incidents {
         let mut last = self.last.subscribe();
         let since = last.borrow_and_update().elapsed();
         let pause = (since / PRECISION).clamp(QUICK, CALM);
-        let pause = if pause < CALM { pause } else { CALM.max(took * SHARE) };
+        let pause = if pause < CALM { pause } else { (took * SHARE).clamp(CALM, PATIENCE) };
         // The sender is a field of `self`, so that only a change ends the wait early.
         let _ = tokio::time::timeout(pause, last.changed()).await;
     }

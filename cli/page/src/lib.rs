@@ -9,6 +9,8 @@
 //!
 //! While no page is open, only the listener exists: nothing is looked at, and no timer runs.
 
+mod actions;
+mod brokers;
 mod content;
 mod feed;
 mod guard;
@@ -17,9 +19,11 @@ mod incidents;
 mod limits;
 mod load;
 mod messages;
+mod metrics;
 mod page;
 mod picture;
 mod routes;
+mod search;
 mod server;
 mod site;
 mod stage;

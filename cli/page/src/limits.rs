@@ -23,6 +23,9 @@ pub const DECISIONS: usize = 1_000;
 /// How long messages are read for one answer. It then has those that were found.
 pub const READING: Duration = Duration::from_secs(5);
 
+/// How long a search runs before the page gets what it has found so far.
+pub const SEARCHING: Duration = Duration::from_secs(2);
+
 /// The part of a key, value or header that the page shows.
 pub const VALUE_BYTES: usize = 16 * 1024;
 
@@ -44,8 +47,8 @@ pub const PRECISION: u32 = 10;
 /// If an event is noticed later than this, the page does not say how long its consequences took.
 pub const PROMPT: Duration = Duration::from_millis(20);
 
-/// The pause after a look is at least so many times as long as the look: large clusters are looked at
-/// less often, and the page costs at most 2 % of a core.
+/// The pause after a look is so many times as long as the look, up to [`PATIENCE`]: large clusters are looked at
+/// less often.
 pub const SHARE: u32 = 50;
 
 /// How long a broker of this machine may take to answer before another one is asked. A paused one does

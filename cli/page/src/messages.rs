@@ -181,7 +181,7 @@ pub async fn write(client: &Client, topic: &str, message: &NewMessage) -> Result
     producer.close().await.map(drop)
 }
 
-fn for_each(fetched: &Fetched, mut see: impl FnMut(&Record<'_>)) {
+pub fn for_each(fetched: &Fetched, mut see: impl FnMut(&Record<'_>)) {
     let mut scratch = Vec::new();
     for batch in &fetched.batches {
         // The readable records of a damaged batch are shown.
@@ -193,7 +193,7 @@ fn for_each(fetched: &Fetched, mut see: impl FnMut(&Record<'_>)) {
     }
 }
 
-fn message(partition: i32, record: &Record<'_>) -> Message {
+pub fn message(partition: i32, record: &Record<'_>) -> Message {
     let header = |(key, value): (&[u8], Option<&[u8]>)| {
         (String::from_utf8_lossy(key).into_owned(), value.map(data))
     };
@@ -218,7 +218,8 @@ fn data(bytes: &[u8]) -> Data {
         Err(_) => None,
     };
     let hex = || shown.iter().map(|byte| format!("{byte:02x}")).collect();
-    let (text, hex) = match text {
+    let is_readable = |text: &&str| text.chars().all(|it| !it.is_control() || it.is_whitespace());
+    let (text, hex) = match text.filter(is_readable) {
         Some(text) => (Some(text.to_owned()), None),
         None => (None, Some(hex())),
     };

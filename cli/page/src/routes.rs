@@ -7,8 +7,13 @@
 //!   GET  /topics/NAME/messages  the newest, or those from ?offset= or ?time= on, maybe of one ?partition=
 //!   GET  /topics/NAME/live      new messages as they arrive
 //!   POST /topics/NAME/messages  writes one
+//!   POST /topics/NAME/search    those that contain some texts
+//!   POST /topics/NAME           creates, configures, trims or deletes it
 //!   GET  /groups, /groups/NAME  consumer groups, or one with its members and lags
-//!   GET  /history               the decisions of the controllers, each with what it changes
+//!   POST /groups/NAME/offsets   resets them
+//!   GET  /brokers               their disks, and the running moves
+//!   GET  /metrics               of all nodes, for Prometheus
+//!   GET  /history               the decisions of the controllers, each with what it changes; ?internal=false
 //!   POST /nodes/ID/FAULT        kill, hold, pause, resume, restart
 //!   POST /nodes/ID/network/HOW  works, cut, silent (for clients, too), or the milliseconds by which it is slower
 //!   POST /heal                  ends all faults
@@ -23,17 +28,18 @@ use hyper::{Method, Request, StatusCode};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::groups;
 use kraft_local::percent::decode;
+use serde::de::DeserializeOwned;
 use tokio::task::{spawn_blocking, spawn_local};
 
 use super::content::{Content, Refusal};
 use super::feed::{event, json};
-use super::history;
 use super::limits::BODY_BYTES;
 use super::messages::{self, Place};
 use super::page::document;
+use super::search::Search;
 use super::site::{Fault, Local, Network};
 use super::stage::Stage;
-use super::topics;
+use super::{actions, brokers, history, metrics, topics};
 
 type Answer = Result<Content, Refusal>;
 
@@ -47,7 +53,17 @@ pub async fn route(stage: &Stage, path: &str, request: Request<Incoming>) -> Ans
             let query = request.uri().query().unwrap_or_default();
             read(stage, topic, query, *what == "live").await
         }
-        (&Method::GET, other) => describe(stage, other).await,
+        (&Method::GET, other) => describe(stage, other, request.uri().query()).await,
+        (_, ["topics", topic]) => {
+            done(actions::change_topic(&stage.site.asking(), topic, body(request).await?).await)
+        }
+        (_, ["groups", group, "offsets"]) => {
+            done(actions::reset(&stage.site.asking(), group, body(request).await?).await)
+        }
+        (_, ["topics", topic, "search"]) => {
+            let found = body::<Search>(request).await?.run(&stage.site.asking(), topic).await;
+            Ok(Content::json(&found.doing(|| format!("cannot search '{topic}'")).map_err(failed)?))
+        }
         (_, ["topics", topic, "messages"]) => write(stage, topic, request).await,
         (_, ["nodes", id, fault]) => inflict(stage, id, fault),
         (_, ["nodes", id, "network", how]) => set_network(stage, id, how).await,
@@ -68,7 +84,8 @@ fn failed(failure: Failure) -> Refusal {
     (StatusCode::CONFLICT, failure.to_string())
 }
 
-async fn describe(stage: &Stage, path: &[&str]) -> Answer {
+async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
+    let local = || stage.site.local.as_ref().ok_or_else(nothing_here);
     let client = stage.site.asking();
     Ok(match path {
         ["topics", name] => Content::json(&topics::topic(&client, name).await.map_err(failed)?),
@@ -77,10 +94,14 @@ async fn describe(stage: &Stage, path: &[&str]) -> Answer {
             let described = groups::describe(&client, &[(*name).to_owned()]).await;
             Content::json(&described.map_err(failed)?.first())
         }
-        ["history"] => {
-            let local = stage.site.local.as_ref().ok_or_else(nothing_here)?;
-            Content::json(&history::steps(local).await.map_err(failed)?)
-        }
+        ["brokers"] => Content::json(&brokers::brokers(&client).await.map_err(failed)?),
+        ["metrics"] => Content::Whole(
+            metrics::OPEN_METRICS,
+            Some(metrics::of_nodes(local()?).await.map_err(failed)?.into()),
+        ),
+        ["history"] => Content::json(
+            &history::steps(local()?, query != Some("internal=false")).await.map_err(failed)?,
+        ),
         _ => return Err(nothing_here()),
     })
 }
@@ -113,14 +134,20 @@ async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer 
     Ok(Content::json(&found))
 }
 
-async fn write(stage: &Stage, topic: &str, request: Request<Incoming>) -> Answer {
+async fn body<T: DeserializeOwned>(request: Request<Incoming>) -> Result<T, Refusal> {
     let wrong = |why: String| (StatusCode::BAD_REQUEST, why);
     let body = Limited::new(request.into_body(), BODY_BYTES).collect().await;
     let body = body.map_err(|error| wrong(error.to_string()))?.to_bytes();
-    let message = serde_json::from_slice(&body).map_err(|error| wrong(error.to_string()))?;
-    let written = messages::write(&stage.site.asking(), topic, &message).await;
-    written.doing(|| format!("cannot write to '{topic}'")).map_err(failed)?;
-    Ok(Content::json(&true))
+    serde_json::from_slice(&body).map_err(|error| wrong(error.to_string()))
+}
+
+fn done(result: Result<(), Failure>) -> Answer {
+    result.map(|()| Content::json(&true)).map_err(failed)
+}
+
+async fn write(stage: &Stage, topic: &str, request: Request<Incoming>) -> Answer {
+    let written = messages::write(&stage.site.asking(), topic, &body(request).await?).await;
+    done(written.doing(|| format!("cannot write to '{topic}'")))
 }
 
 fn inflict(stage: &Stage, id: &str, fault: &str) -> Answer {

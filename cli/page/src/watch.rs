@@ -9,7 +9,7 @@ use kraft_admin::requests::quorum::QuorumAccess;
 
 use super::feed::Feed;
 use super::incidents::Incidents;
-use super::limits::CALM;
+use super::limits::{CALM, LOCAL_PATIENCE};
 use super::picture::{Controllers, Facts, Node, Picture};
 use super::site::{Local, Site};
 
@@ -78,11 +78,15 @@ impl View<'_> {
         if site.bootstrap.is_empty() {
             return;
         }
-        let client = site.looking();
+        let (quick, patient) = (site.looking(), site.asking());
+        let mut client = &quick;
         let mut answered = Instant::now();
         loop {
             let began = Instant::now();
-            match client.refresh(None).await {
+            let looked = client.refresh(None).await;
+            // A large or slow cluster needs more time than one in which a single broker hangs.
+            client = if began.elapsed() < LOCAL_PATIENCE { &quick } else { &patient };
+            match looked {
                 Ok(mut metadata) => {
                     answered = began;
                     // Any broker, and another one each time.

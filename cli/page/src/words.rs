@@ -4,29 +4,56 @@ use std::collections::BTreeMap;
 
 use kraft_local::verify::Decision;
 use kraft_model::access::Acl;
-use kraft_model::metadata::{Image, Partition, PartitionChange, Record, ResourceKind};
+use kraft_model::metadata::config::{BALANCER_BROKERS, BALANCER_MOVES};
+use kraft_model::metadata::{AutoMoves, Image, Partition, PartitionChange, Record, ResourceKind};
 use kraft_model::quota::QuotaChange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 
+/// How many partitions a sentence names.
+const NAMED: usize = 6;
+
 /// One sentence for each thing that a decision changes. Partitions that change in the same way have one
 /// together.
-pub fn describe(decision: &Decision, before: &Image) -> Vec<String> {
-    let mut words = Words { before, after: &decision.image, partitions: BTreeMap::new() };
-    let mut sentences: Vec<String> =
-        decision.records.iter().filter_map(|record| words.sentence(record)).collect();
+pub fn describe(decision: &Decision, before: &Image, internal: bool) -> Vec<String> {
+    let (after, partitions) = (&decision.image, BTreeMap::new());
+    let mut words = Words { before, after, moves: after.auto_moves(), partitions };
+    let shown =
+        Vec::from_iter(decision.records.iter().filter(|it| internal || !words.is_internal(it)));
+    let mut sentences =
+        Vec::from_iter(shown.into_iter().filter_map(|record| words.sentence(record)));
     let together = words.partitions.into_iter();
-    sentences.extend(together.map(|(change, names)| format!("{}: {change}", names.join(", "))));
+    sentences.extend(together.map(
+        |(change, names)| match names.split_at(names.len().min(NAMED)) {
+            (named, []) => format!("{}: {change}", named.join(", ")),
+            (named, others) => format!("{} and {} more: {change}", named.join(", "), others.len()),
+        },
+    ));
     sentences
+}
+
+pub fn is_internal(topic: &str) -> bool {
+    topic.starts_with("__")
 }
 
 struct Words<'a> {
     before: &'a Image,
     after: &'a Image,
+    moves: AutoMoves,
     /// The names of partitions by their common change.
     partitions: BTreeMap<String, Vec<String>>,
 }
 
 impl Words<'_> {
+    fn is_internal(&self, record: &Record) -> bool {
+        match record {
+            Record::Topic { id, .. } | Record::RemoveTopic { id } => is_internal(&self.topic(*id)),
+            Record::Partition(it) => is_internal(&self.topic(it.id.topic)),
+            Record::PartitionChange(it) => is_internal(&self.topic(it.id.topic)),
+            Record::Config(it) => it.kind == ResourceKind::Topic && is_internal(&it.resource),
+            _ => false,
+        }
+    }
+
     fn sentence(&mut self, record: &Record) -> Option<String> {
         Some(match record {
             Record::RegisterBroker(it) => {
@@ -54,6 +81,9 @@ impl Words<'_> {
             Record::PartitionChange(change) => {
                 let text = self.change(change);
                 return self.together(change.id, text);
+            }
+            Record::Config(it) if [BALANCER_MOVES, BALANCER_BROKERS].contains(&&*it.name) => {
+                return None;
             }
             Record::Config(it) => {
                 let of = match (it.kind, it.resource.as_str()) {
@@ -120,7 +150,13 @@ impl Words<'_> {
         if then.elr != now.elr && !now.elr.is_empty() {
             parts.push(format!("{} may still lead", list(&now.elr)));
         }
-        if then.replicas != now.replicas {
+        if let Some(own) = self.moves.get(&change.id).filter(|_| then.target() != now.target()) {
+            parts.push(format!(
+                "the balancer moves it to {}, because {}",
+                list(&own.target),
+                own.reason
+            ));
+        } else if then.replicas != now.replicas {
             parts.push(format!("replicas: {}", list(&now.replicas)));
         }
         if parts.is_empty() {
@@ -157,7 +193,7 @@ mod tests {
             }
             let records = records.clone();
             let decision = Decision { at_ms: 0, epoch: 1, records, image: image.clone() };
-            describe(&decision, &std::mem::replace(&mut before, image))
+            describe(&decision, &std::mem::replace(&mut before, image), false)
         });
         described.collect()
     }

@@ -1,7 +1,7 @@
 /* Consumer groups: their members, and how far they are behind. */
 
 const REFRESH = 2_000
-let chosenGroup = null, refreshing
+let chosenGroup = null, refreshing, groupParts
 
 views.groups = {
   show(name) {
@@ -36,11 +36,23 @@ async function showGroup(name) {
   const offsets = partitions.map(({ topic, partition, offset, end, lag, member }) =>
     [`${topic}-${partition}`, offset === null ? null : number(offset), end === null ? null : number(end), lag === null ? null : lagBar(lag, end), names.get(member)])
   const people = members.map(({ id, client_id: client, host, partitions }) => [client, host, partitions, id])
-  $('group').replaceChildren(
-    make('h2', {}, name), make('p', { className: 'summary' }, summary),
+  if (!$('group').hasChildNodes()) openGroup(name)
+  groupParts.topics = [...new Set(partitions.map(({ topic }) => topic))]
+  groupParts.summary.textContent = summary
+  groupParts.lag.add(behind)
+  groupParts.rate.addRise(partitions.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]))
+  groupParts.tables.replaceChildren(
     table(['Partition', 'Next offset', 'End', 'Behind', 'Member'], offsets),
     make('h3', {}, 'Members'),
     people.length ? table(['Client', 'Host', 'Partitions', 'Id'], people) : make('p', { className: 'empty' }, 'No consumer runs.'))
+}
+
+/** The parts that stay while the group is shown. */
+function openGroup(name) {
+  const [lag, rate] = [new Curve('lag'), new Curve('records committed a second')]
+  groupParts = { lag, rate, summary: make('p', { className: 'summary' }), tables: make('div', {}) }
+  $('group').append(resetButton(name, () => groupParts.topics), make('h2', {}, name), groupParts.summary,
+    make('div', { className: 'curves' }, lag.element, rate.element), groupParts.tables)
 }
 
 /** The number, and what part of the log it is. */

@@ -5,8 +5,8 @@ let pastMatrix, steps = [], current = 0
 
 views.history = {
   async show(time) {
-    pastMatrix ??= new Matrix($('past'), past, false)
-    steps = await get('history') ?? []
+    pastMatrix ??= new Matrix($('past'), past, false, $('past-internal'))
+    steps = await get(`history?internal=${$('past-internal').checked}`) ?? []
     if (view !== 'history' || !steps.length) return
     $('moment').max = steps.length - 1
     $('decisions').replaceChildren(...steps.map(decision).reverse())
@@ -18,7 +18,9 @@ views.history = {
 
 function decision({ at_ms: at, offset, words }, index) {
   const time = make('time', { title: `offset ${offset} of the metadata log` }, clock(at))
-  const entry = make('li', { onclick: () => travel(index) }, time, make('div', {}, ...words.map((text) => make('p', {}, text))))
+  const lines = words.map((text) => make('p', {}, text))
+  if (lines.length > 8) lines.push(make('details', {}, make('summary', {}, `${lines.length - 6} more`), ...lines.splice(6)))
+  const entry = make('li', { onclick: () => travel(index) }, time, make('div', {}, ...lines))
   if (!words.length) entry.append(make('p', {}, 'the log begins'))
   return entry
 }
@@ -43,11 +45,12 @@ function travel(index) {
   entries[current].scrollIntoView({ block: 'nearest' })
 }
 
+$('past-internal').onchange = route
 $('earlier').onclick = () => travel(current - 1)
 $('later').onclick = () => travel(current + 1)
 $('moment').oninput = () => travel(Number($('moment').value))
 addEventListener('keydown', ({ key, target }) => {
-  if (view !== 'history' || target === $('moment')) return
+  if (view !== 'history' || target === $('moment') || target.type === 'search') return
   if (key === 'ArrowLeft') travel(current - 1)
   if (key === 'ArrowRight') travel(current + 1)
 })

@@ -1,7 +1,7 @@
 /* The events of the server, and everything around the matrix. */
 
 const cluster = { nodes: {}, partitions: {}, controller: null, problem: null }
-const matrix = new Matrix($('matrix'), cluster, true)
+const matrix = new Matrix($('matrix'), cluster, true, $('internal'))
 let events, server, load
 
 function connect() {

@@ -1,6 +1,8 @@
 /* Nodes and partitions. Every broker is a column; a partition has the same place in each of them. */
 
 const MANY = 30 // partitions of a topic: their tiles are small, and have no numbers
+const WIDE = 8 // brokers: their cards wrap, and their columns are narrow
+const MOST = { rows: 40, tiles: 6000 } // with more, a change takes the browser too long
 
 const isDown = (node) => !node || !['running', 'paused', 'starting', 'stopping'].includes(node.state)
 const isIdle = (node) => !isDown(node) && (node.state !== 'running' || Boolean(node.network))
@@ -25,9 +27,13 @@ class Matrix {
   columns = new Map() // by broker: its cells
   tiles = []
 
-  /** `hasFaults`: with buttons that kill, pause and restart nodes. */
-  constructor(root, cluster, hasFaults) {
-    Object.assign(this, { root, cluster, hasFaults })
+  /** `hasFaults`: with buttons that kill, pause and restart nodes. `internal`: the checkbox for such topics. */
+  constructor(root, cluster, hasFaults, internal) {
+    Object.assign(this, { root, cluster, hasFaults, internal })
+    this.filter = make('input', { type: 'search', placeholder: 'Filter', ariaLabel: 'Filter the rows', oninput: () => this.draw() })
+    this.note = make('span', {})
+    this.narrow = make('div', { className: 'tools narrow', hidden: true }, this.filter, this.note)
+    root.before(this.narrow)
   }
 
   draw() {
@@ -36,7 +42,7 @@ class Matrix {
     const brokers = ids.filter((id) => nodes[id].broker)
     const controllers = ids.filter((id) => !nodes[id].broker)
     const both = brokers.filter((id) => nodes[id].controller)
-    const topics = this.topics()
+    const topics = this.fitting(brokers.length)
     const shape = JSON.stringify([brokers, controllers, both, topics])
     if (shape !== this.shape) {
       this.shape = shape
@@ -57,9 +63,28 @@ class Matrix {
     const topics = new Map()
     for (const [place, { internal }] of Object.entries(this.cluster.partitions)) {
       const topic = place.slice(0, place.lastIndexOf('/'))
-      if (!internal || $('internal').checked) topics.set(topic, (topics.get(topic) ?? 0) + 1)
+      if (!internal || this.internal.checked) topics.set(topic, (topics.get(topic) ?? 0) + 1)
     }
     return [...topics].sort()
+  }
+
+  /** The topics that get a row. If not all fit, those with a replica out of sync come first. */
+  fitting(columns) {
+    const all = this.topics()
+    const matching = all.filter(([topic]) => topic.includes(this.filter.value.trim()))
+    const total = (topics) => topics.reduce((sum, [, partitions]) => sum + partitions, 0)
+    let room = Math.ceil(MOST.tiles / (columns || 1))
+    this.narrow.hidden = !this.filter.value && all.length <= MOST.rows && total(all) <= room
+    if (this.narrow.hidden) return all
+    const late = Object.entries(this.cluster.partitions).filter(([, { replicas, isr }]) => isr.length < replicas.length)
+    const troubled = new Set(late.map(([place]) => place.slice(0, place.lastIndexOf('/'))))
+    const shown = []
+    for (const [topic, partitions] of matching.sort(([one], [other]) => troubled.has(other) - troubled.has(one)).slice(0, MOST.rows)) {
+      if (room > 0) shown.push([topic, Math.min(partitions, room)])
+      room -= partitions
+    }
+    this.note.textContent = `${shown.length} of ${count(all.length, 'topic')}, ${number(total(shown))} of ${count(total(all), 'partition')}; topics that are out of sync come first`
+    return shown
   }
 
   build(brokers, controllers, topics, title) {
@@ -81,11 +106,13 @@ class Matrix {
     const rows = []
     if (controllers.length) rows.push(row('controllers', 'Controllers', controllers.map(card)))
     if (brokers.length) rows.push(row('brokers', title, brokers.map(card)))
+    const isWide = this.root.classList.toggle('wide', brokers.length > WIDE)
+    if (isWide && topics.length) rows.push(row('topic ids', '', brokers.map((id) => make('div', {}, String(id)))))
     for (const [topic, partitions] of topics) {
       const name = make('a', { href: link('topics', topic) }, topic)
       rows.push(row('topic', name, brokers.map((broker) => this.makeCell(broker, topic, partitions))))
     }
-    if (brokers.length && !topics.length && this.hasFaults) {
+    if (brokers.length && !topics.length && this.hasFaults && this.narrow.hidden) {
       const command = make('code', {}, 'kraft topics create orders --partitions 6')
       rows.push(make('p', { className: 'empty' }, 'There are no topics yet. Start the load below, or type ', command))
     }

@@ -94,7 +94,8 @@ function messageRow({ partition, offset, at_ms: at, key, value, headers }) {
 function pretty(value) {
   if (value?.text === undefined) return value === null ? 'null: the key is deleted' : value.hex.match(/.{1,64}/g)?.join('\n') ?? ''
   try {
-    return JSON.stringify(JSON.parse(value.text), null, 2)
+    // Numbers keep their digits. A browser without rawJSON shows the text as it is.
+    return JSON.stringify(JSON.parse(value.text, (_, it, read) => typeof it === 'number' ? JSON.rawJSON(read.source) : it), null, 2)
   } catch {
     return value.text
   }

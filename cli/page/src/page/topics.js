@@ -1,8 +1,8 @@
 /* The view of a topic: its messages, partitions and configuration. */
 
-const PARTS = { messages: 'Messages', partitions: 'Partitions', configuration: 'Configuration' }
-const MEGA = 1024 * 1024
-const size = (bytes) => bytes < 1024 ? `${bytes} B` : bytes < MEGA ? `${(bytes / 1024).toFixed(1)} KiB` : `${(bytes / MEGA).toFixed(1)} MiB`
+const PARTS = { messages: 'Messages', search: 'Search', partitions: 'Partitions', configuration: 'Configuration' }
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
+const size = (bytes, unit = 0) => bytes < 1024 || !UNITS[unit + 1] ? `${bytes.toFixed(unit && 1)} ${UNITS[unit]}` : size(bytes / 1024, unit + 1)
 let chosenTopic = null
 
 views.topics = {
@@ -19,10 +19,13 @@ views.topics = {
 /** The list; called for every change of the cluster. */
 function drawTopics() {
   if (view !== 'topics') return
-  const items = matrix.topics().map(([topic, partitions]) => [topic, count(partitions, 'partition'), link('topics', topic)])
-  drawList($('topic-list'), items, chosenTopic, 'There are no topics yet.')
+  const filter = $('topic-filter').value.trim()
+  const items = matrix.topics().filter(([topic]) => topic.includes(filter)).map(([topic, partitions]) => [topic, count(partitions, 'partition'), link('topics', topic)])
+  drawList($('topic-list'), items, chosenTopic, filter ? 'No name contains this.' : cluster.problem ?? 'There are no topics yet.')
   if (!chosenTopic && items.length) route()
 }
+
+$('topic-filter').oninput = drawTopics
 
 async function openTopic(name, part) {
   closeMessages()
@@ -34,21 +37,30 @@ async function openTopic(name, part) {
   })
   const summary = make('p', { className: 'summary' })
   const content = make('div', { className: 'content' })
-  $('topic').replaceChildren(make('h2', {}, name), summary, make('div', { className: 'tabs' }, ...tabs), content)
+  const rate = new Curve('records written a second')
+  $('topic').replaceChildren(topicButtons(name), make('h2', {}, name), summary, rate.element, make('div', { className: 'tabs' }, ...tabs), content)
   const offer = part === 'messages' ? openMessages(name, content) : () => {}
-  const topic = await get(address('topics', name))
-  if (!topic || !summary.isConnected) return
-  summary.textContent = summarize(topic)
-  offer(topic.partitions)
-  if (part === 'partitions') content.append(partitionTable(topic))
-  if (part === 'configuration') content.append(...configuration(topic))
+  if (part === 'search') openSearch(name, content)
+  let last
+  await whileShown(summary, async () => {
+    const topic = await get(address('topics', name))
+    if (!topic) return
+    summary.textContent = summarize(topic)
+    rate.addRise(topic.partitions.map(({ partition, end }) => [partition, end]))
+    offer(topic.partitions.slice(last?.partitions.length))
+    if (part === 'partitions') content.replaceChildren(partitionTable(topic))
+    if (part === 'configuration' && JSON.stringify(topic.configs) !== JSON.stringify(last?.configs)) content.replaceChildren(...configuration(topic))
+    last = topic
+  })
 }
 
 function summarize({ partitions }) {
   const sum = (value) => partitions.reduce((all, partition) => all + (value(partition) ?? 0), 0)
   const records = sum(({ first, end }) => end - first)
   const replicas = Math.max(...partitions.map((partition) => partition.replicas.length))
-  return `${count(records, 'record')}, ${size(sum(({ bytes }) => bytes))}, ${count(partitions.length, 'partition')} with ${count(replicas, 'replica')} each`
+  const unknown = partitions.filter(({ end }) => end === null).length
+  const note = unknown ? `; ${count(unknown, 'partition')} without a leader not counted` : ''
+  return `${count(records, 'offset')}, ${size(sum(({ bytes }) => bytes))}, ${count(partitions.length, 'partition')} with ${count(replicas, 'replica')} each${note}`
 }
 
 function partitionTable({ partitions }) {
@@ -62,8 +74,9 @@ function partitionTable({ partitions }) {
 const SOURCES = { 'dynamic-topic': 'this topic', 'dynamic-default': 'all brokers', 'dynamic-broker': 'its broker', static: 'the file of its broker' }
 
 /** Values that were set come first; the defaults follow. */
-function configuration({ configs }) {
-  const rows = (list) => table(['Key', 'Value', 'From'], list.map(({ name, value, source }) => [name, value, SOURCES[source] ?? source]))
+function configuration({ name: topic, configs }) {
+  const edit = (key, value) => make('button', { ariaLabel: `Edit ${key}`, onclick: () => configureTopic(topic, key, value) }, 'Edit')
+  const rows = (list) => table(['Key', 'Value', 'From', ''], list.map(({ name, value, source }) => [name, value, SOURCES[source] ?? source, edit(name, value)]))
   const changed = configs.filter(({ source }) => source !== 'default')
   const others = configs.filter(({ source }) => source === 'default')
   const none = make('p', { className: 'empty' }, 'Every key has its default value.')

@@ -1,4 +1,4 @@
-/* The three views and their addresses: #live, #topics/NAME/PART, #groups/NAME. */
+/* The views and their addresses: #live, #topics/NAME/PART, #groups/NAME, #brokers, #history/TIME. */
 
 const views = { live: { show() {}, hide() {} } }
 let view = 'live'

@@ -1,0 +1,73 @@
+//! The changes of topics and groups that the page can make.
+
+use kraft_admin::report::Failure;
+use kraft_admin::requests::groups::{self, Position};
+use kraft_admin::requests::topics;
+use kraft_admin::requests::trim::{Before, trim};
+use kraft_client::{AlterOp, Client, NewTopic};
+use kraft_model::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use serde::Deserialize;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub enum TopicAction {
+    Create {
+        partitions: Option<i32>,
+        replicas: Option<i16>,
+    },
+    /// Without a value the key gets its default.
+    Configure {
+        key: String,
+        value: Option<String>,
+    },
+    Trim {
+        partition: Option<i32>,
+        before: Before,
+    },
+    Delete,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reset {
+    topic: Option<String>,
+    to: Position,
+}
+
+pub async fn change_topic(
+    client: &Client,
+    topic: &str,
+    action: TopicAction,
+) -> Result<(), Failure> {
+    match action {
+        TopicAction::Create { partitions, replicas } => {
+            let new =
+                NewTopic { partitions, replication_factor: replicas, ..NewTopic::named(topic) };
+            match topics::create(client, &new, true, false).await?.done {
+                "exists" => Err(Failure::new(format!("topic '{topic}' exists already"))
+                    .next("choose another name")),
+                _ => Ok(()),
+            }
+        }
+        TopicAction::Configure { key, value } => {
+            let change = match value {
+                Some(value) => AlterOp::Set(key, value),
+                None => AlterOp::Delete(key),
+            };
+            topics::alter(client, topic, None, &[change]).await.map(drop)
+        }
+        TopicAction::Trim { partition, before } => {
+            trim(client, topic, partition.as_slice(), before, false).await.map(drop)
+        }
+        TopicAction::Delete if [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic) => {
+            Err(Failure::new(format!("the page does not delete '{topic}'"))
+                .because("the state of all groups or all transactions is in it")
+                .next("if you mean it, use 'kraft topics delete'"))
+        }
+        TopicAction::Delete => topics::delete(client, topic, false).await.map(drop),
+    }
+}
+
+pub async fn reset(client: &Client, group: &str, reset: Reset) -> Result<(), Failure> {
+    groups::reset(client, group, reset.topic.as_slice(), reset.to, false).await.map(drop)
+}

@@ -1,0 +1,69 @@
+//! The metrics of all nodes of a local cluster, as one target for Prometheus.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use kraft_admin::report::Failure;
+use kraft_local::cluster::{NodeState, SupervisorState};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::limits::PATIENCE;
+use super::site::Local;
+
+pub const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub async fn of_nodes(local: &Local) -> Result<String, Failure> {
+    let (state, mut scrapes) = (SupervisorState::load(&local.dir)?, JoinSet::new());
+    for node in local.cluster().nodes {
+        // Another process may have the port of one that has ended.
+        let file = state
+            .node(node.id)
+            .and_then(NodeState::running)
+            .map(|_| node.metrics_address(&local.dir));
+        scrapes
+            .spawn(async move { (node.id, timeout(PATIENCE, scrape(file)).await.ok().flatten()) });
+    }
+    Ok(merge(&scrapes.join_all().await.into_iter().collect()))
+}
+
+async fn scrape(file: Option<PathBuf>) -> Option<String> {
+    let address: SocketAddr =
+        std::fs::read_to_string(file?).ok()?.strip_suffix('\n')?.parse().ok()?;
+    let (mut stream, mut response) = (TcpStream::connect(address).await.ok()?, String::new());
+    // In this version the body has no chunks.
+    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.ok()?;
+    stream.read_to_string(&mut response).await.ok()?;
+    Some(response.split_once("\r\n\r\n")?.1.strip_suffix("# EOF\n")?.to_owned())
+}
+
+/// Each sample gets its node as the label `instance`. The format wants those of a metric together.
+fn merge(nodes: &BTreeMap<i32, Option<String>>) -> String {
+    let mut merged = "# TYPE up gauge\n".to_owned();
+    let mut metrics = BTreeMap::<&str, (Vec<&str>, String)>::new();
+    for (id, text) in nodes {
+        let (label, mut metric) = (format!("instance=\"node-{id}\""), "");
+        let _ = writeln!(merged, "up{{{label}}} {}", u8::from(text.is_some()));
+        for line in text.iter().flat_map(|it| it.lines()) {
+            if line.starts_with('#') {
+                metric = line.split(' ').nth(2).unwrap_or_default();
+                let (heads, _) = metrics.entry(metric).or_default();
+                heads.extend((!heads.contains(&line)).then_some(line));
+            } else if let Some((name, rest)) = line.find(['{', ' ']).map(|at| line.split_at(at)) {
+                let (_, samples) = metrics.entry(metric).or_default();
+                let _ = match rest.strip_prefix('{') {
+                    Some(others) => writeln!(samples, "{name}{{{label},{others}"),
+                    None => writeln!(samples, "{name}{{{label}}}{rest}"),
+                };
+            }
+        }
+    }
+    merged.extend(
+        metrics.values().map(|(heads, samples)| format!("{}\n{samples}", heads.join("\n"))),
+    );
+    merged + "# EOF\n"
+}
