@@ -1,5 +1,5 @@
 # Three nodes, each controller and broker: kubectl apply --filename dist/kubernetes.yaml
-# Clients in the same namespace use kraft:9092. docs/operating.md explains the choices. This file has not been run on Kubernetes.
+# Clients in the same namespace use kraft:9092. docs/operating.md explains the choices.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: kraft
   replicas: 3
-  # All at once, because the first needs a majority to become ready.
+  # All at once, because the first needs the others to become ready.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
@@ -62,6 +62,17 @@ spec:
         - name: kraft
           image: kraft-kafka
           imagePullPolicy: IfNotPresent
+          # Further pods are only brokers, so that scaling leaves the quorum as it is.
+          command:
+            - bash
+            - -c
+            - |
+              if [ "$KAFKA_NODE_ID" -ge 3 ]; then
+                KAFKA_PROCESS_ROLES=broker
+                KAFKA_LISTENERS=${KAFKA_LISTENERS%,CONTROLLER:*}
+                KAFKA_ADVERTISED_LISTENERS=${KAFKA_ADVERTISED_LISTENERS%,CONTROLLER:*}
+              fi
+              exec /usr/lib/kraft/start
           ports:
             - containerPort: 9092
             - containerPort: 9093
@@ -80,8 +91,10 @@ spec:
               value: MkU3OEVBNTcwNTJENDM2Qg
             - name: KAFKA_PROCESS_ROLES
               value: broker,controller
-            - name: KAFKA_CONTROLLER_QUORUM_VOTERS
-              value: 0@kraft-0.kraft:9093,1@kraft-1.kraft:9093,2@kraft-2.kraft:9093
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: kraft-0.kraft:9093,kraft-1.kraft:9093,kraft-2.kraft:9093
+            - name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE
+              value: "true"
             - name: KAFKA_CONTROLLER_LISTENER_NAMES
               value: CONTROLLER
             - name: KAFKA_LISTENERS
@@ -91,6 +104,12 @@ spec:
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS
+              value: "2"
+            - name: KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR
+              value: "3"
+            - name: KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR
+              value: "3"
+            - name: KAFKA_TRANSACTION_STATE_LOG_MIN_ISR
               value: "2"
             - name: KAFKA_METRICS_LISTENER
               value: 0.0.0.0:9404
