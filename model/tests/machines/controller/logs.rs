@@ -14,7 +14,7 @@ const SECOND: TopicPartition = TopicPartition { topic: TOPIC, partition: 1 };
 
 impl Cluster {
     /// At the newest level, with two partitions on brokers 1 to 3, and `min.insync.replicas=1`.
-    fn with_reports() -> Cluster {
+    pub fn with_reports() -> Cluster {
         let mut cluster = Cluster::new();
         cluster.controller = Controller::new(NodeId(9), CLUSTER, ControllerDefaults::default());
         cluster.log.clear();
@@ -34,7 +34,7 @@ impl Cluster {
         cluster
     }
 
-    fn come_back(&mut self, id: i32, run: u128, complete: &[TopicPartition], damaged: bool) {
+    pub fn come_back(&mut self, id: i32, run: u128, complete: &[TopicPartition], damaged: bool) {
         self.come_back_with(id, run, Inventory::new(complete.iter().copied(), self.end()), damaged);
     }
 

@@ -1,6 +1,7 @@
 //! The controller machine's stories, one file per part of its rules.
 
 mod acls;
+mod balancer;
 mod bounds;
 mod brokers;
 mod cluster;
