@@ -72,6 +72,7 @@ impl Shard {
         if room == 0 || self.follower_waits(id, follower) {
             return;
         }
+        let room = room.min(self.portion(id, follower));
         let Some(slot) = self.slots.get_mut(&id) else { return };
         // With a limit of 0 the follower gets one batch at a time.
         let room = room.min(self.config.replica_fetch_max_bytes.max(1));

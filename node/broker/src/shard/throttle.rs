@@ -55,10 +55,9 @@ impl Meter {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).take(bytes as f64);
     }
 
-    /// How long to wait before more bytes may be moved, at `rate` bytes a second. After a pause a
-    /// second's worth may be moved at once.
+    /// How long to wait before more bytes may be moved, at `rate` bytes a second.
     fn wait(&self, rate: f64, now: Instant) -> Duration {
-        let rate = Rate { per_second: rate, burst: rate };
+        let rate = Rate { per_second: rate, burst: rate * BURST.as_secs_f64() };
         self.0.lock().unwrap_or_else(PoisonError::into_inner).wait(rate, now)
     }
 }
@@ -82,11 +81,21 @@ pub(super) struct Waiting {
     /// Led partitions with a follower that waits for records.
     led: BTreeSet<TopicPartition>,
     followed: BTreeSet<TopicPartition>,
+    /// Followed partitions that wait for the rate. They take turns, because all at once would get a large response, behind
+    /// which producers wait.
+    queued: BTreeSet<TopicPartition>,
+    last_turn: Option<TopicPartition>,
     pub at: Option<Instant>,
 }
 
 /// The longest wait before a new rate has its effect.
 const LONGEST: Duration = Duration::from_secs(1);
+/// After a pause, the bytes of this time may be moved at once.
+const BURST: Duration = Duration::from_millis(20);
+/// The time between the turns of two partitions.
+const TURN: Duration = Duration::from_millis(1);
+/// A throttled follower gets so many bytes of a partition at a time, or more at a high rate.
+const PORTION: usize = 256 * 1024;
 
 impl Shard {
     fn is_balanced_to(&self, id: TopicPartition, partition: &Partition, broker: NodeId) -> bool {
@@ -124,6 +133,14 @@ impl Shard {
         waits
     }
 
+    /// The most bytes for one response to the follower. The rate can be reached with round trips of 5 ms.
+    pub(super) fn portion(&self, id: TopicPartition, follower: NodeId) -> usize {
+        match self.throttles(id, follower) {
+            true => PORTION.max((self.live.rate(id, self.live.leader_rate) / 200.0) as usize),
+            false => usize::MAX,
+        }
+    }
+
     pub(super) fn count_sent(&self, id: TopicPartition, follower: NodeId, bytes: usize) {
         if self.throttles(id, follower) {
             self.meters.leader.count(bytes);
@@ -147,7 +164,7 @@ impl Shard {
             let wait =
                 self.meters.follower.wait(self.live.rate(id, self.live.follower_rate), self.now);
             if self.resume_after(wait) {
-                self.waiting.followed.insert(id);
+                self.waiting.queued.insert(id);
                 return;
             }
         }
@@ -164,23 +181,35 @@ impl Shard {
 
     fn resume_after(&mut self, wait: Duration) -> bool {
         if !wait.is_zero() {
-            self.waiting.at.get_or_insert(self.now + wait.min(LONGEST));
+            let at = self.now + wait.min(LONGEST);
+            self.waiting.at = Some(self.waiting.at.map_or(at, |other| other.min(at)));
         }
         !wait.is_zero()
     }
 
-    /// Continues with all replicas that wait. Those that are too early wait again.
+    /// Continues with the replicas that wait. Those that are too early wait again.
     pub(super) fn resume_throttled(&mut self) {
         if self.waiting.at.is_none_or(|at| self.now < at) {
             return;
         }
-        let Waiting { led, followed, .. } = std::mem::take(&mut self.waiting);
+        let Waiting { led, mut followed, mut queued, last_turn, .. } =
+            std::mem::take(&mut self.waiting);
+        followed.extend(queued.iter().filter(|id| !self.is_throttled(**id)));
+        queued.retain(|id| !followed.contains(id));
+        let next = queued.iter().find(|id| Some(**id) > last_turn).or(queued.first()).copied();
+        followed.extend(next.and_then(|id| queued.take(&id)));
+        self.waiting.queued = queued;
         led.into_iter().for_each(|id| self.sessions.changed(id));
         for id in followed {
             let fetching = self.slots.get(&id).and_then(|slot| slot.replica.fetching());
             if let Some((leader, position)) = fetching {
                 self.fetch_from(leader, id, position);
             }
+        }
+        let turn = next.filter(|id| !self.waiting.queued.contains(id));
+        self.waiting.last_turn = turn.or(last_turn);
+        if turn.is_some() {
+            self.resume_after(TURN);
         }
     }
 }
@@ -190,11 +219,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_meter_allows_its_rate_and_one_second_at_once() {
+    fn a_meter_allows_its_rate_and_a_short_burst() {
         let meter = Meter::new();
         let start = Instant::now() + Duration::from_secs(10);
         assert_eq!(meter.wait(100.0, start), Duration::ZERO);
-        meter.count(400);
+        meter.count(302);
         assert_eq!(meter.wait(100.0, start), Duration::from_secs(3));
         let later = start + Duration::from_secs(2);
         assert_eq!(meter.wait(100.0, later), Duration::from_secs(1));

@@ -252,9 +252,9 @@ fn a_new_replica_is_copied_no_faster_than_its_throttle() {
             let start = std::time::Instant::now();
             cluster.assign(0, &[1, 2]);
             eventually("the replica has everything", async || cluster.isr(0) == [1, 2]).await;
-            // 300 kB, of which 100 kB are free at once.
+            // 300 kB, of which hardly more than the last batch is free.
             let took = start.elapsed();
-            assert!(took > Duration::from_millis(1_800), "{side}: {took:?}");
+            assert!(took > Duration::from_millis(2_500), "{side}: {took:?}");
         });
     }
 }
