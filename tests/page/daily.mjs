@@ -109,7 +109,9 @@ async function slowBrokersAndOddMessages(page, kraft, produce, url) {
   kraft('heal')
   produce('late', '\u0000\u0001|{"id":12345678901234567891}\n', '-K|')
   await page.goto(`${url}/#topics/late`)
-  await page.getByText('0x0001').click()
+  const [{ key }] = await (await fetch(`${url}/topics/late/messages`)).json()
+  assert.deepEqual(key, { text: '\u0000\u0001', bytes: 2 })
+  await page.getByText('\\x00\\x01').click()
   await page.getByText('"id": 12345678901234567891').waitFor()
 }
 

@@ -218,8 +218,7 @@ fn data(bytes: &[u8]) -> Data {
         Err(_) => None,
     };
     let hex = || shown.iter().map(|byte| format!("{byte:02x}")).collect();
-    let is_readable = |text: &&str| text.chars().all(|it| !it.is_control() || it.is_whitespace());
-    let (text, hex) = match text.filter(is_readable) {
+    let (text, hex) = match text {
         Some(text) => (Some(text.to_owned()), None),
         None => (None, Some(hex())),
     };

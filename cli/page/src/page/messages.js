@@ -71,7 +71,8 @@ function openMessages(topic, content) {
   return (partitions) => partition.append(...options(...partitions.map(({ partition }) => [partition, `partition ${partition}`])))
 }
 
-const shown = (data) => data === null ? 'null' : data.text ?? `0x${data.hex}`
+const visible = (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`
+const shown = (data) => data === null ? 'null' : data.text?.replace(/[^\P{Cc}\s]/gu, visible) ?? `0x${data.hex}`
 
 function messageRow({ partition, offset, at_ms: at, key, value, headers }) {
   const cell = (className, text) => make('span', { className }, text)
