@@ -82,8 +82,10 @@ def work(it):
     it.shows('kraft_topic_bytes_out_total{topic="orders"} == kraft_topic_bytes_in_total')
     eventually("a compaction", lambda: (it.kraft("produce table --key k", b"a value\n" * 9),
                                         it.query("kraft_compaction_removed_bytes_total > 0 and kraft_compactions_total > 0"))[1])
-    # This machine's disk may really be low.
-    it.shows('absent(ALERTS{alertname!="KraftDiskLow"}) and on () count_over_time(up[1m]) > 3')
+    disk = shutil.disk_usage(it.dir)
+    is_really_low = disk.free < max(disk.total / 16, 3 * 2**30)
+    wrong = 'ALERTS{alertname!="KraftDiskLow"}' if is_really_low else "ALERTS"
+    it.shows(f"absent({wrong}) and on () count_over_time(up[1m]) > 3")
 
 
 def trouble_clients(it):
