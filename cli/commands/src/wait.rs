@@ -41,6 +41,12 @@ async fn settle(args: &WaitArgs) -> Result<(), Failure> {
             true => SupervisorState::load(&args.target.dir.dir)?,
             false => SupervisorState::default(),
         };
+        // All brokers of a local cluster may be starting again.
+        let is_patient = local.running().is_some() && began.elapsed() < args.target.timeout();
+        if is_patient && client.refresh(Some(&[])).await.is_err_and(|error| error.is_retriable()) {
+            tokio::time::sleep(POLL).await;
+            continue;
+        }
         let down = local.nodes.iter().filter(|node| node.running().is_none()).map(|node| node.id);
         let down = down.collect();
         let waiting = topics::waiting(&client, &args.topics, args.led, &down).await?;
