@@ -142,6 +142,12 @@ codes! {
     MismatchedEndpointType = 114, "MISMATCHED_ENDPOINT_TYPE";
     UnsupportedEndpointType = 115, "UNSUPPORTED_ENDPOINT_TYPE";
     InvalidRegularExpression = 128, "INVALID_REGULAR_EXPRESSION";
+    InvalidRecordState = 121, "INVALID_RECORD_STATE";
+    ShareSessionNotFound = 122, "SHARE_SESSION_NOT_FOUND";
+    InvalidShareSessionEpoch = 123, "INVALID_SHARE_SESSION_EPOCH";
+    FencedStateEpoch = 124, "FENCED_STATE_EPOCH";
+    StreamsInvalidTopology = 130, "STREAMS_INVALID_TOPOLOGY";
+    ShareSessionLimitReached = 133, "SHARE_SESSION_LIMIT_REACHED";
 }
 
 impl From<ErrorCode> for i16 {

@@ -36,6 +36,7 @@ pub mod raft;
 pub mod replica;
 pub mod rules;
 pub mod secret;
+pub mod share;
 pub mod shared_map;
 pub mod shell;
 pub mod time;

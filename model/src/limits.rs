@@ -148,3 +148,6 @@ pub const MARKER_RETRY_MILLISECONDS: u32 = 20;
 
 /// The moves that the balancer runs at a time. Their list fits into [`MAX_CONFIG_VALUE`].
 pub const MAX_AUTO_MOVES: usize = 200;
+
+/// Subtopologies of a streams group, each of which every heartbeat looks at. Large applications have about a hundred.
+pub const MAX_SUBTOPOLOGIES: usize = 1_000;

@@ -402,4 +402,40 @@ bugs! {
     CancelInSync = "cancel-in-sync",
     /// P13: a partition with fewer replicas than min.insync.replicas stays on brokers that run.
     MoveBelowMinIsr = "move-below-min-isr",
+    /// S10: only the connection of a member's present share session releases its records.
+    OldConnectionEndsSession = "old-connection-ends-session",
+    /// S13: a record between two stored spans is available.
+    HoleIsFinished = "hole-is-finished",
+    /// S15: the window begins at the stored start offset.
+    WindowFromMemory = "window-from-memory",
+    /// S16: only the holder of a record acknowledges it.
+    AnybodyAcknowledges = "anybody-acknowledges",
+    /// S17: the delivery limit also applies when a lock expires.
+    ExpiryIgnoresLimit = "expiry-ignores-limit",
+    /// S18: the timer of one lock does not end a later one.
+    StaleLock = "stale-lock",
+    /// S19: a record's last delivery has no other record.
+    PoisonTakesNeighbours = "poison-takes-neighbours",
+    /// S20: the leader leaves out aborted records.
+    AbortedDelivered = "aborted-delivered",
+    /// S21: a released record that the log has lost is finished.
+    CompactedStaysAvailable = "compacted-stays-available",
+    /// S24: an earlier leader does not take the grant from a later one.
+    LoadAnyEpoch = "load-any-epoch",
+    /// S25: the load stores the first start offset.
+    StartNotStored = "start-not-stored",
+    /// S26: a new partition is read from its start.
+    NewPartitionAtLatest = "new-partition-at-latest",
+    /// S27: a store does not replace a reset or a later leader's progress.
+    StoreAnyGrant = "store-any-grant",
+    /// S27: a store that arrives late does not replace a later one.
+    StoreAnyOrder = "store-any-order",
+    /// S28: an acknowledgement succeeds when it is stored.
+    AnswerBeforeStore = "answer-before-store",
+    /// S29: a new share session makes the leader try its grant.
+    ResetUnnoticed = "reset-unnoticed",
+    /// S30: offsets that an unclean election has given to other records are not finished.
+    ProgressOutlivesLog = "progress-outlives-log",
+    /// S34: a process gets a task only when it has given up the task's other role.
+    StandbyBesideActive = "standby-beside-active",
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Writes node/kafka/src/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
-node/kafka/src/messages/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
+node/messages/src/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka.
 
     node/kafka/shapes.py [JAR]
 
@@ -23,15 +23,17 @@ KINDS = {
     "int64": "INT64", "float64": "INT64", "uuid": "UUID", "string": "TEXT", "bytes": "BYTES", "records": "BYTES",
 }
 LAST = 32767
-NEWER = ["ListOffsets", "OffsetCommit", "OffsetFetch", "WriteTxnMarkers", "DescribeLogDirs", "AddRaftVoter"]
+NEWER = ["ListOffsets", "OffsetCommit", "OffsetFetch", "WriteTxnMarkers", "DescribeLogDirs", "AddRaftVoter", "ShareFetch",
+         "ShareAcknowledge", "DescribeShareGroupOffsets", "StreamsGroupHeartbeat", "StreamsGroupDescribe"]
+# They get a tagged field of kraft's own.
+EXTENDED = ["DescribeShareGroupOffsetsResponsePartition"]
 TYPES = {"bool": "bool", "int8": "i8", "int16": "i16", "uint16": "u16", "int32": "i32", "int64": "i64", "uuid": "Uuid",
-         "string": "StrBytes"}
+         "string": "StrBytes", "records": "Bytes"}
 ENTITIES = {"brokerId": "BrokerId", "groupId": "GroupId", "producerId": "ProducerId", "topicName": "TopicName"}
 MESSAGES_HEAD = """\
 //! Made by node/kafka/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
 
 use bytes::BytesMut;
-use proto_kafka::protocol::buf::ByteBufMut;
 use proto_kafka::protocol::{{Decodable, Encodable, HeaderVersion, Message, Request, VersionRange}};
 
 use super::*;
@@ -111,9 +113,9 @@ def definition(files, name):
 def member(field):
     """A field for the macro `structure`."""
     if "taggedVersions" in field:
-        raise ValueError(f"{field['name']} is tagged: messages/mod.rs has no such fields yet")
+        raise ValueError(f"{field['name']} is tagged: kraft-messages has no such fields yet")
     name, inner = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", field["name"]).lower(), field["type"].removeprefix("[]")
-    kind = inner if "fields" in field else ENTITIES.get(field.get("entityType"), TYPES[inner])
+    kind = inner if inner not in TYPES else ENTITIES.get(field.get("entityType"), TYPES[inner])
     default = str(field.get("default", "")).lower()
     default = "Default::default()" if default in ("", "null") else default if kind in TYPES.values() else f"{kind}({default})"
     kind = f"Vec<{kind}>" if inner != field["type"] else kind
@@ -124,10 +126,19 @@ def member(field):
 
 
 def structures(name, fields):
-    yield f"structure!({name} {{\n{''.join(map(member, fields))}}});\n"
+    yield f"structure!({name}{' + extension' if name in EXTENDED else ''} {{\n{''.join(map(member, fields))}}});\n"
     for field in fields:
         if "fields" in field:
             yield from structures(field["type"].removeprefix("[]"), field["fields"])
+
+
+def message_structures(message):
+    """The inner structs of share groups and streams groups repeat their names, so each message has a module."""
+    parts = [text for it in [message, *message.get("commonStructs", [])] for text in structures(it["name"], it["fields"])]
+    if not message["name"].startswith(("Share", "Streams")):
+        return parts
+    module = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", message["name"]).lower()
+    return [f"pub use {module}::{message['name']};\npub mod {module} {{\nuse super::*;\n", *parts, "}\n"]
 
 
 def messages(jar):
@@ -137,7 +148,7 @@ def messages(jar):
             (first, last), (flexible, _) = versions(request["validVersions"]), versions(request["flexibleVersions"])
             yield f"\napi!({request['apiKey']}, {api}Request, {api}Response, {first}..={last}, {flexible});\n"
             for message in request, response:
-                yield from structures(message["name"], message["fields"])
+                yield from message_structures(message)
 
 
 def requests(jar):
@@ -167,7 +178,7 @@ def main():
         version = re.search(r"(\d[\d.]*)\.jar$", jar.name)
         arms = [f"    ({key}, {expression}),\n" for key, expression in sorted(requests(jar))]
         head = MESSAGES_HEAD.format(version=version[1] if version else "?")
-        (OUTPUT.parent / "messages/generated.rs").write_text(head + "".join(messages(jar)))
+        (OUTPUT.parents[2] / "messages/src/generated.rs").write_text(head + "".join(messages(jar)))
     OUTPUT.write_text(HEAD.format(version=version[1] if version else "?") + "".join(arms) + TAIL)
 
 

@@ -50,6 +50,7 @@ mod producer;
 mod retry;
 mod routing;
 mod security;
+mod share;
 #[cfg(test)]
 mod tests;
 mod versions;
@@ -57,7 +58,7 @@ mod versions;
 pub use admin::{
     ActiveProducer, AlterOp, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
     GroupDescription, GroupEpochs, GroupMember, ListedGroup, LogDir, LogSize, MemberEpoch,
-    NewTopic, Outcomes, PartitionName, Reassignment, Synonym, TransactionDescription,
+    NewTopic, Outcomes, PartitionName, Reassignment, ShareOffset, Synonym, TransactionDescription,
     UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
@@ -76,3 +77,4 @@ pub use producer::{Acks, BatchReport, Producer, ProducerConfig};
 pub use proto_kafka::messages::ApiKey;
 pub use routing::Client;
 pub use security::Security;
+pub use share::{ShareConsumer, Taken};

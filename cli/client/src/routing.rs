@@ -133,7 +133,7 @@ impl Client {
         self.connect((Purpose::Fetches, self.address_of(id).await?)).await
     }
 
-    async fn address_of(&self, id: i32) -> Result<String, ClientError> {
+    pub(crate) async fn address_of(&self, id: i32) -> Result<String, ClientError> {
         let known = self.state().brokers.get(&id).map(Broker::address);
         match known {
             Some(address) => Ok(address),

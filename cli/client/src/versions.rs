@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kraft_messages::{DescribeShareGroupOffsetsRequest, ShareFetchRequest};
 use proto_kafka::messages::{ApiKey, ApiVersionsResponse};
-use proto_kafka::protocol::VersionRange;
+use proto_kafka::protocol::{Message, VersionRange};
 
 /// Later versions identify topics by id only (KIP-516); this client uses names.
 const LAST_FETCH_BY_NAME: i16 = 12;
@@ -46,6 +47,8 @@ fn ours(api: ApiKey) -> VersionRange {
         ApiKey::Fetch => LAST_FETCH_BY_NAME,
         ApiKey::Produce => LAST_PRODUCE_BY_NAME,
         ApiKey::OffsetFetch | ApiKey::OffsetCommit => LAST_OFFSETS_BY_NAME,
+        ApiKey::ShareFetch | ApiKey::ShareAcknowledge => ShareFetchRequest::VERSIONS.max,
+        ApiKey::DescribeShareGroupOffsets => DescribeShareGroupOffsetsRequest::VERSIONS.max,
         _ => max,
     };
     VersionRange { min, max }

@@ -43,8 +43,8 @@ pub struct SlowArgs {
 
 /// Answer requests of clients with an error: kraft answer produce orders/0 NOT_LEADER_OR_FOLLOWER
 ///
-/// The request has no other effect. APIs: produce, fetch and list-offsets for a TOPIC[/PARTITION];
-/// join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP.
+/// The request has no other effect. APIs: produce, fetch, list-offsets, share-fetch and share-acknowledge
+/// for a TOPIC[/PARTITION]; join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP.
 #[derive(Debug, clap::Args)]
 pub struct AnswerArgs {
     api: FaultyApi,

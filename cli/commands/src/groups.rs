@@ -3,16 +3,17 @@
 use kraft_admin::block_on;
 use kraft_admin::output::{OutputArgs, or_dash, table};
 use kraft_admin::report::Failure;
-use kraft_admin::requests::groups::{self, Group, GroupDescription, Position, Reset};
+use kraft_admin::requests::groups::{self, Group, GroupDescription, Partition, Position, Reset};
 use kraft_admin::visible::visible;
 use kraft_local::target::Target;
 
-/// List, describe and delete consumer groups, and reset their offsets
+/// List, describe and delete consumer, share and streams groups, and reset their offsets
 ///
-/// JSON: list: [{group, state, kind, protocol_type}]; describe: [{group, state, coordinator, protocol,
+/// JSON: list: [{group, state, kind, protocol_type}]; describe: [{group, state, coordinator, protocol, protocol_type,
 /// members: [{id, instance, client_id, host, awaited, partitions}], partitions: [{topic,
 /// partition, offset, end, lag, member}]}]; delete: {group, done}; reset-offsets: [{topic,
-/// partition, before, offset}].
+/// partition, before, offset}]. The partitions of a share group also have in_flight (members hold them), returned
+/// (they have come back) and deliveries (the most of one unfinished record).
 #[derive(Debug, clap::Args)]
 pub struct GroupsArgs {
     #[command(subcommand)]
@@ -132,7 +133,12 @@ fn describe_table(group: &GroupDescription) -> String {
     for member in awaited {
         text += &format!("waits for {} at {} to join again\n", visible(&member.id), member.host);
     }
-    if !group.partitions.is_empty() {
+    if group.protocol_type == "streams" {
+        text += "a streams group: Kafka's kafka-streams-groups.sh shows its members and tasks\n";
+    }
+    if group.protocol_type == "share" {
+        text += &share_table(&group.partitions);
+    } else if !group.partitions.is_empty() {
         let rows = group.partitions.iter().map(|it| {
             vec![
                 it.topic.clone(),
@@ -160,6 +166,20 @@ fn describe_table(group: &GroupDescription) -> String {
     text
 }
 
+fn share_table(partitions: &[Partition]) -> String {
+    let rows = partitions.iter().map(|it| {
+        let flight = it
+            .flight
+            .map_or([None; 3], |it| [it.in_flight, it.returned, it.deliveries.into()].map(Some));
+        let numbers = [it.offset, it.end, it.lag].into_iter().chain(flight).map(or_dash);
+        [it.topic.clone(), it.partition.to_string()].into_iter().chain(numbers).collect()
+    });
+    table(
+        &["topic", "partition", "start", "end", "lag", "in flight", "returned", "deliveries"],
+        rows,
+    )
+}
+
 fn reset_table(resets: &[Reset]) -> String {
     let rows = resets.iter().map(|it| {
         vec![it.topic.clone(), it.partition.to_string(), or_dash(it.before), it.offset.to_string()]
@@ -170,7 +190,7 @@ fn reset_table(resets: &[Reset]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kraft_admin::requests::groups::{Member, Partition};
+    use kraft_admin::requests::groups::Member;
 
     #[test]
     fn a_group_is_described_with_its_lag_and_missing_members() {
@@ -187,6 +207,7 @@ mod tests {
             state: "PreparingRebalance".to_owned(),
             coordinator: 4,
             protocol: String::new(),
+            protocol_type: "consumer".to_owned(),
             members: vec![member("m-1", false), member("m-2", true)],
             partitions: vec![Partition {
                 topic: "orders".to_owned(),
@@ -195,6 +216,7 @@ mod tests {
                 end: Some(42),
                 lag: Some(2),
                 member: None,
+                flight: None,
             }],
         });
         assert!(text.starts_with("group readers: PreparingRebalance, coordinator 4\n"));

@@ -52,7 +52,7 @@ impl Select {
                 found.insert(leader(&client, topic, *index).await?);
             }
             for group in &self.coordinator {
-                let described = client.describe_group(group).await;
+                let described = client.describe_any_group(group).await;
                 found.insert(described.doing(|| cannot_find("coordinator", group))?.coordinator);
             }
             Ok(found)

@@ -27,6 +27,7 @@ mod fingerprints;
 mod first_steps;
 mod frame;
 pub mod group;
+mod hosted;
 mod judged;
 pub mod levels;
 mod memo;
@@ -42,7 +43,9 @@ pub mod quorum_abstract;
 mod replay;
 pub mod replica;
 mod search;
+pub mod share;
 mod shared;
+pub mod streams;
 #[cfg(test)]
 mod stuck;
 pub mod transactions;
@@ -271,6 +274,8 @@ pub fn models() -> Vec<Configuration> {
         metadata::configurations(),
         broker::configurations(),
         cleaner::configurations(),
+        share::configurations(),
+        streams::configurations(),
     ];
     families.into_iter().flatten().collect()
 }
@@ -292,6 +297,8 @@ pub fn mutations() -> Vec<Mutation> {
         balancer::mutations(),
         broker::mutations(),
         cleaner::mutations(),
+        share::mutations(),
+        streams::mutations(),
     ];
     families.into_iter().flatten().collect()
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use kraft_check::{SearchLimits, models};
 
 /// By their paths in kraft-model.
-const ENUMS: [&str; 22] = [
+const ENUMS: [&str; 25] = [
     "raft::event::Event",
     "raft::event::Effect",
     "raft::event::Timer",
@@ -32,6 +32,9 @@ const ENUMS: [&str; 22] = [
     "transaction::request::Request",
     "transaction::event::Notice",
     "transaction::event::Action",
+    "share::event::Event",
+    "share::event::Effect",
+    "group::share::request::ShareRequest",
 ];
 
 /// Variants that no model has, and why.
@@ -39,7 +42,7 @@ const ABSENT: [(&str, &str); 1] =
     [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 29] = [
+const MODELS: [&str; 34] = [
     "balancer-disks",
     "quorum-described",
     "quorum-probed",
@@ -69,6 +72,11 @@ const MODELS: [&str; 29] = [
     "transactions-ids-clocks",
     "transactions-new-partition",
     "transactions-offsets",
+    "share-group",
+    "share-compaction",
+    "share-sessions",
+    "share-unclean",
+    "streams-topics",
 ];
 
 /// The first steps of each model are enough.

@@ -105,6 +105,13 @@ impl<'a> Reader<'a> {
         (0..self.compact_length()?.unwrap_or_default()).map(|_| self.i32()).collect()
     }
 
+    pub fn list<T, L: FromIterator<T>>(
+        &mut self,
+        each: impl Fn(&mut Self) -> Result<T, Malformed>,
+    ) -> Result<L, Malformed> {
+        (0..self.compact_length()?.unwrap_or_default()).map(|_| each(self)).collect()
+    }
+
     /// One more than the length; 0 means null.
     pub fn compact_length(&mut self) -> Result<Option<usize>, Malformed> {
         Ok(self.varint()?.checked_sub(1).map(|length| length as usize))

@@ -69,6 +69,16 @@ impl Writer {
         numbers.iter().for_each(|&number| self.i32(number));
     }
 
+    pub fn list<I: IntoIterator<IntoIter: ExactSizeIterator>>(
+        &mut self,
+        items: I,
+        each: impl Fn(&mut Writer, I::Item),
+    ) {
+        let items = items.into_iter();
+        self.compact_length(items.len());
+        items.for_each(|item| each(self, item));
+    }
+
     pub fn compact_length(&mut self, length: usize) {
         self.varint(length as u32 + 1);
     }

@@ -10,6 +10,7 @@ use super::classic::ClassicGroup;
 use super::consumer::{ConsumerGroup, Draft, Sessions};
 use super::event::TimerKey;
 use super::service::{GroupService, Step};
+use super::share::ShareGroup;
 use super::state::GroupState;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -19,7 +20,7 @@ pub struct Active {
     groups: BTreeMap<String, ClassicGroup>,
     /// Roughly the bytes that their members keep in memory.
     bytes: usize,
-    /// The members of the consumer protocol.
+    /// The members of all other groups.
     pub sessions: Sessions,
 }
 
@@ -92,6 +93,7 @@ impl Active {
     fn bytes_of(&self, group: &str, state: &GroupState) -> usize {
         state.consumer_group(group).map_or(0, ConsumerGroup::bytes)
             + self.get(group).map_or(0, ClassicGroup::bytes)
+            + state.share_group(group).map_or(0, ShareGroup::bytes)
     }
 
     /// The number of the connection of the member's last OffsetCommit request (O3).

@@ -29,15 +29,47 @@ pub struct GroupConfig {
     pub consumer_max_size: usize,
     /// `group.consumer.migration.policy`
     pub migration: MigrationPolicy,
+    /// `group.share.*`
+    pub share: Membership,
+    /// `group.streams.*`
+    pub streams: Membership,
+    /// `group.streams.num.standby.replicas`
+    pub standbys: i32,
 }
 
-/// The values of a group's own configuration that its coordinator uses, in milliseconds.
+/// What each type of group whose coordinator assigns the partitions has a key for.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Membership {
+    pub session_timeout: i32,
+    pub heartbeat_interval: i32,
+    pub max_size: usize,
+}
+
+/// The values of a group's own configuration that its coordinator uses. Times are in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct OwnTimes {
     /// `consumer.session.timeout.ms`
     pub session_timeout: Option<i32>,
     /// `consumer.heartbeat.interval.ms`
     pub heartbeat_interval: Option<i32>,
+    pub share_session_timeout: Option<i32>,
+    pub share_heartbeat_interval: Option<i32>,
+    pub streams_session_timeout: Option<i32>,
+    pub streams_heartbeat_interval: Option<i32>,
+    /// `streams.num.standby.replicas`
+    pub standbys: Option<i32>,
+}
+
+impl OwnTimes {
+    pub const NONE: OwnTimes = OwnTimes {
+        session_timeout: None,
+        heartbeat_interval: None,
+        share_session_timeout: None,
+        share_heartbeat_interval: None,
+        streams_session_timeout: None,
+        streams_heartbeat_interval: None,
+        standbys: None,
+    };
 }
 
 /// N20: in which direction groups with members can change their protocol.
@@ -76,6 +108,13 @@ impl Default for GroupConfig {
             consumer_heartbeat_interval: 5_000,
             consumer_max_size: i32::MAX as usize,
             migration: MigrationPolicy::default(),
+            share: Membership { session_timeout: 45_000, heartbeat_interval: 5_000, max_size: 200 },
+            streams: Membership {
+                session_timeout: 45_000,
+                heartbeat_interval: 5_000,
+                max_size: i32::MAX as usize,
+            },
+            standbys: 0,
         }
     }
 }

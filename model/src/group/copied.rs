@@ -4,6 +4,8 @@ use crate::limits::MAX_TOPIC_NAME;
 
 use super::consumer::{Partitions, Subscriber};
 use super::request::Response;
+use super::share::ShareResponse;
+use super::streams::{Obstacle, TaskIds, Tasks};
 
 /// A struct of a response, until it is encoded.
 const ITEM_BYTES: usize = 200;
@@ -29,6 +31,25 @@ pub fn copied_bytes(response: &Response) -> usize {
         Response::DescribeConsumerGroup(Ok(group)) => total(&group.members, |it| {
             it.member.len() + subscribed(&it.subscriber) + named(&it.assigned) + named(&it.target)
         }),
+        Response::Share(Ok(ShareResponse::Beat(beat))) => beat.assignment.as_ref().map_or(0, named),
+        Response::Share(Ok(ShareResponse::Described(group))) => {
+            total(&group.members, |it| it.member.size(&it.id) + named(&it.assigned))
+        }
+        Response::Share(Ok(ShareResponse::Offsets(offsets))) => total(offsets, |_| MAX_TOPIC_NAME),
+        Response::Share(Ok(ShareResponse::Loaded(store))) => store.progress.size(),
+        Response::StreamsHeartbeat(Ok(beat)) => {
+            let hosted = total(beat.endpoints.iter().flatten(), |((host, _), it)| {
+                host.len() + listed(&it.active) + listed(&it.standby)
+            });
+            hosted + total(&beat.tasks, tasks) + total(&beat.obstacle, Obstacle::size)
+        }
+        Response::DescribeStreamsGroup(Ok(group)) => {
+            4 * group.topology.size()
+                + total(&group.members, |it| {
+                    let member = it.id.len() + subscribed(&it.subscriber) + it.process.size();
+                    member + tasks(&it.assigned) + tasks(&it.target)
+                })
+        }
         _ => 0,
     }
 }
@@ -56,6 +77,14 @@ pub(super) fn result_bytes(response: &Response) -> usize {
 
 fn total<T>(items: impl IntoIterator<Item = T>, bytes: impl Fn(T) -> usize) -> usize {
     items.into_iter().map(|item| ITEM_BYTES + bytes(item)).sum()
+}
+
+fn tasks(tasks: &Tasks) -> usize {
+    listed(&tasks.active) + listed(&tasks.standby)
+}
+
+fn listed(ids: &TaskIds) -> usize {
+    total(ids, |(name, partitions)| name.len() + partitions.len() * size_of::<i32>())
 }
 
 fn subscribed(subscriber: &Subscriber) -> usize {

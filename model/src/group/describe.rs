@@ -4,12 +4,12 @@ use crate::ErrorCode;
 
 use super::active::Active;
 use super::classic::{ClassicGroup, Phase};
-use super::consumer;
+use super::consumer::{self, Topics};
 use super::description::{
     ConsumerGroupDescription, DescribedMember, GroupDescription, GroupKind, GroupPhase, ListedGroup,
 };
-use super::protocols::CONSUMER;
 use super::state::GroupState;
+use super::streams;
 
 pub fn describe(
     active: &Active,
@@ -64,7 +64,7 @@ pub fn consumers(state: &GroupState, group: &str) -> Result<ConsumerGroupDescrip
     state.consumer_group(group).map(consumer::describe).ok_or(ErrorCode::GroupIdNotFound)
 }
 
-pub fn list(active: &Active, state: &GroupState) -> Vec<ListedGroup> {
+pub fn list(active: &Active, state: &GroupState, topics: &Topics) -> Vec<ListedGroup> {
     let live = active.groups().map(|live| ListedGroup {
         group: live.name.clone(),
         kind: GroupKind::Classic,
@@ -75,9 +75,9 @@ pub fn list(active: &Active, state: &GroupState) -> Vec<ListedGroup> {
     let others = others.map(|(group, stored)| match state.consumer_group(group) {
         Some(consumers) => ListedGroup {
             group: group.to_owned(),
-            kind: GroupKind::Consumer,
-            protocol_type: CONSUMER.to_owned(),
-            phase: consumer::phase(consumers),
+            kind: consumers.kind(),
+            protocol_type: consumers.kind().name().to_owned(),
+            phase: streams::phase(consumers, topics),
         },
         None => ListedGroup {
             group: group.to_owned(),
@@ -86,5 +86,11 @@ pub fn list(active: &Active, state: &GroupState) -> Vec<ListedGroup> {
             phase: GroupPhase::Empty,
         },
     });
-    live.chain(others).collect()
+    let shares = state.share_groups().iter().map(|(name, group)| ListedGroup {
+        group: name.clone(),
+        kind: GroupKind::Share,
+        protocol_type: GroupKind::Share.name().to_owned(),
+        phase: group.phase(),
+    });
+    live.chain(others).chain(shares).collect()
 }

@@ -15,6 +15,8 @@ pub enum GroupPhase {
     Assigning,
     /// Members give partitions up, or wait for them.
     Reconciling,
+    /// The members of a streams group wait for topics.
+    NotReady,
 }
 
 /// The protocol that the members of a group speak.
@@ -24,6 +26,10 @@ pub enum GroupKind {
     Classic,
     /// The coordinator assigns them (KIP-848).
     Consumer,
+    /// Members take single records (KIP-932).
+    Share,
+    /// The coordinator assigns the tasks of Kafka Streams (KIP-1071).
+    Streams,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -76,4 +82,16 @@ pub struct DescribedConsumer {
     pub assigned: Partitions,
     /// The partitions that it will read.
     pub target: Partitions,
+}
+
+impl GroupKind {
+    /// Kafka's name.
+    pub fn name(self) -> &'static str {
+        match self {
+            GroupKind::Classic => "classic",
+            GroupKind::Consumer => "consumer",
+            GroupKind::Share => "share",
+            GroupKind::Streams => "streams",
+        }
+    }
 }

@@ -16,8 +16,8 @@
 //!
 //! These groups speak the classic protocol, in which the members agree on a leader that assigns the
 //! partitions. Those of the consumer protocol are in the folder `consumer`, and the change between the
-//! two is in `migration`. Share groups have no
-//! requests and no records in this module. Offsets can be a part of a transaction (`transactions.rs`).
+//! two is in `migration`. [`share`] and [`streams`] have the other types of groups.
+//! Offsets can be a part of a transaction (`transactions.rs`).
 
 mod active;
 #[cfg(feature = "check")]
@@ -34,6 +34,7 @@ mod description;
 mod embedded;
 mod event;
 mod join;
+mod kinds;
 mod member;
 mod members;
 mod migration;
@@ -47,8 +48,10 @@ mod record;
 mod replace;
 mod request;
 mod service;
+pub mod share;
 mod state;
 mod store;
+pub mod streams;
 mod sync;
 mod tally;
 #[cfg(test)]
@@ -63,7 +66,7 @@ pub use crate::coordinator::{OFFSETS_TOPIC, partition_of};
 pub use checked::member_suffix;
 #[cfg(feature = "check")]
 pub use classic::{ClassicGroup, Phase};
-pub use config::{GroupConfig, MigrationPolicy, OwnTimes};
+pub use config::{GroupConfig, Membership, MigrationPolicy, OwnTimes};
 #[cfg(feature = "check")]
 pub use consumer::MemberPhase;
 pub use consumer::{

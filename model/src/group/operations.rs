@@ -1,7 +1,7 @@
 //! Calls the operation for each request, timer and notice.
 
 use crate::coordinator::{RequestId, Service, Unfinished};
-use crate::{Epoch, Rules, variants};
+use crate::{Epoch, ErrorCode, Rules, variants};
 
 use super::active::Active;
 use super::config::OwnTimes;
@@ -12,7 +12,7 @@ use super::record::Record;
 use super::request::{Request, Response};
 use super::service::{GroupService, Step};
 use super::state::GroupState;
-use super::{delete, describe, offsets};
+use super::{delete, describe, kinds, offsets, share, streams};
 
 impl Service for GroupService {
     type State = GroupState;
@@ -40,7 +40,11 @@ impl Service for GroupService {
             | Request::DeleteOffsets { group, .. }
             | Request::DeleteGroup { group }
             | Request::DescribeGroup { group }
+            | Request::Exists { group }
+            | Request::Share { group, .. }
+            | Request::DescribeStreamsGroup { group }
             | Request::DescribeConsumerGroup { group } => Some(group),
+            Request::StreamsHeartbeat(heartbeat) => Some(&heartbeat.common.group),
             Request::ListGroups => Some(""),
             // The first appends nothing, and the second comes from a broker.
             Request::Heartbeat(_) | Request::EndTransaction { .. } => None,
@@ -52,6 +56,7 @@ impl Service for GroupService {
             Record::Group { group, .. }
             | Record::Offset { group, .. }
             | Record::Consumer { group, .. }
+            | Record::Share { group, .. }
             | Record::PendingOffset { group, .. } => Some(group),
             Record::Ended { .. } | Record::Other => None,
         }
@@ -70,7 +75,9 @@ impl Service for GroupService {
     }
 
     fn lead<R: Rules>(&self, _: Epoch, step: &mut Step<'_, R>) -> Active {
-        Active::begin(self, step)
+        let mut active = Active::begin(self, step);
+        self.lead_share_groups(&mut active.sessions, step);
+        active
     }
 
     fn request<R: Rules>(
@@ -81,6 +88,9 @@ impl Service for GroupService {
         entropy: u64,
         step: &mut Step<'_, R>,
     ) {
+        if let Some(refusal) = kinds::refusal(step.latest(), &request) {
+            return step.reply(id, refusal);
+        }
         let request = self.serve_classic_member(active, id, request, entropy, step);
         let Some(request) = request else { return };
         let response = match request {
@@ -106,13 +116,18 @@ impl Service for GroupService {
             Request::DeleteOffsets { group, partitions } => {
                 Response::DeleteOffsets(delete::delete_offsets(active, &group, &partitions, step))
             }
+            Request::DeleteGroup { group } if step.latest().share_group(&group).is_some() => {
+                Response::DeleteGroup(share::delete_share_group(&group, step))
+            }
             Request::DeleteGroup { group } => {
                 Response::DeleteGroup(delete::delete_group(active, &group, step))
             }
             Request::DescribeGroup { group } => {
                 Response::DescribeGroup(describe::describe(active, step.latest(), &group))
             }
-            Request::ListGroups => Response::ListGroups(describe::list(active, step.latest())),
+            Request::ListGroups => {
+                Response::ListGroups(describe::list(active, step.latest(), &self.topics))
+            }
             Request::ConsumerHeartbeat(heartbeat) => {
                 let result = self.consumer_heartbeat(active, heartbeat, entropy, step);
                 Response::ConsumerHeartbeat(result)
@@ -125,6 +140,20 @@ impl Service for GroupService {
                 self.resolve_pattern(&group, pattern, resolved, step);
                 Response::ResolvePattern
             }
+            Request::Exists { group } => {
+                Response::Exists(kinds::exists(active, step.latest(), &group))
+            }
+            Request::Share { group, request } => {
+                Response::Share(self.share(active, &group, request, step))
+            }
+            Request::StreamsHeartbeat(heartbeat) => Response::StreamsHeartbeat(
+                self.streams_heartbeat(active, *heartbeat, step).map(Box::new),
+            ),
+            Request::DescribeStreamsGroup { group } => {
+                let found = step.latest().consumer_group(&group);
+                let described = found.and_then(|group| streams::describe(group, &self.topics));
+                Response::DescribeStreamsGroup(described.ok_or(ErrorCode::GroupIdNotFound))
+            }
         };
         step.reply(id, response);
     }
@@ -132,6 +161,9 @@ impl Service for GroupService {
     fn timeout<R: Rules>(&self, active: &mut Active, timer: Timer, step: &mut Step<'_, R>) {
         variants::note(&timer.key);
         match timer.key {
+            TimerKey::Session { group, member } if step.latest().share_group(&group).is_some() => {
+                self.remove_sharer(active, &group, &member, step);
+            }
             TimerKey::Session { group, member } | TimerKey::Revocation { group, member }
                 if active.sessions.get(&group, &member).is_some() =>
             {
@@ -175,10 +207,13 @@ impl Service for GroupService {
             }
             Notice::TopicsDeleted(topics) => {
                 delete::topics_deleted(active, &topics, step);
+                share::forget_topics(&topics.values().copied().collect(), step);
+                self.shared_topics_changed(step);
                 let names = topics.keys().map(String::as_str);
                 self.topics_changed(|group| group.may_read(names.clone()), step);
             }
             Notice::TopicsChanged(topics) => {
+                self.shared_topics_changed(step);
                 let names = topics.iter().map(|topic| topic.name.as_str());
                 self.topics_changed(|group| group.may_read(names.clone()), step);
             }

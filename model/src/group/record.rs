@@ -9,6 +9,7 @@ use crate::producer::{Marker, Producer};
 
 use super::consumer::ConsumerRecord;
 use super::request::Committed;
+use super::share::ShareRecord;
 
 /// A record of `__consumer_offsets`. A later record replaces earlier ones with the same key, and
 /// compaction may remove those at any time (G15).
@@ -32,6 +33,8 @@ pub enum Record {
     },
     /// The end of the producer's transaction.
     Ended { producer: Producer, marker: Marker },
+    /// Something about a share group.
+    Share { group: String, record: ShareRecord },
 }
 
 /// A generation of a group.
@@ -98,6 +101,7 @@ impl Record {
             }
             Record::Ended { .. } => 64,
             Record::Other => 0,
+            Record::Share { group, record } => group.len() + record.size(),
             Record::Consumer { group, record } => group.len() + record.size(),
         }
     }

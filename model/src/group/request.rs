@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::metadata::Refusal;
 use crate::producer::{Marker, Producer, TransactionVersion};
 use crate::replica::Origin;
 use crate::{ErrorCode, LeaderEpoch, Offset, TopicId};
@@ -14,6 +15,8 @@ use crate::{ErrorCode, LeaderEpoch, Offset, TopicId};
 use super::consumer::{Beat, ConsumerHeartbeat};
 use super::description::{ConsumerGroupDescription, GroupDescription, ListedGroup};
 use super::embedded::Protocol;
+use super::share::{ShareRequest, ShareResponse};
+use super::streams::{StreamsBeat, StreamsGroupDescription, StreamsHeartbeat};
 
 /// The connection of a request that may wait for other members. When it closes, the coordinator
 /// receives a [`Notice`](super::Notice) (G17).
@@ -60,6 +63,18 @@ pub enum Request {
         topics: BTreeSet<String>,
         version: i64,
     },
+    Share {
+        group: String,
+        request: ShareRequest,
+    },
+    StreamsHeartbeat(Box<StreamsHeartbeat>),
+    DescribeStreamsGroup {
+        group: String,
+    },
+    /// Whether a group of any type has this name.
+    Exists {
+        group: String,
+    },
 }
 
 /// The response to the request with the same name.
@@ -89,6 +104,10 @@ pub enum Response {
     ConsumerHeartbeat(Result<Beat, ErrorCode>),
     DescribeConsumerGroup(Result<ConsumerGroupDescription, ErrorCode>),
     ResolvePattern,
+    Share(Result<ShareResponse, ErrorCode>),
+    StreamsHeartbeat(Result<Box<StreamsBeat>, Refusal>),
+    DescribeStreamsGroup(Result<StreamsGroupDescription, ErrorCode>),
+    Exists(bool),
 }
 
 /// The sender of a request, as the client describes itself.

@@ -14,6 +14,7 @@ use crate::shared_map::SharedMap;
 use super::consumer::{ConsumerGroup, ConsumerRecord};
 use super::open_transactions::OpenTransactions;
 use super::record::{GroupMetadata, Record, StoredOffset};
+use super::share::{ShareGroup, ShareRecord};
 
 /// The durable state of all groups of one partition of `__consumer_offsets` (G16).
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -22,8 +23,10 @@ pub struct GroupState {
     /// Those of the classic protocol.
     groups: SharedMap<String, Arc<GroupMetadata>>,
     consumers: SharedMap<String, ConsumerGroup>,
+    /// They have no offsets and never expire, so [`GroupState::groups`] and [`GroupState::contains`] leave them out.
+    shares: SharedMap<String, ShareGroup>,
     offsets: SharedMap<String, GroupOffsets>,
-    /// Roughly the bytes of all subscriptions to groups of the consumer protocol.
+    /// Roughly the bytes of all subscriptions outside the classic protocol.
     subscribed: usize,
     transactions: OpenTransactions,
 }
@@ -45,9 +48,17 @@ impl GroupState {
         self.consumers.iter().map(|(name, group)| (name.as_str(), group))
     }
 
-    /// Roughly the bytes of all subscriptions to groups of the consumer protocol.
+    /// Roughly the bytes of all subscriptions outside the classic protocol.
     pub fn subscribed(&self) -> usize {
         self.subscribed
+    }
+
+    pub fn share_group(&self, group: &str) -> Option<&ShareGroup> {
+        self.shares.get(group)
+    }
+
+    pub fn share_groups(&self) -> &SharedMap<String, ShareGroup> {
+        &self.shares
     }
 
     pub fn transactions(&self) -> &OpenTransactions {
@@ -114,6 +125,19 @@ impl GroupState {
         }
     }
 
+    fn replay_share(&mut self, name: &str, record: &ShareRecord) {
+        let mut is_gone = false;
+        self.shares.change(name, |group| {
+            self.subscribed -= group.bytes();
+            group.replay(record);
+            self.subscribed += group.bytes();
+            is_gone = *group == ShareGroup::default();
+        });
+        if is_gone {
+            self.shares.remove(name);
+        }
+    }
+
     /// Records that lead to an equal state.
     fn records(&self) -> Vec<Record> {
         let groups = self.groups.iter().map(|(group, metadata)| Record::Group {
@@ -124,6 +148,10 @@ impl GroupState {
         for (group, consumers) in &self.consumers {
             let own = consumers.records().into_iter();
             records.extend(own.map(|record| Record::Consumer { group: group.clone(), record }));
+        }
+        for (group, shared) in &self.shares {
+            let own = shared.records().into_iter();
+            records.extend(own.map(|record| Record::Share { group: group.clone(), record }));
         }
         for (group, topics) in &self.offsets {
             for (topic, partitions) in topics {
@@ -179,6 +207,7 @@ impl Fold for GroupState {
                 }
             }
             Record::Other => {}
+            Record::Share { group, record } => self.replay_share(group, record),
             Record::Consumer { group, record } => self.replay_consumer(group, record),
         }
         self.end = offset.plus(1);
@@ -186,7 +215,7 @@ impl Fold for GroupState {
     }
 
     fn weight(&self) -> usize {
-        self.groups.len() + self.consumers.len() + self.offsets.len()
+        self.groups.len() + self.consumers.len() + self.offsets.len() + self.shares.len()
     }
 }
 

@@ -16,6 +16,10 @@ pub const TRANSACTION_FEATURE: &str = "transaction.version";
 /// At level 1 the voters are in the metadata log, and can change (Q12).
 const QUORUM_FEATURE: &str = "kraft.version";
 
+/// S2: these follow the format level.
+const SHARE_FEATURE: &str = "share.version";
+const STREAMS_FEATURE: &str = "streams.version";
+
 /// A feature, and the levels of it that this release supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Feature {
@@ -26,7 +30,7 @@ pub struct Feature {
 
 impl Feature {
     /// The features of a node whose newest format level is `newest`.
-    pub fn all(newest: FormatLevel) -> [Feature; 6] {
+    pub fn all(newest: FormatLevel) -> [Feature; 8] {
         let feature = |name, lowest, highest| Feature { name, lowest, highest };
         [
             feature(METADATA_VERSION_FEATURE, OLDEST_METADATA_VERSION, METADATA_VERSION),
@@ -35,6 +39,8 @@ impl Feature {
             feature(TRANSACTION_FEATURE, 0, 2),
             feature("group.version", 1, 1),
             feature("eligible.leader.replicas.version", 1, 1),
+            feature(SHARE_FEATURE, 0, 1),
+            feature(STREAMS_FEATURE, 0, 1),
         ]
     }
 
@@ -51,6 +57,9 @@ impl Feature {
         match self.name {
             FORMAT_FEATURE => image.format_level().0,
             QUORUM_FEATURE => is_dynamic.into(),
+            SHARE_FEATURE | STREAMS_FEATURE => {
+                (image.format_level() >= FormatLevel::SHARE_GROUPS).into()
+            }
             name => image.features.get(name).copied().unwrap_or(self.highest),
         }
     }

@@ -32,9 +32,11 @@ impl FormatLevel {
     pub const GROUP_CONFIGS: FormatLevel = FormatLevel(5);
     /// Reports of disk space, for the balancer.
     pub const BALANCER: FormatLevel = FormatLevel(6);
+    /// Share groups and streams groups: their records, and the questions of leaders to their coordinators.
+    pub const SHARE_GROUPS: FormatLevel = FormatLevel(7);
 
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::BALANCER;
+    pub const NEWEST: FormatLevel = FormatLevel::SHARE_GROUPS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;

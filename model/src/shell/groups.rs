@@ -14,7 +14,16 @@ pub fn config_notice(before: &Image, after: &Image) -> Option<Notice> {
         let time = |name: &str| now?.get(name)?.parse().ok();
         let (session_timeout, heartbeat_interval) =
             (time(CONSUMER_SESSION_TIMEOUT), time(CONSUMER_HEARTBEAT_INTERVAL));
-        (group.clone(), OwnTimes { session_timeout, heartbeat_interval })
+        let times = OwnTimes {
+            session_timeout,
+            heartbeat_interval,
+            share_session_timeout: time("share.session.timeout.ms"),
+            share_heartbeat_interval: time("share.heartbeat.interval.ms"),
+            streams_session_timeout: time("streams.session.timeout.ms"),
+            streams_heartbeat_interval: time("streams.heartbeat.interval.ms"),
+            standbys: time("streams.num.standby.replicas"),
+        };
+        (group.clone(), times)
     });
     let times: BTreeMap<_, _> = times.collect();
     (!times.is_empty()).then_some(Notice::Configured(times))

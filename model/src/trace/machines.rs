@@ -90,6 +90,7 @@ machines! {
     Replica: replica::Replica<R>, replica::Start, replica::Event<BatchSummary>, replica::Effect;
     Groups: group::GroupCoordinator<R>, group::Start, group::Event, group::Effect;
     Transactions: transaction::TransactionCoordinator<R>, transaction::Start, transaction::Event, transaction::Effect;
+    SharePartition: share::SharePartition<R>, share::Start, share::Event, share::Effect;
 }
 
 /// A machine with the state of its log, which is empty for a machine without one.

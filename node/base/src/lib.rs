@@ -18,5 +18,6 @@ pub mod quorum_view;
 pub mod rarely;
 pub mod reload;
 pub mod secure;
+pub mod shares;
 pub mod timers;
 pub mod trace;

@@ -1,6 +1,8 @@
 //! The settings of consumer groups and of transactions, and of their topics.
 
-use kraft_model::group::{GroupConfig, MigrationPolicy, OFFSETS_TOPIC};
+use kraft_model::group::{GroupConfig, Membership, MigrationPolicy, OFFSETS_TOPIC};
+use kraft_model::metadata::config::{GROUP_KEYS, node_key};
+use kraft_model::share::Settings;
 use kraft_model::transaction::{TRANSACTIONS_TOPIC, TransactionConfig};
 
 use super::NodeConfig;
@@ -72,9 +74,11 @@ pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
         reader.conflict(SHORTEST, "must not be above group.max.session.timeout.ms");
     }
     // These are read when a group's own configuration changes.
-    reader.is_given("group.consumer.min.session.timeout.ms");
-    reader.is_given("group.consumer.max.session.timeout.ms");
-    reader.is_given("group.consumer.max.heartbeat.interval.ms");
+    let bounds =
+        GROUP_KEYS.iter().flat_map(|key| ["min", "max"].map(|which| key.bound_name(which)));
+    for key in bounds.filter_map(|name| node_key(&name)) {
+        reader.is_given(key.name);
+    }
     GroupConfig {
         min_session_timeout: min as i32,
         max_session_timeout: max as i32,
@@ -87,6 +91,26 @@ pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
         consumer_heartbeat_interval: reader.number("group.consumer.heartbeat.interval.ms") as i32,
         consumer_max_size: reader.count("group.consumer.max.size"),
         migration: migration(reader),
+        share: Membership {
+            session_timeout: reader.number("group.share.session.timeout.ms") as i32,
+            heartbeat_interval: reader.number("group.share.heartbeat.interval.ms") as i32,
+            max_size: reader.count("group.share.max.size"),
+        },
+        streams: Membership {
+            session_timeout: reader.number("group.streams.session.timeout.ms") as i32,
+            heartbeat_interval: reader.number("group.streams.heartbeat.interval.ms") as i32,
+            max_size: reader.count("group.streams.max.size"),
+        },
+        standbys: reader.number("group.streams.num.standby.replicas") as i32,
+    }
+}
+
+pub(super) fn read_shares(reader: &Reader) -> Settings {
+    Settings {
+        lock_ms: reader.number("group.share.record.lock.duration.ms") as i32,
+        delivery_limit: reader.number("group.share.delivery.count.limit") as i16,
+        window: reader.number("group.share.partition.max.record.locks"),
+        ..Settings::DEFAULT
     }
 }
 

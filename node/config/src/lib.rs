@@ -136,6 +136,10 @@ pub struct NodeConfig {
     pub producer_id_expiration: Duration,
     pub cleaner: CleanerConfig,
     pub groups: GroupConfig,
+    /// For share groups without values of their own.
+    pub shares: kraft_model::share::Settings,
+    /// `group.share.max.share.sessions`
+    pub max_share_sessions: usize,
     pub offsets_topic: CoordinatorTopicConfig,
     pub transactions: TransactionConfig,
     pub transactions_topic: CoordinatorTopicConfig,

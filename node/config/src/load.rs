@@ -159,6 +159,8 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         producer_id_expiration: reader.millis("producer.id.expiration.ms"),
         cleaner: cleaner::read(reader),
         groups: coordinators::read_groups(reader),
+        shares: coordinators::read_shares(reader),
+        max_share_sessions: reader.count("group.share.max.share.sessions"),
         offsets_topic: coordinators::read_offsets_topic(reader),
         transactions: coordinators::read_transactions(reader),
         transactions_topic: coordinators::read_transactions_topic(reader),

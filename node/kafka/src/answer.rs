@@ -54,6 +54,11 @@ impl Held {
         Held { _room: Some(room), _request: request, ..Held::default() }
     }
 
+    /// Of a ShareFetch.
+    pub fn of_records(records: Vec<Taken>, request: Option<RequestMemory>) -> Held {
+        Held { _records: records, _request: request, ..Held::default() }
+    }
+
     /// Of a Fetch.
     pub fn of_fetch(
         records: Vec<Taken>,

@@ -7,12 +7,14 @@ use std::time::Duration;
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
+use kraft_base::faults::FaultyApi;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
     ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::group::GroupService;
 use kraft_model::metadata::{Broker, Image, Request, Response};
@@ -135,6 +137,16 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>>;
+
+    /// This broker's share sessions and share partitions.
+    fn shares(&self) -> Option<&Shares> {
+        None
+    }
+
+    /// The error that fault injection has for a request about this partition.
+    fn injected_error(&self, _api: FaultyApi, _partition: TopicPartition) -> Option<ErrorCode> {
+        None
+    }
 
     /// This broker's coordinators. The methods for their requests are written with this.
     fn coordinators(&self) -> &CoordinatorRoutes {

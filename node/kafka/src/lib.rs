@@ -27,7 +27,6 @@ mod generate;
 mod handler;
 mod listener;
 mod login;
-mod messages;
 mod pace;
 pub mod quota;
 mod re2;

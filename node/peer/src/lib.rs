@@ -50,7 +50,7 @@ pub use known::Endpoint;
 pub use links::{Admit, LinkHandler, Links};
 pub use message::{
     CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, Repair, ReplicaFetch,
-    ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion,
+    ReplicaFetched, ShareQuestion, Supply, TransactionAnswer, TransactionQuestion,
 };
 pub use renewal::Renewal;
 pub use verify::verify;

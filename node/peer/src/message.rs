@@ -3,11 +3,15 @@
 use kraft_model::metadata::{FormatLevel, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
+use kraft_model::share::Store;
 use kraft_model::transaction::{self, Producer, TransactionVersion};
-use kraft_model::{BrokerEpoch, ErrorCode, Offset, PartitionEpoch, TopicPartition, raft};
+use kraft_model::{
+    BrokerEpoch, ErrorCode, LeaderEpoch, Offset, PartitionEpoch, TopicPartition, raft,
+};
 use serde::{Deserialize, Serialize};
 
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::shares::AtLeader;
 use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
 
@@ -43,7 +47,7 @@ pub enum Message {
         id: u64,
         found: Vec<(TopicPartition, Offset)>,
     },
-    /// A question about transactions. The response is [`Message::TransactionAnswer`].
+    /// A question about transactions or share groups. The response is [`Message::TransactionAnswer`].
     Transaction {
         id: u64,
         question: TransactionQuestion,
@@ -87,6 +91,14 @@ impl Message {
     pub fn level(&self) -> FormatLevel {
         match self {
             Message::ReplicaFetched(fetched) if fetched.has_doubt() => FormatLevel::REPAIRS,
+            Message::Transaction { question: TransactionQuestion::Share { .. }, .. }
+            | Message::TransactionAnswer {
+                answer:
+                    TransactionAnswer::Loaded(_)
+                    | TransactionAnswer::Stored(_)
+                    | TransactionAnswer::Standings(_),
+                ..
+            } => FormatLevel::SHARE_GROUPS,
             Message::Quorum(_)
             | Message::ReplicaFetch(_)
             | Message::ReplicaFetched(_)
@@ -222,13 +234,30 @@ impl<B> Repair<B> {
     }
 }
 
-/// The questions that brokers ask each other about transactions.
+/// The questions that brokers ask each other about transactions and share groups.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TransactionQuestion {
     /// For the coordinator of this partition of `__transaction_state`.
-    Coordinator { partition: TopicPartition, request: transaction::Request },
+    Coordinator {
+        partition: TopicPartition,
+        request: transaction::Request,
+    },
     /// Markers for partitions that the receiver leads.
     Write(Vec<MarkerOrder>),
+    Share {
+        group: String,
+        question: ShareQuestion,
+    },
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum ShareQuestion {
+    /// From a leader to the group's coordinator (S24).
+    Load { partition: TopicPartition, epoch: LeaderEpoch, start: Offset },
+    /// The same way (S27).
+    Store { partition: TopicPartition, store: Store },
+    /// From the coordinator to a leader (S8).
+    Standings(Vec<TopicPartition>),
 }
 
 /// In the order of the question.
@@ -237,6 +266,10 @@ pub enum TransactionAnswer {
     Coordinator(Result<transaction::Response, ErrorCode>),
     /// For each order.
     Written(Vec<Result<(), ErrorCode>>),
+    Loaded(Result<Store, ErrorCode>),
+    Stored(Result<(), ErrorCode>),
+    /// Partitions that the sender does not lead are missing.
+    Standings(Vec<AtLeader>),
 }
 
 /// A transaction has ended, and this partition needs its marker (T24).

@@ -102,7 +102,7 @@ impl Shape {
             slowness,
             has_busy_administrators: random.bool(),
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
-            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 4) as i16),
+            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 5) as i16),
             has_bad_disk: setup.seed.is_multiple_of(2),
             has_balancer: setup.seed % 5 == 2 && setup.has("balancer"),
             has_two_dirs: setup.seed.is_multiple_of(3),
@@ -249,6 +249,10 @@ fn times(random: &mut Rng, fetch_timeout: Duration, longest_lag: Duration) -> Ve
         line("group.initial.rebalance.delay.ms", random.u64(0..2_000)),
         line("group.consumer.session.timeout.ms", random.u64(2_000..9_000)),
         line("group.consumer.heartbeat.interval.ms", random.u64(100..1_000)),
+        line("group.share.session.timeout.ms", 3_000),
+        line("group.share.record.lock.duration.ms", fetch),
+        line("group.share.partition.max.record.locks", 100),
+        line("group.share.delivery.count.limit", 25),
     ]
 }
 

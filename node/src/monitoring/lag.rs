@@ -86,6 +86,11 @@ struct CommittedOffset<'a> {
 }
 
 impl CommittedOffset<'_> {
+    fn labels(&self, kind: &str) -> String {
+        let (group, topic, partition) = (escaped(self.group), &self.topic.name, self.partition);
+        format!("{{{kind}=\"{group}\",topic=\"{topic}\",partition=\"{partition}\"}}")
+    }
+
     fn id(&self) -> TopicPartition {
         TopicPartition { topic: self.topic.id, partition: self.partition }
     }
@@ -113,9 +118,22 @@ impl Known {
         offsets.filter(|it| it.topic.partitions.contains_key(&it.partition))
     }
 
+    /// The same for share groups: the start offset plus the finished records above it, from which the lag follows (S8).
+    fn shared(&self) -> impl Iterator<Item = CommittedOffset<'_>> {
+        let groups = self.groups.iter().flat_map(GroupState::share_groups);
+        let offsets = groups.flat_map(move |(group, it)| {
+            it.partitions().filter_map(move |(at, granted)| {
+                let (topic, stored) = (self.image.topics.get(&at.topic)?, granted.offset());
+                let offset = stored.start.0 + stored.standing.finished;
+                Some(CommittedOffset { group, topic, partition: at.partition, offset })
+            })
+        });
+        offsets.take(METRICS_OFFSETS)
+    }
+
     fn by_leader(&self) -> BTreeMap<NodeId, BTreeSet<TopicPartition>> {
         let mut wanted: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
-        for it in self.offsets().take(METRICS_OFFSETS) {
+        for it in self.offsets().take(METRICS_OFFSETS).chain(self.shared()) {
             let leader = it.topic.partitions.get(&it.partition).and_then(|it| it.leader);
             if let Some(leader) = leader {
                 wanted.entry(leader).or_default().insert(it.id());
@@ -129,16 +147,22 @@ impl Known {
         let mut lags = header(LAG, "Records between the committed offset and the high watermark");
         let mut all = self.offsets();
         for it in all.by_ref().take(METRICS_OFFSETS) {
-            let labels = format!(
-                "{{consumergroup=\"{}\",topic=\"{}\",partition=\"{}\"}}",
-                escaped(it.group),
-                it.topic.name,
-                it.partition,
-            );
+            let labels = it.labels("consumergroup");
             // Writing into a string does not fail.
             let _ = writeln!(offsets, "{OFFSET}{labels} {}", it.offset);
             if let Some(end) = ends.get(&it.id()) {
                 let _ = writeln!(lags, "{LAG}{labels} {}", (end.0 - it.offset).max(0));
+            }
+        }
+        lags += &header(SHARE_LAG, "Records that the share group has not finished");
+        for it in self.shared() {
+            if let Some(end) = ends.get(&it.id()) {
+                let _ = writeln!(
+                    lags,
+                    "{SHARE_LAG}{} {}",
+                    it.labels("group"),
+                    (end.0 - it.offset).max(0)
+                );
             }
         }
         let omitted = header(OMITTED, "Committed offsets that this response leaves out");
@@ -149,6 +173,7 @@ impl Known {
 /// The names that common exporters use, so that existing dashboards and alerts work.
 const OFFSET: &str = "kafka_consumergroup_current_offset";
 const LAG: &str = "kafka_consumergroup_lag";
+const SHARE_LAG: &str = "kraft_share_group_lag";
 const OMITTED: &str = "kraft_consumergroup_offsets_omitted";
 
 #[cfg(test)]

@@ -62,7 +62,22 @@ pub fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics)
         gauge.set(value.load(Ordering::Relaxed));
         registry.register(name, help, gauge);
     }
-    let counters: [(&str, &str, &AtomicU64); 18] = [
+    let counters: [(&str, &str, &AtomicU64); 21] = [
+        (
+            "share_records_delivered",
+            "Records that members of share groups have acquired",
+            &partitions.share_delivered,
+        ),
+        (
+            "share_records_redelivered",
+            "Records that share groups have delivered again",
+            &partitions.share_redelivered,
+        ),
+        (
+            "share_records_dropped",
+            "Records that have reached a share group's delivery limit",
+            &partitions.share_dropped,
+        ),
         ("group_rebalances", "Assignments that groups have stored", &partitions.rebalances),
         ("compactions", "Compactions of a log", &partitions.compactions),
         (

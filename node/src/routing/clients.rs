@@ -15,6 +15,7 @@ use kraft_base::partitions::{
     ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::shares::Shares;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
@@ -51,6 +52,7 @@ pub struct BrokerBackend {
     pub partitions: Partitions,
     pub coordinators: CoordinatorRoutes,
     pub transactions: TransactionCoordinators,
+    pub shares: Shares,
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub faults: Faults,
@@ -215,6 +217,14 @@ impl Backend for BrokerBackend {
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>> {
         Box::pin(self.partitions.delete_records(partition, before))
+    }
+
+    fn shares(&self) -> Option<&Shares> {
+        Some(&self.shares)
+    }
+
+    fn injected_error(&self, api: FaultyApi, partition: TopicPartition) -> Option<ErrorCode> {
+        self.faults.partition_error(api, || self.image(), partition)
     }
 
     fn coordinators(&self) -> &CoordinatorRoutes {

@@ -117,6 +117,7 @@ pub async fn start_broker(
         recently_fenced: recently_fenced.clone(),
         broker_epoch: epoch_seen,
         partitions: partitions.clone(),
+        shares: transactions.shares(),
         coordinators,
         transactions,
         controller: controller.clone(),

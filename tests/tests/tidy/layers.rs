@@ -4,7 +4,7 @@ use super::read;
 
 /// From the bottom. A crate uses only those of lower layers.
 const LAYERS: &[&[&str]] = &[
-    &["kraft-model", "kraft-platform", "kraft-kafka"],
+    &["kraft-model", "kraft-platform", "kraft-messages", "kraft-kafka"],
     &["kraft-check", "kraft-records", "kraft-sasl", "kraft-tls"],
     &["kraft-storage", "kraft-client"],
     &["kraft-base", "kraft-tests"],

@@ -15,7 +15,7 @@ const WAITING: &str = "PreparingRebalance";
 pub struct Group {
     pub group: String,
     pub state: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer`, `share` or `streams`.
     pub kind: String,
     pub protocol_type: String,
 }
@@ -28,6 +28,7 @@ pub struct GroupDescription {
     pub coordinator: i32,
     /// How the partitions are assigned: `range`, `cooperative-sticky` ...
     pub protocol: String,
+    pub protocol_type: String,
     pub members: Vec<Member>,
     pub partitions: Vec<Partition>,
 }
@@ -44,16 +45,26 @@ pub struct Member {
 }
 
 /// A partition with a committed offset of the group, or one that a member reads.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub struct Partition {
     pub topic: String,
     pub partition: i32,
-    /// The committed offset, which is the next one to read.
+    /// The committed offset, which is the next one to read. Of a share group: its first unfinished record.
     pub offset: Option<i64>,
     pub end: Option<i64>,
     pub lag: Option<i64>,
     /// The member that reads it.
     pub member: Option<String>,
+    #[serde(flatten)]
+    pub flight: Option<Flight>,
+}
+
+/// The unfinished records that a share group has delivered.
+#[derive(Clone, Copy, Serialize)]
+pub struct Flight {
+    pub in_flight: i64,
+    pub returned: i64,
+    pub deliveries: i16,
 }
 
 #[derive(Serialize)]
@@ -110,32 +121,59 @@ pub async fn describe(
 
 async fn describe_one(client: &Client, group: &str) -> Result<GroupDescription, Failure> {
     let failed = || format!("cannot describe group '{group}'");
-    let found = client.describe_group(group).await.doing(failed)?;
-    let committed = client.committed_offsets(group).await.doing(failed)?;
-    let mut partitions: BTreeMap<(String, i32), (Option<i64>, Option<String>)> = BTreeMap::new();
-    for it in committed {
-        partitions.insert((it.topic, it.partition), (Some(it.offset), None));
-    }
+    let found = client.describe_any_group(group).await.doing(failed)?;
+    let is_shared = found.protocol_type == "share";
+    let mut partitions = stored(client, group, is_shared).await.doing(failed)?;
     for member in &found.members {
         for (topic, assigned) in &member.assignment {
             for &partition in assigned {
                 let known = partitions.entry((topic.clone(), partition)).or_default();
-                known.1 = Some(member.id.clone());
+                known.member = Some(member.id.clone()).filter(|_| !is_shared);
             }
         }
     }
     let ends = ends(client, partitions.keys()).await.doing(failed)?;
-    let partitions = partitions.into_iter().map(|(place, (offset, member))| {
+    let partitions = partitions.into_iter().map(|(place, known)| {
         let end = ends.get(&place).copied();
-        let lag = offset.zip(end).map(|(offset, end)| (end - offset).max(0));
+        let lag = known.offset.zip(end).map(|(offset, end)| (end - offset).max(0));
         let (topic, partition) = place;
-        Partition { topic, partition, offset, end, lag, member }
+        Partition { topic, partition, end, lag: known.lag.or(lag), ..known }
     });
     let partitions = partitions.collect();
     let is_waiting = found.state == WAITING;
     let members = found.members.into_iter().map(|it| member(it, is_waiting)).collect();
     let (state, coordinator, protocol) = (found.state, found.coordinator, found.protocol);
-    Ok(GroupDescription { group: found.group, state, coordinator, protocol, members, partitions })
+    Ok(GroupDescription {
+        group: found.group,
+        state,
+        coordinator,
+        protocol,
+        protocol_type: found.protocol_type,
+        members,
+        partitions,
+    })
+}
+
+/// What the coordinator knows of each partition.
+async fn stored(
+    client: &Client,
+    group: &str,
+    is_shared: bool,
+) -> Result<BTreeMap<(String, i32), Partition>, ClientError> {
+    let at = |offset| Partition { offset: Some(offset), ..Partition::default() };
+    if !is_shared {
+        let committed = client.committed_offsets(group).await?.into_iter();
+        return Ok(committed.map(|it| ((it.topic, it.partition), at(it.offset))).collect());
+    }
+    let partitions = client.share_offsets(group).await?.into_iter().map(|it| {
+        let flight = it.standing.map(|it| Flight {
+            in_flight: it.in_flight,
+            returned: it.returned,
+            deliveries: it.highest_count,
+        });
+        ((it.topic, it.partition), Partition { lag: it.lag, flight, ..at(it.start) })
+    });
+    Ok(partitions.collect())
 }
 
 fn member(member: GroupMember, is_waiting: bool) -> Member {
@@ -187,9 +225,8 @@ pub async fn reset(
     dry_run: bool,
 ) -> Result<Vec<Reset>, Failure> {
     let failed = || format!("cannot reset the offsets of group '{group}'");
-    let committed = client.committed_offsets(group).await.doing(failed)?;
-    let before: BTreeMap<(String, i32), i64> =
-        committed.into_iter().map(|it| ((it.topic, it.partition), it.offset)).collect();
+    let is_shared = client.describe_share_group(group).await.doing(failed)?.is_some();
+    let before = stored(client, group, is_shared).await.doing(failed)?;
     let mut names: Vec<String> = match topics {
         [] => before.keys().map(|(topic, _)| topic.clone()).collect(),
         named => named.to_vec(),
@@ -208,7 +245,7 @@ pub async fn reset(
         let last = client.latest_offsets(&topic, &partitions).await.doing(failed)?;
         for (partition, first) in first {
             let last = last.get(&partition).copied().unwrap_or(first).max(first);
-            let before = before.get(&(topic.clone(), partition)).copied();
+            let before = before.get(&(topic.clone(), partition)).and_then(|it| it.offset);
             let Some(offset) = moved(to, before, first, last) else { continue };
             resets.push(Reset { topic: topic.clone(), partition, before, offset });
         }
@@ -219,8 +256,14 @@ pub async fn reset(
             partition: it.partition,
             offset: it.offset,
         });
-        let committed = client.commit_offsets(group, None, &offsets.collect::<Vec<_>>()).await;
-        refuse_members(committed, ErrorCode::UnknownMemberId, failed)?;
+        let offsets = Vec::from_iter(offsets);
+        let (result, refusal) = match is_shared {
+            true => (client.reset_share_offsets(group, &offsets).await, ErrorCode::NonEmptyGroup),
+            false => {
+                (client.commit_offsets(group, None, &offsets).await, ErrorCode::UnknownMemberId)
+            }
+        };
+        refuse_members(result, refusal, failed)?;
     }
     Ok(resets)
 }

@@ -32,7 +32,7 @@ pub struct ListedGroup {
     pub group: String,
     /// Empty if the broker is older than Kafka 2.6.
     pub state: String,
-    /// `classic` or `consumer`, which is the protocol of KIP-848. Empty if the broker is older than Kafka 3.8.
+    /// `classic`, `consumer` (KIP-848), `share` or `streams`. Empty if the broker is older than Kafka 3.8.
     pub kind: String,
     pub protocol_type: String,
 }

@@ -61,7 +61,7 @@ pub async fn consume(args: &ConsumeArgs, client: &Client, group: &str) -> Result
 }
 
 /// The ends of all partitions, as they are now.
-async fn ends(client: &Client, args: &ConsumeArgs) -> Result<Offsets, ClientError> {
+pub async fn ends(client: &Client, args: &ConsumeArgs) -> Result<Offsets, ClientError> {
     let mut ends = Offsets::new();
     for topic in &args.topics {
         let known = client.topic(topic).await?.partitions;

@@ -3,6 +3,7 @@
 mod begin;
 mod group;
 mod printer;
+mod share;
 mod template;
 
 use std::io::{self, BufWriter, IsTerminal, StdoutLock};
@@ -42,6 +43,10 @@ pub struct ConsumeArgs {
     /// offsets. The other options only apply to partitions without one
     #[arg(long, short, value_name = "GROUP", conflicts_with = "partition")]
     group: Option<String>,
+    /// Consume as a member of this share group: each record goes to one member, and is accepted when it
+    /// is printed. The place to begin only applies to partitions that the group has not read
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "isolation_level"])]
+    share: Option<String>,
     /// Only this partition. Can be repeated
     #[arg(long, short, value_name = "N")]
     partition: Vec<i32>,
@@ -86,9 +91,10 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     }
     let client = args.target.client()?;
     block_on(async {
-        match &args.group {
-            Some(group) => group::consume(args, &client, group).await,
-            None => consume(args, &client).await,
+        match (&args.group, &args.share) {
+            (Some(group), _) => group::consume(args, &client, group).await,
+            (_, Some(group)) => share::consume(args, &client, group).await,
+            _ => consume(args, &client).await,
         }
     })
 }

@@ -126,6 +126,16 @@ impl<W: Write> Printer<W> {
         self.left == 0
     }
 
+    /// The records that it may still print.
+    pub fn left(&self) -> u64 {
+        self.left
+    }
+
+    /// It prints at least so many more.
+    pub fn allow(&mut self, records: u64) {
+        self.left = self.left.max(records);
+    }
+
     pub fn flush(&mut self) -> Result<(), Failure> {
         self.out.flush().map_err(stdout_failed)
     }

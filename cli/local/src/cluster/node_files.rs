@@ -79,6 +79,9 @@ fn generated(dir: &Path, cluster: &Cluster, node: &Node) -> Keys {
     .into();
     if node.broker_port.is_some() {
         keys.push(("inter.broker.listener.name".to_owned(), protocol.to_owned()));
+        // So that tests of share groups need not wait.
+        let times = ["record.lock.duration", "session.timeout", "heartbeat.interval"];
+        keys.extend(times.map(|time| (format!("group.share.min.{time}.ms"), "100".to_owned())));
     }
     if let Some(advertised) = cluster.advertised(node) {
         keys.push(("advertised.listeners".to_owned(), advertised));

@@ -29,12 +29,13 @@ async function refreshGroups() {
 async function showGroup(name) {
   const group = await get(address('groups', name))
   if (!group || name !== chosenGroup) return
-  const { state, coordinator, protocol, members, partitions } = group
+  const { state, coordinator, protocol, protocol_type: type, members, partitions } = group
   const behind = partitions.reduce((all, { lag }) => all + (lag ?? 0), 0)
-  const summary = `${state}, ${count(behind, 'record')} behind, ${count(members.length, 'member')}, coordinated by broker ${coordinator}${protocol ? `, ${protocol}` : ''}`
+  const summary = `${state}, ${count(behind, 'record')} behind, ${type === 'streams' ? 'Kafka Streams' : count(members.length, 'member')}, coordinated by broker ${coordinator}${protocol ? `, ${protocol}` : ''}`
   const names = new Map(members.map((member) => [member.id, member.instance ?? member.client_id]))
-  const offsets = partitions.map(({ topic, partition, offset, end, lag, member }) =>
-    [`${topic}-${partition}`, offset === null ? null : number(offset), end === null ? null : number(end), lag === null ? null : lagBar(lag, end), names.get(member)])
+  const offsets = partitions.map(({ topic, partition, offset, end, lag, member, in_flight: held, returned, deliveries }) =>
+    [`${topic}-${partition}`, offset === null ? null : number(offset), end === null ? null : number(end), lag === null ? null : lagBar(lag, end),
+      ...type === 'share' ? [held, returned, deliveries] : [names.get(member)]])
   const people = members.map(({ id, client_id: client, host, partitions }) => [client, host, partitions, id])
   if (!$('group').hasChildNodes()) openGroup(name)
   groupParts.topics = [...new Set(partitions.map(({ topic }) => topic))]
@@ -42,9 +43,9 @@ async function showGroup(name) {
   groupParts.lag.add(behind)
   groupParts.rate.addRise(partitions.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]))
   groupParts.tables.replaceChildren(
-    table(['Partition', 'Next offset', 'End', 'Behind', 'Member'], offsets),
+    table(['Partition', 'Next offset', 'End', 'Behind', ...type === 'share' ? ['In flight', 'Returned', 'Most deliveries'] : ['Member']], offsets),
     make('h3', {}, 'Members'),
-    people.length ? table(['Client', 'Host', 'Partitions', 'Id'], people) : make('p', { className: 'empty' }, 'No consumer runs.'))
+    people.length ? table(['Client', 'Host', 'Partitions', 'Id'], people) : make('p', { className: 'empty' }, type === 'streams' ? 'kafka-streams-groups.sh shows them.' : 'No consumer runs.'))
 }
 
 /** The parts that stay while the group is shown. */

@@ -63,5 +63,7 @@ families!(
     group,
     consumers,
     migration,
-    transactions
+    transactions,
+    share,
+    streams
 );

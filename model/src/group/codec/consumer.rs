@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::streams;
 use crate::codec::{Malformed, Reader, Writer};
 use crate::group::consumer::{
     AssignmentEpoch, ClassicMember, ConsumerRecord, Current, GroupEpoch, MemberPhase, Partitions,
@@ -17,9 +18,12 @@ const ASSIGNMENT_EPOCH: i16 = 6;
 const TARGET: i16 = 7;
 const CURRENT: i16 = 8;
 const PATTERN: i16 = 16;
+/// Those of streams groups are kraft's own.
+const APPLICATION: i16 = 1002;
+const PROCESS: i16 = 1003;
 
 /// The only version of all values.
-const VERSION: i16 = 0;
+pub const VERSION: i16 = 0;
 
 /// The tags of fields that a value can lack.
 const TOPICS_DIGEST: u32 = 0;
@@ -68,6 +72,14 @@ pub fn write(group: &str, record: &ConsumerRecord, key: &mut Writer) -> Option<V
             value.i64(resolved.version);
             value.i64(resolved.at);
         }
+        ConsumerRecord::Application(application) => {
+            begin(APPLICATION, None);
+            streams::write_application(application.as_ref()?, &mut value);
+        }
+        ConsumerRecord::Process { member, process } => {
+            begin(PROCESS, Some(member));
+            streams::write_process(process.as_ref()?, &mut value);
+        }
     }
     match record {
         ConsumerRecord::Epoch(_)
@@ -85,17 +97,13 @@ pub fn read(
     key: &mut Reader<'_>,
     value: Option<&[u8]>,
 ) -> Result<Option<(String, ConsumerRecord)>, Malformed> {
-    if ![EPOCH, MEMBER, ASSIGNMENT_EPOCH, TARGET, CURRENT, PATTERN].contains(&kind) {
+    if ![EPOCH, MEMBER, ASSIGNMENT_EPOCH, TARGET, CURRENT, PATTERN, APPLICATION, PROCESS]
+        .contains(&kind)
+    {
         return Ok(None);
     }
     let group = key.text()?;
-    let mut value = value.map(Reader);
-    if let Some(value) = &mut value {
-        let version = value.i16()?;
-        if version != VERSION {
-            return Err(Malformed::Version(version));
-        }
-    }
+    let mut value = versioned(value)?;
     let value = value.as_mut();
     let record =
         match kind {
@@ -125,12 +133,28 @@ pub fn read(
                 member: key.text()?,
                 current: value.map(read_current).transpose()?,
             },
+            APPLICATION => {
+                ConsumerRecord::Application(value.map(streams::read_application).transpose()?)
+            }
+            PROCESS => ConsumerRecord::Process {
+                member: key.text()?,
+                process: value.map(streams::read_process).transpose()?,
+            },
             _ => ConsumerRecord::Pattern {
                 pattern: key.text()?,
                 resolved: value.map(read_pattern).transpose()?,
             },
         };
     Ok(Some((group, record)))
+}
+
+/// The rest of a value after its version.
+pub fn versioned(value: Option<&[u8]>) -> Result<Option<Reader<'_>>, Malformed> {
+    let Some(mut value) = value.map(Reader) else { return Ok(None) };
+    match value.i16()? {
+        VERSION => Ok(Some(value)),
+        version => Err(Malformed::Version(version)),
+    }
 }
 
 /// An epoch with a number that the value can lack.

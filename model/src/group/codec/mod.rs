@@ -5,6 +5,8 @@
 //! without a value is a tombstone.
 
 mod consumer;
+mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -37,6 +39,7 @@ pub fn encode(record: &Record) -> Option<Encoded> {
             stored.as_ref().map(value::write_offset)
         }
         Record::Consumer { group, record } => consumer::write(group, record, &mut key),
+        Record::Share { group, record } => share::write(group, record, &mut key),
         // The batch shows the producer.
         Record::PendingOffset { group, topic, partition, stored, .. } => {
             key.i16(OFFSET);
@@ -70,6 +73,7 @@ pub fn decode(key: &[u8], value: Option<&[u8]>) -> Result<Record, Malformed> {
             group: key.text()?,
             metadata: value.map(value::read_group).transpose()?,
         }),
+        _ if share::TYPES.contains(&kind) => share::read(kind, &mut key, value),
         _ => {
             let record = consumer::read(kind, &mut key, value)?;
             let record = record.map(|(group, record)| Record::Consumer { group, record });

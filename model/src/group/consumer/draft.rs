@@ -4,6 +4,7 @@ use crate::coordinator::fit;
 use crate::group::record::Record;
 use crate::group::service::GroupService;
 use crate::group::state::GroupState;
+use crate::group::streams;
 use crate::limits::MAX_BATCH_BYTES;
 use crate::{Bug, ErrorCode, Rules};
 
@@ -79,9 +80,11 @@ impl Draft {
     pub fn assigned(mut self, topics: &Topics) -> Result<Draft, ErrorCode> {
         let epoch = self.group.epoch().epoch;
         if self.group.assignment_epoch() < epoch {
-            let targets = match self.assigned_topics == Some(self.group.epoch().topics) {
-                true => assignor::reassign(&self.group, topics),
-                false => assignor::assign(&self.group, topics),
+            let has_same_topics = self.assigned_topics == Some(self.group.epoch().topics);
+            let targets = match self.group.application() {
+                Some(application) => streams::assign(&self.group, application, topics),
+                None if has_same_topics => assignor::reassign(&self.group, topics),
+                None => assignor::assign(&self.group, topics),
             };
             for (member, partitions) in targets {
                 if self.group.member(&member).is_some_and(|it| *it.target != partitions) {
@@ -102,7 +105,10 @@ impl Draft {
         let member = member.to_owned();
         self.write(ConsumerRecord::Current { member: member.clone(), current: None });
         self.write(ConsumerRecord::Target { member: member.clone(), partitions: None });
-        self.write(ConsumerRecord::Member { member, subscriber: None });
+        self.write(ConsumerRecord::Member { member: member.clone(), subscriber: None });
+        if self.group.application().is_some() {
+            self.write(ConsumerRecord::Process { member, process: None });
+        }
     }
 
     /// N15: removes members. The group epoch that begins assigns their partitions to the others.

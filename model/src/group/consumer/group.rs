@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::group::counts::Sign;
+use crate::group::description::GroupKind;
+use crate::group::streams::{Application, Process, Task};
 use crate::shared_map::SharedMap;
 use crate::{Bug, ErrorCode, Rules, TopicPartition};
 
@@ -29,6 +31,7 @@ pub struct ConsumerGroup {
     /// Roughly the bytes of all subscriptions.
     bytes: usize,
     tally: Arc<Tally>,
+    application: Option<Arc<Application>>,
 }
 
 /// The values of a member. It is one as long as it has a subscription.
@@ -37,6 +40,7 @@ struct Stored {
     subscriber: Option<Arc<Subscriber>>,
     target: Arc<Partitions>,
     current: Arc<Current>,
+    process: Option<Arc<Process>>,
 }
 
 /// A member of a group.
@@ -46,6 +50,8 @@ pub struct Consumer<'a> {
     /// The partitions that the member will have.
     pub target: &'a Partitions,
     pub current: &'a Current,
+    /// In a streams group.
+    pub process: Option<&'a Process>,
 }
 
 impl Consumer<'_> {
@@ -62,13 +68,19 @@ impl Stored {
     /// Roughly the bytes in memory. The session and its timer have the id, too.
     fn size(&self, id: &str) -> usize {
         self.subscriber.as_ref().map_or(0, |subscriber| 512 + 3 * id.len() + subscriber.size())
+            + self.process.as_deref().map_or(0, Process::size)
     }
 
     fn consumer(&self) -> Option<Consumer<'_>> {
         #[cfg(test)]
         crate::group::visits::note();
         let subscriber = self.subscriber.as_ref()?;
-        Some(Consumer { subscriber, target: &self.target, current: &self.current })
+        Some(Consumer {
+            subscriber,
+            target: &self.target,
+            current: &self.current,
+            process: self.process.as_deref(),
+        })
     }
 
     /// Counts the values that the member does not share with `other`, its state on the other side of a record.
@@ -94,6 +106,15 @@ impl Stored {
 impl ConsumerGroup {
     pub fn epoch(&self) -> GroupEpoch {
         self.epoch.unwrap_or_default()
+    }
+
+    /// `None` unless it is a streams group.
+    pub fn application(&self) -> Option<&Application> {
+        self.application.as_deref()
+    }
+
+    pub fn kind(&self) -> GroupKind {
+        if self.application.is_some() { GroupKind::Streams } else { GroupKind::Consumer }
     }
 
     pub fn bytes(&self) -> usize {
@@ -199,8 +220,23 @@ impl ConsumerGroup {
         let Tally { assigned, revoking, .. } = self.tally();
         let is_assigned = |it| assigned.of(it) > usize::from(own.assigned.contains_key(it));
         let is_revoked = |it| revoking.of(it) > usize::from(own.revoking.contains_key(it));
-        let unassigned = partitions.filter(|&it| !is_assigned(it));
-        unassigned.filter(|&it| !is_revoked(it) || rules.injects(Bug::PendingIsFree)).collect()
+        let is_taken =
+            |it| is_assigned(it) || (is_revoked(it) && !rules.injects(Bug::PendingIsFree));
+        let Some(process) = self.member(for_member).and_then(|member| member.process) else {
+            return partitions.filter(|&it| !is_taken(it)).collect();
+        };
+        // S34: a task can have many standbys. The threads of a process share its directory for the task's state.
+        let threads = self.members().filter(|(id, it)| {
+            *id != for_member && it.process.is_some_and(|it| it.id == process.id)
+        });
+        let beside: BTreeSet<Task> =
+            threads.flat_map(|(_, it)| it.current.partitions()).map(Task::of).collect();
+        let unowned = partitions.filter(|&it| Task::is_standby(*it) || !is_taken(it));
+        unowned
+            .filter(|&&it| {
+                !beside.contains(&Task::of(it)) || rules.injects(Bug::StandbyBesideActive)
+            })
+            .collect()
     }
 
     /// Whether all records of the group are deleted.
@@ -209,11 +245,18 @@ impl ConsumerGroup {
             && self.assignment == AssignmentEpoch::default()
             && self.members.is_empty()
             && self.patterns.is_empty()
+            && self.application.is_none()
     }
 
     pub fn replay(&mut self, record: &ConsumerRecord) {
         match record {
             ConsumerRecord::Epoch(epoch) => self.epoch = *epoch,
+            ConsumerRecord::Application(application) => {
+                self.application = application.clone().map(Arc::new)
+            }
+            ConsumerRecord::Process { member, process } => {
+                self.change(member, |it| it.process = process.clone().map(Arc::new));
+            }
             ConsumerRecord::AssignmentEpoch(epoch) => {
                 self.assignment = epoch.unwrap_or_default();
             }
@@ -262,9 +305,13 @@ impl ConsumerGroup {
             records.push(ConsumerRecord::Member { member: member.clone(), subscriber });
             let partitions = Some(Partitions::clone(&stored.target));
             records.push(ConsumerRecord::Target { member: member.clone(), partitions });
+            if let process @ Some(_) = stored.process.as_deref().cloned() {
+                records.push(ConsumerRecord::Process { member: member.clone(), process });
+            }
             let current = Some(Current::clone(&stored.current));
             records.push(ConsumerRecord::Current { member, current });
         }
+        records.extend(self.application().map(|it| ConsumerRecord::Application(Some(it.clone()))));
         records.extend(self.patterns.iter().map(|(pattern, resolved)| ConsumerRecord::Pattern {
             pattern: pattern.clone(),
             resolved: Some(ResolvedPattern::clone(resolved)),
@@ -278,6 +325,7 @@ impl ConsumerGroup {
         let patterns = patterns.map(|pattern| ConsumerRecord::Pattern { pattern, resolved: None });
         patterns
             .chain([ConsumerRecord::AssignmentEpoch(None), ConsumerRecord::Epoch(None)])
+            .chain(self.application().map(|_| ConsumerRecord::Application(None)))
             .collect()
     }
 }

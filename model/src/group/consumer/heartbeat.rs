@@ -1,10 +1,7 @@
 //! ConsumerGroupHeartbeat: the only request by which clients become members, get partitions, and
 //! leave.
 
-use crate::limits::{
-    BUSY_HEARTBEAT_MILLISECONDS, CALM_HEARTBEAT_MILLISECONDS, HEARTBEAT_MILLISECONDS_PER_MEMBER,
-    MAX_BATCH_BYTES,
-};
+use crate::limits::MAX_BATCH_BYTES;
 use crate::{Bug, ErrorCode, Rules};
 
 use super::assignor;
@@ -39,20 +36,28 @@ impl GroupService {
         if heartbeat.member.is_empty() {
             heartbeat.member = member_id(&heartbeat.client_id, entropy);
         }
-        let session = active.sessions.get(&heartbeat.group, &heartbeat.member);
-        let is_overtaken = session.is_some_and(|it| it.held.is_overtaken(heartbeat.accepted));
-        if is_overtaken && !step.rules().injects(Bug::OvertakenHeartbeat) {
-            return Err(ErrorCode::NotCoordinator);
-        }
+        active.sessions.check_order(&heartbeat, step.rules())?;
         let classic = active.get(&heartbeat.group);
-        let mut draft = match classic {
+        let draft = match classic {
             Some(classic) => self.upgrade(classic, &heartbeat, step)?,
             None => Draft::of(&heartbeat.group, step.latest()),
         };
+        self.decide_heartbeat(active, draft, heartbeat, step)
+    }
+
+    /// The part that streams groups have too.
+    pub(in crate::group) fn decide_heartbeat<R: Rules>(
+        &self,
+        active: &mut Active,
+        mut draft: Draft,
+        heartbeat: ConsumerHeartbeat,
+        step: &mut Step<'_, R>,
+    ) -> Result<Beat, ErrorCode> {
+        let session = active.sessions.get(&heartbeat.group, &heartbeat.member);
         // N3: a heartbeat without a list repeats the last one.
         let reported = session.filter(|it| it.held.accepted() > 0).map(|it| it.held.reported());
         let owned = heartbeat.owned.as_ref().or(reported);
-        draft.group.check(&heartbeat, owned, self.config.consumer_max_size)?;
+        draft.group.check(&heartbeat, owned, self.membership(draft.group.kind()).max_size)?;
         if must_list(&draft.group, &heartbeat, &mut active.sessions, step.rules()) {
             // After this error the client sends all fields.
             return Err(ErrorCode::NotCoordinator);
@@ -138,9 +143,13 @@ impl GroupService {
             _ => {}
         }
         let unresolved = self.unresolved(&draft.group, id);
-        let own = self.times_of(group).heartbeat_interval;
-        let interval =
-            own.unwrap_or_else(|| self.heartbeat_interval(&draft.group, unresolved.is_some()));
+        let is_busy = unresolved.is_some() || phase(&draft.group) != GroupPhase::Stable;
+        let interval = self.heartbeat_interval(
+            draft.group.kind(),
+            group,
+            draft.group.tally().members,
+            is_busy,
+        );
         let (member, epoch) = (id.clone(), member.current.epoch);
         step.append(draft.into_records());
         Beat { member, epoch, interval, assignment, unresolved }
@@ -150,20 +159,9 @@ impl GroupService {
     /// deleted topic are in nobody's way.
     fn must_report(&self, group: &ConsumerGroup, id: &str, held: &Held, rules: impl Rules) -> bool {
         let mut leaving = group.leaving(id);
-        leaving.any(|it| held.unreported().contains(it) && self.topics.has(it.topic))
+        let exists = |topic| self.topics.has(topic) || group.application().is_some();
+        leaving.any(|it| held.unreported().contains(it) && exists(it.topic))
             && !rules.injects(Bug::ReportedIsHeld)
-    }
-
-    /// N16: the time until the member's next heartbeat. It is short while partitions move, because
-    /// each step of a member takes a heartbeat, and longer in large groups.
-    fn heartbeat_interval(&self, group: &ConsumerGroup, is_busy: bool) -> i32 {
-        let least = match phase(group) {
-            GroupPhase::Stable if !is_busy => CALM_HEARTBEAT_MILLISECONDS,
-            _ => BUSY_HEARTBEAT_MILLISECONDS,
-        };
-        let members = i32::try_from(group.tally().members).unwrap_or(i32::MAX);
-        let interval = members.saturating_mul(HEARTBEAT_MILLISECONDS_PER_MEMBER).max(least);
-        interval.min(self.config.consumer_heartbeat_interval)
     }
 
     /// N17: the member's pattern, if topics were created since it was resolved.

@@ -54,5 +54,5 @@ pub use record::{
     ResolvedPattern, Subscriber,
 };
 pub use request::{Beat, ConsumerHeartbeat, JOIN, Unresolved};
-pub use sessions::{Session, Sessions, revocation, revocation_timer};
+pub use sessions::{Session, Sessions, revocation, revocation_timer, session};
 pub use topics::{KnownTopic, Topics};

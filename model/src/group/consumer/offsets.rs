@@ -25,6 +25,9 @@ pub fn check_commit(
     }
     let has_had = |offset: &OffsetToCommit| {
         let partition = TopicPartition { topic: offset.topic_id, partition: offset.partition };
+        let task =
+            group.application().and_then(|it| it.topology.reader(&offset.topic, offset.partition));
+        let partition = task.unwrap_or(partition);
         let since = current.assigned.get(&partition).or(current.revoking.get(&partition));
         since.is_some_and(|&since| since <= epoch || rules.injects(Bug::AssignmentEpochIgnored))
     };

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::TopicPartition;
 use crate::group::embedded::Protocol;
+use crate::group::streams::{Application, Process};
 
 /// Partitions of any topics.
 pub type Partitions = BTreeSet<TopicPartition>;
@@ -14,11 +15,29 @@ pub type Partitions = BTreeSet<TopicPartition>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum ConsumerRecord {
     Epoch(Option<GroupEpoch>),
-    Member { member: String, subscriber: Option<Subscriber> },
+    Member {
+        member: String,
+        subscriber: Option<Subscriber>,
+    },
     AssignmentEpoch(Option<AssignmentEpoch>),
-    Target { member: String, partitions: Option<Partitions> },
-    Current { member: String, current: Option<Current> },
-    Pattern { pattern: String, resolved: Option<ResolvedPattern> },
+    Target {
+        member: String,
+        partitions: Option<Partitions>,
+    },
+    Current {
+        member: String,
+        current: Option<Current>,
+    },
+    Pattern {
+        pattern: String,
+        resolved: Option<ResolvedPattern>,
+    },
+    /// Makes it a streams group (S31).
+    Application(Option<Application>),
+    Process {
+        member: String,
+        process: Option<Process>,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -124,6 +143,10 @@ impl ConsumerRecord {
     pub fn size(&self) -> usize {
         64 + match self {
             ConsumerRecord::Epoch(_) | ConsumerRecord::AssignmentEpoch(_) => 0,
+            ConsumerRecord::Application(it) => it.as_ref().map_or(0, Application::size),
+            ConsumerRecord::Process { member, process } => {
+                member.len() + process.as_ref().map_or(0, Process::size)
+            }
             ConsumerRecord::Member { member, subscriber } => {
                 member.len() + subscriber.as_ref().map_or(0, Subscriber::size)
             }

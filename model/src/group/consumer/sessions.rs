@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::Rules;
+use crate::group::description::GroupKind;
 use crate::group::event::{Timer, TimerKey};
 use crate::group::service::{GroupService, Step};
+use crate::{Bug, ErrorCode, Rules};
 
 use super::draft::Draft;
 use super::group::{Consumer, ConsumerGroup};
 use super::held::Held;
 use super::record::MemberPhase;
+use super::request::ConsumerHeartbeat;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Session {
@@ -45,6 +47,20 @@ impl Sessions {
 
     pub fn get(&self, group: &str, member: &str) -> Option<&Session> {
         self.0.get(group)?.get(member)
+    }
+
+    /// N4: refuses a heartbeat if the member has sent a later one on another connection.
+    pub fn check_order(
+        &self,
+        heartbeat: &ConsumerHeartbeat,
+        rules: impl Rules,
+    ) -> Result<(), ErrorCode> {
+        let session = self.get(&heartbeat.group, &heartbeat.member);
+        let is_overtaken = session.is_some_and(|it| it.held.is_overtaken(heartbeat.accepted));
+        match is_overtaken && !rules.injects(Bug::OvertakenHeartbeat) {
+            true => Err(ErrorCode::NotCoordinator),
+            false => Ok(()),
+        }
     }
 
     pub fn get_mut(&mut self, group: &str, member: &str) -> Option<&mut Session> {
@@ -94,8 +110,8 @@ impl GroupService {
     /// The time after which a silent member is removed. Classic members have chosen it.
     pub fn session_timer(&self, group: &str, member: &str, consumer: Consumer<'_>) -> Timer {
         let own = consumer.subscriber.classic.as_ref().map(|classic| classic.session_timeout);
-        let own = own.or(self.times_of(group).session_timeout);
-        session(group, member).after(own.unwrap_or(self.config.consumer_session_timeout))
+        let kind = consumer.process.map_or(GroupKind::Consumer, |_| GroupKind::Streams);
+        session(group, member).after(own.unwrap_or(self.session_timeout(kind, group)))
     }
 
     /// N6: begins an epoch in each group that subscribes to topics which have changed. Only groups

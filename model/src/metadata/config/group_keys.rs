@@ -24,7 +24,7 @@ pub struct ResourceKey {
 pub const CONSUMER_SESSION_TIMEOUT: &str = "consumer.session.timeout.ms";
 pub const CONSUMER_HEARTBEAT_INTERVAL: &str = "consumer.heartbeat.interval.ms";
 
-const fn unused(
+const fn unbounded(
     name: &'static str,
     kind: Kind,
     default: &'static str,
@@ -40,52 +40,47 @@ const fn bounded(
     bounds: (i64, i64),
     why: &'static str,
 ) -> ResourceKey {
-    ResourceKey { bounds: Some(bounds), ..unused(name, Kind::Int(least, INT), default, why) }
+    ResourceKey { bounds: Some(bounds), ..unbounded(name, Kind::Int(least, INT), default, why) }
 }
 
-const fn used(
-    name: &'static str,
-    default: &'static str,
-    bounds: (i64, i64),
-    doc: &'static str,
-) -> ResourceKey {
-    ResourceKey { unused: None, ..bounded(name, 1, default, bounds, doc) }
+/// The text of such a key says what it does, and not what applies instead.
+const fn used(key: ResourceKey) -> ResourceKey {
+    ResourceKey { unused: None, ..key }
 }
 
 const SESSIONS: (i64, i64) = (45_000, 60_000);
 const HEARTBEATS: (i64, i64) = (5_000, 15_000);
 const ASSIGNMENTS: (i64, i64) = (0, 15_000);
-const NO_SHARES: &str = "there are no share groups";
-const NO_STREAMS: &str = "there are no streams groups";
+const AT_ONCE: &str = "partitions are assigned at once";
 const NO_TELEMETRY: &str =
     "brokers do not collect the metrics of clients, like a Kafka without a plugin for them";
 
 #[rustfmt::skip]
 pub const GROUP_KEYS: &[ResourceKey] = &[
-    bounded("consumer.assignment.interval.ms", 0, "1000", ASSIGNMENTS, "partitions are assigned at once"),
-    used(CONSUMER_HEARTBEAT_INTERVAL, "5000", HEARTBEATS, "The time between two heartbeats of the group's members, in the consumer protocol."),
-    used(CONSUMER_SESSION_TIMEOUT, "45000", SESSIONS, "The time without a heartbeat after which a member of the consumer protocol is removed."),
-    bounded("share.assignment.interval.ms", 0, "1000", ASSIGNMENTS, NO_SHARES),
-    unused("share.auto.offset.reset", Kind::OffsetReset, "latest", NO_SHARES),
-    bounded("share.delivery.count.limit", 2, "5", (2, 10), NO_SHARES),
-    bounded("share.heartbeat.interval.ms", 1, "5000", HEARTBEATS, NO_SHARES),
-    unused("share.isolation.level", Kind::OneOf(&["read_committed", "read_uncommitted"]), "read_uncommitted", NO_SHARES),
-    bounded("share.partition.max.record.locks", 100, "2000", (100, 4_000), NO_SHARES),
-    bounded("share.record.lock.duration.ms", 1_000, "30000", (15_000, 60_000), NO_SHARES),
-    unused("share.renew.acknowledge.enable", Kind::Bool, "true", NO_SHARES),
-    bounded("share.session.timeout.ms", 1, "45000", SESSIONS, NO_SHARES),
-    bounded("streams.assignment.interval.ms", 0, "1000", ASSIGNMENTS, NO_STREAMS),
-    bounded("streams.heartbeat.interval.ms", 1, "5000", HEARTBEATS, NO_STREAMS),
-    bounded("streams.initial.rebalance.delay.ms", 0, "3000", (0, INT), NO_STREAMS),
-    bounded("streams.num.standby.replicas", 0, "0", (0, 2), NO_STREAMS),
-    bounded("streams.session.timeout.ms", 1, "45000", SESSIONS, NO_STREAMS),
+    bounded("consumer.assignment.interval.ms", 0, "1000", ASSIGNMENTS, AT_ONCE),
+    used(bounded(CONSUMER_HEARTBEAT_INTERVAL, 1, "5000", HEARTBEATS, "The time between two heartbeats of the group's members, in the consumer protocol.")),
+    used(bounded(CONSUMER_SESSION_TIMEOUT, 1, "45000", SESSIONS, "The time without a heartbeat after which a member of the consumer protocol is removed.")),
+    bounded("share.assignment.interval.ms", 0, "1000", ASSIGNMENTS, AT_ONCE),
+    used(unbounded("share.auto.offset.reset", Kind::OffsetReset, "latest", "Where a share group begins in a partition: earliest, latest, or a time ago such as by_duration:PT1H.")),
+    used(bounded("share.delivery.count.limit", 2, "5", (2, 10), "How often a share group delivers a record before it drops it.")),
+    used(bounded("share.heartbeat.interval.ms", 1, "5000", HEARTBEATS, "The longest time between two heartbeats of a share group's members.")),
+    used(unbounded("share.isolation.level", Kind::OneOf(&["read_committed", "read_uncommitted"]), "read_uncommitted", "Whether a share group gets records of open and aborted transactions.")),
+    used(bounded("share.partition.max.record.locks", 100, "2000", (100, 4_000), "How many records of a partition a share group hands out, counted from its oldest unfinished one.")),
+    used(bounded("share.record.lock.duration.ms", 100, "30000", (15_000, 60_000), "How long a member of a share group has a record before another one gets it.")),
+    used(unbounded("share.renew.acknowledge.enable", Kind::Bool, "true", "Whether members of a share group may renew their locks.")),
+    used(bounded("share.session.timeout.ms", 1, "45000", SESSIONS, "The time without a heartbeat after which a member of a share group is removed.")),
+    bounded("streams.assignment.interval.ms", 0, "1000", ASSIGNMENTS, AT_ONCE),
+    used(bounded("streams.heartbeat.interval.ms", 1, "5000", HEARTBEATS, "The longest time between two heartbeats of a streams group's members.")),
+    bounded("streams.initial.rebalance.delay.ms", 0, "3000", (0, INT), AT_ONCE),
+    used(bounded("streams.num.standby.replicas", 0, "0", (0, 2), "The copies of each task's state that other instances of a Kafka Streams application keep.")),
+    used(bounded("streams.session.timeout.ms", 1, "45000", SESSIONS, "The time without a heartbeat after which a member of a streams group is removed.")),
 ];
 
 #[rustfmt::skip]
 pub const CLIENT_METRICS_KEYS: &[ResourceKey] = &[
-    unused("interval.ms", Kind::Int(100, 3_600_000), "300000", NO_TELEMETRY),
-    unused("match", Kind::ClientPatterns, "", NO_TELEMETRY),
-    unused("metrics", Kind::List, "", NO_TELEMETRY),
+    unbounded("interval.ms", Kind::Int(100, 3_600_000), "300000", NO_TELEMETRY),
+    unbounded("match", Kind::ClientPatterns, "", NO_TELEMETRY),
+    unbounded("metrics", Kind::List, "", NO_TELEMETRY),
 ];
 
 impl ResourceKey {
@@ -95,7 +90,7 @@ impl ResourceKey {
     }
 
     /// The node key with its `min` or `max`.
-    fn bound_name(&self, which: &str) -> String {
+    pub fn bound_name(&self, which: &str) -> String {
         let (of, rest) = self.name.split_once('.').unwrap_or_default();
         format!("group.{of}.{which}.{}", rest.trim_start_matches("num."))
     }

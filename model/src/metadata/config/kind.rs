@@ -82,7 +82,7 @@ impl Kind {
             }
             Kind::Throttles => elements(value).eq(["*"]) || elements(value).all(is_throttle),
             Kind::OffsetReset => match value.strip_prefix("by_duration:") {
-                Some(duration) => is_duration(duration),
+                Some(duration) => duration_ms(duration).is_some(),
                 None => matches!(value, "earliest" | "latest"),
             },
             Kind::ClientPatterns => value.is_empty() || value.split(',').all(is_client_pattern),
@@ -178,27 +178,25 @@ pub fn java_double(number: f64) -> String {
     if text.contains('.') { text } else { text.replace('E', ".0E") }
 }
 
-/// `PnDTnHnMn.nS`, with at least one of the parts.
-fn is_duration(text: &str) -> bool {
+/// The milliseconds of `PnDTnHnMn.nS`, which has at least one of the parts.
+pub fn duration_ms(text: &str) -> Option<i64> {
     let text = text.to_ascii_uppercase();
-    let Some(text) = text.strip_prefix('P').filter(|text| text.ends_with(['D', 'H', 'M', 'S']))
-    else {
-        return false;
-    };
-    let has_only = |mut rest: &str, units: &str| {
-        for unit in units.chars() {
+    let text = text.strip_prefix('P').filter(|text| text.ends_with(['D', 'H', 'M', 'S']))?;
+    let seconds = |mut rest: &str, units: &[(char, f64)]| {
+        let mut sum = 0.0;
+        for &(unit, seconds) in units {
             let is_part = |c: char| c.is_ascii_digit() || (c == '.' && unit == 'S');
-            match rest.split_once(unit) {
-                Some((number, after)) if !number.is_empty() && number.chars().all(is_part) => {
-                    rest = after;
-                }
-                _ => {}
+            if let Some((number, after)) =
+                rest.split_once(unit).filter(|it| it.0.chars().all(is_part))
+            {
+                (sum, rest) = (sum + number.parse::<f64>().ok()? * seconds, after);
             }
         }
-        rest.is_empty()
+        rest.is_empty().then_some(sum)
     };
     let (days, time) = text.split_once('T').unwrap_or((text, ""));
-    has_only(days, "D") && has_only(time, "HMS")
+    let time = seconds(time, &[('H', 3_600.0), ('M', 60.0), ('S', 1.0)])?;
+    Some(((seconds(days, &[('D', 86_400.0)])? + time) * 1e3) as i64)
 }
 
 fn is_client_pattern(item: &str) -> bool {

@@ -32,7 +32,7 @@ pub use group_keys::{
     CLIENT_METRICS_KEYS, CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT, GROUP_KEYS,
     ResourceKey, check_group,
 };
-pub use kind::{Kind, elements, java_double, parse_bool};
+pub use kind::{Kind, duration_ms, elements, java_double, parse_bool};
 pub use node_keys::NODE_KEYS;
 pub use topic_keys::{INTERNAL_SEGMENT_BYTES, TOPIC_KEYS};
 

@@ -32,7 +32,8 @@ const fn alterable(name: &'static str, kind: Kind) -> Alterable {
 #[rustfmt::skip]
 pub(super) const UNUSED: &[Unused] = &[
     Unused { why: "consumers choose the protocol and their assignor, and partitions are assigned at once", names: &["group.consumer.", "group.coordinator.rebalance.protocols"] },
-    Unused { why: "there are no share groups and no streams groups", names: &["group.share.", "group.streams.", "share."] },
+    Unused { why: "each type of group has one assignor, which assigns at once", names: &["group.share.", "group.streams."] },
+    Unused { why: "share groups store their progress in __consumer_offsets", names: &["share."] },
     Unused { why: "offsets are stored without compression", names: &["offsets.topic.compression.codec"] },
     Unused { why: "the coordinator answers a transaction's next request as soon as the last one has ended", names: &["add.partitions.to.txn."] },
     Unused { why: "each transactional batch is verified, and timeouts are checked each second", names: &["transaction."] },

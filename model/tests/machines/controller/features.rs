@@ -78,7 +78,7 @@ fn a_fresh_cluster_begins_at_the_newest_level_unless_an_old_node_is_there() {
 #[test]
 fn a_raise_waits_for_every_voter_and_broker_and_names_them() {
     let mut cluster = Cluster::with_releases([OLD, NEW, OLD]);
-    assert_says(cluster.raise(), "Nodes 1, 7 have a release without format level 6");
+    assert_says(cluster.raise(), "Nodes 1, 7 have a release without format level 7");
     cluster.link(7, NEW);
     cluster.link(1, NEW);
     assert_says(cluster.raise(), "Node 1 has a release");
@@ -127,7 +127,7 @@ fn one_invalid_update_prevents_all() {
         (("kraft.version", 1, false), "it stays at 0"),
         (("metadata.version", 24, true), "it stays at 25"),
         (("group.version", 0, true), "supports 1 to 1"),
-        (("share.version", 1, false), "kraft has only"),
+        (("other.version", 1, false), "kraft has only"),
     ];
     for (update, words) in invalid {
         assert_says(cluster.update(&[(FORMAT_FEATURE, NEW.0, false), update], false), words);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use kraft_model::group::share::ShareRequest;
 use kraft_model::metadata::Image;
 use kraft_model::{ErrorCode, TopicPartition, group};
 
@@ -104,6 +105,10 @@ fn group_api(request: &group::Request) -> Option<(FaultyApi, &str)> {
         group::Request::ConsumerHeartbeat(beat) => (FaultyApi::Heartbeat, &beat.group),
         group::Request::CommitOffsets(commit) => (FaultyApi::OffsetCommit, &commit.caller.group),
         group::Request::FetchOffsets(fetch) => (FaultyApi::OffsetFetch, &fetch.caller.group),
+        group::Request::Share { group, request: ShareRequest::Heartbeat(_) } => {
+            (FaultyApi::Heartbeat, group)
+        }
+        group::Request::StreamsHeartbeat(beat) => (FaultyApi::Heartbeat, &beat.common.group),
         _ => return None,
     })
 }

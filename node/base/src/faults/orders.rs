@@ -52,9 +52,12 @@ pub enum FaultyApi {
     Heartbeat,
     OffsetCommit,
     OffsetFetch,
+    ShareFetch,
+    ShareAcknowledge,
 }
 
 impl FaultyApi {
+    /// Those of producers and consumer groups.
     pub const ALL: [FaultyApi; 8] = [
         FaultyApi::Produce,
         FaultyApi::Fetch,
@@ -66,6 +69,9 @@ impl FaultyApi {
         FaultyApi::OffsetFetch,
     ];
 
+    pub const OF_SHARE_GROUPS: [FaultyApi; 2] =
+        [FaultyApi::ShareFetch, FaultyApi::ShareAcknowledge];
+
     pub fn name(self) -> &'static str {
         match self {
             FaultyApi::Produce => "produce",
@@ -76,12 +82,15 @@ impl FaultyApi {
             FaultyApi::Heartbeat => "heartbeat",
             FaultyApi::OffsetCommit => "offset-commit",
             FaultyApi::OffsetFetch => "offset-fetch",
+            FaultyApi::ShareFetch => "share-fetch",
+            FaultyApi::ShareAcknowledge => "share-acknowledge",
         }
     }
 
     /// Whether its requests name a group, not partitions.
     pub fn is_of_group(self) -> bool {
         !matches!(self, FaultyApi::Produce | FaultyApi::Fetch | FaultyApi::ListOffsets)
+            && !FaultyApi::OF_SHARE_GROUPS.contains(&self)
     }
 }
 
@@ -89,7 +98,10 @@ impl FromStr for FaultyApi {
     type Err = String;
 
     fn from_str(name: &str) -> Result<FaultyApi, String> {
-        let found = FaultyApi::ALL.into_iter().find(|api| api.name() == name);
+        let found = FaultyApi::ALL
+            .into_iter()
+            .chain(FaultyApi::OF_SHARE_GROUPS)
+            .find(|api| api.name() == name);
         found.ok_or_else(|| format!("'{name}' cannot answer with an ordered error"))
     }
 }

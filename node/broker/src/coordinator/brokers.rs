@@ -42,8 +42,12 @@ pub struct Brokers {
 impl Brokers {
     /// The partition of a transactional id in `__transaction_state`, and its leader.
     pub fn place(&self, id: &str) -> Option<(TopicPartition, Option<NodeId>)> {
+        self.place_in(TRANSACTIONS_TOPIC, id)
+    }
+
+    pub fn place_in(&self, topic: &str, id: &str) -> Option<(TopicPartition, Option<NodeId>)> {
         let image = self.images.borrow();
-        let topic = image.topics.get(image.topic_ids.get(TRANSACTIONS_TOPIC)?)?;
+        let topic = image.topic_named(topic)?;
         let partition = partition_of(id, topic.partitions.len());
         let leader = topic.partitions.get(&partition)?.leader;
         Some((TopicPartition { topic: topic.id, partition }, leader))

@@ -167,7 +167,7 @@ impl GroupCoordinators {
     /// # Errors
     ///
     /// Those of [`Coordinators::ask`], and COORDINATOR_NOT_AVAILABLE if the change is not committed
-    /// in time. It may still be committed later. For a ConsumerGroupHeartbeat the error is
+    /// in time. It may still be committed later. For a heartbeat with exclusive assignments the error is
     /// REQUEST_TIMED_OUT instead.
     pub async fn ask(
         &self,
@@ -183,7 +183,9 @@ impl GroupCoordinators {
             return self.ask_and_wait(from, partition, request, notice).await;
         }
         let late = match request {
-            Request::ConsumerHeartbeat(_) => ErrorCode::RequestTimedOut,
+            Request::ConsumerHeartbeat(_) | Request::StreamsHeartbeat(_) => {
+                ErrorCode::RequestTimedOut
+            }
             _ => ErrorCode::CoordinatorNotAvailable,
         };
         let answer = async { self.all.ask(from.place().await, partition, request).await };

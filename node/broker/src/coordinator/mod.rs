@@ -17,6 +17,7 @@ mod log;
 mod markers;
 mod platform;
 mod runner;
+mod shares;
 mod timers;
 mod transaction_kind;
 mod transactions;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use kraft_base::limits::fair_queue::Requester;
+use kraft_base::shares::Shares;
 use kraft_base::trace::TraceError;
 use kraft_model::transaction::{
     Request, Response, TransactionConfig, TransactionService, TransactionState, check_partitions,
@@ -14,6 +15,7 @@ use tokio::sync::mpsc;
 
 use super::brokers::Brokers;
 use super::markers::MarkerWriter;
+use super::shares::Leader;
 use super::transaction_kind::{Ordered, Transactions};
 use super::{Coordinators, GroupCoordinators, Surroundings};
 
@@ -67,6 +69,11 @@ impl TransactionCoordinators {
     /// For each thread, a future that is ready when its coordinators have ended.
     pub fn ends(&self) -> Vec<impl Future<Output = ()> + use<>> {
         self.all.ends()
+    }
+
+    /// This broker's share partitions, which reach their coordinators as transactions do.
+    pub fn shares(&self) -> Shares {
+        Shares::new(Leader::new(self.brokers.clone()))
     }
 
     /// The same for the writers of markers.
@@ -152,6 +159,9 @@ impl TransactionCoordinators {
             TransactionQuestion::Coordinator { partition, request } => {
                 let from = &self.brokers.requester;
                 TransactionAnswer::Coordinator(self.ask_partition(from, partition, request).await)
+            }
+            TransactionQuestion::Share { group, question } => {
+                self.brokers.answer_share(group, question).await
             }
             TransactionQuestion::Write(orders) => {
                 TransactionAnswer::Written(self.brokers.write(&orders).await)

@@ -83,6 +83,7 @@ impl Shard {
             Command::Fetch(part) => self.fetch(part),
             Command::CompleteNow(number) => self.complete_now(number),
             Command::Watch(watch, partitions) => self.watches.add(&watch, partitions),
+            Command::Share(command) => self.work_on_share(*command),
             Command::ListOffset(question) => self.list_offset(question),
             Command::Ask(id, question) => question.answer(self.view(id)),
             Command::DeleteRecords(question) => self.delete_records(question),
@@ -139,6 +140,7 @@ impl Shard {
         self.send_answers();
         self.send_fetches();
         self.wake_fetches();
+        self.wake_shares();
         self.confirm_deletions();
         self.send_alterations();
         self.send_reports();
@@ -167,6 +169,7 @@ impl Shard {
             self.timers.next_due(),
             self.produces.next_due(),
             self.held.next_due(),
+            self.shares.next_due(),
             self.fetchers.next_due(),
             self.watermarks_at,
             self.waiting.at,

@@ -22,6 +22,7 @@ use super::maintain::Maintenance;
 use super::metrics::Metrics;
 use super::router::ReplicationRouter;
 use super::scrub::Scrub;
+use super::shares::Shares;
 use super::throttle::Meters;
 use crate::disk_space::DiskSpace;
 use crate::replication::{Fetchers, SignsOfLife};
@@ -90,6 +91,7 @@ impl ShardBuilder {
             produces: Default::default(),
             held: Default::default(),
             watches: Default::default(),
+            shares: Shares::new(now),
             sessions: Default::default(),
             fetchers,
             signs_of_life: SignsOfLife::new(

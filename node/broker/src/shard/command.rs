@@ -15,6 +15,7 @@ use super::dependencies::DiskFailure;
 use super::durability::Durability;
 use super::leadership::LeadershipWatcher;
 use super::publish::ShardDelta;
+use super::shares::ShareCommand;
 use crate::replication::SessionPart;
 use kraft_base::partitions::{
     ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question, Watch,
@@ -32,6 +33,7 @@ pub(crate) enum Command {
     CompleteNow(u64),
     /// Report the next change of each of these partitions.
     Watch(Weak<Watch>, Vec<TopicPartition>),
+    Share(Box<ShareCommand>),
     ListOffset(Asked<OffsetQuery, ListedOffset>),
     /// Anything that only reads one partition.
     Ask(TopicPartition, Question),

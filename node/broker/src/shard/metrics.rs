@@ -53,6 +53,11 @@ pub struct Metrics {
     pub compaction_failures: AtomicU64,
     /// Of the groups that this broker coordinates.
     pub rebalances: AtomicU64,
+    /// Records that members of share groups have got, those of them that were delivered before, and those that have reached
+    /// the delivery limit.
+    pub share_delivered: AtomicU64,
+    pub share_redelivered: AtomicU64,
+    pub share_dropped: AtomicU64,
 }
 
 pub(super) fn add(counter: &AtomicU64, count: usize) {

@@ -48,6 +48,7 @@ mod reports;
 mod requests;
 mod router;
 mod scrub;
+mod shares;
 mod space;
 mod step;
 mod strays;
@@ -100,6 +101,7 @@ pub use metrics::Metrics;
 pub use partitions::{Partitions, StartError};
 pub use requests::Answering;
 pub use router::ReplicationRouter;
+pub(crate) use shares::{Answer, Courier, Errand, Task};
 pub use threads::ShardThreads;
 
 /// Many partitions, on one thread at a time.
@@ -131,6 +133,7 @@ struct Shard {
     produces: Produces,
     held: HeldFetches,
     watches: watches::Watches,
+    shares: shares::Shares,
     sessions: Sessions,
     fetchers: Fetchers,
     signs_of_life: SignsOfLife,

@@ -189,6 +189,7 @@ impl Shard {
         let before = Gauges::of(slot);
         self.step(id, Event::ReplicaRemoved);
         self.count(id, before);
+        self.shares.changed(id);
         self.refuse_produces(id, ErrorCode::NotLeaderOrFollower);
         self.fetchers.stop(id);
         self.alterations.forget(id);

@@ -83,6 +83,7 @@ impl Shard {
             Effect::WakeFetches => {
                 self.sessions.changed(id);
                 self.held.changed(id);
+                self.shares.changed(id);
                 self.watermarks_moved.insert(id);
             }
             Effect::Flush => self.flushes.want(id),
@@ -99,6 +100,7 @@ impl Shard {
             Effect::CancelTimer(timer) => self.timers.cancel(id, timer),
             Effect::Became { leader, epoch } => {
                 tracing::debug!(?id, leader, %epoch, "the replica has a new role");
+                self.shares.changed(id);
                 self.expect_followers(id, leader);
                 self.report_leadership(id, epoch, leader);
             }
@@ -154,6 +156,7 @@ impl Shard {
         self.flushes.forget(id);
         self.held.changed(id);
         self.watches.changed(id);
+        self.shares.changed(id);
         self.refuse_produces(id, kraft_model::ErrorCode::KafkaStorageError);
     }
 }

@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::group::{
-    Beat, ConsumerGroupDescription, ConsumerHeartbeat, DescribedConsumer, Partitions, Unresolved,
+    Beat, ConsumerGroupDescription, ConsumerHeartbeat, DescribedConsumer, GroupKind, Partitions,
+    Unresolved,
 };
 use kraft_model::metadata::config::CONSUMER_HEARTBEAT_INTERVAL;
 use kraft_model::metadata::{Refusal, ResourceKind};
@@ -23,9 +24,10 @@ use tokio::time::Instant;
 use super::groups::state_name;
 use super::repeats::limit_repeats;
 use super::wire::{
-    UNKNOWN_GROUP_BYTES, in_order, is_internal, refused, string, topic_id, topic_name, wire_id,
+    UNKNOWN_GROUP_BYTES, in_order, is_internal, refuse_faults, refused, string, topic_id,
+    topic_name, wire_id,
 };
-use super::{Api, Call, Operation, Reply, Resource, Versions};
+use super::{Api, Call, Granted, Operation, Reply, Resource, Versions};
 use crate::topic_pattern::matching;
 
 /// The first version of ConsumerGroupHeartbeat in which clients choose their member ids (KIP-1082).
@@ -108,18 +110,24 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         // again.
         let _ = call.resolve_pattern(group, pattern, found, among.version()).await;
     }
-    // A member that leaves gets no interval, and a group's own one stays as it is.
-    let cluster = call.cluster();
-    let own = cluster.configs(&group).image.config(
-        ResourceKind::Group,
-        &group,
-        CONSUMER_HEARTBEAT_INTERVAL,
-    );
-    if beat.interval > 0 && own.is_none() {
-        let round_trip = &call.context.round_trip;
-        beat.interval = round_trip.heartbeat_interval(beat.interval, arrived, call.config());
-    }
+    beat.interval = paced(call, group, CONSUMER_HEARTBEAT_INTERVAL, beat.interval, arrived);
     Ok(beat)
+}
+
+/// N16: a slow connection gets a longer interval. A member that leaves gets none, and one that the group's `key` sets stays.
+pub(super) fn paced(
+    call: &Call,
+    group: Granted<&str>,
+    key: &str,
+    interval: i32,
+    arrived: Instant,
+) -> i32 {
+    let is_own =
+        call.cluster().configs(&group).image.config(ResourceKind::Group, &group, key).is_some();
+    match interval > 0 && !is_own {
+        true => call.context.round_trip.heartbeat_interval(interval, arrived, call.config()),
+        false => interval,
+    }
 }
 
 /// Those of the topics that the client may see, and that match the pattern.
@@ -166,13 +174,10 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), Re
         ),
         (epoch == JOIN && !has_subscription, "a member joins with a subscription"),
     ];
-    if let Some((_, fault)) = faults.into_iter().find(|(is_so, _)| *is_so) {
-        return Err(Refusal::new(ErrorCode::InvalidRequest, fault));
-    }
-    Ok(())
+    refuse_faults(faults)
 }
 
-fn by_topic(partitions: Partitions) -> BTreeMap<TopicId, Vec<i32>> {
+pub(super) fn by_topic(partitions: Partitions) -> BTreeMap<TopicId, Vec<i32>> {
     let mut topics: BTreeMap<TopicId, Vec<i32>> = BTreeMap::new();
     for TopicPartition { topic, partition } in partitions {
         topics.entry(topic).or_default().push(partition);
@@ -230,12 +235,10 @@ async fn describe(call: &Call, id: &GroupId) -> DescribedGroup {
         Ok(group) => described_group(call, group),
         Err(error @ ErrorCode::GroupIdNotFound) => {
             // Kafka's tools then ask for a group of the classic protocol.
-            let is_classic = match granted {
-                Ok(granted) => call.describe_group(granted).await.is_ok(),
-                Err(_) => false,
+            let message = match granted {
+                Ok(granted) => call.not_found(granted, GroupKind::Consumer).await.message,
+                Err(_) => String::new(),
             };
-            let fault = if is_classic { "is not a consumer group" } else { "not found" };
-            let message = format!("Group {} {fault}.", id.as_str());
             answer.with_error_code(error.code()).with_error_message(Some(string(&message)))
         }
         Err(error) => answer.with_error_code(error.code()),

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use bytes::Bytes;
 use kraft_model::ErrorCode;
-use kraft_model::group::{DescribedMember, GroupDescription, GroupKind, GroupPhase};
+use kraft_model::group::{DescribedMember, GroupDescription, GroupPhase};
 use proto_kafka::messages::delete_groups_response::DeletableGroupResult;
 use proto_kafka::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use proto_kafka::messages::list_groups_response::ListedGroup;
@@ -35,15 +35,8 @@ pub(super) fn state_name(phase: GroupPhase) -> StrBytes {
         GroupPhase::Dead => "Dead",
         GroupPhase::Assigning => "Assigning",
         GroupPhase::Reconciling => "Reconciling",
+        GroupPhase::NotReady => "NotReady",
     })
-}
-
-/// Kafka's name for a type of groups.
-fn type_name(kind: GroupKind) -> &'static str {
-    match kind {
-        GroupKind::Classic => "classic",
-        GroupKind::Consumer => "consumer",
-    }
 }
 
 impl Api for ListGroupsRequest {
@@ -66,7 +59,7 @@ impl Api for ListGroupsRequest {
             filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
         };
         let is_wanted = |group: &kraft_model::group::ListedGroup| {
-            passes(&states, &state_name(group.phase)) && passes(&types, type_name(group.kind))
+            passes(&states, &state_name(group.phase)) && passes(&types, group.kind.name())
         };
         let wanted = groups.into_iter().filter(is_wanted).map(|group| {
             let mut listed = ListedGroup::default()
@@ -76,7 +69,7 @@ impl Api for ListGroupsRequest {
                 listed.group_state = state_name(group.phase);
             }
             if call.version >= TYPE_VERSION {
-                listed.group_type = StrBytes::from_static_str(type_name(group.kind));
+                listed.group_type = StrBytes::from_static_str(group.kind.name());
             }
             listed
         });

@@ -7,7 +7,7 @@ use kraft_model::{ErrorCode, LeaderEpoch};
 use super::repeats::keep_last_partitions;
 use super::wire::{NONE, READ_COMMITTED, current_epoch, in_order};
 use super::{Api, Call, Granted, Operation, Versions};
-use crate::messages::{
+use kraft_messages::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopicResponse,
 };

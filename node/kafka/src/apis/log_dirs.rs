@@ -11,7 +11,7 @@ use proto_kafka::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsRespo
 
 use super::wire::{NONE, PARTITION_BYTES, error_code, string, topic_name};
 use super::{Api, Call, Operation, Versions};
-use crate::messages::{
+use kraft_messages::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
     DescribeLogDirsResult, DescribeLogDirsTopic,
 };

@@ -41,6 +41,13 @@ mod reassignments;
 mod repeats;
 mod sasl;
 mod scram;
+mod share_acknowledge;
+mod share_fetch;
+mod share_groups;
+mod share_offsets;
+mod streams_describe;
+mod streams_heartbeat;
+mod streams_topology;
 mod topic_partitions;
 mod topics;
 mod transactions;
@@ -57,12 +64,14 @@ use proto_kafka::protocol::{Decodable, Request};
 use super::access::{Granted, Operation, Resource, WholeCluster};
 use super::api::{Api, Reply, Throttled, Versions};
 use super::call::Call;
-use super::messages::{
-    AddRaftVoterRequest, DescribeLogDirsRequest, ListOffsetsRequest, OffsetCommitRequest,
-    OffsetFetchRequest, WriteTxnMarkersRequest,
-};
 use super::schema::Schema;
 use super::shapes;
+use kraft_messages::{
+    AddRaftVoterRequest, DescribeLogDirsRequest, DescribeShareGroupOffsetsRequest,
+    ListOffsetsRequest, OffsetCommitRequest, OffsetFetchRequest, ShareAcknowledgeRequest,
+    ShareFetchRequest, StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
+    WriteTxnMarkersRequest,
+};
 
 /// An API without its type.
 #[derive(Clone, Copy, Debug)]
@@ -214,8 +223,17 @@ serve! {
     ConsumerGroupDescribeRequest [groups.error_code],
     ListConfigResourcesRequest [error_code],
     DescribeTopicPartitionsRequest [topics.error_code, topics.partitions.error_code],
+    ShareGroupHeartbeatRequest [error_code],
+    ShareGroupDescribeRequest [groups.error_code],
+    ShareFetchRequest [error_code, responses.partitions.error_code, responses.partitions.acknowledge_error_code],
+    ShareAcknowledgeRequest [error_code, responses.partitions.error_code],
     AddRaftVoterRequest [error_code],
     RemoveRaftVoterRequest [error_code],
+    StreamsGroupHeartbeatRequest [error_code],
+    StreamsGroupDescribeRequest [groups.error_code],
+    DescribeShareGroupOffsetsRequest [groups.error_code, groups.topics.partitions.error_code],
+    AlterShareGroupOffsetsRequest [error_code, responses.partitions.error_code],
+    DeleteShareGroupOffsetsRequest [error_code, responses.error_code],
 }
 
 pub fn find(key: i16) -> Option<&'static Row> {

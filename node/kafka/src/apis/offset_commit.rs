@@ -12,7 +12,7 @@ use proto_kafka::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::wire::{error_code, leader_epoch, topic_id};
 use super::{Api, Call, Granted, Operation, Versions};
-use crate::messages::{
+use kraft_messages::{
     OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse,
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };

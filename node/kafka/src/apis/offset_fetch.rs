@@ -8,7 +8,7 @@ use super::offset_commit::TOPIC_IDS_VERSION;
 use super::repeats::{limit_partition_repeats, limit_repeats};
 use super::wire::{NONE, UNKNOWN_GROUP_BYTES, in_order, topic_id, topic_name, wire_id};
 use super::{Api, Call, Operation, Resource, Versions};
-use crate::messages::{
+use kraft_messages::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::wire::string;
 use super::{Api, Call, Granted, Operation, Versions, WholeCluster};
-use crate::messages::{AddRaftVoterRequest, AddRaftVoterResponse, Listener};
+use kraft_messages::{AddRaftVoterRequest, AddRaftVoterResponse, Listener};
 
 /// A removal names no time of its own.
 const REMOVAL_TIME: Duration = Duration::from_secs(30);

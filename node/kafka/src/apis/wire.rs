@@ -132,3 +132,8 @@ pub fn is_internal(name: &str) -> bool {
 pub async fn in_order<T>(parts: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
     stream::iter(parts).buffered(PARTS_AT_ONCE).collect().await
 }
+
+/// INVALID_REQUEST with the first of these faults that the request has.
+pub fn refuse_faults<const N: usize>(faults: [(bool, &str); N]) -> Result<(), Refusal> {
+    faults.into_iter().find(|(is_so, _)| *is_so).map_or(Ok(()), |(_, fault)| Err(invalid(fault)))
+}

@@ -7,7 +7,7 @@ use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::{Api, Call, Granted, Operation, Resource, Versions, WholeCluster};
-use crate::messages::{
+use kraft_messages::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
     WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,

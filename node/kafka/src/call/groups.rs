@@ -6,12 +6,14 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::limits::{MEMBER_CLIENT_ID, MEMBER_NAME, WAITING_ITEM_BYTES};
+use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::group::streams::{StreamsBeat, StreamsGroupDescription, StreamsHeartbeat};
 use kraft_model::group::{
     Beat, Caller, CommitOffsets, ConsumerGroupDescription, ConsumerHeartbeat, FetchOffsets,
-    FetchedTopic, GroupDescription, Join, JoinError, Joined, Leave, ListedGroup, OFFSETS_TOPIC,
-    Request, Response, Sync, Synced, partition_of,
+    FetchedTopic, GroupDescription, GroupKind, Join, JoinError, Joined, Leave, ListedGroup,
+    OFFSETS_TOPIC, Request, Response, Sync, Synced, partition_of,
 };
-use kraft_model::metadata::{Image, Topic};
+use kraft_model::metadata::{FormatLevel, Image, Refusal, Topic};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 
 use super::{Call, CoordinatorKind};
@@ -175,6 +177,77 @@ impl Call {
         expect_answer!(self.ask(&group, request).await, DescribeConsumerGroup)
     }
 
+    /// S2: older brokers would take the records of such a group for something else.
+    pub fn check_share_level(&self) -> Result<(), Refusal> {
+        let (level, needed) =
+            (self.context.backend.image().format_level(), FormatLevel::SHARE_GROUPS);
+        if level >= needed {
+            return Ok(());
+        }
+        let message = format!(
+            "Share groups and streams groups need format level {needed}, and the cluster is at {level}. \
+             Raise it with 'kraft features upgrade'."
+        );
+        Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
+    }
+
+    pub async fn share_group(
+        &self,
+        group: Granted<&str>,
+        request: ShareRequest,
+    ) -> Result<ShareResponse, Refusal> {
+        self.check_share_level()?;
+        if let ShareRequest::Heartbeat(it) = &request {
+            check_names(&it.member, it.rack.iter())?;
+        }
+        if group.is_empty() {
+            return Err(ErrorCode::InvalidGroupId.into());
+        }
+        let request = Request::Share { group: (*group).to_owned(), request };
+        match expect_answer!(self.ask(&group, request).await, Share) {
+            Err(ErrorCode::GroupIdNotFound) => Err(self.not_found(group, GroupKind::Share).await),
+            Err(code @ ErrorCode::GroupMaxSizeReached) => {
+                Err(Refusal::new(code, "The group is full: see group.share.max.size."))
+            }
+            response => Ok(response?),
+        }
+    }
+
+    pub async fn streams_heartbeat(
+        &self,
+        heartbeat: Granted<StreamsHeartbeat>,
+    ) -> Result<StreamsBeat, Refusal> {
+        self.check_share_level()?;
+        let heartbeat = Box::new(heartbeat.into_inner());
+        check_names(&heartbeat.common.member, heartbeat.common.rack.iter())?;
+        let group = heartbeat.common.group.clone();
+        match self.ask(&group, Request::StreamsHeartbeat(heartbeat)).await? {
+            Response::StreamsHeartbeat(beat) => Ok(*beat?),
+            _ => Err(ErrorCode::UnknownServerError.into()),
+        }
+    }
+
+    pub async fn describe_streams_group(
+        &self,
+        group: Granted<&str>,
+    ) -> Result<StreamsGroupDescription, Refusal> {
+        let request = Request::DescribeStreamsGroup { group: (*group).to_owned() };
+        match expect_answer!(self.ask(&group, request).await, DescribeStreamsGroup) {
+            Err(ErrorCode::GroupIdNotFound) => Err(self.not_found(group, GroupKind::Streams).await),
+            described => Ok(described?),
+        }
+    }
+
+    /// Says whether the name belongs to another type of group than the `wanted` one.
+    pub async fn not_found(&self, group: Granted<&str>, wanted: GroupKind) -> Refusal {
+        let name = *group;
+        let message = match self.ask(name, Request::Exists { group: name.to_owned() }).await {
+            Ok(Response::Exists(true)) => format!("Group {name} is not a {} group.", wanted.name()),
+            _ => format!("Group {name} not found."),
+        };
+        Refusal::new(ErrorCode::GroupIdNotFound, message)
+    }
+
     /// The groups that this broker coordinates and the client may describe.
     pub async fn groups(&self) -> Result<Vec<ListedGroup>, ErrorCode> {
         let sees_all = self.may(Operation::Describe, Resource::Cluster);
@@ -225,7 +298,9 @@ impl Call {
         }
         Err(match response {
             // The coordinator has sent the assignment, and repeats it only on a new connection (N16).
-            Response::ConsumerHeartbeat(_) => ErrorCode::RequestTimedOut,
+            Response::ConsumerHeartbeat(_) | Response::StreamsHeartbeat(_) => {
+                ErrorCode::RequestTimedOut
+            }
             _ => ErrorCode::CoordinatorLoadInProgress,
         })
     }

@@ -19,9 +19,10 @@ mod groups;
 mod logins;
 mod mutations;
 mod partitions;
+mod shares;
 mod transactions;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::net::IpAddr;
 use std::rc::Rc;
@@ -43,6 +44,7 @@ pub use controller::no_result;
 pub use kraft_config::CoordinatorKind;
 pub use mutations::AboveQuota;
 pub use partitions::FetchLimits;
+pub use shares::ByPartition;
 
 use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCluster};
 use super::backend::Backend;
@@ -86,6 +88,7 @@ pub struct Context {
     pub throttle: Throttle,
     pub(super) round_trip: RoundTrip,
     is_audited: bool,
+    has_share_sessions: Cell<bool>,
 }
 
 impl Context {
@@ -113,6 +116,7 @@ impl Context {
             throttle,
             round_trip: RoundTrip::default(),
             is_audited,
+            has_share_sessions: Cell::new(false),
         }
     }
 

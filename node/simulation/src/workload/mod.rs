@@ -13,6 +13,7 @@ mod list_offsets;
 mod metadata;
 mod moving_topic;
 mod producer;
+mod queue;
 mod recreated_topic;
 mod restarted_producer;
 mod shortened_topic;
@@ -41,7 +42,7 @@ pub const PARTITIONS: i32 = 3;
 pub const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub const CLIENTS: [&str; 14] = [
+pub const CLIENTS: [&str; 15] = [
     "balancer",
     "recreated topic",
     "compacted topic",
@@ -56,6 +57,7 @@ pub const CLIENTS: [&str; 14] = [
     "flood",
     "transactions",
     "abandoned transactions",
+    "share group",
 ];
 
 /// The state that the clients share with the judge.
@@ -224,6 +226,7 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     if is_chosen("abandoned transactions") {
         start(&shared, abandoned::run(client("mortal"), Rc::clone(&shared)));
     }
+    let queue = is_chosen("share group").then(|| queue::Queue::start(client("worker"), &shared));
     let has_transactions = is_chosen("transactions");
     if has_transactions {
         transactions::run(client, &shared).await;
@@ -239,8 +242,11 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     if has_transactions {
         transactions::judge(&admin, &shared).await;
     }
+    let ends = log.keys().map(|(partition, offset)| (*partition, offset + 1)).collect();
+    if let Some(queue) = queue {
+        queue.finishes(&ends).await;
+    }
     if has_group {
-        let ends = log.keys().map(|(partition, offset)| (*partition, offset + 1)).collect();
         groups::finishes(&admin, &ends).await;
     }
     let judge = Rc::clone(&shared.borrow().judge);

@@ -61,7 +61,12 @@ pub fn encode(request: &Request, version: i16) -> Wire {
         Request::CommitInTransaction(_) | Request::EndTransaction { .. } => {
             panic!("the sequences have no transactions")
         }
-        Request::ResolvePattern { .. } => panic!("clients do not send this request"),
+        Request::Share { .. }
+        | Request::StreamsHeartbeat(_)
+        | Request::DescribeStreamsGroup { .. } => panic!("the sequences have only consumer groups"),
+        Request::ResolvePattern { .. } | Request::Exists { .. } => {
+            panic!("clients do not send this request")
+        }
     }
 }
 

@@ -14,7 +14,8 @@ const CAROL: Role = Role::of("carol", Consumer);
 const EAGER: Role = Role::of("dave", Eager);
 const COOPERATIVE: Role = Role::of("erin", Cooperative);
 
-const OWN_TIMES: OwnTimes = OwnTimes { session_timeout: Some(7_000), heartbeat_interval: Some(70) };
+const OWN_TIMES: OwnTimes =
+    OwnTimes { session_timeout: Some(7_000), heartbeat_interval: Some(70), ..OwnTimes::NONE };
 
 /// Members are too slow, and the group gets times of its own.
 pub const TIMEOUTS: ChangeModel = ChangeModel {

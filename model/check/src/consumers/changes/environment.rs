@@ -147,6 +147,7 @@ impl Turn<'_> {
 
 /// The neighbour has other times than the group ever has.
 fn configured(times: OwnTimes) -> Notice {
-    let others = OwnTimes { session_timeout: Some(1), heartbeat_interval: Some(1) };
+    let others =
+        OwnTimes { session_timeout: Some(1), heartbeat_interval: Some(1), ..OwnTimes::NONE };
     Notice::Configured(BTreeMap::from([(GROUP.to_owned(), times), (NEIGHBOUR.to_owned(), others)]))
 }

@@ -282,7 +282,8 @@ fn fetch(group: Name, topics: Option<&[Topic]>) -> FetchOffsets {
 
 fn news(group: Name) -> Vec<Event> {
     let grown = KnownTopic { name: "t".to_owned(), id: TopicId(1), partitions: 3 };
-    let times = OwnTimes { session_timeout: Some(1), heartbeat_interval: Some(1) };
+    let times =
+        OwnTimes { session_timeout: Some(1), heartbeat_interval: Some(1), ..OwnTimes::NONE };
     let configured = Notice::Configured([(group.to_owned(), times)].into());
     [Notice::TopicsChanged(vec![grown]), configured].map(Event::Notice).into()
 }

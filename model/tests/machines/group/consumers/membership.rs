@@ -197,7 +197,11 @@ fn a_group_with_its_own_times_uses_them_until_they_are_deleted() {
     let mut broker = Broker::with_orders();
     let [mut alice] = broker.reconciled(["alice"]);
     let mut times = |session_timeout, heartbeat_interval| {
-        let own = kraft_model::group::OwnTimes { session_timeout, heartbeat_interval };
+        let own = kraft_model::group::OwnTimes {
+            session_timeout,
+            heartbeat_interval,
+            ..Default::default()
+        };
         broker.step(Event::Notice(Notice::Configured([(GROUP.to_owned(), own)].into())));
         (alice.beat(&mut broker).interval, broker.timers[&alice.session()])
     };

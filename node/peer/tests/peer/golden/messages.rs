@@ -29,6 +29,7 @@ use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
 
 use super::file::golden;
+use super::shares;
 
 fn nodes(ids: &[i32]) -> Nodes {
     ids.iter().map(|&id| NodeId(id)).collect()
@@ -345,6 +346,12 @@ fn messages() -> Vec<(String, Message)> {
         ),
         ("transaction", Message::Transaction { id: 5, question }),
         ("transaction-answer", Message::TransactionAnswer { id: 5, answer }),
+        ("share-load", shares::load(ID)),
+        ("share-loaded", shares::loaded()),
+        ("share-store", shares::store(ID)),
+        ("share-stored", shares::stored()),
+        ("share-standings", shares::standings(ID)),
+        ("share-standings-found", shares::found(ID)),
         ("describe-quorum", Message::DescribeQuorum { id: 7 }),
         ("quorum-described", Message::QuorumDescribed { id: 7, view }),
         ("change-voters", Message::ChangeVoters { id: 8, change: add, endpoints: vec![endpoint] }),

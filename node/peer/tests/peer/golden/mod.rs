@@ -3,3 +3,4 @@
 mod file;
 mod messages;
 mod requests;
+mod shares;

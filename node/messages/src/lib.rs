@@ -1,26 +1,26 @@
 //! The messages of which Apache Kafka has newer versions than `proto-kafka`. node/kafka/shapes.py generates them from Kafka's
 //! definitions, with the names and traits of that crate. When the crate has a version, its API leaves the script's list.
 
-use bytes::BufMut;
+use bytes::Bytes;
 use proto_kafka::error::{ProtoError, Result};
 use proto_kafka::messages::{BrokerId, GroupId, ProducerId, TopicName};
 use proto_kafka::protocol::StrBytes;
-use proto_kafka::protocol::buf::ByteBuf;
+use proto_kafka::protocol::buf::{ByteBuf, ByteBufMut};
 use uuid::Uuid;
 
-/// A struct. Each field has its setter, its type, its default and its versions.
+/// A struct. Each field has its setter, its type, its default and its versions. An extension is a tagged field with its number.
 macro_rules! structure {
-    ($name:ident { $($field:ident $setter:ident: $kind:ty = $default:expr, $versions:expr;)* }) => {
+    ($name:ident $(+ $extension:ident)? { $($field:ident $setter:ident: $kind:ty = $default:expr, $versions:expr;)* }) => {
         #[derive(Clone, PartialEq, Debug)]
-        pub struct $name { $(pub $field: $kind,)* }
+        pub struct $name { $(pub $field: $kind,)*
+            $(pub $extension: Option<(usize, Bytes)>,)? }
 
         impl Default for $name {
             fn default() -> $name {
-                $name { $($field: $default,)* }
+                $name { $($field: $default,)* $($extension: None,)? }
             }
         }
 
-        #[allow(dead_code, reason = "brokers only read requests")]
         impl $name {
             $(pub fn $setter(mut self, value: $kind) -> $name {
                 self.$field = value;
@@ -29,17 +29,21 @@ macro_rules! structure {
         }
 
         impl Wire for $name {
-            fn put(&self, out: &mut impl BufMut, form: Form) {
+            fn put(&self, out: &mut impl ByteBufMut, form: Form) {
                 $(if $versions.contains(&form.version) { self.$field.put(out, form) })*
-                form.put_tagged_fields(out);
+                form.put_tagged_fields(out, None$(.or(self.$extension.as_ref()))?);
             }
 
             fn get(from: &mut impl ByteBuf, form: Form) -> Result<$name> {
                 let mut read = $name::default();
                 $(if $versions.contains(&form.version) { read.$field = Wire::get(from, form)? })*
-                form.skip_tagged_fields(from).map(|()| read)
+                let _last = form.get_tagged_fields(from)?;
+                $(read.$extension = _last;)?
+                Ok(read)
             }
         }
+
+        impl Structure for $name {}
     };
 }
 
@@ -99,22 +103,17 @@ struct Form {
 
 /// The encoding of a field.
 trait Wire: Sized {
-    fn put(&self, out: &mut impl BufMut, form: Form);
+    fn put(&self, out: &mut impl ByteBufMut, form: Form);
     fn get(from: &mut impl ByteBuf, form: Form) -> Result<Self>;
 }
 
 impl Form {
     /// `size`: the bytes of a length in versions that are not flexible.
-    fn put_length(self, out: &mut impl BufMut, length: Option<usize>, size: usize) {
+    fn put_length(self, out: &mut impl ByteBufMut, length: Option<usize>, size: usize) {
         if !self.is_flexible {
             return out.put_int(length.map_or(-1, |length| length as i64), size);
         }
-        let mut rest = length.map_or(0, |length| length + 1);
-        while rest >= 0x80 {
-            out.put_u8(rest as u8 | 0x80);
-            rest >>= 7;
-        }
-        out.put_u8(rest as u8);
+        put_varint(out, length.map_or(0, |length| length + 1));
     }
 
     fn get_length(self, from: &mut impl ByteBuf, size: usize) -> Result<Option<usize>> {
@@ -124,19 +123,26 @@ impl Form {
         }
     }
 
-    /// None of these messages has a tagged field.
-    fn put_tagged_fields(self, out: &mut impl BufMut) {
+    /// Kafka defines no tagged field for these messages.
+    fn put_tagged_fields(self, out: &mut impl ByteBufMut, extension: Option<&(usize, Bytes)>) {
         if self.is_flexible {
-            out.put_u8(0);
+            out.put_u8(extension.is_some().into());
+        }
+        if let Some((tag, bytes)) = extension {
+            put_varint(out, *tag);
+            put_varint(out, bytes.len());
+            out.put_slice(bytes);
         }
     }
 
-    fn skip_tagged_fields(self, from: &mut impl ByteBuf) -> Result<()> {
+    /// Returns the last one.
+    fn get_tagged_fields(self, from: &mut impl ByteBuf) -> Result<Option<(usize, Bytes)>> {
+        let mut last = None;
         for _ in 0..if self.is_flexible { varint(from)? } else { 0 } {
-            let (_tag, size) = (varint(from)?, varint(from)?);
-            from.try_get_bytes(size).map_err(short)?;
+            let (tag, size) = (varint(from)?, varint(from)?);
+            last = Some((tag, from.try_get_bytes(size).map_err(short)?));
         }
-        Ok(())
+        Ok(last)
     }
 }
 
@@ -146,6 +152,14 @@ fn short<E>(_: E) -> ProtoError {
 
 fn not_null<T>(value: Option<T>) -> Result<T> {
     value.ok_or(ProtoError::NegativeLength { field: "length", value: -1 })
+}
+
+fn put_varint(out: &mut impl ByteBufMut, mut rest: usize) {
+    while rest >= 0x80 {
+        out.put_u8(rest as u8 | 0x80);
+        rest >>= 7;
+    }
+    out.put_u8(rest as u8);
 }
 
 fn varint(from: &mut impl ByteBuf) -> Result<usize> {
@@ -163,7 +177,7 @@ fn varint(from: &mut impl ByteBuf) -> Result<usize> {
 macro_rules! numbers {
     ($($kind:ty),*) => {$(
         impl Wire for $kind {
-            fn put(&self, out: &mut impl BufMut, _: Form) {
+            fn put(&self, out: &mut impl ByteBufMut, _: Form) {
                 out.put_slice(&self.to_be_bytes());
             }
 
@@ -182,7 +196,7 @@ numbers!(u8, i8, i16, u16, i32, i64, u128);
 macro_rules! converted {
     ($($kind:ty: $to:expr, $from:expr;)*) => {$(
         impl Wire for $kind {
-            fn put(&self, out: &mut impl BufMut, form: Form) {
+            fn put(&self, out: &mut impl ByteBufMut, form: Form) {
                 $to(self).put(out, form);
             }
 
@@ -199,12 +213,13 @@ converted! {
     StrBytes: |it: &StrBytes| Some(it.clone()), not_null;
     BrokerId: |it: &BrokerId| it.0, |id| Ok(BrokerId(id));
     ProducerId: |it: &ProducerId| it.0, |id| Ok(ProducerId(id));
+    Option<GroupId>: |it: &Option<GroupId>| it.clone().map(|id| id.0), |id: Option<_>| Ok(id.map(GroupId));
     GroupId: |it: &GroupId| it.0.clone(), |id| Ok(GroupId(id));
     TopicName: |it: &TopicName| it.0.clone(), |name| Ok(TopicName(name));
 }
 
 impl Wire for Option<StrBytes> {
-    fn put(&self, out: &mut impl BufMut, form: Form) {
+    fn put(&self, out: &mut impl ByteBufMut, form: Form) {
         form.put_length(out, self.as_deref().map(str::len), size_of::<i16>());
         out.put_slice(self.as_deref().unwrap_or_default().as_bytes());
     }
@@ -216,7 +231,7 @@ impl Wire for Option<StrBytes> {
 }
 
 impl<T: Wire> Wire for Vec<T> {
-    fn put(&self, out: &mut impl BufMut, form: Form) {
+    fn put(&self, out: &mut impl ByteBufMut, form: Form) {
         form.put_length(out, Some(self.len()), size_of::<i32>());
         self.iter().for_each(|element| element.put(out, form));
     }
@@ -227,7 +242,7 @@ impl<T: Wire> Wire for Vec<T> {
 }
 
 impl<T: Wire> Wire for Option<Vec<T>> {
-    fn put(&self, out: &mut impl BufMut, form: Form) {
+    fn put(&self, out: &mut impl ByteBufMut, form: Form) {
         match self {
             Some(elements) => elements.put(out, form),
             None => form.put_length(out, None, size_of::<i32>()),
@@ -242,5 +257,31 @@ impl<T: Wire> Wire for Option<Vec<T>> {
             elements.push(T::get(from, form)?);
         }
         Ok(Some(elements))
+    }
+}
+
+impl Wire for Option<Bytes> {
+    fn put(&self, out: &mut impl ByteBufMut, form: Form) {
+        form.put_length(out, self.as_ref().map(Bytes::len), size_of::<i32>());
+        out.put_shared_bytes(self.clone().unwrap_or_default());
+    }
+
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Option<Bytes>> {
+        let length = form.get_length(from, size_of::<i32>())?;
+        length.map(|length| from.try_get_bytes(length).map_err(short)).transpose()
+    }
+}
+
+/// Where it can be null, a byte before it says so.
+trait Structure: Wire {}
+
+impl<T: Structure> Wire for Option<T> {
+    fn put(&self, out: &mut impl ByteBufMut, form: Form) {
+        out.put_i8(if self.is_some() { 1 } else { -1 });
+        self.iter().for_each(|it| it.put(out, form));
+    }
+
+    fn get(from: &mut impl ByteBuf, form: Form) -> Result<Option<T>> {
+        (i8::get(from, form)? >= 0).then(|| T::get(from, form)).transpose()
     }
 }

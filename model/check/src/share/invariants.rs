@@ -1,0 +1,140 @@
+//! The invariants, and the conditions that some state must meet.
+
+use kraft_model::share::{
+    Acknowledgement, Effect, Event, Member, OPEN, SessionRequest, Sessions, Verdict,
+};
+use kraft_model::{ErrorCode, Machine, Offset};
+
+use super::actions::Action;
+use super::config::{Fault, ShareModel};
+use super::ghost::Broken;
+use super::state::State;
+use crate::frame::{Invariant, Witness};
+use crate::hosted::{SOUND, SOUND_RULE};
+
+pub const HOLDER: &str = "a record has one holder, and only that one acknowledges it";
+pub const COUNTS: &str = "a record's count rises by one with each delivery, up to the limit";
+pub const CONFIRMED: &str = "a record that was confirmed as finished does not come again";
+pub const CLEAN: &str = "members get only committed records that the log has";
+pub const BOUNDED: &str = "deliveries stay within the window and the member's limit";
+pub const ALONE: &str = "a record's last delivery has no other record";
+pub const DRAINS: &str = "when the faults end, the group finishes all records and skips none";
+pub const REFUSES: &str = "wrong epochs, ranges and members are refused and change nothing";
+
+fn keeps(state: &State, broken: Broken) -> bool {
+    !state.ghost.broken.contains(&broken)
+}
+
+pub const INVARIANTS: &[Invariant<ShareModel>] = &[
+    (
+        HOLDER,
+        |_, it| keeps(it, Broken::Holder),
+        "S10, S16, S18: a lock ends by its holder, its time, or its share session",
+    ),
+    (
+        COUNTS,
+        |_, it| keeps(it, Broken::Count),
+        "S14, S17: each way back from a delivery checks the limit",
+    ),
+    (
+        CONFIRMED,
+        |_, it| keeps(it, Broken::Confirmed),
+        "S27, S28: success follows a store, which nothing older replaces",
+    ),
+    (
+        CLEAN,
+        |_, it| keeps(it, Broken::Unclean),
+        "S20: the leader leaves out markers and aborted records",
+    ),
+    (
+        BOUNDED,
+        |_, it| keeps(it, Broken::Window),
+        "S14, S15: the window begins at the stored start offset",
+    ),
+    (ALONE, |_, it| keeps(it, Broken::Poison), "S19: suspects go out in ever smaller numbers"),
+    (DRAINS, drains, "S13, S21, S25 to S30: the stored progress has only what was finished"),
+    (
+        REFUSES,
+        |_, it| refuses_ranges(it) && refuses_epochs(it),
+        "S9, S16: a request applies wholly or not at all",
+    ),
+    (SOUND, |_, it| it.coordinator.is_sound, SOUND_RULE),
+];
+
+/// A member opens a share session at the present leader, and accepts all that it gets. The others are silent.
+fn drains(model: &ShareModel, state: &State) -> bool {
+    let (mut state, broker) = (state.clone(), state.leader);
+    let member = model.members.iter().rposition(|&it| it == broker).unwrap_or_default();
+    while !state.late.is_empty() {
+        state.apply(model, Action::Late(0));
+    }
+    while state.carry(0).or(state.carry(1)).is_some() {}
+    (0..model.settings.lock_ms).for_each(|_| state.tick());
+    state.members[member].seat = None;
+    state.members[member].held.clear();
+    let end = state.log.last_stable();
+    (0..end.0 + 4).any(|_| {
+        state.fetch(model, member, end.0, false);
+        for offset in state.members[member].held.clone() {
+            state.acknowledge(broker, member, offset, Verdict::Accept);
+        }
+        while state.carry(broker).is_some() {}
+        let mut due = (state.ghost.first.unwrap_or(end).0..end.0).map(Offset);
+        state.stored_start() == Some(end)
+            && due.all(|it| !state.log.has_record(it) || state.ghost.done.contains(&it))
+    })
+}
+
+fn refuses_ranges(state: &State) -> bool {
+    state.brokers.iter().flatten().all(|leader| {
+        let Some((&offset, &(holder, _))) = leader.seen.holders.first_key_value() else {
+            return true;
+        };
+        let Some(seat) = &state.members[holder].seat else { return true };
+        let one =
+            |at: Offset| Acknowledgement { offsets: at..at.plus(1), verdict: Verdict::Accept };
+        let wrong = [
+            (Member(0), vec![one(offset)]),
+            (seat.member, vec![one(offset), one(offset)]),
+            (seat.member, vec![one(offset), one(state.log.end())]),
+        ];
+        wrong.into_iter().all(|(member, parts)| {
+            let (mut machine, mut effects) = (leader.machine.clone(), Vec::new());
+            machine.step(
+                &mut (),
+                Event::Acknowledge { request: 0, member, parts, now: state.now },
+                &mut effects,
+            );
+            machine == leader.machine
+                && matches!(effects[..], [Effect::Acknowledged { result: Err(_), .. }])
+        })
+    })
+}
+
+fn refuses_epochs(state: &State) -> bool {
+    let (mut sessions, skipping) = (Sessions::clone(&state.sessions), state.session_request(0, 2));
+    let further = SessionRequest { member: "C", epoch: OPEN, ..skipping };
+    sessions.advance(skipping, usize::MAX).is_err()
+        && sessions.advance(further, 0) == Err(ErrorCode::ShareSessionLimitReached)
+        && sessions == *state.sessions
+}
+
+pub fn witnesses(model: &ShareModel) -> Vec<Witness<ShareModel>> {
+    let mut all: Vec<Witness<ShareModel>> =
+        vec![("the group has finished the whole log, after all faults", |model, it| {
+            let is_whole = it.log.batches.len() == model.batches.len() && it.faults.is_empty();
+            is_whole && it.stored_start() == Some(it.log.end()) && !it.ghost.confirmed.is_empty()
+        })];
+    if model.verdicts.contains(&Verdict::Release) || model.faults.contains(&Fault::Tick) {
+        all.push(("a record is dropped at the limit", |_, it| {
+            it.ghost.done.len() > it.ghost.confirmed.len()
+        }));
+    }
+    if model.faults.contains(&Fault::Elect) {
+        all.push(("two leaders have handed out records", |_, it| {
+            it.brokers.iter().flatten().filter(|leader| !leader.seen.holders.is_empty()).count()
+                == 2
+        }));
+    }
+    all
+}

@@ -1,0 +1,196 @@
+//! A broker around a share partition, and the judgement of what its members get.
+
+use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::share::{
+    Acknowledgement, Acquired, Effect, Event, OPEN, Reset, SharePartition, Verdict, Want,
+};
+use kraft_model::{LeaderEpoch, Machine, Offset};
+
+use super::config::ShareModel;
+use super::ghost::{Broken, Deliveries};
+use super::state::{Leader, PARTITION, State};
+
+/// The id of a request that finishes a record is its offset. All others have this one.
+const OTHER: u64 = u64::MAX;
+
+impl State {
+    /// Returns the effects, which it has carried out.
+    pub(super) fn step(&mut self, broker: usize, event: Event) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        let Some(leader) = &mut self.brokers[broker] else { return effects };
+        leader.machine.step(&mut (), event, &mut effects);
+        for effect in &effects {
+            match *effect {
+                Effect::Load => {
+                    let start = if self.settings.reset == Reset::Latest {
+                        self.log.end()
+                    } else {
+                        self.log.start
+                    };
+                    let load = ShareRequest::Load {
+                        partition: PARTITION,
+                        epoch: leader.machine.epoch(),
+                        start,
+                    };
+                    leader.question = Some((load, None));
+                }
+                Effect::Store(ref store) => {
+                    let store = ShareRequest::Store { partition: PARTITION, store: store.clone() };
+                    leader.question = Some((store, None));
+                }
+                Effect::Acknowledged { request, result: Ok(()) } if request != OTHER => {
+                    self.ghost.confirm(Offset(request as i64), leader.seen.grant);
+                }
+                Effect::SetTimer { at } => leader.timer = Some(at),
+                Effect::Dropped(ref offsets) => {
+                    for offset in (offsets.start.0..offsets.end.0).map(Offset) {
+                        let is_due = leader
+                            .seen
+                            .counts
+                            .get(&offset)
+                            .is_none_or(|&it| it >= self.settings.delivery_limit);
+                        self.ghost.require(is_due, Broken::Count);
+                        self.ghost.finish(offset, leader.seen.grant);
+                    }
+                }
+                Effect::Unload => {
+                    self.late
+                        .extend(leader.question.take().filter(|it| it.1.is_none()).map(|it| it.0));
+                    self.brokers[broker] = None;
+                    break;
+                }
+                Effect::Acknowledged { .. } | Effect::Deliver { .. } => {}
+            }
+        }
+        effects
+    }
+
+    /// The broker's question reaches the coordinator, or its answer the broker. `None` if there is none.
+    pub(super) fn carry(&mut self, broker: usize) -> Option<()> {
+        let leader = self.brokers[broker].as_mut()?;
+        let event = match leader.question.take()? {
+            (question, None) => {
+                let answer = self.ask(question.clone());
+                self.brokers[broker].as_mut()?.question = Some((question, Some(answer)));
+                return Some(());
+            }
+            (_, Some(Ok(ShareResponse::Loaded(store)))) => {
+                let replaced =
+                    self.log.replaced.filter(|_| store.progress.epoch == Some(LeaderEpoch(0)));
+                let epoch_end = store.progress.epoch.map(|_| replaced.unwrap_or(self.log.end()));
+                (leader.seen.grant, leader.seen.stored) = (store.grant, store.progress.start);
+                Event::Loaded { store, epoch_end }
+            }
+            (ShareRequest::Store { store, .. }, Some(Ok(_))) => {
+                leader.seen.stored = store.progress.start;
+                Event::Stored
+            }
+            _ => Event::Deposed,
+        };
+        self.step(broker, event);
+        Some(())
+    }
+
+    /// Asks for one record, or for the rest of a batch.
+    pub(super) fn fetch(
+        &mut self,
+        model: &ShareModel,
+        at: usize,
+        records: i64,
+        is_exact: bool,
+    ) -> Option<()> {
+        let seat = self.members[at].seat.clone().or_else(|| self.advance(at, OPEN))?;
+        let (broker, member, visit) = (model.members[at], seat.member, seat.partitions.first()?.1);
+        self.members[at].seat = Some(seat);
+        let leader = self.brokers[broker].get_or_insert_with(|| Leader {
+            machine: SharePartition::new(model.rules, LeaderEpoch(broker as i32), self.settings),
+            timer: None,
+            question: None,
+            seen: Deliveries::default(),
+        });
+        if !leader.machine.knows(member, visit) {
+            self.step(broker, Event::Joined { member, visit });
+        }
+        let next =
+            self.brokers[broker].as_ref()?.machine.next(self.log.end(), self.log.last_stable())?;
+        let want = Want { member, records, is_exact, has_others: false };
+        let event = match next.start < self.log.start {
+            true => Event::StartMoved(self.log.start),
+            false => Event::Read { want, read: self.log.read(&next), now: self.now },
+        };
+        for effect in self.step(broker, event) {
+            if let Effect::Deliver { records, .. } = effect {
+                self.judge_delivery(broker, at, want, &records);
+            }
+        }
+        Some(())
+    }
+
+    fn judge_delivery(&mut self, broker: usize, at: usize, want: Want, records: &[Acquired]) {
+        let (Some(Leader { seen, .. }), ghost) = (&mut self.brokers[broker], &mut self.ghost)
+        else {
+            return;
+        };
+        let (all, limit) =
+            (records.iter().map(Acquired::records).sum::<i64>(), self.settings.delivery_limit);
+        ghost.require(!want.is_exact || all <= want.records, Broken::Window);
+        for &Acquired { ref offsets, count } in records {
+            ghost.require(count < limit || limit <= 2 || all == 1, Broken::Poison);
+            ghost.require(offsets.end <= seen.stored.plus(self.settings.window), Broken::Window);
+            for offset in (offsets.start.0..offsets.end.0).map(Offset) {
+                let lock = (at, self.now + i64::from(self.settings.lock_ms));
+                ghost.require(seen.holders.insert(offset, lock).is_none(), Broken::Holder);
+                let before = seen.counts.insert(offset, count);
+                ghost.require(
+                    count <= limit && before.is_none_or(|it| it + 1 == count),
+                    Broken::Count,
+                );
+                let is_open = ghost.confirmed.get(&offset).is_none_or(|&grant| seen.grant < grant);
+                ghost.require(is_open, Broken::Confirmed);
+                ghost.require(self.log.has_record(offset), Broken::Unclean);
+                self.members[at].held.insert(offset);
+            }
+        }
+    }
+
+    pub(super) fn acknowledge(
+        &mut self,
+        broker: usize,
+        at: usize,
+        offset: Offset,
+        verdict: Verdict,
+    ) -> Option<()> {
+        let (client, now) = (&mut self.members[at], self.now);
+        client.held.retain(|&it| it != offset || verdict == Verdict::Renew);
+        let finishes = matches!(verdict, Verdict::Accept | Verdict::Reject);
+        let (request, member) =
+            (if finishes { offset.0 as u64 } else { OTHER }, client.seat.as_ref()?.member);
+        let parts = vec![Acknowledgement { offsets: offset..offset.plus(1), verdict }];
+        let effects = self.step(broker, Event::Acknowledge { request, member, parts, now });
+        let is_refused =
+            effects.iter().any(|it| matches!(it, Effect::Acknowledged { result: Err(_), .. }));
+        let seen = &mut self.brokers[broker].as_mut()?.seen;
+        let is_own = seen.holders.get(&offset)?.0 == at;
+        let is_allowed = is_own && (verdict != Verdict::Renew || self.settings.may_renew);
+        self.ghost.require(is_allowed != is_refused, Broken::Holder);
+        match verdict {
+            _ if is_refused => None,
+            Verdict::Renew => {
+                seen.holders.insert(offset, (at, now + i64::from(self.settings.lock_ms)))
+            }
+            _ => seen.holders.remove(&offset),
+        }?;
+        finishes.then(|| self.ghost.finish(offset, seen.grant))
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.now += 1;
+        for broker in 0..self.brokers.len() {
+            let (Some(leader), now) = (&mut self.brokers[broker], self.now) else { continue };
+            leader.seen.holders.retain(|_, &mut (_, until)| until > now);
+            if leader.timer.take_if(|at| *at <= now).is_some() {
+                self.step(broker, Event::Timeout { now });
+            }
+        }
+    }
+}

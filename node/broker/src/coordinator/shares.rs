@@ -1,0 +1,192 @@
+//! Connects the share partitions of this broker with the coordinators of their groups, on whichever broker these are.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{LocalBoxFuture, join_all};
+use kraft_base::limits::{MESSAGE_PARTITIONS, METRICS_PEER_TIME};
+use kraft_base::partitions::ListOffset;
+use kraft_base::shares::{AtLeader, Demand, ShareLeader, Sharer};
+use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::group::{OFFSETS_TOPIC, Request, Response};
+use kraft_model::share::{Acknowledgement, Reset};
+use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
+use kraft_peer::{ShareQuestion, TransactionAnswer, TransactionQuestion};
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+use super::brokers::Brokers;
+use crate::shard::{Answer, Courier, Errand, Task};
+
+/// The pauses between the attempts to reach a coordinator double.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+
+pub struct Leader {
+    brokers: Arc<Brokers>,
+    courier: Courier,
+}
+
+impl Leader {
+    pub fn new(brokers: Brokers) -> Leader {
+        let brokers = Arc::new(brokers);
+        let own = Arc::clone(&brokers);
+        let courier = Arc::new(move |errand| drop(tokio::spawn(Arc::clone(&own).run(errand))));
+        Leader { brokers, courier }
+    }
+}
+
+impl ShareLeader for Leader {
+    fn acknowledge(
+        &self,
+        sharer: &Sharer,
+        partition: TopicPartition,
+        parts: Vec<Acknowledgement>,
+    ) -> oneshot::Receiver<Result<(), ErrorCode>> {
+        self.brokers.partitions.acknowledge(sharer, partition, parts)
+    }
+
+    fn offer<'a>(
+        &'a self,
+        demand: &'a Arc<Demand>,
+        partitions: Vec<(TopicPartition, u64)>,
+    ) -> LocalBoxFuture<'a, ()> {
+        Box::pin(self.brokers.partitions.offer(demand, partitions, &self.courier))
+    }
+
+    fn leave(&self, sharer: &Sharer) {
+        self.brokers.partitions.leave(sharer);
+    }
+
+    fn standings<'a>(
+        &'a self,
+        group: &'a str,
+        partitions: Vec<TopicPartition>,
+    ) -> LocalBoxFuture<'a, Vec<AtLeader>> {
+        let image = self.brokers.images.borrow().clone();
+        let mut by_leader: BTreeMap<Option<NodeId>, Vec<TopicPartition>> = BTreeMap::new();
+        for id in partitions {
+            by_leader.entry(image.partition(id).and_then(|it| it.leader)).or_default().push(id);
+        }
+        let ask = async move |(leader, part): (Option<NodeId>, &[TopicPartition])| {
+            let asked =
+                self.brokers.ask_share(leader?, group, ShareQuestion::Standings(part.to_vec()));
+            match timeout(METRICS_PEER_TIME, asked).await {
+                Ok(Some(TransactionAnswer::Standings(found))) => Some(found),
+                _ => None,
+            }
+        };
+        Box::pin(async move {
+            let parts = by_leader.iter().flat_map(|(&leader, all)| {
+                all.chunks(MESSAGE_PARTITIONS).map(move |part| (leader, part))
+            });
+            join_all(parts.map(&ask)).await.into_iter().flatten().flatten().collect()
+        })
+    }
+}
+
+impl Brokers {
+    /// S28: nothing is rolled back, so an errand is repeated as long as its machine lives.
+    async fn run(self: Arc<Self>, Errand { from, task }: Errand) {
+        let (mut pause, mut question) = (FIRST_PAUSE, None);
+        while !from.has_ended() {
+            // S25: records that arrive while the coordinator is away come after the proposed start.
+            if question.is_none() {
+                question = self.question(from.key.0, &task).await;
+            }
+            if let Some(question) = question.clone()
+                && let Some(answer) = self.attempt(&from.key.1, question).await
+            {
+                return self.partitions.answer_share(from, answer);
+            }
+            sleep(pause).await;
+            pause = LONGEST_PAUSE.min(2 * pause);
+        }
+    }
+
+    async fn question(&self, partition: TopicPartition, task: &Task) -> Option<ShareQuestion> {
+        Some(match *task {
+            Task::Load(epoch, reset) => ShareQuestion::Load {
+                partition,
+                epoch,
+                start: self.start(partition, epoch, reset).await?,
+            },
+            Task::Store(ref store) => ShareQuestion::Store { partition, store: store.clone() },
+        })
+    }
+
+    /// `None` right after an election.
+    async fn start(&self, id: TopicPartition, epoch: LeaderEpoch, reset: Reset) -> Option<Offset> {
+        let list = |query| self.partitions.list_offset(id, Some(epoch), query);
+        let end = list(ListOffset::Latest).await.ok()?.offset;
+        let query = match reset {
+            Reset::Latest => return Some(Offset(end)),
+            Reset::Earliest => ListOffset::Earliest,
+            Reset::Before(ms) => {
+                ListOffset::Timestamp(self.partitions.clock().now().ms.saturating_sub(ms).max(0))
+            }
+        };
+        let found = list(query).await.ok()?.offset;
+        Some(Offset(if found < 0 { end } else { found }))
+    }
+
+    async fn attempt(&self, group: &str, question: ShareQuestion) -> Option<Answer> {
+        use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, GroupIdNotFound};
+        let (_, coordinator) = self.place_in(OFFSETS_TOPIC, group)?;
+        match self.ask_share(coordinator?, group, question).await? {
+            TransactionAnswer::Loaded(Ok(store)) => Some(Answer::Loaded(store)),
+            TransactionAnswer::Stored(Ok(())) => Some(Answer::Stored),
+            TransactionAnswer::Loaded(Err(FencedLeaderEpoch | GroupIdNotFound))
+            | TransactionAnswer::Stored(Err(FencedStateEpoch | GroupIdNotFound)) => {
+                Some(Answer::Refused)
+            }
+            _ => None,
+        }
+    }
+
+    async fn ask_share(
+        &self,
+        broker: NodeId,
+        group: &str,
+        question: ShareQuestion,
+    ) -> Option<TransactionAnswer> {
+        let group = group.to_owned();
+        match broker == self.me {
+            true => Some(self.answer_share(group, question).await),
+            false => self.ask(broker, TransactionQuestion::Share { group, question }).await,
+        }
+    }
+
+    pub async fn answer_share(&self, group: String, question: ShareQuestion) -> TransactionAnswer {
+        match question {
+            ShareQuestion::Load { partition, epoch, start } => {
+                let response =
+                    self.decide(group, ShareRequest::Load { partition, epoch, start }).await;
+                TransactionAnswer::Loaded(response.and_then(|response| match response {
+                    ShareResponse::Loaded(store) => Ok(store),
+                    _ => Err(ErrorCode::UnknownServerError),
+                }))
+            }
+            ShareQuestion::Store { partition, store } => {
+                let response = self.decide(group, ShareRequest::Store { partition, store }).await;
+                TransactionAnswer::Stored(response.map(drop))
+            }
+            ShareQuestion::Standings(partitions) => {
+                TransactionAnswer::Standings(self.partitions.standings(&group, partitions).await)
+            }
+        }
+    }
+
+    async fn decide(
+        &self,
+        group: String,
+        request: ShareRequest,
+    ) -> Result<ShareResponse, ErrorCode> {
+        let (at, _) = self.place_in(OFFSETS_TOPIC, &group).ok_or(ErrorCode::NotCoordinator)?;
+        match self.groups.ask(&self.requester, at, Request::Share { group, request }).await? {
+            Response::Share(response) => response,
+            _ => Err(ErrorCode::NotCoordinator),
+        }
+    }
+}

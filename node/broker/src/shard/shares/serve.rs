@@ -1,0 +1,244 @@
+//! Reads the log for the fetches that wait at share partitions.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use kraft_base::limits::budget::Taken;
+use kraft_base::partitions::{FetchItem, FetchRead};
+use kraft_base::shares::{Delivery, Demand};
+use kraft_model::share::{Acquired, Batch, Content, Event, Read};
+use kraft_model::{ErrorCode, Offset};
+use kraft_records::RecordBatch;
+
+use super::command::{Key, ShareCommand, Tour, Waiter};
+use crate::shard::Shard;
+use crate::shard::command::Command;
+use crate::shard::metrics::add;
+use crate::shard::reads::{Planned, Room};
+
+/// Each read is larger than the estimate by so much, for the batches at its ends.
+const MARGIN_BYTES: usize = 16 * 1024;
+
+impl Shard {
+    /// At the end of a turn.
+    pub(in crate::shard) fn wake_shares(&mut self) {
+        if self.shares.next_due().is_none_or(|due| due > self.now) {
+            return;
+        }
+        let (now, mut slice) = (self.shares.time(self.now), self.time_slice());
+        while self.shares.timers.first().is_some_and(|&(at, _)| at <= now)
+            && let Some((_, key)) = self.shares.timers.pop_first()
+        {
+            self.step_share(&key, Event::Timeout { now });
+        }
+        while slice.allows_more() {
+            if let Some(key) = self.shares.woken.pop_first() {
+                self.serve_share(&key);
+            } else if let Some(tour) = self.shares.tours.pop_front() {
+                self.visit_next(tour);
+            } else {
+                break;
+            }
+        }
+    }
+
+    fn visit_next(&mut self, mut tour: Tour) {
+        let demand =
+            tour.demand.upgrade().filter(|it| !it.sharer.has_left() && it.lock().room().is_some());
+        let Some((demand, (id, visit))) = demand.zip(tour.partitions.next()) else { return };
+        let key = (id, Arc::clone(&demand.sharer.group));
+        if let Err(error) = self.check_share_leader(&key) {
+            demand.fail(id, error);
+            return self.shares.tours.push_back(tour);
+        }
+        self.join_share(&key, &demand, visit, &tour.courier);
+        let Some(waiters) = self.shares.hosted.get_mut(&key).map(|it| &mut it.waiters) else {
+            return;
+        };
+        if waiters.len() == waiters.capacity() {
+            waiters.retain(|waiter| waiter.demand.strong_count() > 0);
+            waiters.reserve(waiters.len());
+        }
+        waiters.push_back(Waiter { demand: Arc::downgrade(&demand), tour: Some(tour) });
+        self.serve_share(&key);
+    }
+
+    /// The offsets that can be acquired.
+    fn next_shared(&self, key: &Key) -> Option<Range<Offset>> {
+        let (slot, hosted) = (self.slots.get(&key.0)?, self.shares.hosted.get(key)?);
+        let readable = slot.replica.readable(&slot.log, None).ok()?;
+        hosted.machine.next(readable.high_watermark, readable.last_stable)
+    }
+
+    /// Reads for the longest waiting fetch. If there is nothing to read, all go on with their tours.
+    fn serve_share(&mut self, key: &Key) {
+        let led = self.check_share_leader(key).ok().and_then(|()| self.slots.get(&key.0));
+        let Some(start) = led.map(|slot| slot.start()) else { return };
+        let mut next = self.next_shared(key);
+        if next.as_ref().is_some_and(|next| next.start < start) {
+            self.step_share(key, Event::StartMoved(start));
+            next = self.next_shared(key);
+        }
+        let Some(hosted) = self.shares.hosted.get_mut(key).filter(|it| !it.is_reading) else {
+            return;
+        };
+        let is_due = |waiter: &Waiter| {
+            waiter.demand.upgrade().is_none_or(|it| hosted.machine.serves(it.sharer.member))
+        };
+        while let Some(next) = &next
+            && let Some(first) = hosted.waiters.iter().position(is_due)
+            && let Some(waiter) = hosted.waiters.remove(first)
+        {
+            let Some(demand) = waiter.demand.upgrade() else { continue };
+            let Some((want, bytes)) = demand.lock().room() else { continue };
+            let records = want.records.min(next.end.since(next.start)) as usize;
+            let item = FetchItem {
+                partition: key.0,
+                offset: next.start,
+                leader_epoch: None,
+                last_epoch: None,
+                max_bytes: bytes.min(records * hosted.record_bytes + MARGIN_BYTES),
+                from_leader_only: true,
+                only_check: false,
+                committed_only: hosted.machine.settings().committed_only,
+            };
+            return self.read_shared(key, waiter, &demand, item);
+        }
+        self.shares.tours.extend(hosted.waiters.iter_mut().rev().map_while(|it| it.tour.take()));
+    }
+
+    fn read_shared(&mut self, key: &Key, waiter: Waiter, demand: &Demand, item: FetchItem) {
+        let Some((slot, hosted)) = self.slots.get(&key.0).zip(self.shares.hosted.get_mut(key))
+        else {
+            return;
+        };
+        hosted.is_reading = true;
+        let (life, metrics) = (hosted.life(key), Arc::clone(&self.metrics));
+        let mut room = Room { memory: demand.memory.nothing(), is_short: false };
+        let planned = match room.read(slot, &item, item.max_bytes) {
+            Ok(read) => Planned::new(&item, read, None, &mut room, &metrics),
+            Err(error) => Planned::Failed(error),
+        };
+        let (waits_for_device, on_failure) =
+            (matches!(planned, Planned::Later(_)), self.on_failed_read());
+        let finish = move || {
+            let read = planned.finish(&item, &mut room, &metrics);
+            let read = read.inspect_err(|_| on_failure(item.partition, item.offset));
+            ShareCommand::Read(life, waiter, read, room.memory)
+        };
+        if waits_for_device {
+            let handle = self.handle.clone();
+            drop(kraft_platform::spawn_blocking(move || {
+                handle.deliver(Command::Share(Box::new(finish())))
+            }));
+        } else {
+            self.work_on_share(finish());
+        }
+    }
+
+    pub(super) fn share_read(
+        &mut self,
+        key: &Key,
+        waiter: Waiter,
+        read: Result<FetchRead, ErrorCode>,
+        memory: Taken,
+    ) {
+        let waits_on = waiter.demand.upgrade().is_some_and(|demand| match read {
+            Ok(read) => {
+                // The read may have had only batches that nobody gets.
+                let before = self.next_shared(key);
+                !self.acquire(key, &demand, read, memory) && self.next_shared(key) != before
+            }
+            Err(_) => {
+                demand.fail(key.0, ErrorCode::KafkaStorageError);
+                false
+            }
+        });
+        let Some(hosted) = self.shares.hosted.get_mut(key) else { return };
+        hosted.is_reading = false;
+        match waiter {
+            // Those on a tour stay together at the end of the queue.
+            Waiter { tour: Some(_), .. } if waits_on => hosted.waiters.push_back(waiter),
+            _ if waits_on => hosted.waiters.push_front(waiter),
+            _ => self.shares.tours.extend(waiter.tour),
+        }
+        if !hosted.waiters.is_empty() {
+            self.shares.woken.insert(key.clone());
+        }
+    }
+
+    /// Returns whether the demand has got records.
+    fn acquire(
+        &mut self,
+        key: &Key,
+        demand: &Demand,
+        mut read: FetchRead,
+        mut memory: Taken,
+    ) -> bool {
+        let bytes = read.records.pop().unwrap_or_default();
+        let (batches, places): (Vec<_>, Vec<_>) = batches(&bytes).unzip();
+        let offsets = Vec::from_iter(batches.iter().map(|batch| batch.offsets.clone()));
+        if let Some(hosted) = self.shares.hosted.get_mut(key) {
+            let records: i64 = offsets.iter().map(|it| it.end.since(it.start)).sum();
+            hosted.record_bytes = bytes.len().div_ceil(records.max(1) as usize);
+        }
+        let aborted = read.aborted.iter().map(|it| (it.first, it.producer)).collect();
+        let (read, now) = (Read { batches, aborted }, self.shares.time(self.now));
+        let mut filling = demand.lock();
+        let event = filling.room().map(|(want, _)| Event::Read { want, read, now });
+        let Some((records, is_alone)) = event.and_then(|event| self.step_share(key, event)) else {
+            return false;
+        };
+        memory.keep(bytes.len());
+        let bytes = acquired_batches(&bytes, offsets.into_iter().zip(places), &records);
+        for it in &records {
+            add(&self.metrics.share_delivered, it.records() as usize);
+            add(&self.metrics.share_redelivered, it.records() as usize * usize::from(it.count > 1));
+        }
+        add(&self.metrics.bytes_out, bytes.len());
+        self.metrics.topics.count(key.0.topic, |it| add(&it.bytes_out, bytes.len()));
+        filling.add(key.0, Delivery { bytes, records, memory }, is_alone);
+        drop(filling);
+        demand.end_wait();
+        true
+    }
+}
+
+/// Each whole batch with its place in the bytes.
+fn batches(bytes: &[u8]) -> impl Iterator<Item = (Batch, Range<usize>)> {
+    let mut end = 0;
+    std::iter::from_fn(move || {
+        let header = RecordBatch::read_header(bytes.get(end..)?).ok()?;
+        let content = match header {
+            it if it.is_control() => Content::Marker(it.producer_id),
+            it if it.record_count == 0 => Content::Nothing,
+            it if it.is_transactional() => Content::Transactional(it.producer_id),
+            _ => Content::Records,
+        };
+        end += header.size;
+        let batch = Batch { offsets: header.base..header.end(), content };
+        (end <= bytes.len()).then_some((batch, end - header.size..end))
+    })
+}
+
+/// Those of the batches that have an acquired record. They are copied only if others lie between them.
+fn acquired_batches(
+    bytes: &Bytes,
+    batches: impl Iterator<Item = (Range<Offset>, Range<usize>)>,
+    records: &[Acquired],
+) -> Bytes {
+    let mut parts: Vec<Range<usize>> = Vec::new();
+    for (offsets, place) in batches {
+        let next = records.get(records.partition_point(|it| it.offsets.end <= offsets.start));
+        if next.is_some_and(|it| it.offsets.start < offsets.end) {
+            let start =
+                parts.pop_if(|last| last.end == place.start).map_or(place.start, |it| it.start);
+            parts.push(start..place.end);
+        }
+    }
+    match &parts[..] {
+        [only] => bytes.slice(only.clone()),
+        _ => Vec::from_iter(parts.into_iter().map(|part| &bytes[part])).concat().into(),
+    }
+}
