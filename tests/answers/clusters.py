@@ -29,6 +29,12 @@ SETTINGS = {
     "broker.session.timeout.ms": 60000,
     "controller.quorum.fetch.timeout.ms": 10000,
 }
+QUEUES = {
+    **{f"share.coordinator.state.topic.{key}": 1 for key in ["num.partitions", "replication.factor", "min.isr"]},
+    "group.share.assignment.interval.ms": 0,
+    "group.streams.assignment.interval.ms": 0,
+    "group.streams.initial.rebalance.delay.ms": 0,
+}
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
@@ -55,10 +61,10 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def prepared(system, count, has_authorizer):
+def prepared(system, count, has_authorizer, more=()):
     """A running cluster of "kraft" or "kafka", after the cases of preparation.txt."""
     kind, ids = {"kraft": Kraft, "kafka": ApacheKafka}[system], range(1, count + 1)
-    settings = SETTINGS | (AUTHORIZER if has_authorizer else {})
+    settings = SETTINGS | dict(more) | (AUTHORIZER if has_authorizer else {})
     listeners = ["PLAINTEXT", "CONTROLLER", *["LOGIN"] * has_authorizer]
     with (tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as folder,
           kind(settings, controllers=ids, brokers=ids, listeners=listeners, directory=pathlib.Path(folder)) as nodes):

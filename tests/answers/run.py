@@ -19,13 +19,14 @@ enter_venv("answers", "-r", HERE / "requirements.txt")
 import generated
 import keys
 from cases import written
-from clusters import prepared
+from clusters import QUEUES, prepared
 from compare import Reasons, differences
 from play import Play
 
 # The number of nodes, whether they have the authorizer, and the cases.
 SETUPS = {
     "written": (1, False, lambda: written("topics.txt", "records.txt", "configs.txt", "groups.txt", "transactions.txt")),
+    "queues": (1, False, lambda: written("shares.txt", "streams.txt")),
     "generated": (1, False, generated.on_one_node),
     "keys": (1, False, keys.cases),
     "three": (3, False, lambda: [*written("three.txt"), *generated.on_three_nodes()]),
@@ -37,7 +38,8 @@ THREADS = 6
 def ask(system, setup, only):
     """The responses of each case."""
     nodes, has_authorizer, make = SETUPS[setup]
-    with prepared(system, nodes, has_authorizer) as cluster, concurrent.futures.ThreadPoolExecutor(THREADS) as threads:
+    more = QUEUES if setup == "queues" else {}
+    with prepared(system, nodes, has_authorizer, more) as cluster, concurrent.futures.ThreadPoolExecutor(THREADS) as threads:
         if (system, setup) == ("kafka", "keys"):
             keys.record(cluster)
         cases = [it for it in enumerate(make(), 1) if re.search(only, it[1].title)]

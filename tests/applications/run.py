@@ -11,6 +11,7 @@ import traceback
 
 import connect
 import frameworks
+import group_types
 import mirror
 import tools
 import wire
@@ -27,15 +28,19 @@ RECIPES = {
     "debezium": connect.debezium,
     "mirror-maker": mirror.both_ways,
     "streams": frameworks.streams,
+    "streams-protocol": group_types.streams_protocol,
+    "queues": group_types.queues,
     "flink": lambda: frameworks.flink("2.2.0", "5.0.0-2.2", "INCREMENTING"),
     "flink-pooling": lambda: frameworks.flink("2.2.0", "5.0.0-2.2", "POOLING"),
     "flink-2.0": lambda: frameworks.flink("2.0.0", "4.0.1-2.0", "INCREMENTING"),
     "spark": frameworks.spark,
     "spring": frameworks.spring,
-    # They show that these three recipes expect what Apache Kafka does.
+    # They show that these recipes expect what Apache Kafka does.
     "wire-on-kafka": lambda: wire.answers(on_kafka=True),
     "tools-on-kafka": lambda: tools.command_lines(on_kafka=True),
     "admin-on-kafka": lambda: tools.admin(on_kafka=True),
+    "streams-protocol-on-kafka": lambda: group_types.streams_protocol(on_kafka=True),
+    "queues-on-kafka": lambda: group_types.queues(on_kafka=True),
 }
 
 

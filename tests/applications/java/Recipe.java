@@ -54,6 +54,8 @@ public final class Recipe {
 
     /** Kills a node of a cluster that is whole. It is started again at once. */
     public static void kill(String option, String name) throws IOException, InterruptedException {
+        // Apache Kafka runs as a single node.
+        if (System.getenv("KRAFT_DIR") == null) return;
         kraft("wait");
         kraft("kill", option, name);
         System.out.println("ok: kill " + option + " " + name);

@@ -6,6 +6,7 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.errors.InvalidStateStoreException;
@@ -16,11 +17,15 @@ import org.apache.kafka.streams.state.*;
 public class StreamsApp {
     static final int USERS = 20;
     static final int ORDERS = 1500;
+    static final String PROTOCOL = System.getProperty("protocol", "classic");
+    static final int REPLICAS = Integer.getInteger("replicas", 3);
 
     public static void main(String[] arguments) {
         judge(() -> {
             var topics = List.of("orders", "payments", "users", "regions", "global", "paid", "located");
-            Admin.create(client()).createTopics(topics.stream().map(it -> new NewTopic(it, 2, (short) 3)).toList()).all().get();
+            var admin = Admin.create(client());
+            if (PROTOCOL.equals("streams")) askForStandbys(admin);
+            admin.createTopics(topics.stream().map(it -> new NewTopic(it, 2, (short) REPLICAS)).toList()).all().get();
             var producer = new KafkaProducer<>(client(), new StringSerializer(), new StringSerializer());
             for (int user = 0; user < USERS; user++) {
                 producer.send(new ProducerRecord<>("users", "u" + user, "r" + user % 3));
@@ -39,12 +44,21 @@ public class StreamsApp {
             producer.flush();
             eventually("counts", ORDERS, () -> total(all, false));
             eventually("counts in windows", ORDERS, () -> total(all, true));
+            eventually("standbys of a key", 1, () -> {
+                var found = all.get(0).queryMetadataForKey("counts", "u1", new StringSerializer());
+                return found == null ? 0 : found.standbyHosts().size();
+            });
             all.remove(1).close();
             eventually("counts after the standbys have taken over", ORDERS, () -> total(all, false));
             expect("records in paid", ORDERS, read("paid", ORDERS));
             read("located", USERS);
-            all.get(0).close();
+            all.get(0).close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
         });
+    }
+
+    static void askForStandbys(Admin admin) throws Exception {
+        var one = new AlterConfigOp(new ConfigEntry("streams.num.standby.replicas", "1"), AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, "app"), List.of(one))).all().get();
     }
 
     static Topology topology() {
@@ -67,8 +81,9 @@ public class StreamsApp {
         var properties = new Properties();
         properties.putAll(client("application.id", "app", "processing.guarantee", "exactly_once_v2", "num.standby.replicas", 1,
             "state.dir", "state-" + instance, "default.key.serde", Serdes.StringSerde.class,
-            "default.value.serde", Serdes.StringSerde.class, "replication.factor", 3, "repartition.purge.interval.ms", 2000,
-            "transaction.timeout.ms", 60_000, "consumer.session.timeout.ms", 15_000));
+            "default.value.serde", Serdes.StringSerde.class, "replication.factor", REPLICAS, "repartition.purge.interval.ms", 2000,
+            "transaction.timeout.ms", 60_000, "group.protocol", PROTOCOL, "application.server", "localhost:" + instance));
+        if (PROTOCOL.equals("classic")) properties.put("consumer.session.timeout.ms", 15_000);
         var streams = new KafkaStreams(topology(), properties);
         streams.setUncaughtExceptionHandler(failure -> {
             fail(failure);

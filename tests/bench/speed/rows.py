@@ -6,9 +6,10 @@ from typing import NamedTuple
 from batches import ONE_SMALL_RECORD
 from growth import IdleBrokers, ManyPartitions, Restart, Trickle
 from local import IdleMemory, RunTrue
+from queues import Load, Queue
 from rebalances import ClassicRebalance, ConsumerRebalance
 from sizes import GB, Sizes
-from systems import FLOOR, RELEASE
+from systems import FLOOR, KAFKA, RELEASE
 from traffic import BATCH_1_MB, BATCH_16_KB, Commit, Consume, Produce, Tail, Transaction
 from workload import ONLY, Workload
 
@@ -78,6 +79,19 @@ def rebalancing(sizes: Sizes) -> list[Row]:
     ]
 
 
+def sharing() -> list[Row]:
+    accepted, flat = "an accepted record of a share group", Target(1.2, 1)
+    return [
+        Row("share-1", f"{accepted}, 1 consumer, over Kafka", Queue(Load(1)), MICROSECONDS, KAFKA, Target(0.5)),
+        Row("share-50", f"{accepted}, 50 consumers, over Kafka", Queue(Load(50)), MICROSECONDS, KAFKA, Target(0.5)),
+        Row("share-consumers", f"{accepted}, 50 consumers over 5", Queue(Load(50), Load(5)), MICROSECONDS, BASE, flat),
+        Row("share-in-flight", f"{accepted}, 4,000 in flight over 400", Queue(Load(50, 160, 4000), Load(50, 160, 400)),
+            MICROSECONDS, BASE, flat),
+        Row("share-first", "elapsed time to a share group's first record, over Kafka", Queue(), MILLISECONDS, KAFKA,
+            Target(0.1), is_cpu=False),
+    ]
+
+
 def writing() -> list[Row]:
     small = Target(2.5, 2)
     return [
@@ -130,4 +144,4 @@ def testing() -> list[Row]:
 
 def all_rows(sizes: Sizes) -> list[Row]:
     """Those on one node come first, and then those on three, so that each JVM warms up once."""
-    return [*reading(sizes), *rebalancing(sizes), *writing(), *growing(sizes), *testing()]
+    return [*reading(sizes), *rebalancing(sizes), *sharing(), *writing(), *growing(sizes), *testing()]

@@ -18,7 +18,7 @@ from results import Results
 from rows import Row, all_rows
 from schedule import Schedule
 from sizes import TINY
-from systems import FLOOR, KRAFT, RELEASE, KraftNodes, System
+from systems import FLOOR, KAFKA, KRAFT, RELEASE, KraftNodes, System
 
 
 def each_row_has_positive_figures(results: Results, rows: list[Row]) -> None:
@@ -26,7 +26,7 @@ def each_row_has_positive_figures(results: Results, rows: list[Row]) -> None:
         (sample,) = results.of(row, KRAFT)
         figures = [sample.cost, sample.base, sample.per_second, sample.p50_ms, sample.p99_ms]
         assert all(figure is None or figure > 0 for figure in figures), f"{row.name}: {sample}"
-        assert row.over == RELEASE or results.verdict(row).ratio, f"{row.name} has no ratio over {row.over}"
+        assert row.over in (RELEASE, KAFKA) or results.verdict(row).ratio, f"{row.name} has no ratio over {row.over}"
 
 
 def consumers_use_a_session_unless_the_row_has_none(results: Results) -> None:

@@ -63,7 +63,8 @@ class KafkaNodes(ProductionKafka):
         ids = range(1, brokers + 1)
         # Deleted topics must not stay for a minute. The delay is also the period of a task, so it is not 0.
         deletion = {"log.segment.delete.delay.ms": 1000, "log.initial.task.delay.ms": 1000}
-        super().__init__(settings_for(brokers) | deletion, controllers=ids[:3], brokers=ids)
+        shares = {f"share.coordinator.state.topic.{key}": 1 for key in ("replication.factor", "min.isr")}
+        super().__init__(settings_for(brokers) | deletion | shares, controllers=ids[:3], brokers=ids)
 
     def jvm(self) -> list[str]:
         """The compilers' threads stay, so that their processor time can be told from the rest."""

@@ -112,7 +112,7 @@ class Tables:
         if any(self.results.of(row, KRAFT) for row in loads):
             parts += ["Throughput and latency of kraft in the same runs:", self.speeds(loads)]
         if others:
-            parts += ["Growth and local clusters, in processor time unless the row says otherwise:",
+            parts += ["Growth, share groups and local clusters, in processor time unless the row says otherwise:",
                       self.costs(others, "ratio", Column("base", self.base))]
         return "\n\n".join(parts)
 
