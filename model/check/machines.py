@@ -12,7 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE = pathlib.Path("model/src")
 PAGE = ROOT / "model/check/results/proof.md"
 
-MACHINES = ["raft", "metadata", "broker", "replica", "coordinator", "group", "transaction", "cleaner"]
+MACHINES = ["raft", "metadata", "broker", "replica", "coordinator", "group", "share", "transaction", "cleaner"]
 
 # Files in the machines' folders that decide nothing in a step of a machine.
 NO_DECISIONS = [

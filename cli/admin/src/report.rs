@@ -206,6 +206,9 @@ fn advice_on_code(code: i16) -> Option<&'static str> {
             "set authorizer.class.name on all nodes, and super.users for who adds the first ACLs"
         }
         ErrorCode::GroupIdNotFound => "list the groups with 'kraft groups list'",
+        ErrorCode::InconsistentGroupProtocol => {
+            "see the group's type with 'kraft groups list'; a share group needs --share"
+        }
         ErrorCode::InvalidConfig => "see all keys with 'kraft configs describe --all KIND NAME'",
         ErrorCode::NotEnoughReplicas => {
             "the ISR is smaller than min.insync.replicas: 'kraft topics describe TOPIC'"

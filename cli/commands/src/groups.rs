@@ -13,7 +13,7 @@ use kraft_local::target::Target;
 /// members: [{id, instance, client_id, host, awaited, partitions}], partitions: [{topic,
 /// partition, offset, end, lag, member}]}]; delete: {group, done}; reset-offsets: [{topic,
 /// partition, before, offset}]. The partitions of a share group also have in_flight (members hold them), returned
-/// (they have come back) and deliveries (the most of one unfinished record).
+/// (they have come back) and deliveries (the most of one unfinished record). Members of streams groups are not listed.
 #[derive(Debug, clap::Args)]
 pub struct GroupsArgs {
     #[command(subcommand)]

@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use kraft_model::coordinator::Fold;
 use kraft_model::group::codec::{self, Encoded};
+use kraft_model::group::share::{ShareRequest, ShareResponse};
 use kraft_model::group::{
     Effect, Event, GroupConfig, GroupCoordinator, GroupState, KnownTopic, Notice, Request,
     Response, Timer, TimerKey,
 };
-use kraft_model::{Epoch, Offset, TopicId};
+use kraft_model::{Epoch, ErrorCode, Offset, TopicId};
 
 use crate::{Mutated, charges};
 
@@ -36,6 +37,14 @@ impl Hash for Hosted {
 
 pub fn session(member: &str) -> TimerKey {
     TimerKey::Session { group: GROUP.to_owned(), member: member.to_owned() }
+}
+
+/// A request about the share group.
+pub fn ask(coordinator: &mut Hosted, request: ShareRequest) -> Result<ShareResponse, ErrorCode> {
+    match coordinator.ask(Request::Share { group: GROUP.to_owned(), request }) {
+        Response::Share(response) => response,
+        _ => Err(ErrorCode::UnknownServerError),
+    }
 }
 
 impl Hosted {

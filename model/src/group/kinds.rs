@@ -18,6 +18,9 @@ pub fn refusal(state: &GroupState, request: &Request) -> Option<Response> {
             let code = ErrorCode::InconsistentGroupProtocol;
             is_taken.then(|| Response::Join(Err(JoinError { code, member: String::new() })))
         }
+        Request::Leave(leave) => streams(&leave.group).map(|_| {
+            Response::Leave(Ok(vec![Err(ErrorCode::UnknownMemberId); leave.members.len()]))
+        }),
         Request::CommitOffsets(commit) => {
             is_shared(&commit.caller.group).then_some(Response::CommitOffsets(Err(code)))
         }

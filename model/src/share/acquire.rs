@@ -21,7 +21,7 @@ impl<R: Rules> SharePartition<R> {
             } else if !is_deliverable {
                 self.skip(batch);
                 continue;
-            } else if left <= 0 {
+            } else if left <= 0 || is_alone {
                 break;
             }
             let mut rest = batch.start..batch.end.min(window_end);
@@ -35,14 +35,20 @@ impl<R: Rules> SharePartition<R> {
                     continue;
                 }
                 let suspects = self.suspects(count, batch.end.since(batch.start));
-                if suspects.is_some() && (want.has_others || !records.is_empty()) {
+                if let Some(most) = suspects.filter(|_| !want.has_others && records.is_empty()) {
+                    (left, is_alone) = (if want.is_exact { left.min(most) } else { most }, true);
+                }
+                let count = count + 1;
+                // Suspects go out only with their equals.
+                let is_equal = records.last().is_none_or(|last| last.count == count);
+                let fits = if is_alone { is_equal } else { suspects.is_none() };
+                if !fits {
                     break 'batches;
                 }
-                for most in suspects.into_iter().chain(want.is_exact.then_some(left)) {
-                    run.end = run.end.min(run.start.plus(most));
+                if want.is_exact || is_alone {
+                    run.end = run.end.min(run.start.plus(left));
                 }
-                (left, is_alone) = (left - run.end.since(run.start), suspects.is_some());
-                let count = count + 1;
+                left -= run.end.since(run.start);
                 self.lock(run.clone(), count, want.member, now, fx);
                 match records.last_mut() {
                     Some(last) if (last.offsets.end, last.count) == (run.start, count) => {
@@ -50,7 +56,7 @@ impl<R: Rules> SharePartition<R> {
                     }
                     _ => records.push(Acquired { offsets: run, count }),
                 }
-                if is_alone || (want.is_exact && left == 0) {
+                if (want.is_exact || is_alone) && left == 0 {
                     break 'batches;
                 }
             }

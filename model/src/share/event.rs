@@ -81,7 +81,7 @@ pub enum Content {
     Records,
     Transactional(ProducerId),
     Marker(ProducerId),
-    /// Compaction has removed all its records (C11).
+    /// Compaction has removed these records (C11). They can be a part of a stored batch.
     Nothing,
 }
 

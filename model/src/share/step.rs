@@ -22,7 +22,10 @@ impl<R: Rules, L> Machine<L> for SharePartition<R> {
             Event::Configured(settings) => self.inner.settings = settings,
             Event::Loaded { store, epoch_end } => self.load(&store, epoch_end),
             Event::Stored => self.stored(),
-            Event::Deposed => return self.unload(fx),
+            Event::Deposed => {
+                self.unload(fx);
+                return variants::note_each(fx);
+            }
         }
         self.settle(fx);
         variants::note_each(fx);

@@ -9,4 +9,5 @@ mod fetchers;
 mod group;
 mod quorum;
 mod round_trip;
+mod share;
 mod transaction;

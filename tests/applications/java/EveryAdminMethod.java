@@ -16,7 +16,6 @@ import org.apache.kafka.common.serialization.*;
 @SuppressWarnings({"removal", "deprecation"})
 public class EveryAdminMethod {
     static final TopicPartition PARTITION = new TopicPartition("t", 0);
-    static final String UNSUPPORTED = "^throws UnsupportedVersion", NO_GROUP = "^throws GroupIdNotFound";
     static Calls calls;
     static Admin admin;
 
@@ -163,16 +162,14 @@ public class EveryAdminMethod {
         calls.gives("listStreamsGroupOffsets", "offset=1",
             () -> admin.listStreamsGroupOffsets(Map.of("st", new ListStreamsGroupOffsetsSpec())).all());
         calls.works("deleteStreamsGroupOffsets", () -> admin.deleteStreamsGroupOffsets("st", Set.of(PARTITION)).all());
-        calls.differs("describeStreamsGroups", NO_GROUP, UNSUPPORTED, () -> admin.describeStreamsGroups(List.of("st")).all());
+        calls.refused("describeStreamsGroups", "GroupIdNotFound", () -> admin.describeStreamsGroups(List.of("st")).all());
         calls.works("deleteStreamsGroups", () -> admin.deleteStreamsGroups(List.of("st")).all());
-        calls.differs("alterShareGroupOffsets", "^null$", UNSUPPORTED,
-            () -> admin.alterShareGroupOffsets("sh", Map.of(PARTITION, 1L)).all());
-        calls.differs("describeShareGroups", "groupId=sh", UNSUPPORTED, () -> admin.describeShareGroups(List.of("sh")).all());
-        calls.differs("listShareGroupOffsets", "t-0", UNSUPPORTED,
+        calls.works("alterShareGroupOffsets", () -> admin.alterShareGroupOffsets("sh", Map.of(PARTITION, 1L)).all());
+        calls.gives("describeShareGroups", "groupId=sh", () -> admin.describeShareGroups(List.of("sh")).all());
+        calls.gives("listShareGroupOffsets", "t-0",
             () -> admin.listShareGroupOffsets(Map.of("sh", new ListShareGroupOffsetsSpec())).all());
-        calls.differs("deleteShareGroupOffsets", "^null$", UNSUPPORTED,
-            () -> admin.deleteShareGroupOffsets("sh", Set.of("t")).all());
-        calls.differs("deleteShareGroups", "^null$", NO_GROUP, () -> admin.deleteShareGroups(List.of("sh")).all());
+        calls.works("deleteShareGroupOffsets", () -> admin.deleteShareGroupOffsets("sh", Set.of("t")).all());
+        calls.works("deleteShareGroups", () -> admin.deleteShareGroups(List.of("sh")).all());
     }
 
     /** One is open, from offset 6 on. */

@@ -24,6 +24,7 @@ mod panics;
 mod permissions;
 mod places;
 mod probes;
+mod queues;
 mod quorum;
 mod refusals;
 mod restarts;

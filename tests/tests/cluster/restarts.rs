@@ -215,3 +215,14 @@ fn a_broker_that_logs_that_it_serves_clients_is_in_its_own_metadata() {
         cluster.node_mut(2).start();
     }
 }
+
+#[test]
+fn wait_outlasts_the_restart_of_the_only_broker() {
+    let local = kraft_tests::local::Local::up(&["--combined=1"]);
+    local.run(&["kill", "1", "--stay-down"]);
+    let mut wait = local.command(&["wait"]).spawn().expect("kraft starts");
+    // Longer than a client tries addresses that refuse it.
+    std::thread::sleep(std::time::Duration::from_secs(2));
+    local.run(&["restart", "1"]);
+    assert!(wait.wait().expect("it ends").success());
+}

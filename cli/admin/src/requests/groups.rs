@@ -288,7 +288,7 @@ fn refuse_members(
     match result {
         Err(error) if error.code() == Some(refusal.code()) => Err(Failure::new(failed())
             .because("the group has members")
-            .next("stop its consumers, and wait until 'kraft groups describe' shows none")),
+            .next("stop its consumers, and wait until 'kraft groups describe' shows it as Empty")),
         result => result.doing(failed),
     }
 }

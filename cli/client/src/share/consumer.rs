@@ -86,8 +86,13 @@ impl ShareConsumer {
         taken: &[Taken],
         verdict: Verdict,
     ) -> Result<(), ClientError> {
-        match self.sessions.get_mut(&self.last) {
-            Some(session) => session.acknowledge(taken, verdict).await,
+        match self.sessions.remove(&self.last) {
+            Some(mut session) => {
+                // After an error the share session ends, which releases the records.
+                session.acknowledge(taken, verdict).await?;
+                self.sessions.insert(self.last, session);
+                Ok(())
+            }
             None => ClientError::check(
                 ApiKey::ShareAcknowledge,
                 ErrorCode::ShareSessionNotFound.code(),
@@ -182,11 +187,15 @@ impl ShareConsumer {
             .with_subscribed_topic_names(Some(
                 self.topics.iter().map(|it| topic_name(it)).collect(),
             ));
-        let removed =
-            [ErrorCode::UnknownMemberId, ErrorCode::FencedMemberEpoch, ErrorCode::GroupIdNotFound];
+        let is_removed = |code| match ErrorCode::from_code(code) {
+            Some(ErrorCode::GroupIdNotFound) => epoch != JOIN,
+            error => {
+                matches!(error, Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch))
+            }
+        };
         let beat = self.client.with_coordinator(&self.group, async |connection, _| {
             let response = connection.call(&request, self.client.options().request_timeout).await?;
-            if epoch == JOIN || !removed.map(ErrorCode::code).contains(&response.error_code) {
+            if !is_removed(response.error_code) {
                 ClientError::check(
                     ApiKey::ShareGroupHeartbeat,
                     response.error_code,

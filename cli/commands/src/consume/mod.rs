@@ -44,7 +44,8 @@ pub struct ConsumeArgs {
     #[arg(long, short, value_name = "GROUP", conflicts_with = "partition")]
     group: Option<String>,
     /// Consume as a member of this share group: each record goes to one member, and is accepted when it
-    /// is printed. The place to begin only applies to partitions that the group has not read
+    /// is printed, so use -n instead of '| head'. The place to begin only applies to partitions that the
+    /// group has not read, and its share.isolation.level replaces --isolation-level
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "isolation_level"])]
     share: Option<String>,
     /// Only this partition. Can be repeated
@@ -84,6 +85,10 @@ enum IsolationLevel {
 pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     if args.from_beginning && args.offset.iter().any(|begin| *begin != Begin::Json) {
         return Err(Failure::usage("--from-beginning and --offset name two places to begin"));
+    }
+    if matches!(args.start(), Start::Offset(_)) && args.share.is_some() {
+        return Err(Failure::usage("a share group has an offset in each partition")
+            .next("set them with 'kraft groups reset-offsets GROUP --to-offset N'"));
     }
     if matches!(args.start(), Start::Offset(_)) && args.partition.is_empty() {
         return Err(Failure::usage("an offset needs its --partition")

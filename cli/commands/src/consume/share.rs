@@ -19,7 +19,12 @@ pub async fn consume(args: &ConsumeArgs, client: &Client, group: &str) -> Result
         || format!("cannot consume '{}' in share group '{group}'", args.topics.join("', '"));
     let ends = ends(client, args).await.doing(failed)?;
     if args.start() != Start::Latest {
-        begin(client, group, &ends, args.start()).await.doing(failed)?;
+        match begin(client, group, &ends, args.start()).await {
+            Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup.code()) => {
+                return Err(Failure::new(failed()).because("a share group with members takes no start offsets").next(format!("leave out the place to begin, after 'kraft configs alter group {group} --set share.auto.offset.reset=earliest'")));
+            }
+            result => result.doing(failed)?,
+        }
     }
     let mut consumer = ShareConsumer::new(client, group, &args.topics);
     let (mut printer, mut last_record) = (args.printer(), Instant::now());

@@ -43,7 +43,7 @@ async function showGroup(name) {
   groupParts.lag.add(behind)
   groupParts.rate.addRise(partitions.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]))
   groupParts.tables.replaceChildren(
-    table(['Partition', 'Next offset', 'End', 'Behind', ...type === 'share' ? ['In flight', 'Returned', 'Most deliveries'] : ['Member']], offsets),
+    table(['Partition', type === 'share' ? 'Start offset' : 'Next offset', 'End', 'Behind', ...type === 'share' ? ['In flight', 'Returned', 'Most deliveries'] : ['Member']], offsets),
     make('h3', {}, 'Members'),
     people.length ? table(['Client', 'Host', 'Partitions', 'Id'], people) : make('p', { className: 'empty' }, type === 'streams' ? 'kafka-streams-groups.sh shows them.' : 'No consumer runs.'))
 }

@@ -112,6 +112,7 @@ impl State {
             Fault::Compact => self.log.batches[0].content = Content::Nothing,
             Fault::Trim => self.log.start = self.log.batches[0].offsets.end,
             Fault::Configure => {
+                self.brokers[0].as_ref()?;
                 self.settings.delivery_limit -= 1;
                 self.settings.may_renew = false;
                 self.step(0, Event::Configured(self.settings));

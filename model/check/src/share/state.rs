@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kraft_model::group::GroupConfig;
 use kraft_model::group::share::{ShareHeartbeat, ShareRequest, ShareResponse};
-use kraft_model::group::{GroupConfig, Request, Response};
 use kraft_model::share::{Seat, SessionRequest, Sessions, Settings, SharePartition};
 use kraft_model::{ErrorCode, Offset, TopicId, TopicPartition};
 
@@ -12,7 +12,7 @@ use super::config::{Fault, ShareModel};
 use super::ghost::{Deliveries, Ghost};
 use super::log::Log;
 use crate::Mutated;
-use crate::hosted::{GROUP, Hosted};
+use crate::hosted::{GROUP, Hosted, ask};
 
 pub const PARTITION: TopicPartition = TopicPartition { topic: TopicId(1), partition: 1 };
 pub const NAMES: [&str; 2] = ["A", "B"];
@@ -50,13 +50,6 @@ pub struct Leader {
     /// With its answer, once the coordinator has given it.
     pub question: Option<(ShareRequest, Option<Result<ShareResponse, ErrorCode>>)>,
     pub seen: Deliveries,
-}
-
-pub fn ask(coordinator: &mut Hosted, request: ShareRequest) -> Result<ShareResponse, ErrorCode> {
-    match coordinator.ask(Request::Share { group: GROUP.to_owned(), request }) {
-        Response::Share(response) => response,
-        _ => Err(ErrorCode::UnknownServerError),
-    }
 }
 
 impl State {

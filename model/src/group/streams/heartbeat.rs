@@ -3,15 +3,16 @@
 use super::describe::endpoints;
 use super::layout::{Layout, Obstacle};
 use super::request::{StreamsBeat, StreamsHeartbeat};
+use super::task::{Task, Tasks};
 use super::topology::{Application, Topology};
 use crate::digest::Digest;
 use crate::group::active::Active;
-use crate::group::consumer::{ConsumerRecord, Draft, JOIN};
+use crate::group::consumer::{ConsumerRecord, Current, Draft, JOIN, Partitions};
 use crate::group::description::GroupKind;
 use crate::group::service::{GroupService, Step};
 use crate::limits::{MAX_BATCH_BYTES, MAX_SUBTOPOLOGIES};
 use crate::metadata::Refusal;
-use crate::{ErrorCode, Rules};
+use crate::{ErrorCode, Rules, TopicPartition};
 
 impl GroupService {
     pub(in crate::group) fn streams_heartbeat<R: Rules>(
@@ -36,9 +37,9 @@ impl GroupService {
             application.stopped_by.get_or_insert_with(|| id.clone());
         }
         let topology = &application.topology;
-        let unknown =
-            || Refusal::new(ErrorCode::InvalidRequest, "A task is not in the group's topology.");
-        common.owned = owned.map(|tasks| topology.roles(&tasks).ok_or_else(unknown)).transpose()?;
+        let member = draft.group.member(&id).map(|it| it.current);
+        common.owned =
+            owned.map(|tasks| self.listed_roles(topology, &tasks, member)).transpose()?;
         if common.epoch < JOIN {
             let epoch = self.decide_heartbeat(active, draft, common, step)?.epoch;
             let mut draft = Draft::of(&name, step.latest());
@@ -86,6 +87,25 @@ impl GroupService {
             stopped_by: application.stopped_by.clone(),
             endpoints_version: version,
             endpoints: (version != known).then_some(endpoints),
+        })
+    }
+
+    /// A member may still have tasks of a source topic that now has fewer partitions.
+    fn listed_roles(
+        &self,
+        topology: &Topology,
+        tasks: &Tasks,
+        member: Option<&Current>,
+    ) -> Result<Partitions, Refusal> {
+        let layout = Layout::ready(topology, &self.topics).ok();
+        let is_known = |role: &TopicPartition| {
+            let subtopology = &topology.subtopologies[Task::of(*role).subtopology];
+            let count = layout.as_ref().map_or(i32::MAX, |it| it.tasks(subtopology));
+            member.is_none_or(|it| it.has(role)) || (0..count).contains(&role.partition)
+        };
+        let roles = topology.roles(tasks).filter(|roles| roles.iter().all(is_known));
+        roles.ok_or_else(|| {
+            Refusal::new(ErrorCode::InvalidRequest, "A task is not in the group's topology.")
         })
     }
 

@@ -7,7 +7,9 @@ mod life;
 mod log;
 mod offsets;
 mod replay;
+mod shares;
 mod statics;
+mod streams;
 mod syncing;
 mod transactions;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
-use kraft_model::share::{Acknowledgement, Standing};
+use kraft_model::share::{Acknowledgement, Settings, Standing};
 use kraft_model::{ErrorCode, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -15,6 +15,7 @@ pub trait ShareLeader: Send + Sync {
     fn acknowledge(
         &self,
         sharer: &Sharer,
+        settings: Settings,
         partition: TopicPartition,
         parts: Vec<Acknowledgement>,
     ) -> oneshot::Receiver<Result<(), ErrorCode>>;

@@ -10,7 +10,7 @@ use kraft_base::partitions::ListOffset;
 use kraft_base::shares::{AtLeader, Demand, ShareLeader, Sharer};
 use kraft_model::group::share::{ShareRequest, ShareResponse};
 use kraft_model::group::{OFFSETS_TOPIC, Request, Response};
-use kraft_model::share::{Acknowledgement, Reset};
+use kraft_model::share::{Acknowledgement, Reset, Settings};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kraft_peer::{ShareQuestion, TransactionAnswer, TransactionQuestion};
 use tokio::sync::oneshot;
@@ -41,10 +41,11 @@ impl ShareLeader for Leader {
     fn acknowledge(
         &self,
         sharer: &Sharer,
+        settings: Settings,
         partition: TopicPartition,
         parts: Vec<Acknowledgement>,
     ) -> oneshot::Receiver<Result<(), ErrorCode>> {
-        self.brokers.partitions.acknowledge(sharer, partition, parts)
+        self.brokers.partitions.acknowledge(sharer, settings, partition, parts)
     }
 
     fn offer<'a>(

@@ -48,7 +48,8 @@ async fn acknowledge(
     }
     let member = request.member_id.as_deref().unwrap_or_default();
     let seated = call.share_session(group, member, request.share_session_epoch, &[], &[])?;
-    let results = call.acknowledge(&seated, all.by_partition);
+    let settings = call.share_settings(group);
+    let results = call.acknowledge(&seated, settings, all.by_partition);
     drop(seated);
     // This response comes after that of a fetch that waits.
     call.context.waits.end();
@@ -67,7 +68,7 @@ async fn acknowledge(
         partitions,
     });
     Ok(ShareAcknowledgeResponse {
-        acquisition_lock_timeout_ms: call.share_settings(group).lock_ms,
+        acquisition_lock_timeout_ms: settings.lock_ms,
         responses: topics.collect(),
         node_endpoints: leaders.endpoints(call),
         ..Default::default()

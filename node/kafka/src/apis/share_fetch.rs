@@ -94,7 +94,7 @@ async fn fetch(
     let (context, settings) = (&call.context, call.share_settings(group));
     // A request that waits counts as waiting memory. If that is full, it does not wait.
     let waiting = context.memory.waiting.try_take((added.len() + 1) * WAITING_ITEM_BYTES);
-    let acknowledged = call.acknowledge(&seated, acknowledgements.by_partition);
+    let acknowledged = call.acknowledge(&seated, settings, acknowledgements.by_partition);
     drop((request, forgotten, waiting.as_ref().map(|_| call.release())));
 
     // As with Fetch, one request of a connection waits at a time.

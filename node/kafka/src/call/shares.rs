@@ -69,13 +69,14 @@ impl Call {
     pub fn acknowledge(
         &self,
         seated: &Seated,
+        settings: Settings,
         all: ByPartition<Vec<Acknowledgement>>,
     ) -> impl Future<Output = ByPartition<()>> + use<'_> {
         let deadline = Instant::now() + self.config().offsets_commit_timeout;
         let send = |id, parts: Result<_, ErrorCode>| {
             self.check_shared(FaultyApi::ShareAcknowledge, id)?;
             let shares = self.context.backend.shares().ok_or(ErrorCode::UnsupportedVersion)?;
-            Ok(shares.leader.acknowledge(&seated.sharer, id, parts?))
+            Ok(shares.leader.acknowledge(&seated.sharer, settings, id, parts?))
         };
         let sent = Vec::from_iter(all.into_iter().map(|(id, parts)| (id, send(id, parts))));
         async move {

@@ -23,6 +23,7 @@ mod quotas;
 mod records;
 mod repeats;
 mod samples;
+mod shares;
 mod tokens;
 mod topics;
 mod turns;

@@ -10,8 +10,7 @@ use kraft_model::group::{
 
 use super::state::{Action, MembersModel, NAMES, State, heartbeat, partition};
 use crate::frame::{Invariant, Witness};
-use crate::hosted::{GROUP, SOUND, SOUND_RULE, session};
-use crate::share::state::ask;
+use crate::hosted::{GROUP, SOUND, SOUND_RULE, ask, session};
 
 const COVERED: &str = "after a heartbeat of each member, every partition has a subscriber and every subscriber a partition";
 const ANSWERS: &str = "requests succeed exactly when they should, and the others change nothing";

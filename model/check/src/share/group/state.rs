@@ -7,8 +7,7 @@ use kraft_model::group::{Beat, GroupConfig, Partitions, Request, Response};
 use kraft_model::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use crate::Mutated;
-use crate::hosted::{GROUP, Hosted, session};
-use crate::share::state::ask;
+use crate::hosted::{GROUP, Hosted, ask, session};
 
 pub const NAMES: [&str; 3] = ["A", "B", "C"];
 pub const TOPICS: [&str; 2] = ["a", "b"];

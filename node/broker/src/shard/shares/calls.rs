@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kraft_base::shares::{AtLeader, Demand, Sharer};
-use kraft_model::share::Acknowledgement;
+use kraft_model::share::{Acknowledgement, Settings};
 use kraft_model::{ErrorCode, TopicPartition};
 use tokio::sync::oneshot;
 
@@ -16,6 +16,7 @@ impl Partitions {
     pub(crate) fn acknowledge(
         &self,
         sharer: &Sharer,
+        settings: Settings,
         partition: TopicPartition,
         parts: Vec<Acknowledgement>,
     ) -> oneshot::Receiver<Result<(), ErrorCode>> {
@@ -23,7 +24,7 @@ impl Partitions {
         let (key, member) = ((partition, Arc::clone(&sharer.group)), sharer.member);
         self.share(
             self.shard_of(partition),
-            ShareCommand::Acknowledge { key, member, parts, answer },
+            ShareCommand::Acknowledge { key, member, settings, parts, answer },
         );
         answered
     }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use kraft_base::limits::budget::Taken;
 use kraft_base::partitions::FetchRead;
 use kraft_base::shares::{AtLeader, Demand};
-use kraft_model::share::{Acknowledgement, Member, Reset, Store};
+use kraft_model::share::{Acknowledgement, Member, Reset, Settings, Store};
 use kraft_model::{ErrorCode, LeaderEpoch, TopicPartition};
 use tokio::sync::oneshot;
 
@@ -19,6 +19,7 @@ pub enum ShareCommand {
     Acknowledge {
         key: Key,
         member: Member,
+        settings: Settings,
         parts: Vec<Acknowledgement>,
         answer: Acknowledged,
     },

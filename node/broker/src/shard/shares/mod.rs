@@ -5,6 +5,7 @@
 //!   acknowledgement ──▶ machine ──▶ Errand ──▶ the group's coordinator ──▶ Answer ──▶ response
 //! ```
 
+mod batches;
 mod calls;
 mod command;
 mod hosted;

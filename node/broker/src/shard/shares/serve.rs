@@ -3,14 +3,13 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use kraft_base::limits::budget::Taken;
 use kraft_base::partitions::{FetchItem, FetchRead};
 use kraft_base::shares::{Delivery, Demand};
-use kraft_model::share::{Acquired, Batch, Content, Event, Read};
+use kraft_model::share::{Event, Read};
 use kraft_model::{ErrorCode, Offset};
-use kraft_records::RecordBatch;
 
+use super::batches::{acquired_batches, batches, stored};
 use super::command::{Key, ShareCommand, Tour, Waiter};
 use crate::shard::Shard;
 use crate::shard::command::Command;
@@ -177,10 +176,9 @@ impl Shard {
         mut memory: Taken,
     ) -> bool {
         let bytes = read.records.pop().unwrap_or_default();
-        let (batches, places): (Vec<_>, Vec<_>) = batches(&bytes).unzip();
-        let offsets = Vec::from_iter(batches.iter().map(|batch| batch.offsets.clone()));
+        let batches = self.next_shared(key).map_or(Vec::new(), |next| batches(&bytes, &next));
         if let Some(hosted) = self.shares.hosted.get_mut(key) {
-            let records: i64 = offsets.iter().map(|it| it.end.since(it.start)).sum();
+            let records: i64 = stored(&bytes).map(|(it, _)| it.end().since(it.base)).sum();
             hosted.record_bytes = bytes.len().div_ceil(records.max(1) as usize);
         }
         let aborted = read.aborted.iter().map(|it| (it.first, it.producer)).collect();
@@ -191,7 +189,7 @@ impl Shard {
             return false;
         };
         memory.keep(bytes.len());
-        let bytes = acquired_batches(&bytes, offsets.into_iter().zip(places), &records);
+        let bytes = acquired_batches(&bytes, &records);
         for it in &records {
             add(&self.metrics.share_delivered, it.records() as usize);
             add(&self.metrics.share_redelivered, it.records() as usize * usize::from(it.count > 1));
@@ -202,43 +200,5 @@ impl Shard {
         drop(filling);
         demand.end_wait();
         true
-    }
-}
-
-/// Each whole batch with its place in the bytes.
-fn batches(bytes: &[u8]) -> impl Iterator<Item = (Batch, Range<usize>)> {
-    let mut end = 0;
-    std::iter::from_fn(move || {
-        let header = RecordBatch::read_header(bytes.get(end..)?).ok()?;
-        let content = match header {
-            it if it.is_control() => Content::Marker(it.producer_id),
-            it if it.record_count == 0 => Content::Nothing,
-            it if it.is_transactional() => Content::Transactional(it.producer_id),
-            _ => Content::Records,
-        };
-        end += header.size;
-        let batch = Batch { offsets: header.base..header.end(), content };
-        (end <= bytes.len()).then_some((batch, end - header.size..end))
-    })
-}
-
-/// Those of the batches that have an acquired record. They are copied only if others lie between them.
-fn acquired_batches(
-    bytes: &Bytes,
-    batches: impl Iterator<Item = (Range<Offset>, Range<usize>)>,
-    records: &[Acquired],
-) -> Bytes {
-    let mut parts: Vec<Range<usize>> = Vec::new();
-    for (offsets, place) in batches {
-        let next = records.get(records.partition_point(|it| it.offsets.end <= offsets.start));
-        if next.is_some_and(|it| it.offsets.start < offsets.end) {
-            let start =
-                parts.pop_if(|last| last.end == place.start).map_or(place.start, |it| it.start);
-            parts.push(start..place.end);
-        }
-    }
-    match &parts[..] {
-        [only] => bytes.slice(only.clone()),
-        _ => Vec::from_iter(parts.into_iter().map(|part| &bytes[part])).concat().into(),
     }
 }

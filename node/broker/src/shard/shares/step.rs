@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kraft_base::shares::{AtLeader, Demand};
 use kraft_model::log::Log;
-use kraft_model::share::{Acquired, Effect, Event, SharePartition, Start};
+use kraft_model::share::{Acquired, Effect, Event, Settings, SharePartition, Start};
 use kraft_model::{ErrorCode, Shipped};
 
 use super::command::{Answer, Courier, Errand, Key, ShareCommand, Task};
@@ -19,8 +19,9 @@ impl Shard {
     pub(in crate::shard) fn work_on_share(&mut self, command: ShareCommand) {
         match command {
             ShareCommand::Tour(tour) => self.shares.tours.push_back(tour),
-            ShareCommand::Acknowledge { key, member, parts, answer } => {
+            ShareCommand::Acknowledge { key, member, settings, parts, answer } => {
                 let led = self.check_share_leader(&key);
+                self.configure_share(&key, settings);
                 let Some(hosted) = self.shares.hosted.get_mut(&key) else {
                     // The client may no longer wait, here and below.
                     let _ = answer.send(led.and(Err(ErrorCode::InvalidRecordState)));
@@ -107,11 +108,14 @@ impl Shard {
             warning: Default::default(),
             token: Arc::default(),
         });
-        let is_outdated = hosted.machine.settings() != settings;
         if !hosted.machine.knows(member, visit) {
             self.step_share(key, Event::Joined { member, visit });
         }
-        if is_outdated {
+        self.configure_share(key, settings);
+    }
+
+    fn configure_share(&mut self, key: &Key, settings: Settings) {
+        if self.shares.hosted.get(key).is_some_and(|it| it.machine.settings() != settings) {
             self.step_share(key, Event::Configured(settings));
         }
     }

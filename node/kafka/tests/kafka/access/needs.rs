@@ -10,6 +10,7 @@ use proto_kafka::protocol::{Decodable, HeaderVersion, Request};
 
 use crate::client::{encoded, framed};
 use crate::samples::{Sample, TOPIC, TOPIC_ID, filled, name, string};
+use crate::shares::first_fetch;
 
 const BROKER: i8 = 4;
 const GROUP: i8 = 32;
@@ -117,7 +118,17 @@ fn special_forms() -> BTreeMap<&'static str, Requests> {
         ("Metadata for a topic that it creates", edited::<MetadataRequest>(|it, _| ask_for(it, "missing"))),
         ("Produce", sampled::<ProduceRequest>()),
         ("Produce for a transaction", edited::<ProduceRequest>(transactional)),
+        ("ShareAcknowledge", edited::<kraft_messages::ShareAcknowledgeRequest>(|it, _| it.share_session_epoch = 1)),
+        ("ShareFetch", edited::<kraft_messages::ShareFetchRequest>(|it, _| *it = first_fetch(TOPIC))),
+        ("StreamsGroupHeartbeat", edited(with_plain_topology)),
     ])
+}
+
+fn with_plain_topology(request: &mut kraft_messages::StreamsGroupHeartbeatRequest, _: i16) {
+    for it in request.topology.iter_mut().flat_map(|it| &mut it.subtopologies) {
+        it.source_topic_regex.clear();
+        it.copartition_groups.clear();
+    }
 }
 
 fn by_id(request: &mut DeleteTopicsRequest, _: i16) {

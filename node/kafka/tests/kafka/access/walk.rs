@@ -8,9 +8,12 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use kraft_base::limits::budget::Budget;
+use kraft_model::group::share::ShareResponse;
 use kraft_model::group::{OFFSETS_TOPIC, Request, Response};
+use kraft_model::share::SessionRequest;
 use kraft_model::{ErrorCode, transaction};
-use kraft_protocol::{Operation, Resource, TABLE};
+use kraft_protocol::{Backend, Operation, Resource, TABLE};
 use tokio::io::AsyncWriteExt;
 
 use super::needs::{Need, table};
@@ -41,9 +44,24 @@ fn broker(granted: Permissions, asked: Rc<RefCell<Permissions>>) -> FakeBackend 
     for topic in [TOPIC, OFFSETS_TOPIC, transaction::TRANSACTIONS_TOPIC] {
         backend.add_topic(topic, 3);
     }
+    backend.allow_share_groups();
+    // ShareAcknowledge needs it.
+    let session = SessionRequest {
+        group: TOPIC,
+        member: TOPIC,
+        epoch: 0,
+        connection: 0,
+        user: None,
+        added: &[],
+        forgotten: &[],
+    };
+    assert!(
+        backend.shares().is_some_and(|it| it.advance(session, 1, &Budget::new(1 << 20)).is_ok())
+    );
     backend.coordinate_by(|_, request| match request {
         Request::FetchOffsets(_) => Some(Ok(Response::FetchOffsets(Ok(Vec::new())))),
         Request::DeleteOffsets { .. } => Some(Ok(Response::DeleteOffsets(Ok(Vec::new())))),
+        Request::Share { .. } => Some(Ok(Response::Share(Ok(ShareResponse::Forgotten([].into()))))),
         _ => Some(Err(ErrorCode::CoordinatorNotAvailable)),
     });
     backend.authorize_by(move |operation, resource| {
@@ -79,7 +97,9 @@ async fn check(need: &Need, (version, frame): &(i16, Bytes), granted: Permission
         "{api} {version} with {granted:?}: {response}"
     );
     // These still ask the coordinator about the group, without the denied topics.
-    let is_partial = ["OffsetFetch", "OffsetDelete"].contains(&api) && expected == Some(29);
+    let is_partial = (["OffsetFetch", "OffsetDelete"].contains(&api)
+        || api.ends_with("ShareGroupOffsets"))
+        && expected == Some(29);
     if expected.is_some() && !is_partial {
         assert_eq!(backend.reached(), [""; 0], "{api} {version} with {granted:?}");
     }

@@ -13,6 +13,7 @@ use kraft_base::partitions::{
     Waits, Watch,
 };
 use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::access::Client;
 use kraft_model::metadata::{Broker, Image, Request, Response};
@@ -54,6 +55,10 @@ impl Authorizer for FakeBackend {
 }
 
 impl Backend for FakeBackend {
+    fn shares(&self) -> Option<&Shares> {
+        Some(&self.shares)
+    }
+
     fn config(&self) -> &NodeConfig {
         &self.config
     }

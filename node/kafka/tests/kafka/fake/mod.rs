@@ -3,6 +3,7 @@
 mod backend;
 mod controller;
 mod logs;
+mod shares;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use kraft_base::audit::Audit;
 use kraft_base::partitions::Watch;
+use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
@@ -38,6 +40,7 @@ pub const LISTENER: &str = "PLAINTEXT";
 pub struct FakeBackend {
     config: Arc<NodeConfig>,
     audit: Audit,
+    shares: Shares,
     usage: Arc<Usage>,
     state: Rc<RefCell<State>>,
     changed: Rc<Notify>,
@@ -100,6 +103,7 @@ impl FakeBackend {
         FakeBackend {
             audit: Audit::open(config.audit.as_ref(), NODE).expect("a writable directory"),
             usage: Arc::new(Usage::new(&config, QuotaMetrics::default())),
+            shares: Shares::new(shares::Endless),
             config: Arc::new(config),
             state: Rc::new(RefCell::new(state)),
             changed: Rc::default(),
@@ -174,6 +178,10 @@ impl FakeBackend {
             let partition = Arc::make_mut(topic).partitions.get_mut(&id.partition);
             change(partition.expect("the partition exists"));
         });
+    }
+
+    pub fn allow_share_groups(&self) {
+        self.edit(|image| _ = image.features.insert("kraft.format".to_owned(), 7));
     }
 
     pub fn lose_controller(&self) {
