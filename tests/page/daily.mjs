@@ -59,6 +59,15 @@ async function resetAndTrim(page, kraft, url) {
   await press(page, 'Reset')
   await page.locator('.curve', { hasText: '11 lag' }).locator('polyline[points*=" "]').waitFor()
 
+  kraft('consume', 'daily', '--share', 'workers', '--from-beginning', '--exit-at-end')
+  await page.goto(`${url}/#groups/workers`)
+  await page.getByText('Most deliveries').waitFor()
+  await press(page, 'Reset offsets')
+  await page.getByLabel('Move').selectOption('shift_by')
+  await page.getByLabel('Offset or distance').fill('-5')
+  await press(page, 'Reset')
+  await page.getByText('Empty, 6 records behind').waitFor()
+
   await page.goto(`${url}/#topics/daily/partitions`)
   await press(page, 'Trim')
   await page.getByLabel('Records').selectOption('offset')
