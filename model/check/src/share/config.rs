@@ -89,6 +89,14 @@ pub(super) const LOCKS: ShareModel = ShareModel {
     ..RECORDS
 };
 
+const POISON: ShareModel = ShareModel {
+    name: "share-poison",
+    settings: Settings { delivery_limit: 4, window: 2, ..SETTINGS },
+    batches: &[(4, Records), (1, Records)],
+    members: &[0],
+    ..RECORDS
+};
+
 const SESSIONS: ShareModel = ShareModel {
     name: "share-sessions",
     batches: TWO_SINGLES,
@@ -154,6 +162,7 @@ pub fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(RECORDS, Tier::Quick),
         configuration!(LOCKS, Tier::Quick),
+        configuration!(POISON, Tier::Quick),
         configuration!(SESSIONS, Tier::Quick),
         configuration!(LOSSES, Tier::Quick),
         configuration!(TRANSACTIONS, Tier::Quick),

@@ -28,7 +28,7 @@ fn keeps(state: &State, broken: Broken) -> bool {
 pub const INVARIANTS: &[Invariant<ShareModel>] = &[
     (
         HOLDER,
-        |_, it| keeps(it, Broken::Holder),
+        |_, it| keeps(it, Broken::Holder) && counts_holders(it),
         "S10, S16, S18: a lock ends by its holder, its time, or its share session",
     ),
     (
@@ -82,6 +82,13 @@ fn drains(model: &ShareModel, state: &State) -> bool {
         let mut due = (state.ghost.first.unwrap_or(end).0..end.0).map(Offset);
         state.stored_start() == Some(end)
             && due.all(|it| !state.log.has_record(it) || state.ghost.done.contains(&it))
+    })
+}
+
+/// Administrators see as many records in flight as members hold.
+fn counts_holders(state: &State) -> bool {
+    state.brokers.iter().flatten().all(|leader| {
+        leader.machine.standing().is_none_or(|it| it.in_flight == leader.seen.holders.len() as i64)
     })
 }
 

@@ -3,7 +3,7 @@
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use Change::{
     Crash, CreateChangelog, CreateSource, Grow, Join, Leave, LoseResponse, NextCoordinator,
-    NoStandbys, Stop,
+    NoStandbys, Rejoin, Retag, Stop,
 };
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +20,10 @@ pub struct StreamsModel {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Change {
     Join(usize),
+    /// It drops its tasks, and joins again with its id.
+    Rejoin(usize),
+    /// The same, with other tags.
+    Retag(usize),
     Leave(usize),
     /// Its session ends afterwards.
     Crash(usize),
@@ -55,11 +59,19 @@ const TOPICS: StreamsModel = StreamsModel {
     ..TASKS
 };
 
+const REJOIN: StreamsModel = StreamsModel {
+    name: "streams-rejoin",
+    before: &[CreateSource, Join(0), CreateChangelog],
+    changes: &[Join(2), Rejoin(0), Retag(2)],
+    ..TASKS
+};
+
 pub fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(TASKS, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(TOPICS, Tier::Quick),
+        configuration!(REJOIN, Tier::Quick),
     ]
 }
 

@@ -3,20 +3,22 @@
 use std::collections::BTreeSet;
 
 use kraft_model::Offset;
-use kraft_model::group::streams::{TaskIds, Tasks};
+use kraft_model::group::share::ShareRequest;
+use kraft_model::group::streams::{StreamsHeartbeat, Subtopology, TaskIds, Tasks};
 use kraft_model::group::{Caller, CommitOffsets, GroupPhase, OffsetToCommit, Request, Response};
 
 use super::config::StreamsModel;
 use super::state::{SOURCE, State, Thread, send};
 use crate::frame::{Invariant, Witness};
-use crate::hosted::{GROUP, SOUND, SOUND_RULE};
+use crate::hosted::{GROUP, SOUND, SOUND_RULE, ask};
 
 pub const OWNER: &str = "an active task runs in one thread";
 pub const ROLES: &str = "no process has a task twice";
 pub const SERVED: &str = "a member is never refused, and can commit for the tasks that it runs";
 pub const SETTLES: &str =
     "at rest all tasks run, evenly spread and with their standbys, and all members know where";
-pub const TOPOLOGY: &str = "a member with another topology is refused, and changes nothing";
+pub const TOPOLOGY: &str =
+    "wrong topologies, tasks, members and types of groups are refused, and change nothing";
 
 pub const INVARIANTS: &[Invariant<StreamsModel>] = &[
     (
@@ -35,7 +37,7 @@ pub const INVARIANTS: &[Invariant<StreamsModel>] = &[
         "N3, O11: a member may have missed a response",
     ),
     (SETTLES, settles, "S33 to S35: the tasks follow from the topics"),
-    (TOPOLOGY, keeps_topology, "S32: the first member brings the topology"),
+    (TOPOLOGY, refuses, "S32: the first member brings the topology"),
     (SOUND, |_, it| it.coordinator.is_sound, SOUND_RULE),
 ];
 
@@ -127,13 +129,33 @@ fn settles(_: &StreamsModel, state: &State) -> bool {
             .eq(state.threads.values().map(|it| &it.running))
 }
 
-fn keeps_topology(_: &StreamsModel, state: &State) -> bool {
-    let (mut coordinator, mut heartbeat) =
-        (state.coordinator.clone(), Thread::default().heartbeat(9));
-    heartbeat
-        .joining
-        .iter_mut()
-        .for_each(|(topology, _)| topology.subtopologies[0].changelogs.clear());
-    state.threads.is_empty()
-        || (send(&mut coordinator, heartbeat).is_err() && coordinator == state.coordinator)
+/// On a copy of the coordinator.
+fn refuses(_: &StreamsModel, state: &State) -> bool {
+    let joining = |change: fn(&mut Vec<Subtopology>)| {
+        let mut heartbeat = Thread::default().heartbeat(9);
+        heartbeat.joining.iter_mut().for_each(|(topology, _)| change(&mut topology.subtopologies));
+        heartbeat
+    };
+    let mut leaving = joining(|_| {});
+    (leaving.common.epoch, leaving.joining) = (-1, None);
+    let mut wrong = vec![
+        leaving,
+        joining(|all| all.push(all[0].clone())),
+        joining(|all| all[0].sources.clear()),
+        joining(|all| all[0].changelogs[0].partitions = 1),
+    ];
+    let (mut coordinator, mut shared) = (state.coordinator.clone(), Vec::new());
+    if let Some((&at, thread)) = state.threads.first_key_value() {
+        let running = |id: &str, task| {
+            let tasks =
+                Tasks { active: [(id.to_owned(), [task].into())].into(), ..Tasks::default() };
+            StreamsHeartbeat { owned: Some(tasks), ..thread.heartbeat(at) }
+        };
+        wrong.extend([joining(|all| all[0].changelogs.clear()), running("unknown", 0)]);
+        wrong.extend((state.partitions == [2, 2]).then(|| running("", 2)));
+        shared = vec![ShareRequest::Heartbeat(Default::default()), ShareRequest::Reset(Vec::new())];
+    }
+    wrong.into_iter().all(|it| send(&mut coordinator, it).is_err())
+        && shared.into_iter().all(|it| ask(&mut coordinator, it).is_err())
+        && coordinator.state() == state.coordinator.state()
 }

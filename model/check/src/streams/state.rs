@@ -30,6 +30,8 @@ pub struct State {
 pub struct Thread {
     pub epoch: i32,
     reconnects: u64,
+    /// Those of its process.
+    tags: BTreeMap<String, String>,
     pub running: Tasks,
     /// It runs these next, whatever it is told meanwhile.
     starting: Option<Tasks>,
@@ -52,13 +54,14 @@ impl Thread {
                 vec![InternalTopic { name: CHANGELOG.0.to_owned(), ..Default::default() }];
             let only = Subtopology {
                 sources: [SOURCE.0.to_owned()].into(),
+                copartitioned: vec![[SOURCE.0.to_owned()].into()],
                 changelogs,
                 ..Default::default()
             };
             let (id, endpoint) = ((at / 2).to_string(), Some((String::new(), at as u16 / 2)));
             (
                 Topology { epoch: 0, subtopologies: vec![only] },
-                Process { id, endpoint, ..Default::default() },
+                Process { id, endpoint, tags: self.tags.clone(), ..Default::default() },
             )
         });
         let common = ConsumerHeartbeat {
@@ -164,6 +167,12 @@ impl State {
     fn change(&mut self, change: Change) -> Option<()> {
         match change {
             Change::Join(at) => self.beat(at),
+            Change::Rejoin(at) | Change::Retag(at) => {
+                let thread = self.threads.get_mut(&at)?;
+                *thread = Thread { reconnects: thread.reconnects + 1, ..Thread::default() };
+                thread.tags.extend((change == Change::Retag(at)).then(Default::default));
+                self.beat(at);
+            }
             Change::Leave(at) | Change::Stop(at) => {
                 let mut heartbeat = Thread { epoch: -1, ..self.threads.remove(&at)? }.heartbeat(at);
                 heartbeat.stops_application = change == Change::Stop(at);

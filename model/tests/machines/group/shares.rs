@@ -48,6 +48,18 @@ fn a_full_share_group_refuses_only_new_members() {
     assert_eq!(errors, [None, Some(ErrorCode::GroupMaxSizeReached), None, None, None]);
 }
 
+#[test]
+fn a_classic_group_and_a_share_group_never_have_one_name() {
+    let (mut classic, mut shared) = (Broker::new(), Broker::new());
+    classic.begin_join("a");
+    assert_eq!(beat(&mut classic, "b", 0), Err(ErrorCode::GroupIdNotFound));
+    beat(&mut shared, "a", 0).expect("it joins");
+    assert_eq!(
+        refused(Some(shared.ask(Request::Join(join("b", ""))))),
+        ErrorCode::InconsistentGroupProtocol
+    );
+}
+
 /// Key and value are in hexadecimal.
 #[track_caller]
 pub fn assert_stored_as(record: &Record, key: &str, value: &str) {

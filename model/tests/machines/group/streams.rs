@@ -118,6 +118,18 @@ fn a_streams_group_creates_its_tasks_and_refuses_others() {
 }
 
 #[test]
+fn a_member_with_an_earlier_topology_is_told_so() {
+    let (mut broker, mut later) = (with_sources(), joining_with(|it| it.changelogs.clear()));
+    later
+        .joining
+        .iter_mut()
+        .for_each(|(topology, process)| (topology.epoch, process.topology_epoch) = (1, 1));
+    let are_stale =
+        [later, heartbeat("a", 0)].map(|it| send(&mut broker, it).map(|beat| beat.is_stale));
+    assert_eq!(are_stale, [Ok(false), Ok(true)]);
+}
+
+#[test]
 fn a_stop_lasts_until_the_streams_group_is_empty() {
     let mut broker = with_sources();
     let mut stopper = |heartbeat| send(&mut broker, heartbeat).expect("it is served").stopped_by;

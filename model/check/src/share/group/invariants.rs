@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use kraft_model::ErrorCode;
 use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::group::streams::StreamsHeartbeat;
 use kraft_model::group::{
     Caller, CommitOffsets, ConsumerHeartbeat, Partitions, Request, Response, TimerKey,
 };
+use kraft_model::share::{Progress, Store};
+use kraft_model::{ErrorCode, Offset};
 
 use super::state::{Action, MembersModel, NAMES, State, heartbeat, partition};
 use crate::frame::{Invariant, Witness};
@@ -67,11 +69,15 @@ fn refuses(state: &State) -> bool {
     let commit =
         CommitOffsets { accepted: 0, caller, version: 9, retention: None, offsets: Vec::new() };
     let consumer = ConsumerHeartbeat { group: group.clone(), ..ConsumerHeartbeat::default() };
+    let streams = Box::new(StreamsHeartbeat { common: consumer.clone(), ..Default::default() });
+    let store = Store { grant: Offset(-1), number: 9, progress: Progress::at(Offset(9), None) };
     let keeps_its_name = !state.exists
         || (it.ask(Request::CommitOffsets(commit)) == Response::CommitOffsets(Err(not_found))
             && it.ask(Request::ConsumerHeartbeat(consumer))
                 == Response::ConsumerHeartbeat(Err(not_found)));
     keeps_its_name
+        && matches!(it.ask(Request::StreamsHeartbeat(streams)), Response::StreamsHeartbeat(Err(it)) if it.code == not_found)
+        && ask(&mut it, ShareRequest::Store { partition: partition(0, 0), store }).is_err()
         && it.ask(Request::Exists { group }) == Response::Exists(state.exists)
         && heartbeat(&mut it, "D", 1, None) == Err(unknown)
         && state
