@@ -35,7 +35,7 @@ def queues(on_kafka=False):
         rewind = (f"{groups} --reset-offsets {own} --to-earliest --execute", r"^verdicts +verdicts +0 +0")
         for line, expected in [
             (f"{groups} --list --state", r"^verdicts +Empty"),
-            (f"{groups} --describe --group verdicts", r"^verdicts +verdicts +0 +3 +0"),
+            (f"{groups} --describe --group verdicts", r"^verdicts +verdicts +0 +\d +0"),
             rewind,
             (f"consumer.ConsoleShareConsumer {own} --max-messages 3", r"ACCEPT\nRELEASE\nREJECT"),
             rewind,

@@ -41,7 +41,7 @@ def franz_go(cluster, name):
 def kraft_consume(cluster, name):
     """One record at a time, more often than the delivery limit: the others must not be touched."""
     assert [cluster.kraft("consume", name, "--share", name, "-n", 1).strip() for _ in COUNTS] == list(COUNTS)
-    cluster.kraft("groups", "reset-offsets", name, "--shift-by=-2")
+    cluster.kraft("groups", "reset-offsets", name, "--to-offset=2")
     assert cluster.kraft("consume", name, "--share", name, "--exit-at-end").splitlines() == list(COUNTS)[2:]
 
 

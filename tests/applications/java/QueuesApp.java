@@ -34,7 +34,7 @@ public class QueuesApp {
         write("verdicts", "ACCEPT", "RELEASE", "REJECT");
         try (var consumer = member("verdicts")) {
             take(consumer, it -> AcknowledgeType.valueOf(it.value()), "ACCEPT 1", "RELEASE 1", "REJECT 1", "RELEASE 2", "RELEASE 3");
-            eventually("the start after a drop", 3L, () -> offset("verdicts").startOffset());
+            eventually("the lag after a drop", Optional.of(0L), () -> offset("verdicts").lag());
         }
     }
 

@@ -73,7 +73,8 @@ async fn unfinished(
     let mut left = ends.clone();
     for it in client.share_offsets(group).await? {
         let topic = left.entry(it.topic).or_default();
-        if only_new || topic.get(&it.partition) <= Some(&it.start) {
+        // Kafka reports a start offset late, but its lag at once.
+        if only_new || it.lag == Some(0) || topic.get(&it.partition) <= Some(&it.start) {
             topic.remove(&it.partition);
         }
     }
