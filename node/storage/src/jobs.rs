@@ -180,9 +180,21 @@ impl SegmentedLog {
     fn flush_job_to(&mut self, end: Offset) -> FlushJob {
         let mut files: Vec<_> = std::mem::take(&mut self.extra_sync)
             .into_iter()
-            .map(|name| {
+            .map(|(name, text)| {
                 let path = self.home.place.dir().join(name);
-                match self.home.place.within(|dir| File::open(dir.join(name))) {
+                let open = || self.home.place.within(|dir| File::open(dir.join(name)));
+                let opened = match open() {
+                    // D7: a missing file is damage, and no failure of its disk.
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                        self.names_changed = true;
+                        self.home
+                            .place
+                            .within(|dir| fs::write(dir.join(name), &text))
+                            .and_then(|()| open())
+                    }
+                    opened => opened,
+                };
+                match opened {
                     Ok(file) => Ok((path, Arc::new(file))),
                     Err(source) => Err(StorageError::Flush { path, source }),
                 }

@@ -93,8 +93,8 @@ pub struct SegmentedLog {
     /// Files that were renamed and can be deleted.
     pub(super) garbage: Vec<PathBuf>,
     pub(super) garbage_count: u32,
-    /// Another file of the directory that the next flush must sync.
-    pub(super) extra_sync: Option<&'static str>,
+    /// The name and the content of another file that the next flush syncs.
+    pub(super) extra_sync: Option<(&'static str, String)>,
     pub(super) flush_limits: FlushLimits,
     /// How far the log is compacted, and the cleaning that is under way.
     pub(super) clean_points: CleanPoints,

@@ -390,7 +390,7 @@ impl PartitionLog {
 
     fn sync_metadata(&mut self) {
         if std::mem::take(&mut self.metadata_is_unsynced) {
-            self.log.extra_sync = Some(topic_file::NAME);
+            self.log.extra_sync = Some((topic_file::NAME, topic_file::text(self.topic)));
         }
     }
 }

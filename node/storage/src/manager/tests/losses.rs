@@ -266,3 +266,15 @@ fn a_log_that_an_operator_has_moved_to_another_disk_is_not_missing() {
     wait_for_deletions(homes[1].path());
     assert!(!on_both(&homes).1.has_damage);
 }
+
+#[test]
+fn the_first_flush_writes_a_removed_partition_metadata_again() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let runtime = deletes();
+    let _within = runtime.enter();
+    let disks = running(home.path());
+    let (mut log, dir) = (create(&disks, 1).log, home.path().join("t-0"));
+    fs::remove_file(dir.join("partition.metadata")).expect("a file");
+    log.flush_job().run().expect("the disk has not failed");
+    assert_eq!(crate::topic_file::read_topic(&dir).expect("it is readable"), Some(id(1).topic));
+}
