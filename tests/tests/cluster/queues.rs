@@ -205,8 +205,11 @@ fn a_full_window_with_every_other_record_finished_outlives_its_leader() {
     let coordinator = &local.json(&["groups", "describe", "workers"])[0]["coordinator"];
     let others = [1, 2, 3].into_iter().filter(|id| coordinator != id).map(|id| id.to_string());
     kraft(&local, &format!("partitions move jobs/0 --to {}", Vec::from_iter(others).join(",")));
-    let mut member = Member::at(&local, "only");
-    eventually("the window is full", || member.take().filter(|it| *it.0.end() == 3999));
+    let mut member = eventually("the new leader has handed out the whole window", || {
+        let mut member = Member::at(&local, "only");
+        while *member.take()?.0.end() != 3999 {}
+        Some(member)
+    });
     assert_eq!(member.acknowledge(&[Release, Accept].repeat(2000)), 0);
     kraft(&local, "kill --leader=jobs");
     kraft(&local, "wait");
