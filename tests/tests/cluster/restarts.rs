@@ -221,8 +221,10 @@ fn wait_outlasts_the_restart_of_the_only_broker() {
     let local = kraft_tests::local::Local::up(&["--combined=1"]);
     local.run(&["kill", "1", "--stay-down"]);
     let mut wait = local.command(&["wait"]).spawn().expect("kraft starts");
-    // Longer than a client tries addresses that refuse it.
-    std::thread::sleep(std::time::Duration::from_secs(2));
+    // When a later one has reached its timeout, the first has been refused, too.
+    let began = std::time::Instant::now();
+    let (_, error) = local.failure(&["wait", "--timeout-ms=2000"]);
+    assert!(began.elapsed().as_millis() >= 2000, "it gives up before its timeout: {error}");
     local.run(&["restart", "1"]);
     assert!(wait.wait().expect("it ends").success());
 }
