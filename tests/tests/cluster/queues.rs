@@ -201,18 +201,21 @@ fn the_gaps_of_a_compacted_batch_are_not_handed_out() {
 /// The largest progress that there is. Both leaders reach the coordinator over a link.
 #[test]
 fn a_full_window_with_every_other_record_finished_outlives_its_leader() {
-    let local = queue(&["--combined=3", "--set=group.share.partition.max.record.locks=4000"], 4001);
+    let local =
+        queue(&["--combined=3", "--set=group.share.partition.max.record.locks=10000"], 10_001);
     let coordinator = &local.json(&["groups", "describe", "workers"])[0]["coordinator"];
     let others = [1, 2, 3].into_iter().filter(|id| coordinator != id).map(|id| id.to_string());
     kraft(&local, &format!("partitions move jobs/0 --to {}", Vec::from_iter(others).join(",")));
     let mut member = eventually("the new leader has handed out the whole window", || {
         let mut member = Member::at(&local, "only");
-        while *member.take()?.0.end() != 3999 {}
+        while *member.take()?.0.end() != 9_999 {}
         Some(member)
     });
-    assert_eq!(member.acknowledge(&[Release, Accept].repeat(2000)), 0);
+    assert_eq!(member.acknowledge(&[Release, Accept].repeat(5_000)), 0);
     kraft(&local, "kill --leader=jobs");
     kraft(&local, "wait");
-    eventually("the stored standing", || (standing(&local) == [0, 2001, 0, 2000, 1]).then_some(()));
-    assert_eq!(drain(&local), lines((0..4001).step_by(2)));
+    eventually("the stored standing", || {
+        (standing(&local) == [0, 5_001, 0, 5_000, 1]).then_some(())
+    });
+    assert_eq!(drain(&local), lines((0..10_001).step_by(2)));
 }
