@@ -10,9 +10,10 @@ use clap::{FromArgMatches, Subcommand};
 use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_commands::{
-    acls, balance, bench, brokers, check, completion, configs, consume, control, down, faults,
-    features, groups, health, log_dump, logs, partitions, produce, quorum, quotas, roll, run,
-    scale, sim, status, storage, topics, trace, transactions, ui, up, users, wait,
+    acls, balance, bench, brokers, check, clock, completion, configs, consume, control, down,
+    faults, features, fixture, groups, health, log_dump, logs, partitions, produce, quorum, quotas,
+    report, roll, run, scale, sim, status, storage, topics, trace, transactions, ui, up, users,
+    wait, watch,
 };
 
 use crate::node::{self, NodeArgs};
@@ -39,6 +40,12 @@ pub enum Command {
     Answer(faults::AnswerArgs),
     Heal(faults::HealArgs),
     Wait(wait::WaitArgs),
+    Clock(clock::ClockArgs),
+    Report(report::ReportArgs),
+    Watch(watch::WatchArgs),
+    Fixture(fixture::FixtureArgs),
+    #[command(hide = true)]
+    Observe(report::ObserveArgs),
     Ui(ui::UiArgs),
     #[command(hide = true)]
     Supervise(up::SuperviseArgs),
@@ -105,6 +112,11 @@ impl Command {
             Command::Answer(args) => faults::answer(args),
             Command::Heal(args) => faults::heal(args),
             Command::Wait(args) => wait::run(args),
+            Command::Clock(args) => clock::run(args),
+            Command::Report(args) => report::run(args),
+            Command::Observe(args) => report::observe(args),
+            Command::Watch(args) => watch::run(args),
+            Command::Fixture(args) => fixture::run(args),
             Command::Ui(args) => ui::run(args),
             Command::Supervise(args) => up::supervise(args),
             Command::Node(args) => node::run(args),

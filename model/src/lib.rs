@@ -30,6 +30,7 @@ pub mod limits;
 pub mod log;
 pub mod machine;
 pub mod metadata;
+pub mod mirror;
 mod producer;
 pub mod quota;
 pub mod raft;

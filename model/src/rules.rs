@@ -438,4 +438,22 @@ bugs! {
     ProgressOutlivesLog = "progress-outlives-log",
     /// S34: a process gets a task only when it has given up the task's other role.
     StandbyBesideActive = "standby-beside-active",
+    /// M1: a transaction that has named a mirror topic leaves no marker there.
+    MarkerInMirror = "marker-in-mirror",
+    /// M2: mirrored batches are appended only at their own offsets.
+    AppendAnywhere = "append-anywhere",
+    /// M2: only a mirror topic takes mirrored batches.
+    AppendAfterPromotion = "append-after-promotion",
+    /// M2: the sender learns the log's end when all below it is committed.
+    PromoteBeforeCommit = "promote-before-commit",
+    /// M5: a gap batch takes the place of offsets without a batch.
+    HoleKept = "hole-kept",
+    /// M7: no mirrored batch has a producer id that this cluster gives out.
+    ProducerIdsMeet = "producer-ids-meet",
+    /// M8: transactions that are open at the end of a copy are aborted.
+    OpenForEver = "open-for-ever",
+    /// M9: the source is read up to its high watermark.
+    MirrorReadsCommitted = "mirror-reads-committed",
+    /// M12: a group's offset is at most the end of the copy.
+    OffsetBeyondEnd = "offset-beyond-end",
 }

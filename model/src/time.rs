@@ -8,6 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use crate::{Bug, NodeId, Rules};
 
 #[cfg(test)]
@@ -129,4 +131,33 @@ impl Poll {
 /// W2: whether a stored time is from a clock that was ahead. It is then replaced by the present time.
 pub fn is_future(rules: impl Rules, stored_ms: i64, now_ms: i64) -> bool {
     stored_ms > now_ms.saturating_add(TOLERANCE_MS) && !rules.injects(Bug::OwnClock)
+}
+
+/// W3: the time that a local cluster has skipped. Each skip has the real time at which it happened, and its length.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Skips(Vec<(i64, i64)>);
+
+impl Skips {
+    pub fn add(&mut self, at_ms: i64, by_ms: i64) {
+        self.0.push((at_ms, by_ms));
+    }
+
+    pub fn total_ms(&self) -> i64 {
+        self.since(i64::MIN)
+    }
+
+    /// By how much all has aged that was there at this real time.
+    pub fn since(&self, real_ms: i64) -> i64 {
+        self.0
+            .iter()
+            .filter(|(at, _)| real_ms <= *at)
+            .fold(0, |sum, (_, by)| sum.saturating_add(*by))
+    }
+
+    /// The real time in which a thing has reached this age by now.
+    pub fn real_age(&self, age_ms: i64, now_ms: i64) -> i64 {
+        self.0.iter().rev().fold(age_ms, |age, (at, by)| {
+            age.saturating_sub(*by).max(age.min(now_ms.saturating_sub(*at)))
+        })
+    }
 }

@@ -6,10 +6,12 @@
 
 pub mod access;
 pub mod delay;
+pub mod fixture;
 pub mod health;
 pub mod ids;
 pub mod moment;
 pub mod output;
+pub mod pattern;
 pub mod placement;
 pub mod quorum;
 pub mod report;
@@ -19,6 +21,9 @@ pub mod visible;
 use std::future::Future;
 
 use crate::report::{Context, Failure};
+
+/// The client id of commands that only look at records. Reports and chaos leave it out.
+pub const LOOKING_CLIENT: &str = "kraft-inspect";
 
 /// Runs `work` on this thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {

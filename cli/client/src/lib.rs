@@ -53,6 +53,7 @@ mod security;
 mod share;
 #[cfg(test)]
 mod tests;
+mod verbatim;
 mod versions;
 
 pub use admin::{

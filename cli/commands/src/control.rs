@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_local::cluster::{
-    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState,
+    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState, note_fault,
 };
 use kraft_local::target::Dir;
 
@@ -74,6 +74,7 @@ pub fn kill(args: &KillArgs) -> Result<(), Failure> {
     for (_, process) in &killed {
         process.signal(Signal::KILL);
     }
+    ids.iter().for_each(|id| note_fault(&args.dir.dir, *id, "kill"));
     for (id, process) in killed {
         wait_until_noted(&args.dir, id, process)?;
         line(&format!("node {id} (pid {}) is killed", process.pid))?;
@@ -119,6 +120,9 @@ fn signal(
     for id in ids {
         let process = Target::find(dir, id)?.running()?;
         process.signal(signal);
+        if signal == Signal::STOP {
+            note_fault(&dir.dir, id, "pause");
+        }
         line(&format!("node {id} (pid {}) is {done}", process.pid))?;
     }
     Ok(())
@@ -143,6 +147,7 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
     // Before the signal: the supervisor then restarts the node at once.
     NodeOrder::Start.leave(&dir.dir, &target.node)?;
     if let Some(process) = before {
+        note_fault(&dir.dir, id, "restart");
         process.signal(Signal::TERM);
         process.signal(Signal::CONT);
         if !process.wait_until_gone(Instant::now() + RESTART_LIMIT) {

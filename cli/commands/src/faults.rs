@@ -43,7 +43,7 @@ pub struct SlowArgs {
 
 /// Answer requests of clients with an error: kraft answer produce orders/0 NOT_LEADER_OR_FOLLOWER
 ///
-/// The request has no other effect. APIs: produce, fetch, list-offsets, share-fetch and share-acknowledge
+/// Without --executed the request has no other effect. APIs: produce, fetch, list-offsets, share-fetch and share-acknowledge
 /// for a TOPIC[/PARTITION]; join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP.
 #[derive(Debug, clap::Args)]
 pub struct AnswerArgs {
@@ -56,6 +56,9 @@ pub struct AnswerArgs {
     /// How many requests get this answer
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     times: u32,
+    /// Execute the request first, as if its response were lost. For produce and the APIs of groups
+    #[arg(long)]
+    executed: bool,
     #[command(flatten)]
     dir: Dir,
 }
@@ -119,6 +122,10 @@ pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
 
 pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
     let (api, error, times) = (args.api, args.error, args.times);
+    if args.executed && api != FaultyApi::Produce && !api.is_of_group() {
+        return Err(Failure::usage(format!("--executed does not apply to {}", api.name()))
+            .next("leave it out"));
+    }
     let (name, partition) = match args.of.rsplit_once('/') {
         Some((topic, index)) if !api.is_of_group() => {
             let index = index.parse().map_err(|_| {
@@ -136,6 +143,8 @@ pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
     order(&args.dir.dir, &cluster, |orders| {
         let answer = Answer { id: orders.generation, api, name, partition, error, times };
         text = answer.to_string();
+        orders.executed.retain(|id| orders.answers.iter().any(|it| it.id == *id));
+        orders.executed.extend(args.executed.then_some(answer.id));
         orders.answers.push(answer);
     })?;
     line(&text)

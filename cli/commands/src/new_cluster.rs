@@ -1,13 +1,18 @@
 //! The arguments of `kraft up` and `kraft run` for a new cluster.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kraft_admin::key_value;
 use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
+use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
+
+use crate::{fixture, report};
+
+/// This file in a cluster's directory says that it has its fixture, because a script starts it with the same arguments again.
+const LOADED: &str = "fixture-loaded";
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct NewClusterArgs {
@@ -38,6 +43,17 @@ pub struct NewClusterArgs {
     /// Create this topic, if it does not exist; may be repeated
     #[arg(long, value_name = "NAME[:PARTITIONS]", value_parser = topic)]
     topic: Vec<NewTopic>,
+    /// Start with the topics and groups in this file of 'kraft fixture save', or in this directory of
+    /// TOPIC.jsonl files
+    #[arg(long, value_name = "FILE")]
+    fixture: Option<PathBuf>,
+    /// Let retention and compaction remove the fixture's old records
+    #[arg(long, requires = "fixture")]
+    keep_retention: bool,
+    /// Observe the clients, to find what they do wrong. 'kraft run' ends with the report; see also
+    /// 'kraft report'
+    #[arg(long)]
+    pub report: bool,
 }
 
 impl NewClusterArgs {
@@ -65,20 +81,38 @@ impl NewClusterArgs {
         }
     }
 
-    /// Adds the first users and the topics to a cluster that is ready.
+    /// Adds the first users, the fixture, the topics and the observer to a cluster that is ready.
     pub async fn populate(&self, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
         // --set may have replaced the authorizer or the super users. The cluster works without these users.
         if let Err(failure) = add_first_users(dir, cluster).await {
             notice(&failure.to_string());
         }
-        if self.topic.is_empty() {
-            return Ok(());
+        // A saved topic comes with its partitions, and lines go into those of --topic.
+        let (lines, saved): (Vec<_>, Vec<_>) = self.fixture.iter().partition(|path| path.is_dir());
+        for file in saved {
+            self.load(dir, cluster, file).await?;
         }
         let client = Client::new(cluster.client_options());
         for topic in &self.topic {
             topics::create(&client, topic, true, false).await?;
         }
-        Ok(())
+        for files in lines {
+            self.load(dir, cluster, files).await?;
+        }
+        if self.report { report::start(dir) } else { Ok(()) }
+    }
+
+    async fn load(&self, dir: &Path, cluster: &Cluster, path: &Path) -> Result<(), Failure> {
+        if dir.join(LOADED).exists() {
+            notice(
+                "the cluster has got its fixture at an earlier start; 'kraft fixture load' adds another one",
+            );
+            return Ok(());
+        }
+        fixture::load(cluster.client_options(), path, self.keep_retention, std::future::pending())
+            .await?;
+        std::fs::write(dir.join(LOADED), "")
+            .doing(|| format!("cannot write to '{}'", dir.display()))
     }
 }
 

@@ -3,12 +3,15 @@
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
+use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::notice;
+use kraft_admin::fixture::Selection;
+use kraft_admin::output::{counted, notice};
 use kraft_admin::report::{Context, Failure};
-use kraft_local::cluster::{Cluster, Ephemeral, ProcessId, Shape, Signal, SupervisorState};
+use kraft_local::cluster::{Cluster, Ephemeral, ProcessId, Shape, Signal, SupervisorState, heal};
 use kraft_local::docker::StandIn;
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
@@ -16,9 +19,14 @@ use kraft_storage::Depth;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
+use super::chaos::{Chaos, Schedule};
 use super::new_cluster::NewClusterArgs;
+use super::report::{self, VerdictArgs};
 use super::up::this_binary;
-use super::whole;
+use super::{fixture, whole};
+
+/// The time for brokers to notice that the command has closed its connections.
+const LAST_REQUESTS: Duration = Duration::from_millis(200);
 
 /// The exit code for a command that does not exist, as in a shell.
 const NOT_FOUND: u8 = 127;
@@ -48,10 +56,22 @@ pub struct RunArgs {
     /// Keep the cluster's directory, with its logs and data
     #[arg(long)]
     keep: bool,
+    /// If the run fails, save its topics and groups as a fixture
+    #[arg(long, value_name = "FILE")]
+    save_on_failure: Option<PathBuf>,
+    /// Inject faults that Kafka's guarantees allow, where the command works. Includes --report
+    #[arg(long)]
+    chaos: bool,
+    /// Chooses the order of the faults [default: a random one]
+    #[arg(long, value_name = "N", requires = "chaos")]
+    seed: Option<u64>,
+    #[command(flatten)]
+    verdict: VerdictArgs,
     /// Experimental: start no cluster, but take the place of Docker for the command, whose Testcontainers
     /// then run Kafka without containers
     #[arg(long, conflicts_with_all = [
-        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "verify", "keep"
+        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "verify", "keep", "fixture",
+        "report", "chaos", "save_on_failure", "strict", "allow", "report_json", "report_junit"
     ])]
     docker_api: bool,
     #[arg(last = true, required = true, value_name = "COMMAND")]
@@ -78,18 +98,84 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let mut command = to_run(&args.command)?;
         REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
         command.env("KRAFT_DIR", &cluster.dir);
-        let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await?;
-        if !ended.success() {
+        let is_reported = args.new.report || args.chaos || args.verdict.is_given();
+        if is_reported {
+            report::start(&cluster.dir)?;
+        }
+        let seed = args.seed.unwrap_or_else(|| fastrand::u64(..1_000_000));
+        let chaos =
+            args.chaos.then(|| Chaos::start(&cluster.dir, &cluster.cluster, seed)).transpose()?;
+        let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await;
+        let (schedule, ended) = (chaos.map(Chaos::end), ended?);
+        if !ended.success() && !args.chaos {
             let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
             exits.unwrap_or_default().iter().for_each(|exit| notice(exit));
         }
         let verified = if args.verify { judge(&cluster).await } else { Ok(()) };
+        let outcome = passed_on(ended).and(verified);
+        let reported = match is_reported {
+            true => {
+                conclude(&cluster, &args.verdict, schedule.map(|it| (seed, it)), outcome.is_err())
+                    .await
+            }
+            false => Ok(()),
+        };
+        let outcome = match (outcome, reported) {
+            (Err(first), Err(second @ Failure::Reported(_))) => {
+                notice(&second.to_string());
+                Err(first)
+            }
+            (outcome, reported) => outcome.and(reported),
+        };
+        if let Some(file) = args.save_on_failure.as_ref().filter(|_| outcome.is_err()) {
+            notice(&save(&cluster, file).await.unwrap_or_else(|failure| failure.to_string()));
+        }
         if args.keep {
             let dir = cluster.dir.display();
             notice(&format!("the cluster is in {dir}: 'kraft up --dir {dir}' starts it again"));
         }
-        passed_on(ended).and(verified).and(cluster.end())
+        outcome.and(cluster.end())
     })
+}
+
+/// Prints the report, and the faults if they may explain something.
+async fn conclude(
+    cluster: &Ephemeral,
+    verdict: &VerdictArgs,
+    chaos: Option<(u64, Schedule)>,
+    has_failed: bool,
+) -> Result<(), Failure> {
+    // Brokers that were paused or cut off get the command's last requests, and new leaders show what is lost.
+    let nodes = Cluster::load(&cluster.dir)?;
+    heal(&cluster.dir, &nodes)?;
+    tokio::time::sleep(LAST_REQUESTS).await;
+    let report = verdict.report(&cluster.dir, true)?;
+    if let Some((seed, Schedule { faults, lines })) = chaos {
+        notice(&format!(
+            "\nchaos: {}; --chaos --seed {seed} repeats their order, but not their timing",
+            counted(faults, "fault")
+        ));
+        lines
+            .iter()
+            .filter(|_| has_failed || report::accuses(&report))
+            .for_each(|line| notice(&format!("  {line}")));
+    }
+    notice(&format!("\n{}", report::text(&report).trim_end()));
+    verdict.conclude(&report)
+}
+
+async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
+    let nodes = Cluster::load(&cluster.dir)?;
+    whole::restore(&cluster.dir, &nodes).await?;
+    file.parent()
+        .map_or(Ok(()), std::fs::create_dir_all)
+        .doing(|| format!("cannot write '{}'", file.display()))?;
+    let saved = fixture::save(nodes.client_options(), &Selection::default(), file).await?;
+    Ok(format!(
+        "saved {}: 'kraft run --fixture {} -- bash' starts from there",
+        counted(saved.topics.len(), "topic"),
+        file.display()
+    ))
 }
 
 fn to_run(command: &[OsString]) -> Result<Command, Failure> {

@@ -13,12 +13,13 @@ use kraft_local::target::Target;
 use super::moving::MoveArgs;
 use super::trim::TrimArgs;
 
-/// Create, list, describe, alter, trim and delete topics
+/// Create, list, describe, alter, trim, compact and delete topics
 ///
 /// JSON: list: [{name, id, partitions, replication_factor, internal}]; describe: [{name, id,
 /// internal, partitions: [{partition, leader, leader_epoch, replicas, isr, offline, size_bytes}], configs:
 /// [{name, value, source, read_only, sensitive}]}]; create, alter, delete: {topic, done}; alter
-/// with --replication-factor: as 'kraft balance'; trim: [{partition, start_before, start, end}].
+/// with --replication-factor: as 'kraft balance'; trim: [{partition, start_before, start, end}];
+/// compact: [{partition, clean, end}].
 #[derive(Debug, clap::Args)]
 pub struct TopicsArgs {
     #[command(subcommand)]
@@ -68,6 +69,8 @@ enum TopicsCommand {
     Alter(AlterArgs),
     /// Delete the oldest records: kraft topics trim orders --before @-7d
     Trim(TrimArgs),
+    /// Compact a topic of a local cluster up to its end, now
+    Compact { topic: String },
     /// Delete topics and all their records
     Delete {
         #[arg(required = true)]
@@ -142,6 +145,9 @@ pub fn run(args: &TopicsArgs) -> Result<(), Failure> {
             }
             TopicsCommand::Alter(wanted) => wanted.run(&client, args.output).await,
             TopicsCommand::Trim(wanted) => wanted.run(&client, args.output).await,
+            TopicsCommand::Compact { topic } => {
+                super::clock::compact(&args.target, &client, topic, args.output).await
+            }
             TopicsCommand::Delete { topics, if_exists } => {
                 for topic in topics {
                     done(&topics::delete(&client, topic, *if_exists).await?)?;

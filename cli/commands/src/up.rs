@@ -21,6 +21,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::display::Display;
 use super::new_cluster::NewClusterArgs;
+pub use super::program::this_binary;
 use super::whole;
 
 const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
@@ -170,6 +171,11 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
     if !whole::restore(dir, cluster).await? {
         return Err(Failure::new(text).because("but it is not ready").next(next));
     }
+    if args.new.report && !cluster::has_report(dir) {
+        return Err(Failure::new(text)
+            .because("a report needs all that clients have done")
+            .next("run 'kraft down' first"));
+    }
     if !cluster::has_settings(dir, cluster, &args.new.set) {
         output::notice(
             "its nodes keep the settings with which they were started: 'kraft down' comes before --set",
@@ -179,10 +185,6 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
     args.output.first_line(&Started::of(dir, cluster), |started| {
         format!("{text}: bootstrap server {}", started.bootstrap.join(","))
     })
-}
-
-pub fn this_binary() -> Result<PathBuf, Failure> {
-    std::env::current_exe().doing(|| "cannot find the kraft binary".to_owned())
 }
 
 /// The cluster in `--dir`, created if there is none, and the settings that are not in its files.

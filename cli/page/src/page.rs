@@ -7,7 +7,7 @@ pub const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-
 
 const INDEX: &str = include_str!("page/index.html");
 const STYLE: &str = include_str!("page/style.css");
-const SCRIPTS: [&str; 13] = [
+const SCRIPTS: [&str; 14] = [
     include_str!("page/common.js"),
     include_str!("page/chart.js"),
     include_str!("page/matrix.js"),
@@ -20,6 +20,7 @@ const SCRIPTS: [&str; 13] = [
     include_str!("page/search.js"),
     include_str!("page/curves.js"),
     include_str!("page/brokers.js"),
+    include_str!("page/report.js"),
     include_str!("page/live.js"),
 ];
 

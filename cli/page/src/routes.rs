@@ -12,6 +12,7 @@
 //!   GET  /groups, /groups/NAME  consumer groups, or one with its members and lags
 //!   POST /groups/NAME/offsets   resets them
 //!   GET  /brokers               their disks, and the running moves
+//!   GET  /report                what clients do wrong; null without --report
 //!   GET  /metrics               of all nodes, for Prometheus
 //!   GET  /history               the decisions of the controllers, each with what it changes; ?internal=false
 //!   POST /nodes/ID/FAULT        kill, hold, pause, resume, restart
@@ -27,6 +28,7 @@ use hyper::body::Incoming;
 use hyper::{Method, Request, StatusCode};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::groups;
+use kraft_local::cluster::{ask_report, has_report};
 use kraft_local::percent::decode;
 use serde::de::DeserializeOwned;
 use tokio::task::{spawn_blocking, spawn_local};
@@ -95,6 +97,15 @@ async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
             Content::json(&described.map_err(failed)?.first())
         }
         ["brokers"] => Content::json(&brokers::brokers(&client).await.map_err(failed)?),
+        ["report"] if !has_report(&local()?.dir) => Content::json(&()),
+        ["report"] => {
+            let dir = local()?.dir.clone();
+            let report = spawn_blocking(move || ask_report(&dir, false)).await;
+            let report = report
+                .unwrap_or_else(|error| Err(Failure::new(error.to_string())))
+                .map_err(failed)?;
+            Content::Whole("application/json", Some(report.into()))
+        }
         ["metrics"] => Content::Whole(
             metrics::OPEN_METRICS,
             Some(metrics::of_nodes(local()?).await.map_err(failed)?.into()),

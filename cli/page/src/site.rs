@@ -6,7 +6,7 @@ use kraft_admin::access::Access;
 use kraft_admin::report::Failure;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::cluster::{
-    Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, order,
+    Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, note_fault, order,
 };
 use kraft_local::status::ClusterStatus;
 
@@ -56,11 +56,12 @@ impl Site {
     }
 
     pub fn options(&self) -> ClientOptions {
-        self.access.options(
+        let options = self.access.options(
             self.local
                 .as_ref()
                 .map_or_else(|| self.bootstrap.clone(), |it| it.cluster().bootstrap()),
-        )
+        );
+        ClientOptions { client_id: kraft_admin::LOOKING_CLIENT.to_owned(), ..options }
     }
 
     /// A client without retries, for questions that the page repeats anyway.
@@ -139,6 +140,12 @@ impl Local {
             Fault::Restart => Signal::TERM,
         };
         process.signal(signal);
+        match fault {
+            Fault::Kill | Fault::Hold => note_fault(&self.dir, id, "kill"),
+            Fault::Pause => note_fault(&self.dir, id, "pause"),
+            Fault::Restart => note_fault(&self.dir, id, "restart"),
+            Fault::Resume => {}
+        }
         if fault == Fault::Restart {
             // A paused process handles SIGTERM only once it is resumed.
             process.signal(Signal::CONT);

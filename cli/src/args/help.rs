@@ -5,12 +5,13 @@ use std::fmt::Write as _;
 use clap::{Command, Subcommand};
 
 /// The commands by subject. All others come last.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     ("A cluster on this machine", &["up", "run", "ui", "status", "logs", "add", "remove", "down"]),
     (
         "Break it",
         &["kill", "pause", "resume", "restart", "roll", "cut", "slow", "answer", "heal", "wait"],
     ),
+    ("Test an application", &["fixture", "clock", "report", "watch"]),
     ("Records", &["produce", "consume"]),
     (
         "Administration, of any Kafka cluster",

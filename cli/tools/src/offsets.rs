@@ -10,7 +10,7 @@ use kraft_client::Client;
 
 use super::connect::Cluster;
 use super::fault::{Fault, exception, said};
-use super::pattern::{Pattern, all_topics};
+use super::pattern::{Pattern, all_topics, topic_pattern};
 
 /// The protocol's timestamps -1, -2 ...
 const TIMES: [&str; 6] = [
@@ -111,7 +111,7 @@ impl Args {
         let Some(ranges) = ranges else {
             return said("--partitions takes numbers with commas: 0,1,2");
         };
-        Ok(vec![(Pattern::of_topics(self.topic.as_deref().unwrap_or(".*"))?, ranges)])
+        Ok(vec![(topic_pattern(self.topic.as_deref().unwrap_or(".*"))?, ranges)])
     }
 }
 
@@ -131,5 +131,5 @@ fn rule(text: &str) -> Result<Rule, Fault> {
         None => partitions.parse().ok().and_then(one),
     };
     let Some(range) = range else { return said(format!("Invalid rule specification: {text}")) };
-    Ok((Pattern::of_topics(if topic.is_empty() { ".*" } else { topic })?, vec![range]))
+    Ok((topic_pattern(if topic.is_empty() { ".*" } else { topic })?, vec![range]))
 }

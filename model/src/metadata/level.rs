@@ -6,7 +6,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Image, Record, Refusal, Request, ResourceKind, Response};
+use super::config::MIRROR_SOURCE;
+use super::{Image, NewTopic, Record, Refusal, Request, ResourceKind, Response};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 /// The name of the feature whose level is the metadata.version.
@@ -35,8 +36,10 @@ impl FormatLevel {
     /// Share groups and streams groups: their records, and the questions of leaders to their coordinators.
     pub const SHARE_GROUPS: FormatLevel = FormatLevel(7);
 
+    /// Mirror topics, into which fixtures are loaded.
+    pub const MIRRORS: FormatLevel = FormatLevel(8);
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::SHARE_GROUPS;
+    pub const NEWEST: FormatLevel = FormatLevel::MIRRORS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
@@ -91,6 +94,13 @@ fn of_resources(kinds: impl Iterator<Item = ResourceKind>) -> FormatLevel {
     kinds.map(level).fold(FormatLevel::TOPICS, Ord::max)
 }
 
+impl NewTopic {
+    /// M1
+    pub fn is_mirror(&self) -> bool {
+        self.configs.iter().any(|(name, _)| name == MIRROR_SOURCE.name)
+    }
+}
+
 impl Record {
     /// The level that a node needs to replay this record.
     pub fn level(&self) -> FormatLevel {
@@ -106,6 +116,11 @@ impl Record {
             | Record::ClearElr { .. }
             | Record::NoOp => FormatLevel::TOPICS,
             Record::Topic { name, .. } => of_topic(name),
+            Record::Config(config)
+                if config.kind == ResourceKind::Topic && config.name == MIRROR_SOURCE.name =>
+            {
+                FormatLevel::MIRRORS
+            }
             Record::Config(config) => of_resources([config.kind].into_iter()),
             Record::AccessControlEntry(_)
             | Record::RemoveAccessControlEntry(_)
@@ -146,6 +161,9 @@ impl Request {
             | Request::ElectLeaders(_)
             | Request::ReassignPartitions { .. }
             | Request::AllocateProducerIds { .. } => FormatLevel::TOPICS,
+            Request::CreateTopics { topics, .. } if topics.iter().any(NewTopic::is_mirror) => {
+                FormatLevel::MIRRORS
+            }
             Request::CreateTopics { topics, .. } => {
                 topics.iter().map(|it| of_topic(&it.name)).fold(FormatLevel::TOPICS, Ord::max)
             }

@@ -99,11 +99,12 @@ impl<R: Rules> Replica<R> {
             ending,
             followers,
             health,
+            is_mirror,
         } = self;
         let View { partition, min_isr, brokers, flush_before_ack } = view;
         hash_partition(partition, state);
-        let flush = i32::from(*flush_before_ack);
-        state.write_u64(pair(*min_isr, brokers.len() as i32 * 2 + flush));
+        let flags = i32::from(*flush_before_ack) + 2 * i32::from(*is_mirror);
+        state.write_u64(pair(*min_isr, brokers.len() as i32 * 4 + flags));
         for (node, epoch, is_active) in brokers {
             state.write_u64(pair(node.0, i32::from(*is_active)));
             state.write_u64(epoch.0 as u64);

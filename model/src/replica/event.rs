@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::metadata::{IsrProposal, LogReport, View};
+use crate::mirror::IdRange;
 use crate::producer::TransactionVersion;
 use crate::{
     BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
@@ -91,6 +92,8 @@ pub enum Event<B> {
         leader: NodeId,
         objection: Objection,
     },
+    /// Whether the topic is a mirror topic (M1), by the metadata of the next [`Event::View`].
+    Mirrors(bool),
 }
 
 /// Something for the shell to do, in order.
@@ -187,6 +190,11 @@ pub enum Origin {
     /// producer's last batch or marker here ended at `since`.
     Repair {
         since: Offset,
+    },
+    /// Consecutive batches of another cluster, with their offsets (M2). `own` are the producer ids of this cluster.
+    /// The response has the log's end as its `base`.
+    Mirror {
+        own: IdRange,
     },
 }
 

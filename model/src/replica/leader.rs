@@ -7,16 +7,11 @@ use crate::{Bug, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rule
 use super::producer_checks::SequenceCheck;
 use super::progress::Progress;
 use super::role::Role;
+use super::waiting::Written;
 use super::{
     Acks, Appended, BatchHeader, DataLog, Effect, Effects, Event, Fetch, FetchOutcome, Origin,
     Replica, RequestId,
 };
-
-/// A batch that is in the log, whether new or a duplicate.
-struct Written {
-    appended: Appended,
-    end: Offset,
-}
 
 impl<R: Rules> Replica<R> {
     pub(super) fn on_append<L: DataLog>(
@@ -42,7 +37,7 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// Checks L7, I5, I4, I2, T23, I3 and T25 in this order, then appends.
+    /// Checks L7, I5, M1, I4, I2, T23, I3 and T25 in this order, then appends.
     fn write<L: DataLog>(
         &mut self,
         log: &mut L,
@@ -63,6 +58,12 @@ impl<R: Rules> Replica<R> {
             && !self.rules.injects(Bug::AppendUnderMinIsr)
         {
             return Err(ErrorCode::NotEnoughReplicas);
+        }
+        if let Origin::Mirror { own } = origin {
+            return self.write_mirrored(log, batch, own);
+        }
+        if let Some(result) = self.keep_out_of_mirror(log, origin) {
+            return result;
         }
         let producer = L::headers(&batch).next().and_then(|header| header.producer);
         let log_start = log.start();

@@ -36,6 +36,8 @@ pub struct Replica<R> {
     /// On the leader: one for each other replica. Otherwise empty.
     pub(super) followers: InlineVec<Progress, MAX_REPLICAS>,
     pub(super) health: Health,
+    /// M1
+    pub(super) is_mirror: bool,
 }
 
 /// What a replica knows about its own log.
@@ -98,6 +100,7 @@ impl<R: Rules> Replica<R> {
             ending: Vec::new(),
             followers: InlineVec::new(),
             health: Health::default(),
+            is_mirror: false,
         }
     }
 
@@ -124,6 +127,7 @@ impl<R: Rules> Replica<R> {
                 self.health.is_damaged = is_damaged;
                 self.report(log, fx);
             }
+            Event::Mirrors(is_mirror) => self.is_mirror = is_mirror,
             Event::Repaired => self.on_repaired(log, fx),
             Event::Objection { follower, broker_epoch, objection } => {
                 self.on_objection(log, (follower, broker_epoch), objection, fx);

@@ -1,5 +1,5 @@
 //! One partition on one broker: rules L1 to L7 (leader and follower), I1 to I5 (idempotent
-//! producers), T23 to T30 (transactions), F1, F2, and D2 to D6 (logs that may be wrong).
+//! producers), T23 to T30 (transactions), F1, F2, M1 to M4 (mirror topics), and D2 to D6 (logs that may be wrong).
 //!
 //! ```text
 //!                 ┌── Append, Fetch (by followers) ─────┐
@@ -19,6 +19,7 @@ mod isr;
 mod leader;
 mod machine;
 mod message;
+mod mirror;
 mod producer_checks;
 mod progress;
 #[cfg(feature = "check")]

@@ -54,9 +54,8 @@ impl Producers {
             (Origin::Joined { since, version }, BatchKind::Transactional) => {
                 self.check_sequence(rules, batch, Some((since, version)))
             }
-            (Origin::Marker(_) | Origin::Repair { .. }, _) | (_, BatchKind::Marker(_)) => {
-                Err(ErrorCode::InvalidRecord)
-            }
+            (Origin::Marker(_) | Origin::Repair { .. } | Origin::Mirror { .. }, _)
+            | (_, BatchKind::Marker(_)) => Err(ErrorCode::InvalidRecord),
         }
     }
 

@@ -81,8 +81,9 @@ impl<R: Rules> Replica<R> {
             ending,
             followers,
             health,
+            is_mirror,
         } = self;
-        (id, me, view, high_watermark, ending, followers, health).hash(hasher);
+        (id, me, view, high_watermark, ending, followers, health, is_mirror).hash(hasher);
         match role {
             Role::Leader(Leader { epoch_start, proposal, .. }) if !thorough => {
                 (epoch_start, proposal).hash(hasher);
@@ -140,6 +141,7 @@ impl<B> Event<B> {
             Event::MayReport => Event::MayReport,
             Event::Damaged(is_damaged) => Event::Damaged(*is_damaged),
             Event::Repaired => Event::Repaired,
+            Event::Mirrors(is_mirror) => Event::Mirrors(*is_mirror),
             &Event::Objection { follower, broker_epoch, objection } => {
                 Event::Objection { follower, broker_epoch, objection }
             }

@@ -6,6 +6,12 @@ use crate::{ErrorCode, Offset};
 
 use super::{Appended, Effect, Effects, RequestId};
 
+/// A batch that is in the log, whether new or a duplicate.
+pub(super) struct Written {
+    pub appended: Appended,
+    pub end: Offset,
+}
+
 /// Requests in the order of the offsets for which they wait. The shell limits how many there are,
 /// because each is an open request of a client.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

@@ -94,3 +94,17 @@ fn nodes_of_an_earlier_release_do_not_count() {
     (2..5).for_each(|id| poll.hear(NodeId(id), None, 0, 0));
     assert_eq!(poll.result(reading(0, 0), (1..5).map(NodeId).collect(), false), confirmed(0));
 }
+
+#[test]
+fn a_skip_ages_only_what_was_there() {
+    let mut skips = Skips::default();
+    skips.add(100, 1_000);
+    skips.add(200, 50);
+    assert_eq!([100, 101, 201].map(|at| skips.since(at)), [1_050, 50, 0]);
+    for (written, age) in
+        (0..=300).flat_map(|written| (1..1_400).step_by(7).map(move |age| (written, age)))
+    {
+        let is_old = 300 - written + skips.since(written) >= age;
+        assert_eq!(300 - written >= skips.real_age(age, 300), is_old, "{written} {age}");
+    }
+}

@@ -19,5 +19,6 @@ pub mod rarely;
 pub mod reload;
 pub mod secure;
 pub mod shares;
+pub mod tap;
 pub mod timers;
 pub mod trace;

@@ -2,14 +2,14 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actix::{Actor, AsyncContext, Context, SpawnHandle};
 
 /// The running timers of an actor.
 #[derive(Debug)]
 pub struct Timers<K> {
-    armed: HashMap<K, SpawnHandle>,
+    armed: HashMap<K, (SpawnHandle, Instant, Duration)>,
 }
 
 impl<K> Default for Timers<K> {
@@ -30,7 +30,7 @@ impl<K: Copy + Eq + Hash + 'static> Timers<K> {
         A: Actor<Context = Context<A>>,
     {
         let handle = context.run_later(after, fire);
-        if let Some(previous) = self.armed.insert(key, handle) {
+        if let Some((previous, ..)) = self.armed.insert(key, (handle, Instant::now(), after)) {
             context.cancel_future(previous);
         }
     }
@@ -39,9 +39,14 @@ impl<K: Copy + Eq + Hash + 'static> Timers<K> {
     where
         A: Actor<Context = Context<A>>,
     {
-        if let Some(handle) = self.armed.remove(&key) {
+        if let Some((handle, ..)) = self.armed.remove(&key) {
             context.cancel_future(handle);
         }
+    }
+
+    /// The time until a running timer expires.
+    pub fn left(&self, key: K) -> Option<Duration> {
+        self.armed.get(&key).map(|(_, since, after)| after.saturating_sub(since.elapsed()))
     }
 
     pub fn runs(&self, key: K) -> bool {

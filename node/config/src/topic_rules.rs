@@ -1,6 +1,6 @@
 //! What the configuration of a topic requires of produced batches.
 
-use kraft_model::metadata::config::INTERNAL_SEGMENT_BYTES;
+use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE};
 use kraft_records::{Codec, Compression};
 
 /// The rules of a topic's configuration for clients' batches.
@@ -15,6 +15,8 @@ pub struct TopicRules {
     pub after_max_ms: i64,
     /// How the leader stores records. `None`: as their producer has compressed them.
     pub compression: Option<Compression>,
+    /// M1
+    pub is_mirror: bool,
 }
 
 impl TopicRules {
@@ -33,6 +35,7 @@ impl TopicRules {
             segment_bytes: text(INTERNAL_SEGMENT_BYTES.name)
                 .parse()
                 .unwrap_or(number("segment.bytes")),
+            is_mirror: !text(MIRROR_SOURCE.name).is_empty(),
             is_compacted: text("cleanup.policy").contains("compact"),
             has_append_time: text("message.timestamp.type") == "LogAppendTime",
             before_max_ms: number("message.timestamp.before.max.ms"),

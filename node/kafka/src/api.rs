@@ -13,7 +13,7 @@ use super::call::Call;
 pub type Versions = RangeInclusive<i16>;
 
 /// A request whose response can report the pause of its connection (KIP-219), and errors. The list of APIs implements this.
-pub trait Throttled: Request<Response: Debug> {
+pub trait Throttled: Request<Response: Debug> + Debug {
     fn set_throttle_time(_response: &mut Self::Response, _millis: i32) {}
 
     fn first_error(response: &Self::Response) -> Option<i16>;
@@ -37,6 +37,11 @@ pub trait Api: Throttled + 'static {
     /// response is built. The parts that repeat the request are covered by the request's memory.
     fn answer_bytes(&self, _call: &Call) -> usize {
         0
+    }
+
+    /// The request with a summary in the place of its records, if it has any.
+    fn summarized(&self) -> Option<Self> {
+        None
     }
 
     /// Handles the request. Most APIs return the response, a few another `Reply`.

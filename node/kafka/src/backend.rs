@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
-use kraft_base::faults::FaultyApi;
+use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
@@ -57,6 +57,11 @@ pub trait Backend: Authorizer {
     }
 
     fn audit(&self) -> &Audit;
+
+    /// `None` unless this is a node of a local cluster.
+    fn faults(&self) -> Option<&Faults> {
+        None
+    }
 
     /// The time of the cluster, in milliseconds since 1970.
     fn now_ms(&self) -> i64 {

@@ -128,7 +128,8 @@ impl<R: AsyncRead + Unpin> Requests<R> {
             }
             let paid = pay(&self.context.memory, &mut memory, &bytes, &request);
             self.frames.wait_for(paid).await?;
-            let client_id = request.client_id(&bytes, self.context.is_audited());
+            let client_id =
+                request.client_id(&bytes, self.context.is_audited() || self.context.is_observed());
             let call = Call::new(Rc::clone(&self.context), request.header, client_id, memory);
             let asked = throttle.timed(|| request.decode(&mut bytes, Prepare(call)))?;
             drop(bytes);

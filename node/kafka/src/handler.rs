@@ -47,6 +47,9 @@ impl Visitor for Prepare {
 /// Handles a request. Its memory is returned as soon as the request is no longer needed.
 async fn answer<A: Api>(request: A, call: Call) -> Answer {
     let measured = call.context.metrics().map(|metrics| (metrics, Instant::now()));
+    if call.is_watched() {
+        call.show_request(request.summarized().as_ref().unwrap_or(&request));
+    }
     let reply: Reply<A::Response> = request.answer(&call).await.into();
     if let Some((metrics, began)) = measured {
         metrics.count_time(A::KEY, began.elapsed());
@@ -57,6 +60,7 @@ async fn answer<A: Api>(request: A, call: Call) -> Answer {
     let frame = match reply {
         Reply::Response(mut response) => {
             A::set_throttle_time(&mut response, call.context.throttle.settle());
+            call.show_response(&response);
             encode(&response, call.correlation_id, call.version)
         }
         Reply::Encoded(answer) => return answer,

@@ -38,6 +38,7 @@ mod schema;
 mod shapes;
 mod socket;
 mod topic_pattern;
+mod words;
 
 pub use access::{Authorizer, Operation, Resource};
 pub use answer::AnswerError;

@@ -95,6 +95,9 @@ mod generated;
 
 pub use generated::*;
 
+/// M2: a Produce request with this tagged field has batches of another cluster. Kafka's own tags count from 0.
+pub const VERBATIM_TAG: i32 = 10_001;
+
 #[derive(Clone, Copy)]
 struct Form {
     version: i16,

@@ -213,7 +213,7 @@ impl RecordBatch {
     }
 
     /// Reads the header at the start of `bytes`, which may end after it. To find a transaction's marker,
-    /// `bytes` must have [`MARKER_BATCH`](crate::MARKER_BATCH) bytes of a control batch.
+    /// `bytes` must have [`LONGEST_MARKER_BATCH`](crate::LONGEST_MARKER_BATCH) bytes of a control batch.
     pub fn read_header(bytes: &[u8]) -> Result<RecordBatch, BatchError> {
         if bytes.len() < HEADER {
             return Err(BatchError::Short { have: bytes.len() });
@@ -230,7 +230,7 @@ impl RecordBatch {
         let attributes = i16_at(bytes, 21);
         let marker = match attributes & CONTROL {
             0 => None,
-            _ => marker::read(&bytes[HEADER..]),
+            _ => marker::read(&bytes[HEADER..size.min(bytes.len())]),
         };
         let batch = RecordBatch {
             base: Offset(i64_at(bytes, 0)),

@@ -190,6 +190,8 @@ impl Records {
 
 /// The size of a batch with a marker.
 pub const MARKER_BATCH: usize = HEADER + marker::SIZE;
+/// Apache Kafka's compaction stores a delete horizon as a marker's base timestamp, so its record gets a long delta.
+pub const LONGEST_MARKER_BATCH: usize = MARKER_BATCH + 9;
 
 /// A batch with a marker, which ends the transaction of this producer.
 pub fn marker_batch(id: ProducerId, epoch: ProducerEpoch, marker: Marker, now_ms: i64) -> Bytes {

@@ -24,7 +24,10 @@ mod varint;
 mod view;
 
 pub use batch::{BatchError, HEADER, LENGTH_END, RecordBatch, Records, STAMP};
-pub use build::{BatchBuilder, Identity, MARKER_BATCH, NewRecord, SealedBatch, marker_batch};
+pub use build::{
+    BatchBuilder, Identity, LONGEST_MARKER_BATCH, MARKER_BATCH, NewRecord, SealedBatch,
+    marker_batch,
+};
 pub use codec::{Codec, Compression, InflateError, UnknownCodec};
 pub use inspect::{Fault, Inspection, Reason, RecordRules, Refused};
 pub use read::{MAX_INFLATED, RecordError, RecordReader, USUAL_INFLATED, records, values};

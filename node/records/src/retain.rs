@@ -59,6 +59,30 @@ impl RecordBatch {
         RecordBatch { base_sequence: HOLE, ..RecordBatch::gap(base, end, leader_epoch) }
     }
 
+    /// M3: whether a log of Apache Kafka or kraft can serve a batch with this header.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn check_stored(&self) -> Result<(), &'static str> {
+        let is_marker = self.marker.is_some() && self.size <= crate::build::LONGEST_MARKER_BATCH;
+        if self.record_count < 0
+            || self.record_count - 1 > self.last_offset_delta
+            || self.last_offset_delta == i32::MAX
+        {
+            Err("its record count does not match its offsets")
+        } else if self.codec().is_err() {
+            Err("its compression type is unknown")
+        } else if self.is_control() && self.record_count > 0 && !is_marker {
+            Err("it is a control batch without a transaction's marker")
+        } else if self.is_transactional() && self.producer_id.0 < 0 {
+            Err("it is transactional, and has no producer id")
+        } else if self.is_hole() || self.is_gap() && self.size != HEADER {
+            Err("it stands for damaged records")
+        } else {
+            Ok(())
+        }
+    }
+
     pub fn is_hole(&self) -> bool {
         self.is_gap() && self.base_sequence == HOLE
     }
@@ -87,6 +111,11 @@ impl RecordBatch {
         let attributes = self.attributes & !7;
         RecordBatch { size: HEADER, record_count: 0, attributes, ..*self }.write_over(&mut bytes);
         bytes
+    }
+
+    /// Makes `whole`, which is this batch, one of another producer.
+    pub fn set_producer(&self, whole: &mut [u8], producer_id: ProducerId) {
+        RecordBatch { producer_id, ..*self }.write_over(whole);
     }
 
     /// Makes `whole`, which is this batch, one of a producer without transactions.

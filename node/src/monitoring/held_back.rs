@@ -85,7 +85,7 @@ impl HeldBack {
             let unstable = self.partitions.unstable().await;
             let unmoved = self.seen().unmoved(&unstable);
             self.transactions.repeat_lost_commits(&unmoved).await;
-            let now = self.partitions.clock().now().ms;
+            let now = self.partitions.faults().advanced(self.partitions.clock().now()).ms;
             // While a coordinator loads, its transactions are missing until the next look.
             let known = self.transactions.committed().await.unwrap_or_default();
             let open = known.iter().flat_map(|state| long_open(state, now)).collect();

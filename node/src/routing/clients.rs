@@ -114,6 +114,10 @@ impl Backend for BrokerBackend {
         &self.usage
     }
 
+    fn faults(&self) -> Option<&Faults> {
+        self.faults.is_local().then_some(&self.faults)
+    }
+
     fn audit(&self) -> &Audit {
         &self.audit
     }
@@ -137,16 +141,22 @@ impl Backend for BrokerBackend {
         timeout: Duration,
         order: ProduceOrder,
     ) -> LocalBoxFuture<'_, Vec<Result<Produced, ErrorCode>>> {
-        let place = |item: &ProduceItem| item.partition;
-        let refused = self.faults.refuse(FaultyApi::Produce, || self.image(), &mut items, place);
-        if refused.is_empty() {
+        if !self.faults.is_active() {
             return Box::pin(self.partitions.append(items, acks, timeout, order));
         }
+        let place = |item: &ProduceItem| item.partition;
+        let refused = self.faults.refuse(FaultyApi::Produce, || self.image(), &mut items, place);
+        let places: Vec<_> = items.iter().map(place).collect();
         Box::pin(async move {
-            let results = match items.is_empty() {
+            let mut results = match items.is_empty() {
                 true => Vec::new(),
                 false => self.partitions.append(items, acks, timeout, order).await,
             };
+            for (result, place) in
+                results.iter_mut().zip(places).filter(|(result, _)| result.is_ok())
+            {
+                *result = self.faults.error_after_append(&self.image(), place).map_or(*result, Err);
+            }
             refused.among(results, |_, error| Err(error))
         })
     }
@@ -240,7 +250,13 @@ impl Backend for BrokerBackend {
         if let Some(error) = self.faults.group_error(&request) {
             return Box::pin(ready(Err(error)));
         }
-        self.coordinators.ask::<group::GroupService>(from, partition, request)
+        let copy = self.faults.is_active().then(|| request.clone());
+        let response = self.coordinators.ask::<group::GroupService>(from, partition, request);
+        let Some(request) = copy else { return response };
+        Box::pin(async move {
+            let response = response.await?;
+            self.faults.error_after(&request).map_or(Ok(response), Err)
+        })
     }
 
     fn transaction<'a>(

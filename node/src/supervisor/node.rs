@@ -41,6 +41,7 @@ use super::workers::{self, Worker};
 use super::{NodeError, Stop, min_isr};
 use crate::monitoring::hosts::settled::Settled;
 use crate::monitoring::metrics::{self, Metrics, OnReady};
+use crate::routing::chores::Chores;
 use crate::routing::metadata::QuorumNews;
 use crate::routing::peers::{ControlEvents, PeerDispatcher};
 use crate::routing::quorum::{BrokerAddress, QuorumListener};
@@ -171,6 +172,17 @@ impl NodeSupervisor {
         };
         children.spawn("the events of links", control.run(events));
         post(&requests, ControllerEvent::LocalQuorum(quorum.clone()));
+        let (started, broker) = watch::channel(None);
+        if links.faults().is_local() {
+            let chores = Chores {
+                me: config.node_id,
+                faults: links.faults().clone(),
+                quorum: quorum.clone().recipient(),
+                images: image_seen.clone(),
+                broker,
+            };
+            children.spawn("the ordered chores", chores.run());
+        }
         let others =
             Others { me: config.node_id, images: image_seen.clone(), leader: leader_seen.clone() };
         let controller =
@@ -194,6 +206,7 @@ impl NodeSupervisor {
                     links,
                     controller: client,
                     clock,
+                    started,
                     metrics,
                     stop: stop.clone(),
                 };

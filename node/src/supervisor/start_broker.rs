@@ -55,6 +55,8 @@ pub struct Parts {
     pub links: Links,
     pub controller: ControllerClient,
     pub clock: ClusterClock,
+    /// For the chores of a local cluster.
+    pub started: watch::Sender<Option<BrokerBackend>>,
     pub metrics: Arc<Metrics>,
     pub stop: mpsc::UnboundedSender<Stop>,
 }
@@ -78,6 +80,7 @@ pub async fn start_broker(
         broker: Arc::new(ShardEvents { broker: context.address().recipient(), stop: stop.clone() }),
         origin: identity.origin(),
         clock: parts.clock,
+        faults: links.faults().clone(),
     };
     let directories = identity.data().iter().map(DirectoryState::from).collect();
     let partitions =
@@ -130,6 +133,7 @@ pub async fn start_broker(
             .is_some()
             .then(|| metrics.of_clients(parts.connections.clone())),
     };
+    parts.started.send_replace(Some(backend.clone()));
     let advertised = listeners::advertised(&config, &bound);
     let (listening, ends) = watch::channel(());
     let connections = parts.connections.clone();

@@ -17,6 +17,7 @@ use std::sync::{Arc, OnceLock};
 
 use kraft_model::cleaner::CleanPoints;
 use kraft_model::epochs::EpochCache;
+use kraft_model::time::Skips;
 use kraft_model::{EpochEnd, Offset};
 
 use super::aborted_checksums::AbortedIndex;
@@ -111,6 +112,8 @@ pub struct SegmentedLog {
     /// Rises when written batches are removed or replaced.
     pub(super) version: u64,
     pub(super) verified: Arc<Verified>,
+    /// W3
+    pub(super) skips: Option<Arc<Skips>>,
     failure: OnceLock<StorageError>,
 }
 
@@ -148,6 +151,7 @@ impl SegmentedLog {
             bridged: Vec::new(),
             version: 0,
             verified: Arc::default(),
+            skips: None,
             failure: OnceLock::new(),
         }
     }

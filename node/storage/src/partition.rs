@@ -3,6 +3,7 @@
 
 mod machine;
 mod repair;
+mod skips;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -8,11 +8,11 @@ use kraft_model::Offset;
 use crate::fs::File;
 pub(super) use crate::verify::not_a_batch;
 use crate::verify::{Expected, OUT_OF_ORDER};
-use kraft_records::{BatchError, HEADER, MARKER_BATCH, RecordBatch};
+use kraft_records::{BatchError, HEADER, LONGEST_MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once when reading headers: the distance between two index entries, and one header with a
 /// marker.
-const WALK_BUFFER: usize = 4096 + MARKER_BATCH;
+const WALK_BUFFER: usize = 4096 + LONGEST_MARKER_BATCH;
 
 /// Reads the batch headers of a file, at rising positions.
 pub(super) struct HeaderWalk<'a> {
@@ -37,7 +37,7 @@ impl<'a> HeaderWalk<'a> {
             return Err(not_a_batch(BatchError::Short { have: left as usize }));
         }
         let offset = position.checked_sub(self.buffer_at).map(|offset| offset as usize);
-        let needed = MARKER_BATCH.min(left as usize);
+        let needed = LONGEST_MARKER_BATCH.min(left as usize);
         let start = match offset {
             Some(offset) if offset + needed <= self.buffer.len() => offset,
             _ => {
@@ -51,7 +51,7 @@ impl<'a> HeaderWalk<'a> {
         if batch.size as u64 > left {
             return Err(not_a_batch(BatchError::Short { have: left as usize }));
         }
-        self.ahead = if batch.size > WALK_BUFFER { MARKER_BATCH } else { WALK_BUFFER };
+        self.ahead = if batch.size > WALK_BUFFER { LONGEST_MARKER_BATCH } else { WALK_BUFFER };
         Ok(batch)
     }
 

@@ -67,10 +67,13 @@ impl SegmentedLog {
         now_ms: i64,
     ) -> io::Result<i64> {
         let latest = now_ms.saturating_add(self.config.timestamp_after_max_ms);
-        match largest {
-            Some(largest) if (0..=latest).contains(&largest.timestamp) => Ok(largest.timestamp),
-            _ => self.home.modified_ms(base),
-        }
+        let written = match largest {
+            Some(largest) if (0..=latest).contains(&largest.timestamp) => largest.timestamp,
+            _ => self.home.modified_ms(base)?,
+        };
+        // W3: only the file shows whether a record was there before a skip, because clients choose timestamps.
+        let Some(skips) = &self.skips else { return Ok(written) };
+        Ok(written.saturating_sub(skips.since(self.home.modified_ms(base)?)))
     }
 
     fn first_within_size(&self) -> usize {

@@ -11,7 +11,7 @@ use kraft_model::Offset;
 
 use crate::fs::File;
 use crate::verify::OUT_OF_ORDER;
-use kraft_records::{BatchError, HEADER, MARKER_BATCH, RecordBatch};
+use kraft_records::{BatchError, HEADER, LONGEST_MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once. A larger batch is read whole.
 const CHUNK: usize = 1 << 20;
@@ -149,7 +149,7 @@ impl<'a> Window<'a> {
         base: Offset,
         epoch: i32,
     ) -> io::Result<Result<RecordBatch, BatchError>> {
-        let batch = match RecordBatch::read_header(self.at(position, MARKER_BATCH)?) {
+        let batch = match RecordBatch::read_header(self.at(position, LONGEST_MARKER_BATCH)?) {
             Ok(batch) => batch,
             Err(error) => return Ok(Err(error)),
         };

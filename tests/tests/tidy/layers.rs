@@ -12,7 +12,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-peer", "kraft-protocol"],
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
-    &["kraft-node", "kraft-local"],
+    &["kraft-node", "kraft-local", "kraft-verdict"],
     &["kraft-simulation", "kraft-page", "kraft-tools"],
     &["kraft-commands"],
     &["kraft"],

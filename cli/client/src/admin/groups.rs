@@ -206,12 +206,33 @@ impl Client {
         member: Option<(&str, i32)>,
         offsets: &[CommitOffset],
     ) -> Result<(), ClientError> {
+        let blank = |CommitOffset { topic, partition, offset }| CommittedOffset {
+            topic,
+            partition,
+            offset,
+            metadata: String::new(),
+        };
+        self.commit_with_metadata(
+            group,
+            member,
+            &Vec::from_iter(offsets.iter().cloned().map(blank)),
+        )
+        .await
+    }
+
+    /// The same with the text that clients store beside each offset.
+    pub async fn commit_with_metadata(
+        &self,
+        group: &str,
+        member: Option<(&str, i32)>,
+        offsets: &[CommittedOffset],
+    ) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
-        for CommitOffset { topic, partition, offset } in offsets {
+        for CommittedOffset { topic, partition, offset, metadata } in offsets {
             let partition = OffsetCommitRequestPartition::default()
                 .with_partition_index(*partition)
                 .with_committed_offset(*offset)
-                .with_committed_metadata(Some(text("")));
+                .with_committed_metadata(Some(text(metadata)));
             topics.entry(topic).or_default().push(partition);
         }
         let topics = topics.into_iter().map(|(topic, partitions)| {

@@ -188,7 +188,11 @@ impl Client {
         .await
     }
 
-    async fn leader_of(&self, topic: &str, partition: i32) -> Result<Arc<Connection>, ClientError> {
+    pub(crate) async fn leader_of(
+        &self,
+        topic: &str,
+        partition: i32,
+    ) -> Result<Arc<Connection>, ClientError> {
         let leader = self.by_leader(topic, &[partition]).await?.into_keys().next();
         let missing = || ClientError::NoLeader { topic: topic.to_owned(), partition };
         self.broker(leader.ok_or_else(missing)?).await

@@ -154,7 +154,7 @@ impl Drop for Producer {
 }
 
 /// A new producer id and epoch, for idempotence.
-async fn producer_id(client: &Client) -> Result<(i64, i16), ClientError> {
+pub(crate) async fn producer_id(client: &Client) -> Result<(i64, i16), ClientError> {
     let request = InitProducerIdRequest::default()
         .with_transactional_id(None)
         .with_transaction_timeout_ms(client.operation_timeout_ms())

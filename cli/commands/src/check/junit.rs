@@ -2,6 +2,7 @@
 
 use super::outcome::Outcome;
 use super::show;
+use crate::xml::escaped;
 
 /// A suite `kraft check` with a case for each model or mutation.
 pub fn document(outcomes: &[Outcome]) -> String {
@@ -39,22 +40,6 @@ fn case(outcome: &Outcome) -> String {
         outcome.unique, outcome.depth, outcome.bounds
     );
     text + &format!("    <system-out>{}</system-out>\n  </testcase>\n", escaped(&out))
-}
-
-/// Escapes text for XML. Control characters are not allowed there and become spaces.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            c if c.is_control() && c != '\n' => out.push(' '),
-            c => out.push(c),
-        }
-    }
-    out
 }
 
 #[cfg(test)]

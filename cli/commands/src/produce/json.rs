@@ -10,7 +10,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 
 /// Editors on Windows begin a file with it.
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// These say where a record was read. Its copy gets another place.
 const PLACE: [&str; 3] = ["topic", "partition", "offset"];
 const MOST_WARNINGS: usize = 20;

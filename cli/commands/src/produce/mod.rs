@@ -1,7 +1,7 @@
 //! `kraft produce`: lines as records.
 
 mod form;
-mod json;
+pub(crate) mod json;
 mod lines;
 
 use std::path::PathBuf;

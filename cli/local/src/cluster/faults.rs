@@ -6,12 +6,15 @@ use std::time::{Duration, Instant};
 
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Orders, not_yet_seen};
+use kraft_base::tap::{Event, append_to};
 
 use super::create::lock_directory;
 use super::layout::Cluster;
 use super::process::{ProcessId, Signal, Stat};
 use super::spawn::faults_dir;
 use super::state::{NodeState, SupervisorState};
+
+pub const REPORT_TAP: &str = "tap-report";
 
 /// A node reads its orders within milliseconds.
 const LIMIT: Duration = Duration::from_secs(5);
@@ -31,6 +34,7 @@ pub fn order(
     let _lock = lock_directory(dir)?;
     let mut orders = Orders::load(&place).doing(failed)?;
     orders.generation += 1;
+    let before = orders.clone();
     change(&mut orders);
     orders.save(&place).doing(failed)?;
     let deadline = Instant::now() + LIMIT;
@@ -44,6 +48,13 @@ pub fn order(
         let late = late.iter().filter(|process| process.stat() == Some(Stat::Running));
         let late: Vec<_> = late.collect();
         if late.is_empty() {
+            for node in &cluster.nodes {
+                let now = network(&orders, cluster, node.id)
+                    .filter(|now| Some(now) != network(&before, cluster, node.id).as_ref());
+                now.iter().for_each(|now| {
+                    note_fault(dir, node.id, if now.ends_with("slower") { "slow" } else { "cut" })
+                });
+            }
             return Ok(());
         }
         if Instant::now() >= deadline {
@@ -54,6 +65,11 @@ pub fn order(
         late.iter().for_each(|process| _ = process.signal(Signal::WINCH));
         std::thread::sleep(POLL);
     }
+}
+
+/// Tells the report what is done to a node, if there is one.
+pub fn note_fault(dir: &Path, node: i32, what: &str) {
+    let _ = append_to(&faults_dir(dir).join(REPORT_TAP), node, &Event::Fault(what.to_owned()));
 }
 
 /// Cuts all links of a node, and maybe those of its clients.
@@ -68,9 +84,7 @@ pub fn end_all(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     if !Orders::load(&faults_dir(dir)).doing(failed)?.has_any() {
         return Ok(());
     }
-    order(dir, cluster, |orders| {
-        *orders = Orders { generation: orders.generation, ..Orders::default() };
-    })
+    order(dir, cluster, Orders::heal)
 }
 
 /// Resumes all paused nodes, and ends all ordered faults. Returns the nodes that were paused.

@@ -7,13 +7,14 @@
 //!   supervisor.json   pids with their start times, restarts, last exits
 //!   supervisor.log    output of a detached supervisor
 //!   secure/           certificates and properties for clients, with `kraft up --secure`
-//!   faults/           what `kraft cut`, `slow` and `answer` have ordered
+//!   faults/           what `kraft cut`, `slow` and `answer` have ordered, skipped time, and taps
 //!   node-1/           node.properties, node.log, data/
 //!   ...
 //! ```
 
 mod background;
 mod clients;
+mod clock;
 mod create;
 mod ephemeral;
 mod faults;
@@ -34,12 +35,14 @@ mod secure;
 mod spawn;
 mod state;
 mod supervisor;
+mod taps;
 
 pub use background::{Background, Lifetime};
 pub use clients::{NewClient, add_client};
+pub use clock::{advance, compact};
 pub use create::{NewCluster, create, has_settings, lock_directory};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
-pub use faults::{cut_off, end_all, heal, network, order};
+pub use faults::{REPORT_TAP, cut_off, end_all, heal, network, note_fault, order};
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};
@@ -51,3 +54,4 @@ pub use scale::{NewNode, add_node, check_removal, remove_node};
 pub use spawn::{Options as SupervisorOptions, check_ports, faults_dir};
 pub use state::{LastExit, NodeOrder, NodeState, SupervisorState, page_address};
 pub use supervisor::{Notice, supervise};
+pub use taps::{answer_path, ask_report, has_report, open_tap};

@@ -11,7 +11,7 @@ use kraft_model::{ClusterId, ErrorCode};
 use super::connect::Cluster;
 use super::fault::{Fault, code, message, said};
 use super::java::joined;
-use super::pattern::{Pattern, all_topics};
+use super::pattern::{all_topics, topic_pattern};
 
 /// Kafka's kafka-topics, by kraft
 #[derive(Debug, clap::Parser)]
@@ -120,7 +120,7 @@ impl Args {
 
     /// Those that the options select, by name.
     async fn topics(&self, client: &Client) -> Result<Vec<TopicMetadata>, Fault> {
-        let pattern = self.topic.as_deref().map(Pattern::of_topics).transpose()?;
+        let pattern = self.topic.as_deref().map(topic_pattern).transpose()?;
         let id = self.topic_id.filter(|id| self.describe && id.0 != 0);
         let is_selected = |topic: &TopicMetadata| match (id, &pattern) {
             _ if self.exclude_internal && topic.internal => false,

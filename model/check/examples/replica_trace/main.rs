@@ -359,6 +359,7 @@ impl History {
             Event::ProducersChecked { .. }
             | Event::Announced { .. }
             | Event::MayReport
+            | Event::Mirrors(_)
             | Event::Timeout(Timer::Report) => vec![("event", Value::Text("ProducersChecked"))],
             Event::Damaged(_)
             | Event::Repaired

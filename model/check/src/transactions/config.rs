@@ -4,7 +4,7 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::transaction::TransactionVersion;
 
 use super::bounds::Budget;
-use super::{batches, forgotten, ids, pair};
+use super::{batches, forgotten, ids, mirror, pair};
 
 /// A condition that some state must meet; see `invariants.rs`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -187,6 +187,7 @@ pub const LONG: TransactionModel = TransactionModel {
 pub fn configurations() -> Vec<Configuration> {
     let small = [
         forgotten::configurations(),
+        mirror::configurations(),
         batches::configurations(),
         ids::configurations(),
         pair::configurations(),
@@ -237,5 +238,5 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(LateRepair, BY_HAND),
         mutation!(GuessLostCommit, BY_HAND),
     ];
-    races.into_iter().chain(forgotten::mutations()).collect()
+    races.into_iter().chain(forgotten::mutations()).chain(mirror::mutations()).collect()
 }

@@ -27,6 +27,7 @@
 //! | `pair` | what consumers and groups get when two producers write beside each other |
 //! | `batches` | which batches and markers a leader accepts, and which producers it forgets |
 //! | `forgotten` | how a producer of version 1 continues after that (T25) |
+//! | `mirror` | the copy of another cluster's log with its transactions (M1 to M12) |
 
 mod actions;
 mod answer;
@@ -39,6 +40,7 @@ mod forgotten;
 mod ids;
 mod image;
 mod invariants;
+mod mirror;
 #[cfg(test)]
 mod negative_controls;
 mod offsets;

@@ -1,9 +1,7 @@
 //! Tests that docs/configuration.md has the present tables.
 
 use super::unused::{UNUSED, Unused};
-use super::{
-    GROUP_KEYS, INTERNAL_SEGMENT_BYTES, NODE_KEYS, NodeKey, ResourceKey, TOPIC_KEYS, TopicKey,
-};
+use super::{GROUP_KEYS, HIDDEN_TOPIC_KEYS, NODE_KEYS, NodeKey, ResourceKey, TOPIC_KEYS, TopicKey};
 
 const PAGE: &str = include_str!("../../../../docs/configuration.md");
 
@@ -40,8 +38,7 @@ fn nodes() -> String {
 fn topics() -> String {
     let row =
         |key: &TopicKey| vec![code(key.name), defaults(key), code(key.default), key.doc.to_owned()];
-    let used =
-        TOPIC_KEYS.iter().chain([&INTERNAL_SEGMENT_BYTES]).filter(|key| key.unused.is_none());
+    let used = TOPIC_KEYS.iter().chain(HIDDEN_TOPIC_KEYS).filter(|key| key.unused.is_none());
     table("| key | default for all topics | default | meaning |", used.map(row))
 }
 

@@ -34,7 +34,7 @@ pub use group_keys::{
 };
 pub use kind::{Kind, duration_ms, elements, java_double, parse_bool};
 pub use node_keys::NODE_KEYS;
-pub use topic_keys::{INTERNAL_SEGMENT_BYTES, TOPIC_KEYS};
+pub use topic_keys::{HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, TOPIC_KEYS};
 
 pub const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// K3: among the values of all brokers once a request has set their [`MIN_INSYNC_REPLICAS`] to 1. Without it a 1 is only
@@ -96,7 +96,7 @@ pub enum Change {
 
 /// The topic key with this name.
 pub fn topic_key(name: &str) -> Option<&'static TopicKey> {
-    TOPIC_KEYS.iter().chain([&INTERNAL_SEGMENT_BYTES]).find(|key| key.name == name)
+    TOPIC_KEYS.iter().chain(HIDDEN_TOPIC_KEYS).find(|key| key.name == name)
 }
 
 /// The keys of groups or of subscriptions. Topics and brokers have tables of other types.

@@ -49,6 +49,14 @@ const POLICIES: &[&str] = &["compact", "delete"];
 const FLUSHES: &str = "log.flush determines whether acknowledgements wait for the disk";
 const NO_TIERS: &str = "there is no tiered storage";
 
+/// The keys that are described only where they are set.
+pub const HIDDEN_TOPIC_KEYS: &[TopicKey] = &[INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE];
+
+/// M1
+#[rustfmt::skip]
+pub const MIRROR_SOURCE: TopicKey = key("mirror.source", Kind::Text, "", &[],
+    "Set while 'kraft fixture load' fills a new topic. Producers are refused, and retention and compaction wait.");
+
 /// Kafka describes this key only where it is set.
 #[rustfmt::skip]
 pub const INTERNAL_SEGMENT_BYTES: TopicKey = key("internal.segment.bytes", Kind::Int(1, INT), "", &[],

@@ -99,6 +99,8 @@ fn alter(image: &Image, change: &ConfigChange, edited: &mut usize) -> Result<Vec
     let mut after = altered(before, change)?;
     check_min_isr(before, &after, change)?;
     if change.kind == ResourceKind::Topic {
+        let key = config::MIRROR_SOURCE.name;
+        super::mirrors::check_change(before.get(key), after.get(key).and_then(Option::as_ref))?;
         config::check_together(|name| {
             let own = after.get(name).map_or(before.get(name), Option::as_ref);
             let default = || image.config(ResourceKind::Broker, "", config::broker_name(name));

@@ -17,6 +17,7 @@ mod features;
 mod fencing;
 mod heartbeat;
 mod links;
+mod mirrors;
 mod operations;
 mod partitions;
 mod peers;

@@ -16,6 +16,7 @@ use crate::metadata::{
 };
 use crate::{Bug, ErrorCode, NodeId, Rules, TopicId, TopicPartition};
 
+use super::mirrors;
 use super::placement::Placer;
 use super::scope::{ControllerResult, DecisionContext};
 
@@ -28,7 +29,7 @@ impl<R: Rules> DecisionContext<R> {
         topics: &[NewTopic],
         validate_only: bool,
     ) -> ControllerResult {
-        let mut records = Vec::new();
+        let mut records = Vec::from_iter(mirrors::move_producer_ids(image, topics, self.entropy));
         let mut placer = Placer::new(image, self.entropy);
         let mut created = BTreeSet::new();
         let mut results = Vec::with_capacity(topics.len());
@@ -45,6 +46,7 @@ impl<R: Rules> DecisionContext<R> {
             } else {
                 let size = 1 + topic.configs.len() + self.partitions_of(topic);
                 self.check_name(image, &created, &topic.name)
+                    .and_then(|()| mirrors::check_new(topic))
                     .and_then(|()| check_room(&records, size, MAX_RECORDS_PER_BATCH))
                     .and_then(|()| self.create_topic(image, id, topic, &mut placer))
                     .map(|(new, answer)| {

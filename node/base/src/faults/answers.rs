@@ -7,7 +7,8 @@ use kraft_model::group::share::ShareRequest;
 use kraft_model::metadata::Image;
 use kraft_model::{ErrorCode, TopicPartition, group};
 
-use super::{Answer, Faults, FaultyApi};
+use super::{Answer, Faults, FaultyApi, Orders};
+use crate::tap::{Event, Sender, TapKind};
 
 /// The errors for some partitions of a request, by their positions. Empty if there are none.
 #[derive(Debug, Default)]
@@ -76,12 +77,41 @@ impl Faults {
         self.shared.as_ref().is_some_and(|shared| shared.is_active.load(Ordering::Relaxed))
     }
 
+    /// The error that replaces the acknowledgement of a batch in this partition.
+    pub fn error_after_append(&self, image: &Image, place: TopicPartition) -> Option<ErrorCode> {
+        self.take(FaultyApi::Produce, true, |answer| is_about(answer, image, place))
+    }
+
+    /// The error that replaces the response to this request, which its coordinator has executed.
+    pub fn error_after(&self, request: &group::Request) -> Option<ErrorCode> {
+        let (api, group) = group_api(request)?;
+        self.take(api, true, |answer| answer.name == group)
+    }
+
     fn error(&self, api: FaultyApi, is_it: impl Fn(&Answer) -> bool) -> Option<ErrorCode> {
+        self.take(api, false, is_it)
+    }
+
+    fn take(
+        &self,
+        api: FaultyApi,
+        is_executed: bool,
+        is_it: impl Fn(&Answer) -> bool,
+    ) -> Option<ErrorCode> {
         let shared = self.shared.as_ref().filter(|_| self.is_active())?;
-        let answers = &mut shared.state().orders.answers;
-        while let Some(at) = answers.iter().position(|answer| answer.api == api && is_it(answer)) {
+        let Orders { answers, executed, .. } = &mut shared.state().orders;
+        let is_due =
+            |it: &Answer| it.api == api && executed.contains(&it.id) == is_executed && is_it(it);
+        while let Some(at) = answers.iter().position(is_due) {
             if answers[at].take(&shared.dir) {
-                return Some(answers[at].error);
+                let Answer { name, error, .. } = &answers[at];
+                if let Some(tap) = self.tap(TapKind::Conduct) {
+                    tap.note(
+                        Sender::default(),
+                        &Event::Injected(format!("{} for {} of {name}", error.name(), api.name())),
+                    );
+                }
+                return Some(*error);
             }
             // It was given as often as it was ordered.
             answers.remove(at);

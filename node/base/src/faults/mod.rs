@@ -10,7 +10,10 @@
 //! node that is started in another way never looks for orders ([`Faults::default`]).
 
 mod answers;
+mod chores;
 mod late;
+mod local;
+mod members;
 mod orders;
 mod stream;
 
@@ -20,16 +23,22 @@ use std::future::poll_fn;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use kraft_model::NodeId;
+use kraft_model::time::Skips;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
 use tracing::{info, warn};
 
+use crate::tap::Taps;
+
 pub use answers::Refused;
+pub use chores::{Chore, Compacted, Done};
+pub use members::Presence;
 pub use orders::{Answer, FaultyApi, Orders};
 pub use stream::{Caller, Faulty};
 
@@ -52,6 +61,9 @@ pub(crate) struct Shared {
     /// Whether there are orders at all, so that streams need no lock without them.
     is_active: AtomicBool,
     state: Mutex<State>,
+    taps: Taps,
+    skipped_ms: AtomicI64,
+    chore: watch::Sender<Option<(u64, Chore)>>,
 }
 
 #[derive(Default)]
@@ -61,6 +73,8 @@ struct State {
     waiting: Vec<Waker>,
     /// Sockets that this node has closed during a cut. The other end must not notice it before.
     closed: Vec<OwnedFd>,
+    skips: Arc<Skips>,
+    members: members::Members,
 }
 
 impl Faults {
@@ -77,6 +91,9 @@ impl Faults {
             dir: dir.to_owned(),
             is_active: AtomicBool::new(false),
             state: Mutex::default(),
+            taps: Taps::new(me.0),
+            skipped_ms: AtomicI64::new(0),
+            chore: watch::Sender::new(None),
         });
         shared.look();
         let followed = Arc::clone(&shared);
@@ -121,7 +138,15 @@ impl Shared {
             if state.orders == orders {
                 return;
             }
-            info!(faults = %orders.describe().join("; "), "the ordered faults have changed");
+            if state.orders.describe() != orders.describe() {
+                info!(faults = %orders.describe().join("; "), "the ordered faults have changed");
+            }
+            self.taps.follow(&self.dir, &orders.taps);
+            state.skips = Arc::new(orders.skips.clone());
+            self.skipped_ms.store(orders.skips.total_ms(), Ordering::Relaxed);
+            if state.orders.chore != orders.chore {
+                self.chore.send_replace(orders.chore.clone());
+            }
             if !orders.unreachable.contains(&self.me) {
                 state.closed.clear();
             }

@@ -8,7 +8,11 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use kraft_model::ErrorCode;
+use kraft_model::time::Skips;
 use serde::{Deserialize, Serialize};
+
+use super::Chore;
+use crate::tap::TapKind;
 
 const FILE: &str = "orders.json";
 
@@ -23,6 +27,18 @@ pub struct Orders {
     /// By how many milliseconds later everything arrives at a node.
     pub delays: BTreeMap<i32, u64>,
     pub answers: Vec<Answer>,
+    /// W3
+    #[serde(default)]
+    pub skips: Skips,
+    /// The files in which readers want events.
+    #[serde(default)]
+    pub taps: BTreeMap<String, TapKind>,
+    /// With the generation that has ordered it.
+    #[serde(default)]
+    pub chore: Option<(u64, Chore)>,
+    /// The ids of the answers that are given after their request was executed.
+    #[serde(default)]
+    pub executed: BTreeSet<u64>,
 }
 
 /// An error as the answer to some requests of clients.
@@ -151,7 +167,16 @@ impl Orders {
     }
 
     pub fn has_any(&self) -> bool {
-        *self != Orders { generation: self.generation, ..Orders::default() }
+        !(self.cuts.is_empty()
+            && self.unreachable.is_empty()
+            && self.delays.is_empty()
+            && self.answers.is_empty())
+    }
+
+    /// Ends all faults. Skipped time and taps stay.
+    pub fn heal(&mut self) {
+        (self.cuts, self.unreachable, self.delays, self.answers, self.executed) =
+            Default::default();
     }
 
     /// Whether the link between two nodes is cut.

@@ -60,6 +60,18 @@ impl Kind for Groups {
         (timer.key.clone(), Duration::from_millis(timer.after.into()))
     }
 
+    fn member(key: &TimerKey) -> Option<(&str, &str, bool)> {
+        match key {
+            TimerKey::Session { group, member } => Some((group, member, true)),
+            TimerKey::Revocation { group, member } => Some((group, member, false)),
+            _ => None,
+        }
+    }
+
+    fn is_expiry(key: &TimerKey) -> bool {
+        *key == TimerKey::Expiry
+    }
+
     fn encode(record: &Record) -> Option<KeyValue> {
         codec::encode(record).map(|Encoded { key, value }| (key, value))
     }
@@ -136,7 +148,7 @@ impl Kind for Groups {
 /// Sends requests to the coordinators of groups. Dropping a request before its response cancels it.
 #[derive(Clone)]
 pub struct GroupCoordinators {
-    all: Coordinators<Groups>,
+    pub(super) all: Coordinators<Groups>,
     last: Arc<AtomicU64>,
     /// `offsets.commit.timeout.ms`
     commit_timeout: Duration,

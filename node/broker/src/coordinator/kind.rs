@@ -65,6 +65,16 @@ pub trait Kind: 'static {
 
     fn timer(timer: &<Self::Service as Service>::Timer) -> (Self::TimerKey, Duration);
 
+    /// The group and the member that this timer removes, and whether it is the member's session.
+    fn member(_: &Self::TimerKey) -> Option<(&str, &str, bool)> {
+        None
+    }
+
+    /// Whether this timer starts the search for what has expired.
+    fn is_expiry(_: &Self::TimerKey) -> bool {
+        false
+    }
+
     /// A record's key and value in Kafka's format. A record without a value deletes its key. `None`
     /// for a kind of record that this version only reads.
     fn encode(record: &RecordOf<Self::Service>) -> Option<KeyValue>;

@@ -12,6 +12,7 @@
 mod brokers;
 mod groups;
 mod hanging;
+mod haste;
 mod kind;
 mod log;
 mod markers;
@@ -27,6 +28,7 @@ pub use kind::Kind;
 pub use transactions::TransactionCoordinators;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actix::ArbiterHandle;
 use kraft_base::limits::fair_queue::{self, FairQueue, Place, Requester};
@@ -47,8 +49,26 @@ enum Input<S: Service> {
     Notice(S::Notice),
 }
 
-/// Receives the committed states of a thread's coordinators.
-type Inspector<S> = oneshot::Sender<Vec<<S as Service>::State>>;
+/// A question to all coordinators of a thread.
+enum Inspector<S: Service> {
+    Committed(oneshot::Sender<Vec<S::State>>),
+    Hasten(Option<Haste>, oneshot::Sender<Activity>),
+}
+
+/// W3: what coordinators do when time is skipped.
+#[derive(Clone, Copy)]
+enum Haste {
+    Sessions(Duration),
+    Expiry,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Activity {
+    /// For a partition to be loaded, or for a timer whose time is skipped.
+    Waiting,
+    Writing,
+    Idle,
+}
 
 /// The queues to the coordinators of one thread.
 struct Thread<S: Service> {
@@ -143,7 +163,7 @@ impl<K: Kind> Coordinators<K> {
         for thread in self.threads.iter() {
             let (answer, answered) = oneshot::channel();
             // The channels are only closed while the process stops.
-            let _ = thread.inspectors.send(answer).await;
+            let _ = thread.inspectors.send(Inspector::Committed(answer)).await;
             all.extend(answered.await.unwrap_or_default());
         }
         all

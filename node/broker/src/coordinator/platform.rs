@@ -40,7 +40,7 @@ pub(super) struct NodePlatform<K: Kind> {
     recorder: Recorder,
     /// The recorder of the coordinators, if tracing is on.
     tracks: HashMap<TopicPartition, Option<Track>>,
-    timers: Timers<(TopicPartition, K::TimerKey), (TopicPartition, TimerOf<K>)>,
+    pub timers: Timers<(TopicPartition, K::TimerKey), (TopicPartition, TimerOf<K>)>,
     jobs: FuturesUnordered<LocalBoxFuture<'static, Happened<K>>>,
     /// Clients repeat their requests as long as records are rejected.
     rejected: Rarely,
@@ -61,6 +61,10 @@ impl<K: Kind> NodePlatform<K> {
             jobs: FuturesUnordered::new(),
             rejected: Rarely::default(),
         }
+    }
+
+    pub fn has_jobs(&self) -> bool {
+        !self.jobs.is_empty()
     }
 
     /// The next completed job or expired timer.

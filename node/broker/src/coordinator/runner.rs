@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use kraft_base::limits::fair_queue::FairQueue;
+use kraft_base::tap::{Event, Sender, TapKind};
 use kraft_base::trace::Recorder;
 use kraft_model::coordinator::Service;
 use kraft_model::metadata::Image;
@@ -17,7 +18,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use super::kind::Kind;
 use super::platform::{Client, Happened, NodePlatform};
-use super::{Input, Inspector, Surroundings};
+use super::{Activity, Haste, Input, Inspector, Surroundings};
 use crate::shard::Leadership;
 
 /// How often coordinators receive the current time, and look at their deadlines.
@@ -25,6 +26,9 @@ const TICK: Duration = Duration::from_secs(1);
 
 /// After so much work the thread looks at its sockets and other tasks, which takes a system call.
 const BUSY: Duration = Duration::from_micros(250);
+
+/// W3: the real time in which a member must find a new coordinator, unless a third of its session is longer.
+const REAPPEARANCE: Duration = Duration::from_secs(6);
 
 pub(super) struct Runner<K: Kind> {
     /// Other partitions have their coordinators on other threads.
@@ -86,10 +90,7 @@ impl<K: Kind> Runner<K> {
                     self.shell.tick(&mut self.platform);
                 }
                 Ok(()) = images.changed() => self.update_metadata().await,
-                Some(inspector) = inspected.recv() => {
-                    // The inspector may no longer wait.
-                    let _ = inspector.send(self.shell.committed().cloned().collect());
-                }
+                Some(inspector) = inspected.recv() => self.inspect(inspector),
             }
             busy += took;
             if busy >= BUSY {
@@ -99,9 +100,61 @@ impl<K: Kind> Runner<K> {
         }
     }
 
+    fn inspect(&mut self, inspector: Inspector<K::Service>) {
+        // The inspector may no longer wait.
+        match inspector {
+            Inspector::Committed(answer) => {
+                drop(answer.send(self.shell.committed().cloned().collect()))
+            }
+            Inspector::Hasten(haste, answer) => {
+                haste.into_iter().for_each(|haste| self.hasten(haste));
+                let _ = answer.send(self.activity());
+            }
+        }
+    }
+
+    fn hasten(&mut self, haste: Haste) {
+        self.pass_time();
+        let (timers, faults) = (&mut self.platform.timers, self.surroundings.partitions.faults());
+        match haste {
+            Haste::Expiry => timers
+                .skip(Duration::MAX, |(_, key), _| K::is_expiry(key).then_some(Duration::ZERO)),
+            Haste::Sessions(by) => timers.skip(by, |(_, key), session| {
+                let (group, member, _) = K::member(key).filter(|(.., is_session)| *is_session)?;
+                match faults.is_connected(group, member) {
+                    Some(is_connected) => (!is_connected).then_some(Duration::ZERO),
+                    None => Some(REAPPEARANCE.max(session / 3)),
+                }
+            }),
+        }
+    }
+
+    fn activity(&self) -> Activity {
+        let Surroundings { images, partitions, config, .. } = &self.surroundings;
+        let image = images.borrow().clone();
+        let all = image.topic_named(K::TOPIC).into_iter().flat_map(|topic| topic.numbered());
+        let mut own = all.filter(|(id, it)| {
+            it.leader == Some(config.node_id) && partitions.shard_of(*id) == self.shard
+        });
+        if self.platform.timers.has_skipped()
+            || own.any(|(id, _)| self.shell.get(id).is_none_or(|it| !it.is_active()))
+        {
+            Activity::Waiting
+        } else if self.platform.has_jobs() {
+            Activity::Writing
+        } else {
+            Activity::Idle
+        }
+    }
+
+    fn now(&self) -> Time {
+        let partitions = &self.surroundings.partitions;
+        partitions.faults().advanced(partitions.clock().now())
+    }
+
     fn pass_time(&mut self) {
         let clock = self.surroundings.partitions.clock();
-        let notice = match clock.now() {
+        let notice = match self.now() {
             Time { ms, is_confirmed: true } => K::time(ms),
             Time { ms, is_confirmed: false } => K::unconfirmed_time(ms, clock.read().steady_ms),
         };
@@ -109,7 +162,7 @@ impl<K: Kind> Runner<K> {
     }
 
     fn time_of_request(&self) -> Option<<K::Service as Service>::Notice> {
-        K::time_of_request(self.surroundings.partitions.clock().now().ms)
+        K::time_of_request(self.now().ms)
     }
 
     /// Comes before each event that can let a coordinator decide on a request, which may have waited.
@@ -160,7 +213,17 @@ impl<K: Kind> Runner<K> {
             Happened::Appended(partition, epoch, result) => {
                 self.shell.appended(partition, epoch, result, &mut self.platform);
             }
-            Happened::Timeout(timer) => self.shell.timeout(timer, &mut self.platform),
+            Happened::Timeout(timer) => {
+                if let Some(tap) = self.surroundings.partitions.faults().tap(TapKind::Conduct)
+                    && let Some((group, member, _)) = K::member(&K::timer(&timer.1).0)
+                {
+                    tap.note(
+                        Sender::default(),
+                        &Event::Expired { group: group.to_owned(), member: member.to_owned() },
+                    );
+                }
+                self.shell.timeout(timer, &mut self.platform);
+            }
             Happened::Deposed => {}
         }
     }

@@ -10,8 +10,15 @@ use tokio_util::time::delay_queue::Key;
 
 /// Each timer has a key `K`, and a value `T` that is returned when it expires.
 pub(super) struct Timers<K, T> {
-    running: HashMap<K, Key>,
+    running: HashMap<K, Running>,
     queue: DelayQueue<(K, T)>,
+}
+
+struct Running {
+    place: Key,
+    length: Duration,
+    /// Its time is skipped, so somebody waits until it expires or is set again.
+    is_skipped: bool,
 }
 
 impl<K, T> Default for Timers<K, T> {
@@ -24,13 +31,30 @@ impl<K: Clone + Eq + Hash, T> Timers<K, T> {
     pub fn set(&mut self, key: K, after: Duration, timer: T) {
         self.cancel(&key);
         let place = self.queue.insert((key.clone(), timer), after);
-        self.running.insert(key, place);
+        self.running.insert(key, Running { place, length: after, is_skipped: false });
     }
 
     pub fn cancel(&mut self, key: &K) {
-        if let Some(place) = self.running.remove(key) {
+        if let Some(Running { place, .. }) = self.running.remove(key) {
             self.queue.remove(&place);
         }
+    }
+
+    /// W3: shortens timers. `least` gets a key and a length, and returns the real time that this timer must run.
+    pub fn skip(&mut self, by: Duration, least: impl Fn(&K, Duration) -> Option<Duration>) {
+        let now = tokio::time::Instant::now();
+        for (key, timer) in &mut self.running {
+            let Some(least) = least(key, timer.length) else { continue };
+            let left = self.queue.deadline(&timer.place).saturating_duration_since(now);
+            let shorter = left.saturating_sub(by.min(timer.length.saturating_sub(least)));
+            self.queue.reset(&timer.place, shorter);
+            (timer.length, timer.is_skipped) =
+                (timer.length.saturating_sub(left - shorter), left <= by);
+        }
+    }
+
+    pub fn has_skipped(&self) -> bool {
+        self.running.values().any(|timer| timer.is_skipped)
     }
 
     /// The next timer that expires. Waits forever if none is set.

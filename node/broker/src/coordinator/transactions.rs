@@ -22,7 +22,7 @@ use super::{Coordinators, GroupCoordinators, Surroundings};
 /// Sends requests to the coordinators of transactions, here and on other brokers.
 #[derive(Clone)]
 pub struct TransactionCoordinators {
-    all: Coordinators<Transactions>,
+    pub(super) all: Coordinators<Transactions>,
     /// The queue to each thread's writer of markers.
     writers: Arc<[mpsc::UnboundedSender<Ordered>]>,
     pub(super) brokers: Brokers,

@@ -117,6 +117,7 @@ impl Shard {
             Command::MayClean(turn) => self.clean_next(turn),
             Command::Cleaned(cleaned) => self.cleaned(cleaned),
             Command::WatchLeaderships(watcher) => self.watch_leaderships(watcher),
+            Command::Hasten(topic, answer) => self.begin_haste(topic.as_deref(), answer),
             Command::LookAtStrays => self.look_at_strays(),
             Command::Reported => self.reports.in_flight = false,
             Command::ReadFailed(id, offset) => self.read_failed(id, offset),
@@ -159,6 +160,7 @@ impl Shard {
         self.resume_throttled();
         self.find_silent_followers();
         self.maintain();
+        self.hasten();
         self.look_for_dirt();
         self.scrub();
         self.repair();
@@ -177,6 +179,7 @@ impl Shard {
             self.metrics.space.is_full().then_some(self.space_at),
             self.maintenance.next_due(!self.watermarks_moved.is_empty()),
             self.cleaner.next_due(),
+            self.haste.as_ref().map(|_| self.now + super::haste::LOOK),
             self.scrub.next_due(),
             self.repairs.next_due(),
             (!self.slots.is_empty()).then_some(self.silence_at),

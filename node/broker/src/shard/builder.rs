@@ -109,6 +109,7 @@ impl ShardBuilder {
             cleaner: Cleaner::new(Arc::clone(&self.cleaners)),
             deletions: Vec::new(),
             reports: Default::default(),
+            haste: None,
             scrub: Scrub::new(now, config),
             repairs: Default::default(),
             watermarks_moved: Default::default(),

@@ -30,8 +30,8 @@ pub(super) struct Cleaner {
     turns: Arc<Semaphore>,
     /// When to search for dirty logs. `None` if no topic here is compacted, or while this shard
     /// waits for a permit or compacts a log.
-    look_at: Option<Instant>,
-    is_busy: bool,
+    pub look_at: Option<Instant>,
+    pub is_busy: bool,
     /// The partitions of compacted topics, so that a search costs nothing for the others.
     compacted: BTreeSet<TopicPartition>,
     /// Logs that could not be compacted, and when to try again.
@@ -115,7 +115,10 @@ impl Shard {
 
     /// C1: the log with the largest dirty part of those that are due.
     fn dirtiest(&self) -> Option<TopicPartition> {
-        let now = self.outside.clock.now();
+        if let Some(chosen) = self.haste.as_ref().and_then(|haste| haste.chosen) {
+            return Some(chosen);
+        }
+        let now = self.outside.faults.advanced(self.outside.clock.now());
         let dirt = |slot: &HostedReplica| {
             let policy = slot.settings.cleaning.filter(|_| !slot.log.has_holes());
             // W1: the age of records is unknown without a confirmed time.
@@ -125,7 +128,7 @@ impl Shard {
             // Reading the time takes a moment, and few topics have this limit.
             let is_limited = dirt.dirty_bytes > 0 && policy.max_lag_ms < i64::MAX;
             let oldest = if is_limited { slot.log.oldest_dirty_ms(last_stable) } else { None };
-            policy.is_due(dirt, oldest, now.ms).then(|| dirt.ratio())
+            self.advanced_policy(policy).is_due(dirt, oldest, now.ms).then(|| dirt.ratio())
         };
         let slots = self
             .compacted()
@@ -138,12 +141,19 @@ impl Shard {
     pub(super) fn clean_next(&mut self, turn: OwnedSemaphorePermit) {
         let Some(id) = self.dirtiest() else { return self.end_cleaning(None) };
         let config = self.live.cleaner;
-        let now = self.outside.clock.now();
+        self.haste.iter_mut().for_each(|haste| haste.chosen = None);
+        self.observe_compaction(id);
+        let policy = self
+            .slots
+            .get(&id)
+            .and_then(|slot| slot.settings.cleaning)
+            .map(|it| self.advanced_policy(it));
+        let now = self.outside.faults.advanced(self.outside.clock.now());
         // W1: all tombstones stay until the time is confirmed.
         let everywhere = if now.is_confirmed { self.clean_everywhere(id) } else { Offset::ZERO };
         let job = self.slots.get_mut(&id).and_then(|slot| {
             let order = CleaningOrder {
-                policy: slot.settings.cleaning?,
+                policy: policy?,
                 now_ms: now.ms,
                 everywhere,
                 producers: slot.replica.producers().entries().map(|producer| producer.id).collect(),
@@ -228,7 +238,7 @@ impl Shard {
 
     /// C12: sends the other replicas how far this one has compacted its logs. They need it again after each
     /// change of a partition.
-    fn send_clean_points(&mut self) {
+    pub(super) fn send_clean_points(&mut self) {
         let mut messages: BTreeMap<NodeId, Vec<CleanPoint>> = BTreeMap::new();
         for (&id, slot) in self.compacted() {
             let end = reportable_end(Shipped, slot.log.clean_point(), slot.end());
@@ -263,7 +273,7 @@ impl Shard {
     }
 
     /// How far all other replicas of a partition have compacted their logs.
-    fn clean_everywhere(&self, id: TopicPartition) -> Offset {
+    pub(super) fn clean_everywhere(&self, id: TopicPartition) -> Offset {
         let Some(slot) = self.slots.get(&id) else { return Offset::ZERO };
         let epoch_of = |replica| self.image.brokers.get(&replica).map(|broker| broker.epoch);
         self.cleaner.others.everywhere(Shipped, id, &slot.partition, self.me, epoch_of)

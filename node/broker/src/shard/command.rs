@@ -110,6 +110,8 @@ pub(crate) enum Command {
         topics: Arc<[TopicId]>,
         is_skipped: bool,
     },
+    /// Retention and compaction of all logs, or the compaction of one topic.
+    Hasten(Option<String>, oneshot::Sender<Vec<kraft_base::faults::Compacted>>),
     /// Flush, write checkpoints, stop.
     Shutdown(oneshot::Sender<Durability>),
 }

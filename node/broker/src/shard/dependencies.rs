@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::faults::Faults;
 use kraft_base::trace::Origin;
 use kraft_model::NodeId;
 use kraft_model::metadata::{Endpoint, Request, Response};
@@ -79,4 +80,6 @@ pub struct Dependencies {
     /// The process whose machines a trace records.
     pub origin: Origin,
     pub clock: ClusterClock,
+    /// For taps and skipped time.
+    pub faults: Faults,
 }

@@ -10,7 +10,9 @@ use kraft_config::effective::Effective;
 use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
-use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, UNCLEAN_LEADER_ELECTION};
+use kraft_model::metadata::config::{
+    INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, UNCLEAN_LEADER_ELECTION,
+};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::replica::{Readable, Replica};
 use kraft_model::trace::Track;
@@ -51,6 +53,8 @@ pub(crate) struct Settings {
     pub cleaning: Option<CleaningPolicy>,
     pub leader_throttled: Throttled,
     pub follower_throttled: Throttled,
+    /// M1
+    pub is_mirror: bool,
 }
 
 /// The result of a consumer's fetch from one partition. `plan` reads the records.
@@ -181,8 +185,9 @@ impl Settings {
     fn read(flush: FlushPolicy, text: impl Fn(&'static str) -> String) -> Settings {
         let number = |name, default: i64| text(name).parse::<i64>().unwrap_or(default);
         let standard = LogConfig::default();
+        let is_mirror = !text(MIRROR_SOURCE.name).is_empty();
         // Without a policy a log keeps all records.
-        let policy = text("cleanup.policy");
+        let policy = if is_mirror { String::new() } else { text("cleanup.policy") };
         let deletes = policy.contains("delete");
         let cleaning = CleaningPolicy {
             min_dirty_ratio: (text("min.cleanable.dirty.ratio").parse().unwrap_or(0.5) * 1e6)
@@ -213,6 +218,7 @@ impl Settings {
             max_message_bytes: number("max.message.bytes", 1_048_588).max(0) as usize,
             log_append_time: text("message.timestamp.type") == "LogAppendTime",
             unclean: text(UNCLEAN_LEADER_ELECTION).trim().eq_ignore_ascii_case("true"),
+            is_mirror,
             cleaning,
             leader_throttled: Throttled::read(&text("leader.replication.throttled.replicas")),
             follower_throttled: Throttled::read(&text("follower.replication.throttled.replicas")),
@@ -267,7 +273,10 @@ mod tests {
         Settings::read(FlushPolicy::PageCache, ask);
         TopicRules::read(ask);
         let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none()).map(|key| key.name);
-        assert_eq!(asked.into_inner(), used.chain([INTERNAL_SEGMENT_BYTES.name]).collect());
+        assert_eq!(
+            asked.into_inner(),
+            used.chain([INTERNAL_SEGMENT_BYTES.name, MIRROR_SOURCE.name]).collect()
+        );
     }
 
     #[test]

@@ -133,7 +133,7 @@ impl Shard {
     }
 
     /// One step of retention. Returns whether more segments of the log may have expired.
-    fn expire_some(&mut self, id: TopicPartition) -> bool {
+    pub(super) fn expire_some(&mut self, id: TopicPartition) -> bool {
         let Some(slot) = self.slots.get(&id) else { return false };
         slot.log.forget_old_reads();
         let (segments, producers) = (slot.log.segment_count(), slot.replica.producers().len());
@@ -169,12 +169,14 @@ impl Shard {
         let now = self.outside.clock.now().confirmed().unwrap_or(0);
         if now > 0 {
             let expiration = self.live.producer_id_expiration.as_millis() as i64;
+            let now = now.saturating_add(self.outside.faults.skipped_ms());
             self.step(id, Event::ProducersChecked { now, expiration });
         }
         let Some(slot) = self.slots.get_mut(&id).filter(|slot| !slot.is_offline) else { return };
         if !slot.replica.decides_retention() {
             return;
         }
+        slot.log.set_skips(self.outside.faults.skips());
         match slot.log.retention_start(now, slot.replica.high_watermark()) {
             Ok(start) => self.move_start(id, start),
             Err(error) => {

@@ -27,6 +27,7 @@ mod durability;
 mod fetch;
 mod flush;
 mod handle;
+mod haste;
 mod hosted;
 mod invariants;
 mod leaders;
@@ -34,6 +35,7 @@ mod leadership;
 mod live;
 mod maintain;
 mod metrics;
+mod observed;
 mod offline;
 mod partitions;
 mod peer_repairs;
@@ -145,6 +147,7 @@ struct Shard {
     waiting: throttle::Waiting,
     maintenance: Maintenance,
     cleaner: Cleaner,
+    haste: Option<haste::Haste>,
     deletions: Vec<deletions::Deletion>,
     reports: reports::Reports,
     scrub: scrub::Scrub,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use kraft_model::replica::{Acks, Appended, Event, RequestId};
+use kraft_model::replica::{Acks, Appended, Event, Origin, RequestId};
 use kraft_model::{ErrorCode, TopicPartition};
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
@@ -199,16 +199,24 @@ impl Shard {
         let slot = self.slots.get(&id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         slot.usable()?;
         let header = RecordBatch::read(&bytes).map_err(|_| ErrorCode::CorruptMessage)?;
-        if header.size != bytes.len() {
+        let is_mirrored = matches!(origin, Origin::Mirror { .. });
+        if header.size != bytes.len() && !is_mirrored {
             return Err(ErrorCode::InvalidRecord);
         }
-        if header.size > slot.settings.max_message_bytes {
+        if header.size > slot.settings.max_message_bytes && !is_mirrored {
             return Err(ErrorCode::MessageTooLarge);
         }
-        if !self.admits(slot, origin, header.size) {
+        if !self.admits(slot, origin, bytes.len()) {
             self.give_way(id);
             return Err(ErrorCode::KafkaStorageError);
         }
+        if is_mirrored {
+            let batch = Records::parse_unverified(bytes).map_err(|_| ErrorCode::CorruptMessage)?;
+            add(&self.metrics.bytes_in, batch.bytes.len());
+            self.step(id, Event::Append { request, batch, acks, origin });
+            return Ok(());
+        }
+        let log_end = slot.end();
         let (base, end, last_epoch) = (header.base, header.end(), header.leader_epoch.0);
         let mut batch = Records { bytes, base, end, last_epoch };
         if slot.settings.log_append_time {
@@ -224,6 +232,7 @@ impl Shard {
         });
         self.keep_appends(id);
         self.step(id, Event::Append { request, batch, acks, origin });
+        self.observe_append(id, RecordBatch { base: log_end, ..header }, acks);
         Ok(())
     }
 

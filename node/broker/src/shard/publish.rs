@@ -94,6 +94,7 @@ impl Shard {
             slot.log.set_config(settings.log);
             slot.settings = settings;
         }
+        let mirrors = Some(slot.settings.is_mirror).filter(|it| *it != slot.replica.is_mirror());
         let before = Gauges::of(slot);
         slot.partition = view.partition;
         if slot.settings.cleaning.is_some() {
@@ -107,6 +108,9 @@ impl Shard {
             if has_holes {
                 self.want_repair(id, None);
             }
+        }
+        if let Some(is_mirror) = mirrors {
+            self.step(id, Event::Mirrors(is_mirror));
         }
         self.step(id, Event::View(view));
         self.count(id, before);

@@ -27,7 +27,8 @@ impl Shard {
     /// False for a producer's batch if the disk is full. Coordinators go on, so that consumers can commit and
     /// transactions can end.
     pub(super) fn admits(&self, slot: &HostedReplica, origin: Origin, bytes: usize) -> bool {
-        let is_of_producer = matches!(origin, Origin::Client | Origin::Joined { .. });
+        let is_of_producer =
+            matches!(origin, Origin::Client | Origin::Joined { .. } | Origin::Mirror { .. });
         // The machine of a follower sends the producer to the leader.
         !slot.replica.is_leader()
             || self.metrics.space.admits_producer(&slot.directory, bytes)

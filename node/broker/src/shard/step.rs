@@ -102,6 +102,7 @@ impl Shard {
                 tracing::debug!(?id, leader, %epoch, "the replica has a new role");
                 self.shares.changed(id);
                 self.expect_followers(id, leader);
+                self.observe_leadership(id);
                 self.report_leadership(id, epoch, leader);
             }
             Effect::IsrChanged { shrunk: true } => add(&self.metrics.isr_shrinks, 1),

@@ -95,6 +95,7 @@ fn outside() -> Dependencies {
         controller: Arc::new(NoDependencies),
         broker: Arc::new(NoDependencies),
         origin,
+        faults: Default::default(),
         clock: kraft_base::cluster_clock::ClusterClock::of_this_host(),
     }
 }

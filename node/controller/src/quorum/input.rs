@@ -82,6 +82,12 @@ pub enum Input {
         id: u64,
         view: QuorumView,
     },
+    /// W3: time is skipped, in which these brokers are silent. The active controller answers with those that it fences.
+    Skip {
+        brokers: Vec<NodeId>,
+        by: std::time::Duration,
+        answer: tokio::sync::oneshot::Sender<Option<Vec<NodeId>>>,
+    },
 }
 
 impl Handler<Input> for QuorumActor {
@@ -134,6 +140,9 @@ impl Handler<Input> for QuorumActor {
                 self.change_voters(requester, change, endpoints, context);
             }
             Input::Voters { by, view } => self.on_voters(by, &view, context),
+            Input::Skip { brokers, by, answer } => {
+                drop(answer.send(self.shorten_sessions(&brokers, by, context)))
+            }
             Input::Resign => self.run(Work::Quorum(raft::Event::Resign, None), context),
             Input::RefuseForLevel { request, answer } => {
                 // The receiver may have stopped waiting.

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use kraft_config::effective::Source;
 use kraft_model::ErrorCode;
-use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, Kind, TOPIC_KEYS, without_effect};
+use kraft_model::metadata::config::{HIDDEN_TOPIC_KEYS, Kind, TOPIC_KEYS, without_effect};
 use kraft_model::metadata::{Refusal, ResourceKind};
 use proto_kafka::messages::create_topics_request::CreatableTopic;
 use proto_kafka::messages::create_topics_response::CreatableTopicConfigs;
@@ -47,7 +47,7 @@ pub fn of_created_topic(
     let effective = cluster.configs(&created);
     let own =
         |key: &str| created.configs.iter().rfind(|it| it.name.as_str() == key)?.value.as_deref();
-    let internal = Some(&INTERNAL_SEGMENT_BYTES).filter(|key| own(key.name).is_some());
+    let internal = HIDDEN_TOPIC_KEYS.iter().filter(|key| own(key.name).is_some());
     let configs = TOPIC_KEYS.iter().chain(internal).map(|key| {
         let (value, source) = match own(key.name) {
             Some(value) => (Some(value.to_owned()), Source::Topic),

@@ -67,7 +67,10 @@ async fn delete(
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     // The records of such a topic are a table, whose rows are deleted by their keys.
-    if policy.contains("compact") && !policy.contains("delete") {
+    if policy.contains("compact")
+        && !policy.contains("delete")
+        && !call.cluster().rules(&topic).is_mirror
+    {
         return Err(ErrorCode::PolicyViolation);
     }
     if before < -1 {

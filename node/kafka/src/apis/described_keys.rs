@@ -5,9 +5,8 @@ use kraft_config::is_secret;
 use kraft_model::metadata::ResourceKind;
 use kraft_model::metadata::config::unused::{self, ALTERABLE};
 use kraft_model::metadata::config::{
-    Change, DESCRIBED, INTERNAL_SEGMENT_BYTES, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, ResourceKey,
-    TOPIC_KEYS, TopicKey, is_foreign, listener_key, node_key, node_keys, resource_keys,
-    without_effect,
+    Change, DESCRIBED, HIDDEN_TOPIC_KEYS, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, ResourceKey, TOPIC_KEYS,
+    TopicKey, is_foreign, listener_key, node_key, node_keys, resource_keys, without_effect,
 };
 
 /// A place that sets a key: the name that it uses, the value, and the number of the source.
@@ -36,7 +35,7 @@ pub type Wanted<'a> = &'a dyn Fn(&str) -> bool;
 
 pub fn of_topic(configs: Effective<'_>, topic: &str, wanted: Wanted<'_>) -> Vec<Described> {
     let own = |key: &TopicKey| configs.image.config(ResourceKind::Topic, topic, key.name);
-    let internal = Some(&INTERNAL_SEGMENT_BYTES).filter(|key| own(key).is_some());
+    let internal = HIDDEN_TOPIC_KEYS.iter().filter(|key| own(key).is_some());
     let keys = TOPIC_KEYS.iter().chain(internal).filter(|key| wanted(key.name));
     let describe = |key: &TopicKey| {
         let (name, value) =

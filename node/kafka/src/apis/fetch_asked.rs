@@ -3,9 +3,10 @@
 use bytes::Bytes;
 use kraft_base::limits::WAITING_ITEM_BYTES;
 use kraft_base::partitions::{FetchItem, FetchRead, FetchedItem, FileRanges};
+use kraft_base::tap::{Event, Read};
 use kraft_model::metadata::{Partition, Topic};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
-use kraft_records::RecordBatch;
+use kraft_records::{RecordBatch, Records};
 use proto_kafka::messages::fetch_request::{FetchPartition, FetchTopic};
 use proto_kafka::messages::fetch_response::FetchableTopicResponse;
 use proto_kafka::messages::{FetchResponse, TopicName};
@@ -13,7 +14,7 @@ use uuid::Uuid;
 
 use super::fetched::{Leaders, partition, preferred};
 use super::wire::{leader_epoch, topic_id, topic_name};
-use super::{Granted, Operation};
+use super::{Call, Granted, Operation};
 use crate::call::Cluster;
 use crate::fetch_session::Circumstances;
 
@@ -43,6 +44,7 @@ struct Wanted {
 
 struct Place {
     id: TopicPartition,
+    offset: Offset,
     /// The index among the partitions that are fetched here.
     index: usize,
     /// The broker from which the client should fetch, if it has this offset (F3).
@@ -52,6 +54,25 @@ struct Place {
 }
 
 impl Place {
+    fn observed(
+        &self,
+        call: &Call,
+        read: &Result<FetchRead, ErrorCode>,
+        ranges: &FileRanges,
+    ) -> Read {
+        let end = |last: &Bytes| match ranges.behind(last) {
+            Some(range) => Some(range.end),
+            None => Records::parse_unverified(last.clone()).ok().map(|records| records.end),
+        };
+        let offsets = |read: &FetchRead| {
+            self.offset.0..read.records.iter().rev().find_map(end).unwrap_or(self.offset).0
+        };
+        Read {
+            place: call.place(self.id),
+            result: read.as_ref().map(|it| (offsets(it), it.log_start.0)).map_err(|it| *it),
+        }
+    }
+
     /// Applies the rules that concern more than the log. `left` is what remains of the request's limit, or `None` before
     /// the first records: only their first batch may exceed the limits, so that the client makes progress.
     fn judge(
@@ -106,6 +127,7 @@ impl Asked {
                     items.push(item.with(asked));
                     Place {
                         id: item.partition,
+                        offset: item.offset,
                         index: items.len() - 1,
                         nearer,
                         max_bytes: item.max_bytes,
@@ -133,7 +155,13 @@ impl Asked {
         wanted.map(|it| it.place.as_ref().ok().map(|place| place.id))
     }
 
-    pub fn answer(self, cluster: &Cluster<'_>, fetched: Vec<FetchedItem>) -> FetchResponse {
+    pub fn answer(
+        self,
+        call: &Call,
+        fetched: Vec<FetchedItem>,
+        ranges: &FileRanges,
+    ) -> FetchResponse {
+        let (cluster, mut reads) = (&call.cluster(), call.is_reported().then(Vec::new));
         let mut fetched: Vec<_> = fetched.into_iter().map(|item| Some(item.result)).collect();
         let committed_only = self.committed_only;
         let (mut leaders, mut left) = (Leaders::of_version(cluster.version()), None);
@@ -144,8 +172,13 @@ impl Asked {
                 let nearer = place.as_ref().ok().and_then(|place| place.nearer);
                 let read = place.and_then(|place| {
                     let read = fetched.get_mut(place.index).and_then(Option::take);
-                    let read = read.unwrap_or(Err(ErrorCode::UnknownServerError))?;
-                    place.judge(read, current, (&mut left, self.max_bytes))
+                    let read = read.unwrap_or(Err(ErrorCode::UnknownServerError));
+                    let read = read
+                        .and_then(|read| place.judge(read, current, (&mut left, self.max_bytes)));
+                    reads
+                        .iter_mut()
+                        .for_each(|reads| reads.push(place.observed(call, &read, ranges)));
+                    read
                 });
                 if let (Some((replica, offset)), Ok(read)) = (nearer, &read)
                     && read.is_everywhere(offset)
@@ -159,6 +192,9 @@ impl Asked {
             answer.with_partitions(partitions)
         });
         let topics = topics.collect();
+        if let Some(reads) = reads.filter(|reads| !reads.is_empty()) {
+            call.observe(|| Event::Fetched { committed_only, reads });
+        }
         FetchResponse::default()
             .with_responses(topics)
             .with_node_endpoints(leaders.endpoints(cluster))

@@ -144,6 +144,9 @@ async fn create_missing(
     }
     let results = call.create_topics(topics, false, AboveQuota::Refused, AUTO_CREATE_TIME).await;
     for (name, result) in results.unwrap_or_default() {
+        if result.is_ok() {
+            call.observe(|| kraft_base::tap::Event::AutoCreated(name.clone()));
+        }
         if let Err(refusal) = result
             && refusal.code != ErrorCode::TopicAlreadyExists
             && refusal.code != ErrorCode::ThrottlingQuotaExceeded

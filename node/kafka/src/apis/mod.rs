@@ -52,6 +52,7 @@ mod topic_partitions;
 mod topics;
 mod transactions;
 mod txn_offset_commit;
+mod verbatim;
 mod voters;
 mod wire;
 mod write_txn_markers;

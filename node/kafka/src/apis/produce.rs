@@ -18,12 +18,15 @@ use proto_kafka::messages::{BrokerId, ProduceRequest, ProduceResponse};
 use super::wire::{
     PARTITION_BYTES, is_internal, leader_id, refused, string, timeout, topic_id, topic_name,
 };
-use super::{Api, Call, Granted, Operation, Reply, Versions};
+use super::{Api, Call, Granted, Operation, Reply, Versions, verbatim};
 use crate::batches::{Checker, Rejected, admit};
 use crate::call::Cluster;
+use crate::words::summarize;
 use kraft_base::limits::{BUDGET_SMALL, RECORD_ERROR_BYTES, RECORD_ERRORS};
 use kraft_base::partitions::{ProduceItem, Produced};
+use kraft_base::tap::Event;
 use kraft_config::TopicRules;
+use kraft_messages::VERBATIM_TAG;
 use kraft_records::{Fault, RecordBatch};
 
 /// The first version that names the new leader (KIP-951).
@@ -45,11 +48,24 @@ impl Api for ProduceRequest {
         if bytes > BUDGET_SMALL { bytes } else { 0 }
     }
 
+    fn summarized(&self) -> Option<Self> {
+        let mut shown = self.clone();
+        shown
+            .topic_data
+            .iter_mut()
+            .flat_map(|it| &mut it.partition_data)
+            .for_each(|it| summarize(&mut it.records));
+        Some(shown)
+    }
+
     async fn answer(self, call: &Call) -> Reply<ProduceResponse> {
         let acks = acks(self.acks);
         let id = self.transactional_id.as_deref();
         let id = id.map(|id| call.authorize_transactional_id(Operation::Write, id)).transpose();
-        let form = whole_request(&self, acks).and_then(|()| Ok(id.map(drop)?));
+        let form = match self.unknown_tagged_fields.contains_key(&VERBATIM_TAG) {
+            true => verbatim::origin(call, &self),
+            false => whole_request(&self, acks).and_then(|()| Ok(id.map(|_| Origin::Client)?)),
+        };
         // Checking large batches takes a while: this keeps batches in the order of their requests.
         let place = call.place_among_produces().await;
         let mut batches = Batches::check(call, &self.topic_data, &form).await;
@@ -57,11 +73,22 @@ impl Api for ProduceRequest {
             batches.join_transaction(call, id).await;
         }
         let (is_silent, patience) = (self.acks == 0, timeout(self.timeout_ms));
+        let is_reported = call.is_reported() && matches!(form, Ok(Origin::Client));
+        let observed = is_reported.then(|| {
+            let offers: Vec<_> =
+                batches.accepted.iter().map_while(|item| call.observe_offer(item)).collect();
+            (offers, self.transactional_id.as_ref().map(|id| id.to_string()))
+        });
         let topics = without_frame(self);
         let names = topics.iter().map(|topic| topic.name.len()).sum();
         let order = call.hand_over_batches(place, batches.verdicts.len(), names);
         let appended =
             call.append(batches.accepted, acks.unwrap_or(Acks::None), patience, order).await;
+        if let Some(((offers, transaction), acks)) = observed.zip(acks) {
+            let batches =
+                offers.into_iter().zip(appended.iter().map(|it| it.map(|it| it.base.0))).collect();
+            call.observe(|| Event::Produced { acks, transaction, batches });
+        }
         let outcomes = outcomes(batches.verdicts, appended);
         if let Some(metrics) = call.context.metrics().filter(|_| is_silent) {
             let refused = outcomes.iter().find_map(|it| it.as_ref().err());
@@ -91,7 +118,7 @@ impl Batches {
     async fn check(
         call: &Call,
         topics: &[TopicProduceData],
-        form: &Result<(), Refusal>,
+        form: &Result<Origin, Refusal>,
     ) -> Batches {
         let cluster = call.cluster();
         let (mut verdicts, mut accepted) = (Vec::new(), Vec::new());
@@ -106,8 +133,10 @@ impl Batches {
             for data in &topic.partition_data {
                 let item = match form {
                     // Each batch takes its time on the partition's thread. No client names a partition twice.
-                    Ok(()) if !seen.insert(data.index) => Err(ErrorCode::InvalidRequest.into()),
-                    Ok(()) => check(call, found, data, room).await,
+                    Ok(_) if !seen.insert(data.index) => Err(ErrorCode::InvalidRequest.into()),
+                    Ok(Origin::Client) => check(call, found, data, room).await,
+                    Ok(origin) => verbatim::check(found.map(|(topic, _)| topic), data, *origin)
+                        .map_err(Rejected::from),
                     Err(refusal) => Err(refusal.clone().into()),
                 };
                 room -= item.as_ref().map_or_else(|rejected| rejected.records.len(), |_| 0);
@@ -142,7 +171,10 @@ fn outcomes(
 ) -> Vec<Outcome> {
     let mut appended = appended.into_iter();
     let mut next = || appended.next().unwrap_or(Err(ErrorCode::UnknownServerError));
-    verdicts.into_iter().map(|verdict| verdict.and_then(|()| Ok(next()?))).collect()
+    verdicts
+        .into_iter()
+        .map(|verdict| verdict.and_then(|()| Ok(next().map_err(verbatim::explain)?)))
+        .collect()
 }
 
 /// Only coordinators write to internal topics: their state follows from the records there.
@@ -205,6 +237,7 @@ async fn check(
 ) -> Result<Granted<ProduceItem>, Rejected> {
     let (topic, rules) = topic?;
     let partition = topic.partition(data.index)?;
+
     let batch = data.records.clone().unwrap_or_default();
     let (turns, size) = (&call.context.memory.turns, batch.len());
     let (cluster_ms, decompressed_bytes) = (call.now_ms(), call.config().max_decompressed_bytes);

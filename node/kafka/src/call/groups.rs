@@ -292,7 +292,7 @@ impl Call {
         at: TopicPartition,
         request: Request,
     ) -> Result<Response, ErrorCode> {
-        let response = self.context.backend.group(&self.requester(), at, request).await?;
+        let response = self.observed_group(at, request).await?;
         if self.has_room_for(kraft_model::group::copied_bytes(&response)) {
             return Ok(response);
         }

@@ -18,6 +18,7 @@ mod coordinator_topics;
 mod groups;
 mod logins;
 mod mutations;
+mod observed;
 mod partitions;
 mod shares;
 mod transactions;
@@ -89,6 +90,7 @@ pub struct Context {
     pub(super) round_trip: RoundTrip,
     is_audited: bool,
     has_share_sessions: Cell<bool>,
+    presence: kraft_base::faults::Presence,
 }
 
 impl Context {
@@ -117,6 +119,7 @@ impl Context {
             round_trip: RoundTrip::default(),
             is_audited,
             has_share_sessions: Cell::new(false),
+            presence: Default::default(),
         }
     }
 
@@ -156,6 +159,8 @@ pub struct Call {
     request_bytes: usize,
     /// The response's memory.
     room: RefCell<Option<Taken>>,
+    /// The request, if `kraft watch` has got it.
+    shown: Cell<Option<Box<kraft_base::tap::Exchange>>>,
 }
 
 impl Call {
@@ -181,6 +186,7 @@ impl Call {
             memory,
             request_bytes,
             room,
+            shown: Cell::default(),
         }
     }
 

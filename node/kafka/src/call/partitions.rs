@@ -8,9 +8,12 @@ use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
     ProduceOrder, Produced, Waits, Watch,
 };
+use kraft_base::tap::Event;
+
+use kraft_model::mirror::IdRange;
 use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
-use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset, ProducerId, TopicPartition};
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::timeout;
 
@@ -33,6 +36,11 @@ impl Call {
             ErrorCode::UnknownTopicOrPartition if exists() => ErrorCode::NotLeaderOrFollower,
             error => error,
         }
+    }
+
+    /// M7: the producer ids of this cluster.
+    pub(crate) fn own_producer_ids(&self) -> IdRange {
+        IdRange::of(ProducerId(self.context.backend.image().next_producer_id))
     }
 
     /// Waits until the connection's earlier Produce requests have handed over their batches.
@@ -165,6 +173,9 @@ impl Call {
             false => None,
         };
         let listed = self.context.backend.list_offset(*partition, leader_epoch, query).await;
+        if let Ok(listed) = listed {
+            self.observe(|| Event::Listed { place: self.place(*partition), offset: listed.offset });
+        }
         listed.map_err(|error| self.elsewhere(*partition, error))
     }
 

@@ -23,6 +23,7 @@ pub type ByPartition<T> = BTreeMap<TopicPartition, Result<T, ErrorCode>>;
 /// S10: the share sessions of a connection end with it.
 impl Drop for Context {
     fn drop(&mut self) {
+        self.observe_end();
         if let Some(shares) = self.backend.shares().filter(|_| self.has_share_sessions.get()) {
             shares.disconnected(self.origin.number);
         }

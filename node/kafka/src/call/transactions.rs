@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use kraft_base::partitions::ProduceItem;
+use kraft_base::tap::Event;
 use kraft_model::group::{self, CommitInTransaction, CommitOffsets, OFFSETS_TOPIC, partition_of};
 use kraft_model::replica::{Marker, ProducerEntry};
 use kraft_model::transaction::{
@@ -22,6 +23,9 @@ impl Call {
     pub async fn init_transactional_id(&self, init: Granted<Init>) -> Result<Producer, ErrorCode> {
         let init = init.into_inner();
         let id = init.id.clone();
+        if init.expected.is_some() {
+            self.observe(|| Event::Ending(id.clone()));
+        }
         let request = |fresh| Request::Init(Init { fresh, ..init.clone() });
         match self.ask_with_producer_id(&id, request).await? {
             Response::Init(producer) => producer,
@@ -44,6 +48,7 @@ impl Call {
     pub async fn end_transaction(&self, end: Granted<End>) -> Result<Producer, ErrorCode> {
         let end = end.into_inner();
         let id = end.id.clone();
+        self.observe(|| Event::Ending(id.clone()));
         match self
             .ask_with_producer_id(&id, |fresh| Request::End(End { fresh, ..end.clone() }))
             .await?
@@ -166,7 +171,7 @@ impl Call {
         for _ in 0..JOIN_ATTEMPTS {
             let commit = CommitInTransaction { producer, joined, commit: commit.clone() };
             let request = group::Request::CommitInTransaction(commit);
-            match self.context.backend.group(&self.requester(), at, request).await? {
+            match self.observed_group(at, request).await? {
                 group::Response::CommitOffsets(results) => return results,
                 group::Response::JoinTransaction { since } => {
                     let partitions = Partitions::from([(OFFSETS_TOPIC.to_owned(), at.partition)]);

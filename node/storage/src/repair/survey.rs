@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
-use kraft_records::{BatchError, MARKER_BATCH, RecordBatch};
+use kraft_records::{BatchError, LONGEST_MARKER_BATCH, RecordBatch};
 
 use crate::fs::File;
 use crate::scan::Window;
@@ -115,7 +115,8 @@ impl Survey<'_> {
                         // The epoch of either batch may have changed.
                         (*run, *epoch) = before_last;
                     }
-                    let header = RecordBatch::read_header(window.at(position, MARKER_BATCH)?);
+                    let header =
+                        RecordBatch::read_header(window.at(position, LONGEST_MARKER_BATCH)?);
                     return Ok((position, Some((error, header.ok().map(|it| it.size)))));
                 }
             };

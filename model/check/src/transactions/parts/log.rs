@@ -158,7 +158,7 @@ impl Log for BatchLog {
 impl DataLog for BatchLog {
     fn append_as_leader(&mut self, epoch: LeaderEpoch, batches: Batches) {
         for Batch { header, tag } in batches.0 {
-            let (base, end) = (self.end(), self.end().plus(header.end.0));
+            let (base, end) = (self.end(), self.end().plus(header.end.since(header.base)));
             self.batches.0.push(Batch { header: BatchHeader { base, end, epoch, ..header }, tag });
         }
     }

@@ -129,7 +129,7 @@ impl Replicas {
     }
 }
 
-fn produced(effects: &[Effect]) -> Produced {
+pub fn produced(effects: &[Effect]) -> Produced {
     let responses = effects.iter().filter_map(|effect| match *effect {
         Effect::ProduceResponse { request, result } => Some((request, result)),
         _ => None,

@@ -21,6 +21,8 @@ pub struct Shares {
     pub(super) timers: BTreeSet<(i64, Key)>,
     /// The machines count their milliseconds from here.
     began: Instant,
+    /// W3: `began` was moved back by so much.
+    skipped_ms: i64,
     /// The number of the last acknowledgement.
     pub(super) requests: u64,
 }
@@ -50,7 +52,16 @@ impl Hosted {
 impl Shares {
     pub fn new(began: Instant) -> Shares {
         let (hosted, woken, tours, timers) = Default::default();
-        Shares { hosted, woken, tours, timers, began, requests: 0 }
+        Shares { hosted, woken, tours, timers, began, skipped_ms: 0, requests: 0 }
+    }
+
+    /// W3: the cluster has skipped so much time in all.
+    pub fn skip_to(&mut self, skipped_ms: i64) {
+        let more = skipped_ms - std::mem::replace(&mut self.skipped_ms, skipped_ms);
+        self.began = self
+            .began
+            .checked_sub(Duration::from_millis(more.max(0).unsigned_abs()))
+            .unwrap_or(self.began);
     }
 
     /// The partition has new records, or another leader.

@@ -111,6 +111,7 @@ impl Cluster {
     pub async fn boot(&mut self, broker: NodeId, was_clean: bool) {
         let home = self.homes[&broker].path();
         let outside = Dependencies {
+            faults: Default::default(),
             peers: Arc::new(Wire { from: broker, shared: Arc::downgrade(&self.shared) }),
             controller: Arc::new(Granting(Arc::downgrade(&self.shared))),
             broker: Arc::new(Watch(Arc::downgrade(&self.shared))),

@@ -1,0 +1,140 @@
+//! Batches as they are stored, out of any cluster and into a mirror topic of kraft.
+
+use bytes::Bytes;
+use kraft_messages::VERBATIM_TAG;
+use kraft_model::mirror::{IdRange, reads_committed};
+use kraft_model::{ErrorCode, LeaderEpoch, Offset, ProducerId, Shipped};
+use kraft_records::RecordBatch;
+use proto_kafka::messages::fetch_request::{FetchPartition, FetchTopic};
+use proto_kafka::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use proto_kafka::messages::{ApiKey, FetchRequest, ProduceRequest};
+
+use crate::error::ClientError;
+use crate::fields::{first, topic_name};
+use crate::producer::producer_id;
+use crate::retry::retrying;
+use crate::routing::Client;
+
+const FETCH_BYTES: i32 = 8 << 20;
+/// Records in tiered storage take their time.
+const FETCH_WAIT_MS: i32 = 2_000;
+
+impl Client {
+    /// M9: the batches from `offset` on, with markers and aborted records. The last one may be incomplete.
+    pub async fn fetch_verbatim(
+        &self,
+        topic: &str,
+        partition: i32,
+        offset: i64,
+    ) -> Result<Bytes, ClientError> {
+        let wanted = FetchPartition::default()
+            .with_partition(partition)
+            .with_fetch_offset(offset)
+            .with_partition_max_bytes(FETCH_BYTES);
+        let request = FetchRequest::default()
+            .with_min_bytes(1)
+            .with_max_wait_ms(FETCH_WAIT_MS)
+            .with_isolation_level(reads_committed(Shipped).into())
+            .with_topics(vec![
+                FetchTopic::default().with_topic(topic_name(topic)).with_partitions(vec![wanted]),
+            ]);
+        self.at_leader(topic, partition, async || {
+            loop {
+                let response = self
+                    .leader_of(topic, partition)
+                    .await?
+                    .call(&request, self.options().request_timeout)
+                    .await?;
+                ClientError::check(ApiKey::Fetch, response.error_code, None)?;
+                // Above its quota a client gets no partition.
+                if response.responses.is_empty() && response.throttle_time_ms > 0 {
+                    tokio::time::sleep(std::time::Duration::from_millis(
+                        response.throttle_time_ms.unsigned_abs().into(),
+                    ))
+                    .await;
+                    continue;
+                }
+                let found = first(
+                    ApiKey::Fetch,
+                    "the partition",
+                    response.responses.into_iter().flat_map(|it| it.partitions).collect(),
+                )?;
+                ClientError::check(ApiKey::Fetch, found.error_code, None)?;
+                // A new leader's high watermark is behind for a moment.
+                if found.high_watermark <= offset {
+                    return Err(ClientError::NoLeader { topic: topic.to_owned(), partition });
+                }
+                return Ok(found.records.unwrap_or_default());
+            }
+        })
+        .await
+    }
+
+    /// M2: appends consecutive batches if the log ends where they begin. Returns the log's end in any case.
+    pub async fn append_verbatim(
+        &self,
+        topic: &str,
+        partition: i32,
+        batches: Bytes,
+    ) -> Result<i64, ClientError> {
+        let data =
+            PartitionProduceData::default().with_index(partition).with_records(Some(batches));
+        let request = ProduceRequest::default()
+            .with_acks(-1)
+            .with_timeout_ms(self.operation_timeout_ms())
+            .with_topic_data(vec![
+                TopicProduceData::default()
+                    .with_name(topic_name(topic))
+                    .with_partition_data(vec![data]),
+            ])
+            .with_unknown_tagged_field(VERBATIM_TAG, Bytes::new());
+        self.at_leader(topic, partition, async || {
+            let response = self
+                .leader_of(topic, partition)
+                .await?
+                .call(&request, self.options().request_timeout)
+                .await?;
+            let found = first(
+                ApiKey::Produce,
+                "the partition",
+                response.responses.into_iter().flat_map(|it| it.partition_responses).collect(),
+            )?;
+            ClientError::check(ApiKey::Produce, found.error_code, found.error_message.as_deref())
+                .map(|()| found.base_offset)
+        })
+        .await
+    }
+
+    /// M25: waits until the leader refuses verbatim appends, and so takes those of producers.
+    pub async fn await_promotion(&self, topic: &str, partition: i32) -> Result<(), ClientError> {
+        let nowhere = Offset(1 << 62);
+        let probe = Bytes::from(
+            RecordBatch::gap(nowhere, nowhere.plus(1), LeaderEpoch(0)).without_records().to_vec(),
+        );
+        retrying(self.options(), async || {
+            match self.append_verbatim(topic, partition, probe.clone()).await {
+                Err(error) if error.code() == Some(ErrorCode::PolicyViolation.code()) => Ok(()),
+                Err(error) => Err(error),
+                Ok(_) => Err(ClientError::NoLeader { topic: topic.to_owned(), partition }),
+            }
+        })
+        .await
+    }
+
+    /// M7: the producer ids of this cluster. Asking uses one of them.
+    pub async fn own_producer_ids(&self) -> Result<IdRange, ClientError> {
+        Ok(IdRange::of(ProducerId(producer_id(self).await?.0)))
+    }
+
+    async fn at_leader<T>(
+        &self,
+        topic: &str,
+        partition: i32,
+        attempt: impl AsyncFn() -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        retrying(self.options(), async || {
+            attempt().await.inspect_err(|_| self.forget_leader(topic, partition))
+        })
+        .await
+    }
+}

@@ -1,0 +1,160 @@
+//! `kraft run --chaos`: one fault after the other, where the command works at that moment.
+//!
+//! Each fault is some ordinary `kraft` commands, which are run as processes. So the printed schedule is what has happened.
+
+mod moves;
+mod traffic;
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use kraft_admin::report::Failure;
+use kraft_admin::visible::visible;
+use kraft_base::tap::{TapKind, TapReader};
+use kraft_local::cluster::{Cluster, open_tap};
+use kraft_local::target::REMOTE_VARIABLES;
+
+use crate::program::this_binary;
+use moves::{Deck, Step};
+use traffic::Traffic;
+
+const POLL: Duration = Duration::from_millis(5);
+/// The milliseconds between two faults, in which clients get some work done.
+const CALM: std::ops::Range<u64> = 400..900;
+
+pub struct Chaos {
+    stop: mpsc::Sender<()>,
+    thread: JoinHandle<Schedule>,
+}
+
+/// The faults of a run.
+#[derive(Default)]
+pub struct Schedule {
+    pub faults: usize,
+    /// Commands for a shell.
+    pub lines: Vec<String>,
+}
+
+struct Injector {
+    program: PathBuf,
+    dir: PathBuf,
+    tap: TapReader,
+    traffic: Traffic,
+    stopped: mpsc::Receiver<()>,
+    schedule: Schedule,
+    /// The end of the last command.
+    last: Instant,
+}
+
+impl Chaos {
+    pub fn start(dir: &Path, cluster: &Cluster, seed: u64) -> Result<Chaos, Failure> {
+        let (stop, stopped) = mpsc::channel();
+        let mut injector = Injector {
+            program: this_binary()?,
+            dir: dir.to_owned(),
+            tap: open_tap(dir, cluster, "tap-chaos", TapKind::Conduct)?,
+            traffic: Traffic::default(),
+            stopped,
+            schedule: Schedule::default(),
+            last: Instant::now(),
+        };
+        let thread = thread::spawn(move || {
+            let mut deck = Deck::new(seed);
+            while injector.inject(&mut deck).is_some() {}
+            injector.schedule
+        });
+        Ok(Chaos { stop, thread })
+    }
+
+    /// The last fault may still be in force.
+    pub fn end(self) -> Schedule {
+        drop(self.stop);
+        self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    }
+}
+
+/// Its methods return `None` when the command has ended.
+impl Injector {
+    fn inject(&mut self, deck: &mut Deck) -> Option<()> {
+        let steps = loop {
+            self.follow()?;
+            if let Some(steps) = deck.draw(&self.traffic) {
+                break steps;
+            }
+        };
+        self.schedule.faults += 1;
+        for step in steps {
+            match step {
+                Step::Run(words) => self.run(&words)?,
+                Step::Until(sign, most) => {
+                    self.follow()?;
+                    self.traffic.expect(sign);
+                    self.wait(most, Traffic::has_expected)?;
+                }
+                Step::Sleep(time) => self.wait(time, |_| false)?,
+            }
+        }
+        self.follow()?;
+        self.traffic.forget();
+        self.wait(Duration::from_millis(deck.random.u64(CALM)), |_| false)
+    }
+
+    fn wait(&mut self, most: Duration, is_over: impl Fn(&Traffic) -> bool) -> Option<()> {
+        let began = Instant::now();
+        while began.elapsed() < most && !is_over(&self.traffic) {
+            self.follow()?;
+        }
+        Some(())
+    }
+
+    /// Waits a moment, and reads what the brokers have seen.
+    fn follow(&mut self) -> Option<()> {
+        let pause = if self.tap.is_at_end() { POLL } else { Duration::ZERO };
+        (self.stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout)).then_some(())?;
+        self.tap.read().ok()?.into_iter().for_each(|entry| self.traffic.see(entry));
+        Some(())
+    }
+
+    fn run(&mut self, words: &[String]) -> Option<()> {
+        let mut command = Command::new(&self.program);
+        REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
+        command
+            .args(words)
+            .env("KRAFT_DIR", &self.dir)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        let mut child = command.spawn().ok()?;
+        let pause = Some(self.last.elapsed().as_secs_f64()).filter(|pause| *pause >= 0.02);
+        let start = pause.map_or("kraft".to_owned(), |pause| format!("sleep {pause:.2}; kraft"));
+        self.schedule
+            .lines
+            .push(words.iter().fold(start, |line, word| format!("{line} {}", quoted(word))));
+        let status = loop {
+            if let Some(status) = child.try_wait().ok()? {
+                break status;
+            }
+            if self.follow().is_none() {
+                return child.kill().and_then(|()| child.wait()).ok().and(None);
+            }
+        };
+        // For example, the command has deleted the topic.
+        self.schedule.lines.last_mut()?.push_str(if status.success() {
+            ""
+        } else {
+            "  # has failed"
+        });
+        self.last = Instant::now();
+        Some(())
+    }
+}
+
+fn quoted(word: &str) -> String {
+    match word.chars().all(|it| it.is_ascii_alphanumeric() || "-_./=".contains(it)) {
+        true => word.to_owned(),
+        false => format!("'{}'", visible(word).replace('\'', r"'\''")),
+    }
+}

@@ -1,0 +1,102 @@
+//! `kraft clock` and `kraft topics compact`: what would take minutes or days happens now.
+
+use std::time::Duration;
+
+use kraft_admin::moment::duration_ms;
+use kraft_admin::output::{OutputArgs, duration, notice, table};
+use kraft_admin::report::{Context, Failure};
+use kraft_base::date::DAY_MS;
+use kraft_base::faults::Compacted;
+use kraft_client::Client;
+use kraft_local::cluster;
+use kraft_local::target::{Dir, Target};
+use serde_json::json;
+
+const LONGEST_DAYS: i64 = 36_500;
+
+/// Skip time in a local cluster: kraft clock advance 8d
+#[derive(Debug, clap::Args)]
+pub struct ClockArgs {
+    #[command(subcommand)]
+    command: ClockCommand,
+    #[command(flatten)]
+    dir: Dir,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum ClockCommand {
+    /// Age all that the cluster has, and wait until all that becomes due is done
+    ///
+    /// That is retention, compaction, the expiry of offsets, producers and transactions, and the end of
+    /// the sessions of members that have gone and of brokers that are cut off. Timestamps stay real.
+    /// JSON: {advanced_ms, total_ms}.
+    Advance {
+        /// 30s, 15m, 12h, 8d ...
+        #[arg(value_parser = time)]
+        time: u64,
+        /// The real time after which the command fails, in milliseconds
+        #[arg(long, value_name = "MS", default_value_t = 60_000)]
+        timeout_ms: u32,
+    },
+}
+
+fn time(text: &str) -> Result<u64, String> {
+    let ms = duration_ms(text).filter(|ms| *ms <= LONGEST_DAYS * DAY_MS);
+    ms.map(i64::unsigned_abs).ok_or_else(|| {
+        format!("a whole number with ms, s, m, h or d is expected, up to {LONGEST_DAYS}d")
+    })
+}
+
+pub fn run(args: &ClockArgs) -> Result<(), Failure> {
+    let ClockCommand::Advance { time, timeout_ms } = args.command;
+    let total = cluster::advance(
+        &args.dir.dir,
+        &args.dir.running()?,
+        time,
+        Duration::from_millis(timeout_ms.into()),
+    )?;
+    let [now, all] = [time, total.unsigned_abs()].map(|ms| duration(Duration::from_millis(ms)));
+    args.output.answer(&json!({ "advanced_ms": time, "total_ms": total }), |_| {
+        format!("the clock is advanced by {now}, {all} in all")
+    })
+}
+
+pub(crate) async fn compact(
+    target: &Target,
+    client: &Client,
+    topic: &str,
+    output: OutputArgs,
+) -> Result<(), Failure> {
+    let failed = || format!("cannot compact '{topic}'");
+    if !target.named_brokers()?.is_empty() {
+        return Err(Failure::usage(failed())
+            .because("only a local cluster takes this order")
+            .next("name it with --dir"));
+    }
+    client.topic(topic).await.doing(failed)?;
+    let policy = client
+        .topic_values(&[topic], "cleanup.policy")
+        .await
+        .doing(failed)?
+        .remove(topic)
+        .unwrap_or_default();
+    if !policy.contains("compact") {
+        let next = format!("run 'kraft topics alter {topic} --set cleanup.policy=compact'");
+        return Err(Failure::new(failed())
+            .because(format!("its cleanup.policy is '{policy}'"))
+            .next(next));
+    }
+    let done = cluster::compact(&target.dir.dir, &target.dir.running()?, topic, target.timeout())?;
+    if done.iter().any(|it| it.clean < it.end) {
+        notice(
+            "warning: some records are not compacted: they are within min.compaction.lag.ms, behind an open transaction \
+                or not replicated, or the cleaner is off",
+        );
+    }
+    let row =
+        |it: &Compacted| vec![it.partition.to_string(), it.clean.to_string(), it.end.to_string()];
+    output
+        .answer(&done, |done| table(&["partition", "compacted below", "end"], done.iter().map(row)))
+}

@@ -1,0 +1,106 @@
+//! `kraft report`: what the brokers of a local cluster have seen its clients do wrong.
+
+mod forms;
+mod observer;
+
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use kraft_admin::output::OutputArgs;
+use kraft_admin::report::{Context, Failure};
+use kraft_local::cluster::ask_report;
+use kraft_local::target::Dir;
+use kraft_verdict::{Kind, Level, Report};
+
+pub(crate) use forms::text;
+pub(crate) use observer::start;
+pub use observer::{ObserveArgs, observe};
+
+/// Show what clients have done wrong, in a cluster that was started with --report
+///
+/// JSON: {findings: [{kind, level, client, group, count, what, evidence, cure}], clients: [{client,
+/// groups, produced, fetched}], recoveries: [{fault, client, ms}]}. The levels are happened, at-risk
+/// and note.
+#[derive(Debug, clap::Args)]
+pub struct ReportArgs {
+    #[command(flatten)]
+    verdict: VerdictArgs,
+    #[command(flatten)]
+    dir: Dir,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// What to do with a report; the same for `kraft run`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct VerdictArgs {
+    /// End with exit code 3 if the report has a finding, other than a note
+    #[arg(long)]
+    strict: bool,
+    /// Make findings of this kind notes, such as no-idempotence; may be repeated
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind(), hide_possible_values = true)]
+    allow: Vec<Kind>,
+    /// Write the report as JSON
+    #[arg(long, value_name = "FILE")]
+    report_json: Option<PathBuf>,
+    /// Write the report as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    report_junit: Option<PathBuf>,
+}
+
+fn kind() -> impl TypedValueParser<Value = Kind> {
+    PossibleValuesParser::new(Kind::ALL.iter().map(|kind| kind.name()))
+        .try_map(|name| serde_json::from_value(name.into()))
+}
+
+impl VerdictArgs {
+    pub fn is_given(&self) -> bool {
+        self.strict
+            || !self.allow.is_empty()
+            || self.report_json.is_some()
+            || self.report_junit.is_some()
+    }
+
+    /// `has_ended`: no client runs any more.
+    pub fn report(&self, dir: &Path, has_ended: bool) -> Result<Report, Failure> {
+        let read = serde_json::from_slice::<Report>(&ask_report(dir, has_ended)?);
+        let mut report = read.map_err(|why| {
+            Failure::new("cannot read the report")
+                .because(why)
+                .next("use the kraft that has started the cluster")
+        })?;
+        report
+            .findings
+            .iter_mut()
+            .filter(|it| self.allow.contains(&it.kind))
+            .for_each(|it| it.level = Level::Note);
+        report.findings.sort_by_key(|it| it.level);
+        Ok(report)
+    }
+
+    /// Writes the files, and judges.
+    pub fn conclude(&self, report: &Report) -> Result<(), Failure> {
+        let json = format!("{:#}\n", serde_json::json!(report));
+        for (path, text) in [(&self.report_json, json), (&self.report_junit, forms::junit(report))]
+        {
+            let Some(path) = path else { continue };
+            let written = path
+                .parent()
+                .map_or(Ok(()), std::fs::create_dir_all)
+                .and_then(|()| std::fs::write(path, text));
+            written.doing(|| format!("cannot write '{}'", path.display()))?;
+        }
+        if self.strict && accuses(report) { Err(Failure::Violation) } else { Ok(()) }
+    }
+}
+
+pub(crate) fn accuses(report: &Report) -> bool {
+    report.findings.iter().any(|it| it.level != Level::Note)
+}
+
+pub fn run(args: &ReportArgs) -> Result<(), Failure> {
+    args.dir.running()?;
+    let report = args.verdict.report(&args.dir.dir, false)?;
+    let printed = args.output.answer(&report, text);
+    args.verdict.conclude(&report).and(printed)
+}

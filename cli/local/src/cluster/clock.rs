@@ -1,0 +1,173 @@
+//! `kraft clock advance` and `kraft topics compact`, as chores of the nodes (W3).
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use kraft_admin::moment::now_ms;
+use kraft_admin::output::list;
+use kraft_admin::report::{Context, Failure};
+use kraft_base::faults::{Chore, Compacted, Done, Orders};
+
+use super::faults::order;
+use super::layout::Cluster;
+use super::process::Stat;
+use super::spawn::faults_dir;
+use super::state::{NodeState, SupervisorState};
+
+const POLL: Duration = Duration::from_millis(1);
+const ELECTION_POLL: Duration = Duration::from_millis(20);
+
+/// One command at a time gives chores.
+struct Chores<'a> {
+    dir: &'a Path,
+    cluster: &'a Cluster,
+    failed: String,
+    deadline: Instant,
+    /// The nodes for which nobody waits.
+    away: BTreeSet<i32>,
+    _lock: File,
+}
+
+/// Returns all time that the cluster has skipped, in milliseconds.
+///
+/// What would have happened early in that time comes before the skip, because other periods begin with it: a group
+/// becomes empty, a tombstone is first compacted.
+pub fn advance(dir: &Path, cluster: &Cluster, by_ms: u64, limit: Duration) -> Result<i64, Failure> {
+    let mut chores = Chores::begin(dir, cluster, "cannot advance the clock", limit)?;
+    chores.brokers(by_ms)?;
+    chores.run(Chore::Logs, "retention and compaction")?;
+    chores.run(Chore::Members { by_ms }, "the sessions of members")?;
+    let mut total = 0;
+    order(dir, cluster, |orders| {
+        orders.skips.add(now_ms() as i64, by_ms as i64);
+        total = orders.skips.total_ms();
+    })?;
+    let skipped = Instant::now();
+    "the clock is advanced, but not all that became due is done".clone_into(&mut chores.failed);
+    chores.run(Chore::Transactions, "the timeouts of transactions")?;
+    chores.run(Chore::Offsets, "the expiry of offsets")?;
+    chores.run(Chore::Logs, "retention and compaction")?;
+    // The times of files lag by up to a tick of the kernel, and the next record's must be after the skip.
+    std::thread::sleep(Duration::from_millis(12).saturating_sub(skipped.elapsed()));
+    Ok(total)
+}
+
+/// Returns the partitions that have a leader.
+pub fn compact(
+    dir: &Path,
+    cluster: &Cluster,
+    topic: &str,
+    limit: Duration,
+) -> Result<Vec<Compacted>, Failure> {
+    let mut chores = Chores::begin(dir, cluster, &format!("cannot compact '{topic}'"), limit)?;
+    chores.brokers(0)?;
+    let done = chores.run(Chore::Compact(topic.to_owned()), "the compaction")?;
+    Ok(BTreeSet::from_iter(done.into_iter().flat_map(|it| it.compacted)).into_iter().collect())
+}
+
+impl<'a> Chores<'a> {
+    fn begin(
+        dir: &'a Path,
+        cluster: &'a Cluster,
+        failed: &str,
+        limit: Duration,
+    ) -> Result<Chores<'a>, Failure> {
+        let lock = fs::create_dir_all(faults_dir(dir))
+            .and_then(|()| File::create(faults_dir(dir).join("chores.lock")));
+        let _lock = lock.and_then(|file| file.lock().map(|()| file)).doing(|| failed.to_owned())?;
+        Ok(Chores {
+            dir,
+            cluster,
+            failed: failed.to_owned(),
+            deadline: Instant::now() + limit,
+            away: BTreeSet::new(),
+            _lock,
+        })
+    }
+
+    /// The nodes that are down or paused.
+    fn silent(&self) -> Result<BTreeSet<i32>, Failure> {
+        let state = SupervisorState::load(self.dir)?;
+        let stat = |id| state.node(id).and_then(NodeState::running)?.stat();
+        Ok(self
+            .cluster
+            .nodes
+            .iter()
+            .map(|node| node.id)
+            .filter(|id| stat(*id) != Some(Stat::Running))
+            .collect())
+    }
+
+    /// Waits for a controller that can commit. It fences the brokers whose sessions end, and the others learn that.
+    fn brokers(&mut self, by_ms: u64) -> Result<(), Failure> {
+        let voters: Vec<_> = self
+            .cluster
+            .nodes
+            .iter()
+            .filter(|it| it.controller_port.is_some())
+            .map(|it| it.id)
+            .collect();
+        while Instant::now() < self.deadline {
+            let (silent, orders) = (
+                self.silent()?,
+                Orders::load(&faults_dir(self.dir)).doing(|| self.failed.clone())?,
+            );
+            let running = || voters.iter().copied().filter(|id| !silent.contains(id));
+            let has_majority = |id: &i32| {
+                2 * running().filter(|other| !orders.cuts(*id, *other)).count() > voters.len()
+            };
+            let controllers = running().filter(has_majority).collect();
+            let done =
+                self.run(Chore::Brokers { by_ms, silent, controllers }, "the sessions of brokers")?;
+            if let Some((end, unheard)) = done.into_iter().filter_map(|it| it.controller).max() {
+                self.away = unheard;
+                return self.run(Chore::Replay(end), "the replay of the metadata").map(drop);
+            }
+            std::thread::sleep(ELECTION_POLL);
+        }
+        Err(Failure::new(&self.failed)
+            .because("there is no active controller")
+            .next("see 'kraft status'; most controllers must run, and reach each other"))
+    }
+
+    fn run(&self, chore: Chore, what: &str) -> Result<Vec<Done>, Failure> {
+        let mut number = 0;
+        order(self.dir, self.cluster, |orders| {
+            (number, orders.chore) = (orders.generation, Some((orders.generation, chore)))
+        })?;
+        let mut awaited: Vec<_> = self
+            .cluster
+            .nodes
+            .iter()
+            .map(|node| node.id)
+            .filter(|id| !self.away.contains(id))
+            .collect();
+        let mut results = Vec::new();
+        loop {
+            let silent = self.silent()?;
+            awaited.retain(|id| {
+                Done::load(&faults_dir(self.dir), *id, number)
+                    .map(|done| results.push(done))
+                    .is_none()
+                    && !silent.contains(id)
+            });
+            if awaited.is_empty() {
+                return Ok(results);
+            }
+            if Instant::now() >= self.deadline {
+                let why = format!("these nodes are still at {what}: {}", list(&awaited));
+                return Err(Failure::new(&self.failed).because(why).next("see 'kraft health' for partitions that cannot be written, or raise --timeout-ms"));
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+}
+
+impl Drop for Chores<'_> {
+    /// Otherwise a node would do the last chore again after a restart, which is only needless work.
+    fn drop(&mut self) {
+        let _ = order(self.dir, self.cluster, |orders| orders.chore = None);
+    }
+}

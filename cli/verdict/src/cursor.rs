@@ -1,0 +1,151 @@
+//! A group's way through one partition: where it starts, what it commits, and what its clients get meanwhile.
+
+use std::ops::Range;
+
+use kraft_base::tap::Place;
+
+use crate::findings::Findings;
+use crate::kinds::Kind;
+use crate::log::Log;
+use crate::members::Group;
+use crate::ranges::Ranges;
+
+/// So many commits that are one short are no chance.
+const HABIT: i64 = 5;
+
+#[derive(Default)]
+pub struct Cursor {
+    /// The client that has last asked for the offset. A fetch names no group.
+    pub reader: Option<String>,
+    committer: String,
+    committed: Option<i64>,
+    /// The same with the commits in transactions, which may not count.
+    claimed: Option<i64>,
+    highest: i64,
+    /// From the reader's question to its first fetch: the last offset that it has looked up.
+    starting: Option<Option<i64>>,
+    passed_by_reset: Ranges,
+    passed_by_commit: Ranges,
+    read: Ranges,
+    read_before_start: Ranges,
+    again: Ranges,
+    rewound: Ranges,
+    /// The commits beyond the delivered records, and the last one with the end of those.
+    ahead: (i64, i64, i64),
+    commits: Commits,
+}
+
+/// How the commits have related to the end of the delivered records.
+#[derive(Default)]
+struct Commits {
+    all: i64,
+    exact: i64,
+    short: i64,
+}
+
+impl Cursor {
+    pub fn learn(&mut self, committed: Option<i64>) {
+        (self.committed, self.claimed) = (committed, committed);
+        self.highest = self.highest.max(committed.unwrap_or(0));
+    }
+
+    pub fn start(&mut self, reader: &str) {
+        (self.reader, self.starting) = (Some(reader.to_owned()), Some(None));
+        self.read_before_start = self.read.clone();
+    }
+
+    pub fn listed(&mut self, offset: i64) {
+        self.starting = self.starting.map(|_| Some(offset));
+    }
+
+    /// `is_alone`: no other group of this partition has the same client id.
+    pub fn fetched(&mut self, offsets: Range<i64>, log_start: i64, is_alone: bool) {
+        let is_valid = self.committed.is_some_and(|offset| offset >= log_start);
+        if self.starting.take() == Some(Some(offsets.start)) && !is_valid {
+            self.passed_by_reset.add(self.committed.unwrap_or(log_start)..offsets.start);
+            self.claimed = Some(offsets.start);
+        }
+        if is_alone {
+            // The group's next reader begins at its offset. Who reads below it is another client, or has sought.
+            let again = self
+                .read_before_start
+                .within(offsets.start.max(self.committed.unwrap_or(0))..offsets.end);
+            self.rewound.add_all(&again.within(0..self.highest));
+            self.again.add_all(&again);
+            self.read.add(offsets);
+        }
+    }
+
+    /// `reached` is the end of all that was delivered, for the commit of a member.
+    pub fn commit(
+        &mut self,
+        client: &str,
+        offset: i64,
+        is_final: bool,
+        reached: Option<i64>,
+        log: &Log,
+    ) {
+        client.clone_into(&mut self.committer);
+        let before = self.claimed.replace(offset);
+        self.passed_by_commit.add(before.unwrap_or(offset)..offset);
+        if let Some(reached) = reached.filter(|_| before != Some(offset)) {
+            self.commits.all += 1;
+            if offset > reached {
+                self.ahead = (self.ahead.0 + 1, offset, reached);
+            } else if offset == reached || log.blank.contains(offset) {
+                self.commits.exact += 1;
+            } else if offset == reached - 1 {
+                self.commits.short += 1;
+            }
+        }
+        if is_final {
+            self.learn(Some(offset));
+        }
+    }
+
+    /// `delivered` has all offsets that the group may have got.
+    pub fn judge(
+        &self,
+        (place, log): (&Place, &Log),
+        (name, group): (&str, &Group),
+        delivered: &Ranges,
+        findings: &mut Findings,
+    ) {
+        let (reader, committer) =
+            ((self.reader.as_deref().unwrap_or_default(), name), (self.committer.as_str(), name));
+        let mut add = |kind, who, offsets: Ranges| {
+            let records = offsets.within(0..log.end).without(&log.blank);
+            findings.add(kind, who, records.count(), format!("{place} {records}"));
+        };
+        add(Kind::SkippedByReset, reader, self.passed_by_reset.without(delivered));
+        add(
+            Kind::SkippedByCommit,
+            committer,
+            self.passed_by_commit.without(delivered).without(&self.passed_by_reset),
+        );
+        add(Kind::RewoundOffsets, reader, self.rewound.clone());
+        if group.has_ended_without_commit() {
+            add(Kind::ReadAgainUncommitted, reader, self.again.clone());
+            add(Kind::NoCommit, reader, self.read.clone());
+        } else {
+            add(Kind::ReadAgain, reader, self.again.without(&self.rewound));
+        }
+        let (count, offset, reached) = self.ahead;
+        findings.add(
+            Kind::CommitAhead,
+            committer,
+            count,
+            format!("{place}: committed {offset} when the next record to deliver was {reached}"),
+        );
+        let Commits { all, exact, short } = self.commits;
+        if let Some(last) = self.claimed.filter(|_| exact == 0 && short >= HABIT && 2 * short > all)
+        {
+            findings.add(
+                Kind::CommitOneShort,
+                committer,
+                short,
+                format!("{place}: the last commit is {last}"),
+            );
+        }
+    }
+}

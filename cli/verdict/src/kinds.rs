@@ -1,0 +1,129 @@
+//! The kinds of findings, each with its words and its cure.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Level {
+    Happened,
+    AtRisk,
+    /// Correct applications can have it, too.
+    Note,
+}
+
+macro_rules! kinds {
+    ($($kind:ident $name:literal $level:ident, $noun:literal $what:literal, $cure:literal;)*) => {
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+        pub enum Kind { $(#[serde(rename = $name)] $kind,)* }
+
+        impl Kind {
+            pub const ALL: &[Kind] = &[$(Kind::$kind,)*];
+
+            pub fn name(self) -> &'static str {
+                match self { $(Kind::$kind => $name,)* }
+            }
+
+            pub fn level(self) -> Level {
+                match self { $(Kind::$kind => Level::$level,)* }
+            }
+
+            /// What is counted, what is said of it, and the cure.
+            pub(crate) fn words(self) -> [&'static str; 3] {
+                match self { $(Kind::$kind => [$noun, $what, $cure],)* }
+            }
+        }
+    };
+}
+
+kinds! {
+    LostRecords "lost-records" Happened,
+        "record" "acknowledged with acks=1 or sent with acks=0, and lost in a failover",
+        "set acks=all";
+    DuplicateRecords "duplicate-records" Happened,
+        "record" "written twice by a retry",
+        "set enable.idempotence=true";
+    ReorderedRecords "reordered-records" Happened,
+        "record" "written behind later ones by a retry",
+        "set enable.idempotence=true";
+    SkippedByReset "skipped-by-reset" Happened,
+        "record" "skipped when the group had no valid offset, and never delivered to it",
+        "set auto.offset.reset=earliest, and keep records (retention.ms) for longer than the group can be behind";
+    SkippedByCommit "skipped-by-commit" Happened,
+        "record" "passed by a commit, and never delivered to the group",
+        "commit the offset of the last processed record plus one, and do not seek over records";
+    RewoundOffsets "rewound-offsets" Happened,
+        "record" "delivered again after the group had committed them",
+        "never commit a lower offset than before, as a retry of an old commit does; see also offsets.retention.minutes";
+    ReadAgainUncommitted "read-again-uncommitted" Happened,
+        "record" "delivered again, because the group never commits",
+        "commit offsets after processing, or set enable.auto.commit=true";
+    SlowMember "slow-member" Happened,
+        "member" "removed for being too slow",
+        "poll more often: lower max.poll.records, or raise max.poll.interval.ms (session.timeout.ms in clients without a heartbeat thread)";
+    NoLeave "no-leave" Happened,
+        "member" "ended without leaving the group",
+        "close the consumer before its process ends";
+    OpenTransaction "open-transaction" Happened,
+        "transaction" "left open, which holds read_committed consumers back",
+        "commit or abort on every path, within transaction.timeout.ms";
+    AbortedRead "aborted-read" Happened,
+        "record" "of aborted transactions delivered to a consumer",
+        "set isolation.level=read_committed";
+    ConnectionPerRecord "connection-per-record" Happened,
+        "connection" "opened for a single produce request",
+        "create one producer, and reuse it";
+    WeakAcks "weak-acks" AtRisk,
+        "record" "written with acks=0 or acks=1, which a failover can lose",
+        "set acks=all";
+    NoIdempotence "no-idempotence" AtRisk,
+        "record" "written without idempotence, which a retry can duplicate or reorder",
+        "set enable.idempotence=true";
+    CommitAhead "commit-ahead" AtRisk,
+        "commit" "beyond all that was delivered: a restart would skip records",
+        "commit the offset of the last processed record plus one";
+    CommitOneShort "commit-one-short" AtRisk,
+        "commit" "one short of what was delivered, and none up to it: a restart reads the last record again",
+        "commit the offset of the last processed record plus one";
+    NoCommit "no-commit" AtRisk,
+        "record" "delivered to a group that never commits: a restart reads them again, or skips newer ones",
+        "commit offsets after processing, or set enable.auto.commit=true";
+    PollInterval "poll-interval" AtRisk,
+        "member" "left and joined again, as clients do when the application does not poll in time",
+        "poll more often: lower max.poll.records, or raise max.poll.interval.ms";
+    UncommittedRead "uncommitted-read" AtRisk,
+        "partition" "with transactions read by a consumer that would also get aborted records",
+        "set isolation.level=read_committed";
+    AccidentalTopic "accidental-topic" AtRisk,
+        "topic" "created automatically, and not both written and read",
+        "check the name; create topics explicitly, and set auto.create.topics.enable=false";
+    Incomplete "incomplete" AtRisk,
+        "limit" "of the report reached, so it leaves out the findings that need all events",
+        "split the test, or use fewer client ids";
+    ReadAgain "read-again" Note,
+        "record" "delivered again after a rebalance or a restart; the client may only have prefetched them",
+        "commit before partitions are revoked, and make processing idempotent";
+    UnreadTopic "unread-topic" Note,
+        "topic" "written and never read",
+        "check the consumers' subscriptions";
+}
+
+impl Kind {
+    /// Whether it says that something has not happened.
+    pub(crate) fn needs_all_events(self) -> bool {
+        use Kind::*;
+        matches!(
+            self,
+            SkippedByReset
+                | SkippedByCommit
+                | ReadAgainUncommitted
+                | SlowMember
+                | NoLeave
+                | OpenTransaction
+                | CommitAhead
+                | CommitOneShort
+                | NoCommit
+                | AccidentalTopic
+                | UnreadTopic
+        )
+    }
+}

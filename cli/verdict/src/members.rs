@@ -1,0 +1,277 @@
+//! The members of groups, and how they end.
+//!
+//! A member is blamed only if its last request has succeeded, and its coordinator has had no fault since.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kraft_admin::output::duration;
+use kraft_base::tap::{Entry, group};
+use kraft_model::group::{Request, Response};
+
+use crate::findings::Findings;
+use crate::kinds::Kind;
+use crate::room::Room;
+
+/// A node that is told to stop still answers for a while, and then closes its connections.
+const AFTERMATH_MS: i64 = 1_000;
+
+#[derive(Default)]
+pub struct Groups {
+    groups: BTreeMap<String, Group>,
+    /// When each node had its last fault.
+    faults: BTreeMap<i32, i64>,
+}
+
+#[derive(Default)]
+pub struct Group {
+    /// The client ids that have used it, and whether as members.
+    pub clients: BTreeMap<String, bool>,
+    members: BTreeMap<String, Member>,
+    has_tried_to_commit: bool,
+    /// By connection: members that have left after more than their `max.poll.interval.ms`.
+    left: BTreeMap<u64, Member>,
+    /// By kind and client.
+    exits: BTreeMap<(Kind, String), Exits>,
+}
+
+#[derive(Clone, Default)]
+struct Member {
+    client: String,
+    node: i32,
+    connection: u64,
+    joined_ms: i64,
+    last_ms: i64,
+    poll_interval_ms: i64,
+    is_well: bool,
+    is_closed: bool,
+    /// Static members, Kafka Streams and Kafka Connect keep their places on purpose.
+    should_leave: bool,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Exits {
+    count: i64,
+    /// The last sign of a member whose partitions nobody has got yet.
+    vacant_since: Option<i64>,
+    longest_vacancy_ms: i64,
+}
+
+impl Exits {
+    fn add(&mut self, member: &Member) {
+        self.count += 1;
+        self.vacant_since =
+            Some(self.vacant_since.map_or(member.last_ms, |since| since.min(member.last_ms)));
+    }
+
+    fn fill(&mut self, now_ms: i64) {
+        self.longest_vacancy_ms =
+            self.longest_vacancy_ms.max(self.vacant_since.take().map_or(0, |since| now_ms - since));
+    }
+}
+
+impl Member {
+    fn has_vanished(&self) -> bool {
+        self.is_well && self.is_closed && self.should_leave
+    }
+}
+
+impl Group {
+    /// Whether this client id has been a member's.
+    pub fn has_had(&self, client: &str) -> bool {
+        self.clients.get(client) == Some(&true)
+    }
+
+    pub fn has_ended_without_commit(&self) -> bool {
+        !self.has_tried_to_commit
+            && self.clients.values().any(|is_member| *is_member)
+            && self.members.values().all(|it| it.is_closed)
+    }
+
+    fn remove(&mut self, member: &str, room: &mut Room) -> Option<Member> {
+        self.members.remove(member).inspect(|_| room.free(1))
+    }
+
+    fn blame(&mut self, kind: Kind, member: &Member, room: &mut Room) {
+        room.entry(&mut self.exits, &(kind, member.client.clone()))
+            .into_iter()
+            .for_each(|it| it.add(member));
+    }
+
+    fn join(
+        &mut self,
+        entry: &Entry,
+        id: &str,
+        (poll_interval, should_leave): (i32, bool),
+        room: &mut Room,
+    ) -> Option<()> {
+        *room.entry(&mut self.clients, &entry.client)? = true;
+        if let Some(before) = self.left.remove(&entry.connection) {
+            room.free(1);
+            self.blame(Kind::PollInterval, &before, room);
+        }
+        // A client that has lost its id has not been silent.
+        self.members
+            .values_mut()
+            .filter(|it| it.connection == entry.connection)
+            .for_each(|it| it.is_well = false);
+        let member = room.entry(&mut self.members, id)?;
+        if member.joined_ms == 0 {
+            *member = Member {
+                client: entry.client.clone(),
+                joined_ms: entry.at_ms,
+                poll_interval_ms: poll_interval.into(),
+                should_leave,
+                ..Member::default()
+            };
+        }
+        Some(())
+    }
+}
+
+impl Groups {
+    pub fn get(&self, name: &str) -> Option<&Group> {
+        self.groups.get(name)
+    }
+
+    pub fn of_client(&self, client: &str) -> Vec<String> {
+        self.groups
+            .iter()
+            .filter(|(_, it)| it.clients.contains_key(client))
+            .map(|(name, _)| name.clone())
+            .collect()
+    }
+
+    /// `response` is `None` unless the request has succeeded.
+    pub fn request(
+        &mut self,
+        entry: &Entry,
+        request: &Request,
+        response: Option<&Response>,
+        room: &mut Room,
+    ) -> Option<()> {
+        let (name, id) = group::sender(request)?;
+        let (group, id) =
+            (room.entry(&mut self.groups, name)?, response.and_then(group::member).unwrap_or(id));
+        if !matches!(request, Request::FetchOffsets(it) if it.topics.is_none()) {
+            room.entry(&mut group.clients, &entry.client)?;
+        }
+        group.has_tried_to_commit |=
+            matches!(request, Request::CommitOffsets(_) | Request::CommitInTransaction(_));
+        if group::leaves(request) {
+            let member = group
+                .remove(id, room)
+                .filter(|it| entry.at_ms - it.joined_ms >= it.poll_interval_ms)?;
+            *room.entry(&mut group.left, &entry.connection)? =
+                Member { last_ms: entry.at_ms, ..member };
+            return None;
+        }
+        if let Some(terms) = terms(request).filter(|_| response.is_some()) {
+            group.join(entry, id, terms, room);
+        }
+        if response.is_some_and(assigns) {
+            group.exits.values_mut().for_each(|exits| exits.fill(entry.at_ms));
+        }
+        let member = group
+            .members
+            .get_mut(id)
+            .filter(|_| !matches!(request, Request::CommitInTransaction(_)))?;
+        let is_calm = self.faults.get(&entry.node).is_none_or(|at| entry.at_ms > at + AFTERMATH_MS);
+        member.is_well = response.is_some() && is_calm && !matches!(request, Request::Join(_));
+        (member.node, member.connection, member.last_ms, member.is_closed) =
+            (entry.node, entry.connection, entry.at_ms, false);
+        Some(())
+    }
+
+    pub fn poll_timeout(&mut self, group: &str, id: &str, room: &mut Room) -> Option<()> {
+        let group = self.groups.get_mut(group)?;
+        group.remove(id, room).map(|member| group.blame(Kind::SlowMember, &member, room))
+    }
+
+    pub fn expired(&mut self, node: i32, group: &str, id: &str, room: &mut Room) -> Option<()> {
+        let group = self.groups.get_mut(group)?;
+        // A replaced coordinator misses a member that is with the next one.
+        group.members.get(id).filter(|it| it.node == node || !it.is_well || it.is_closed)?;
+        let member = group.remove(id, room)?;
+        if member.has_vanished() {
+            group.blame(Kind::NoLeave, &member, room);
+        } else if member.is_well && !member.is_closed {
+            group.blame(Kind::SlowMember, &member, room);
+        }
+        Some(())
+    }
+
+    pub fn closed(&mut self, entry: &Entry, room: &mut Room) {
+        for group in self.groups.values_mut() {
+            room.free(group.left.remove(&entry.connection).iter().count());
+            for member in group.members.values_mut().filter(|it| it.connection == entry.connection)
+            {
+                (member.is_closed, member.last_ms) = (true, entry.at_ms);
+            }
+        }
+    }
+
+    pub fn fault(&mut self, entry: &Entry) {
+        self.faults.insert(entry.node, entry.at_ms);
+        let members = self.groups.values_mut().flat_map(|group| group.members.values_mut());
+        members
+            .filter(|it| it.node == entry.node && !it.is_closed)
+            .for_each(|it| it.is_well = false);
+    }
+
+    /// No client runs any more.
+    pub fn end(&mut self) {
+        for member in self.groups.values_mut().flat_map(|group| group.members.values_mut()) {
+            (member.is_well, member.is_closed) = (member.is_well && member.is_closed, true);
+        }
+    }
+
+    pub fn judge(&self, now_ms: i64, findings: &mut Findings) {
+        for (name, group) in &self.groups {
+            let mut exits = group.exits.clone();
+            for member in group.members.values().filter(|it| it.has_vanished()) {
+                exits.entry((Kind::NoLeave, member.client.clone())).or_default().add(member);
+            }
+            for ((kind, client), mut exits) in exits {
+                let still =
+                    if exits.vacant_since.is_some() { ", and some still have none" } else { "" };
+                exits.fill(now_ms);
+                let time = duration(Duration::from_millis(exits.longest_vacancy_ms.unsigned_abs()));
+                findings.add(
+                    kind,
+                    (&client, name),
+                    exits.count,
+                    format!("the partitions had no reader for up to {time}{still}"),
+                );
+            }
+        }
+    }
+}
+
+/// Of a request that joins: the member's `max.poll.interval.ms`, and whether it should leave at its end.
+fn terms(request: &Request) -> Option<(i32, bool)> {
+    match request {
+        Request::Join(it) => {
+            let is_consumer =
+                it.protocol_type == "consumer" && it.protocols.iter().all(|it| it.name != "stream");
+            Some((it.rebalance_timeout, is_consumer && it.instance.is_none()))
+        }
+        Request::ConsumerHeartbeat(it) if it.epoch == 0 => {
+            Some((it.rebalance_timeout?, it.instance.is_none()))
+        }
+        Request::StreamsHeartbeat(it) if it.common.epoch == 0 => {
+            Some((it.common.rebalance_timeout?, false))
+        }
+        _ => None,
+    }
+}
+
+fn assigns(response: &Response) -> bool {
+    match response {
+        Response::ConsumerHeartbeat(Ok(beat)) => {
+            beat.assignment.as_ref().is_some_and(|it| !it.is_empty())
+        }
+        Response::StreamsHeartbeat(Ok(beat)) => beat.tasks.is_some(),
+        other => matches!(other, Response::Sync(_)),
+    }
+}

@@ -1,0 +1,74 @@
+//! What only the nodes of a local cluster have besides faults: taps, skipped time, and chores.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use kraft_model::time::{Skips, Time};
+
+use super::{Chore, Done, End, Faults, Presence};
+use crate::tap::{TapKind, Taps};
+
+impl Faults {
+    pub fn is_local(&self) -> bool {
+        self.shared.is_some()
+    }
+
+    /// `None` unless somebody reads events of this kind.
+    pub fn tap(&self, kind: TapKind) -> Option<&Taps> {
+        self.shared.as_ref().map(|shared| &shared.taps).filter(|taps| taps.has(kind))
+    }
+
+    /// W3: all skipped time, in milliseconds.
+    pub fn skipped_ms(&self) -> i64 {
+        self.shared.as_ref().map_or(0, |shared| shared.skipped_ms.load(Relaxed))
+    }
+
+    /// W3: the time by which coordinators, idle producers and tombstones count.
+    pub fn advanced(&self, real: Time) -> Time {
+        Time { ms: real.ms.saturating_add(self.skipped_ms()), ..real }
+    }
+
+    /// `None` if no time was skipped.
+    pub fn skips(&self) -> Option<Arc<Skips>> {
+        self.shared
+            .as_ref()
+            .filter(|_| self.skipped_ms() > 0)
+            .map(|shared| Arc::clone(&shared.state().skips))
+    }
+
+    /// A member has sent a request on this connection. `None`: it was sent to another coordinator.
+    pub fn note_member(&self, group: &str, member: &str, on: Option<&Presence>) {
+        let Some(shared) = &self.shared else { return };
+        match on {
+            Some(connection) => shared.state().members.note(group, member, connection),
+            None => shared.state().members.forget(group, member),
+        }
+    }
+
+    /// Whether a member can send its next heartbeat. `None` if it has not come to this node.
+    pub fn is_connected(&self, group: &str, member: &str) -> Option<bool> {
+        let shared = self.shared.as_ref().filter(|it| !it.closes(Some(End::Client), None))?;
+        shared.state().members.is_connected(group, member)
+    }
+
+    /// Does each chore that is ordered, until the process ends. The next one ends an unfinished one.
+    pub async fn do_chores(&self, work: impl AsyncFn(&Chore) -> Done) {
+        let Some(shared) = &self.shared else { return };
+        let mut ordered = shared.chore.subscribe();
+        loop {
+            let next = ordered.borrow_and_update().clone();
+            let doing = async {
+                if let Some((number, chore)) = next
+                    && let Err(error) = work(&chore).await.save(&shared.dir, shared.me, number)
+                {
+                    tracing::warn!(%error, "the end of an ordered chore cannot be reported");
+                }
+                std::future::pending().await
+            };
+            tokio::select! {
+                () = doing => {}
+                _ = ordered.changed() => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,19 @@
+//! What the brokers of a local cluster see of their clients, for `kraft watch`, `--report` and `--chaos`.
+//!
+//! ```text
+//!   brokers ──▶ Taps ──▶ DIR/faults/tap-*, a file for each reader ──▶ TapReader
+//! ```
+//!
+//! All brokers append to the same file, before they send the response that an entry is about. So a cause comes before
+//! its effects, and a kill loses nothing that a client has seen. Without a reader nothing is written.
+
+mod event;
+pub mod group;
+mod reader;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub use event::{Appended, Entry, Event, Exchange, Offer, Place, Read, TapKind};
+pub use reader::TapReader;
+pub use writer::{Sender, Taps, append_to};
