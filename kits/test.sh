@@ -19,7 +19,7 @@ node() {
   rm -rf "$work/node" && cp -r node "$work/node"
   (cd "$work/node" && npm install --silent --no-audit --no-fund && npm test)
 }
-go() { (cd go && command go test -count=1 ./...); }
+go() { (cd go && command go test -count=1 ./... && command go -C clienttest test -count=1 ./...); }
 java() { mvn -q -B -f java/pom.xml "-DbuildDirectory=$work/java" test; }
 
 [ $# -gt 0 ] || set -- python node go java

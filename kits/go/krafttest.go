@@ -36,6 +36,33 @@ func Combined(nodes int) Option { return Option{"--combined", fmt.Sprint(nodes)}
 // Config sets a key of every node's configuration.
 func Config(key, value string) Option { return Option{"--set", key + "=" + value} }
 
+// Fixture loads a file of Save, or a directory of TOPIC.jsonl files.
+func Fixture(path string) Option { return Option{"--fixture", path} }
+
+// Report observes the clients, for Findings.
+func Report() Option { return Option{"--report"} }
+
+// Level says how serious a finding is.
+type Level string
+
+const (
+	Happened Level = "happened"
+	AtRisk   Level = "at-risk"
+	Note     Level = "note"
+)
+
+// Finding is a mistake of a client, such as the kind "weak-acks". Group is empty if it is about no group.
+type Finding struct {
+	Kind     string
+	Level    Level
+	Client   string
+	Group    string
+	Count    int64
+	What     string
+	Evidence string
+	Cure     string
+}
+
 // Which selects nodes, by their ids or by their role at this moment.
 type Which []string
 
@@ -140,6 +167,30 @@ func (c *Cluster) scale(command ...string) int {
 		c.Brokers = answer.Bootstrap
 	}
 	return answer.ID
+}
+
+// Advance skips time. It returns when all that becomes due is done: retention, compaction, timeouts.
+func (c *Cluster) Advance(by time.Duration) {
+	c.t.Helper()
+	c.Run("clock", "advance", fmt.Sprintf("%dms", by.Milliseconds()))
+}
+
+// Compact compacts a topic now. Tombstones stay for their delete.retention.ms.
+func (c *Cluster) Compact(topic string) { c.t.Helper(); c.Run("topics", "compact", topic) }
+
+// Save writes the topics and the groups' offsets to a file, for Fixture.
+func (c *Cluster) Save(file string) { c.t.Helper(); c.Run("fixture", "save", file) }
+
+// Findings returns what the clients have done wrong so far. It needs the option Report.
+func (c *Cluster) Findings() []Finding {
+	c.t.Helper()
+	var report struct{ Findings []Finding }
+	// Notices come before the JSON.
+	_, rest, _ := strings.Cut(c.Run("report", "--output", "json"), "{")
+	if err := json.Unmarshal([]byte("{"+rest), &report); err != nil && !c.t.Failed() {
+		c.t.Errorf("cannot read the report: %v", err)
+	}
+	return report.Findings
 }
 
 // Wait waits until all replicas of these topics are in sync; of all topics if none is named.

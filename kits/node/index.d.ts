@@ -1,6 +1,20 @@
 /** A node's id, or its role at this moment. */
 export type Which = number | { leader: string } | { controller: true } | { coordinator: string }
 
+/** A mistake of a client. */
+export interface Finding {
+  /** Such as 'weak-acks'. */
+  kind: string
+  level: 'happened' | 'at-risk' | 'note'
+  client: string
+  /** Empty if it is about no group. */
+  group: string
+  count: number
+  what: string
+  evidence: string
+  cure: string
+}
+
 /** A running cluster. It ends with `stop`, or with this process. */
 export class Kafka {
   static start(options?: {
@@ -9,6 +23,10 @@ export class Kafka {
     /** The number of nodes, each broker and controller. Default: 3. */
     combined?: number
     config?: Record<string, string | number | boolean>
+    /** A file of `save`, or a directory of TOPIC.jsonl files. */
+    fixture?: string
+    /** Observe the clients, for `findings`. */
+    report?: boolean
   }): Promise<Kafka>
   readonly dir: string
   readonly brokers: string[]
@@ -25,6 +43,11 @@ export class Kafka {
   add(role?: 'broker' | 'controller' | 'combined'): Promise<number>
   remove(node: number): Promise<void>
   balance(): Promise<string>
+  /** Skips time: '8d', or whole milliseconds. */
+  advance(time: string | number): Promise<string>
+  compact(topic: string): Promise<string>
+  save(file: string): Promise<string>
+  findings(): Promise<Finding[]>
   wait(...topics: string[]): Promise<string>
   verify(): Promise<void>
   stop(): Promise<void>

@@ -15,11 +15,16 @@ function binary() {
 
 /** A running cluster. It ends with `stop`, or with this process. */
 class Kafka {
-  /** topics: names, or 'NAME:PARTITIONS'. combined: the number of nodes, each broker and controller. */
-  static async start({ topics = [], combined = 3, config = {} } = {}) {
+  /**
+   * topics: names, or 'NAME:PARTITIONS'. combined: the number of nodes, each broker and controller.
+   * fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
+   */
+  static async start({ topics = [], combined = 3, config = {}, fixture, report = false } = {}) {
     const options = ['--combined', String(combined)]
     for (const topic of topics) options.push('--topic', topic)
     for (const [key, value] of Object.entries(config)) options.push('--set', `${key}=${value}`)
+    if (fixture) options.push('--fixture', fixture)
+    if (report) options.push('--report')
     const child = spawn(binary(), ['up', '--ephemeral', '--output', 'json', ...options])
     let errors = ''
     child.stderr.on('data', text => { errors += text })
@@ -89,6 +94,33 @@ class Kafka {
     this.bootstrap = bootstrap.join(',')
     return id
   }
+
+  /**
+   * Skips time. Resolves when all that becomes due is done: retention, compaction, timeouts.
+   * @param {string | number} time '8d', or whole milliseconds
+   * @returns {Promise<string>}
+   */
+  advance(time) { return this.run('clock', 'advance', typeof time === 'number' ? `${time}ms` : time) }
+
+  /**
+   * Compacts a topic now. Tombstones stay for their delete.retention.ms.
+   * @param {string} topic
+   * @returns {Promise<string>}
+   */
+  compact(topic) { return this.run('topics', 'compact', topic) }
+
+  /**
+   * Writes the topics and the groups' offsets to a file, for `fixture`.
+   * @param {string} file
+   * @returns {Promise<string>}
+   */
+  save(file) { return this.run('fixture', 'save', file) }
+
+  /**
+   * What the clients have done wrong so far. Needs `report: true`.
+   * @returns {Promise<import('./index').Finding[]>}
+   */
+  async findings() { return JSON.parse(await this.run('report', '--output', 'json')).findings }
 
   /** Waits until all replicas of these topics are in sync; of all topics if none is named. */
   wait(...topics) { return this.run('wait', ...topics) }

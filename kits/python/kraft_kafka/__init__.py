@@ -1,11 +1,16 @@
 """Kafka clusters for tests: real brokers, one process each, which the test may kill."""
 
+from __future__ import annotations
+
 import json
 import os
 import pathlib
 import shutil
 import subprocess
 import sysconfig
+from dataclasses import dataclass, fields
+from datetime import timedelta
+from typing import Literal
 
 
 def binary():
@@ -21,16 +26,36 @@ class KraftError(Exception):
     """A `kraft` command has failed. The message is its output."""
 
 
+@dataclass(frozen=True)
+class Finding:
+    """A mistake of a client, such as the kind "weak-acks". `group` is empty if it is about no group."""
+
+    kind: str
+    level: Literal["happened", "at-risk", "note"]
+    client: str
+    group: str
+    count: int
+    what: str
+    evidence: str
+    cure: str
+
+
 class Kafka:
     """A running cluster. It ends with `stop`, with its `with` block, or with this process."""
 
-    def __init__(self, topics=(), combined=3, config=None):
-        """topics: names, or "NAME:PARTITIONS". combined: the number of nodes, each broker and controller."""
+    def __init__(self, topics=(), combined=3, config=None, *,
+                 fixture: str | os.PathLike[str] | None = None, report: bool = False) -> None:
+        """topics: names, or "NAME:PARTITIONS". combined: the number of nodes, each broker and controller.
+        fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`."""
         arguments = ["--combined", str(combined)]
         for topic in topics:
             arguments += ["--topic", topic]
         for key, value in (config or {}).items():
             arguments += ["--set", f"{key}={value}"]
+        if fixture is not None:
+            arguments += ["--fixture", os.fspath(fixture)]
+        if report:
+            arguments.append("--report")
         self._process = subprocess.Popen([binary(), "up", "--ephemeral", "--output", "json", *arguments],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         started = self._process.stdout.readline()
@@ -98,6 +123,23 @@ class Kafka:
         self.brokers = answer["bootstrap"]
         self.bootstrap = ",".join(self.brokers)
         return answer["id"]
+
+    def advance(self, time: str | timedelta) -> None:
+        """Skips time, such as "8d". Returns when all that becomes due is done: retention, compaction, timeouts."""
+        self.run("clock", "advance", time if isinstance(time, str) else f"{time // timedelta(milliseconds=1)}ms")
+
+    def compact(self, topic: str) -> None:
+        """Compacts a topic now. Tombstones stay for their delete.retention.ms."""
+        self.run("topics", "compact", topic)
+
+    def save(self, file: str | os.PathLike[str]) -> None:
+        """Writes the topics and the groups' offsets to a file, for `fixture`."""
+        self.run("fixture", "save", os.fspath(file))
+
+    def findings(self) -> list[Finding]:
+        """What the clients have done wrong so far. Needs `report=True`."""
+        found = json.loads(self.run("report", "--output", "json"))["findings"]
+        return [Finding(*(it[field.name] for field in fields(Finding))) for it in found]
 
     def wait(self, *topics):
         """Waits until all replicas of these topics are in sync; of all topics if none is named."""

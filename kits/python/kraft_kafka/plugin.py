@@ -6,7 +6,7 @@ from kraft_kafka import Kafka
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "kafka(topics, combined, config): the cluster of the fixture `kafka`")
+    config.addinivalue_line("markers", "kafka(topics, combined, config, fixture, report): the cluster of the fixture `kafka`")
 
 
 @pytest.fixture

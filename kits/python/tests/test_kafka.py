@@ -1,7 +1,9 @@
+import json
 import os
+from datetime import timedelta
 
 import pytest
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 from kraft_kafka import Kafka, KraftError
 
 
@@ -71,3 +73,81 @@ def test_a_new_broker_replaces_an_old_one():
         kafka.balance()
         kafka.remove(1)
         assert len(kafka.brokers) == 3 and first not in kafka.bootstrap
+
+
+def send(kafka, *values, config=None):
+    producer = Producer({"bootstrap.servers": kafka.bootstrap, **(config or {})})
+    for value in values:
+        producer.produce("t", value, key="k")
+    assert producer.flush(10) == 0
+
+
+def stored(kafka, *options):
+    return kafka.run("consume", "t", "--from-beginning", "--exit-at-end", "--null", "null", *options).split()
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1)
+def test_records_stay_for_seven_days(kafka):
+    send(kafka, "old")
+    kafka.advance("6d")
+    assert stored(kafka) == ["old"]
+    kafka.advance(timedelta(days=2))
+    assert stored(kafka) == []
+    send(kafka, "new")
+    kafka.advance("1h")
+    assert stored(kafka) == ["new"]
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1, config={"log.cleanup.policy": "compact"})
+def test_a_tombstone_is_removed(kafka):
+    send(kafka, "old", None)
+    kafka.compact("t")
+    assert stored(kafka) == ["null"]
+    kafka.advance("2d")
+    assert stored(kafka) == []
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1, config={"log.retention.ms": -1})
+def test_the_offsets_of_a_group_expire(kafka):
+    send(kafka, "one")
+    assert stored(kafka, "--group", "g") == ["one"]
+    assert stored(kafka, "--group", "g") == []
+    kafka.advance("8d")
+    assert stored(kafka, "--group", "g") == ["one"]
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1)
+def test_a_transaction_times_out(kafka):
+    producer = Producer({"bootstrap.servers": kafka.bootstrap, "transactional.id": "slow"})
+    producer.init_transactions(10)
+    producer.begin_transaction()
+    producer.produce("t", "aborted")
+    assert producer.flush(10) == 0
+    send(kafka, "later")
+    kafka.advance("2m")
+    assert stored(kafka, "--isolation-level", "read_committed") == ["later"]
+    with pytest.raises(KafkaException, match="FENCED"):
+        producer.commit_transaction(10)
+
+
+def test_a_broker_that_is_cut_off_is_fenced(kafka):
+    kafka.cut(3)
+    kafka.advance("10s")
+    brokers = json.loads(kafka.run("brokers", "list", "--output", "json"))["brokers"]
+    assert [it["id"] for it in brokers if it["fenced"]] == [3]
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1)
+def test_a_cluster_starts_from_a_saved_fixture(kafka, tmp_path):
+    send(kafka, "one")
+    kafka.save(tmp_path / "saved")
+    with Kafka(combined=1, fixture=tmp_path / "saved") as copy:
+        assert stored(copy) == ["one"]
+
+
+@pytest.mark.kafka(topics=["t:1"], combined=1, report=True)
+def test_weak_acks_are_a_finding(kafka):
+    assert kafka.findings() == []
+    send(kafka, "one", config={"acks": 1, "client.id": "hasty"})
+    found = [(it.level, it.client, it.count) for it in kafka.findings() if it.kind == "weak-acks"]
+    assert found == [("at-risk", "hasty", 1)]

@@ -5,15 +5,30 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** A running cluster: real brokers, one process each, which a test may kill. */
 public final class Kafka implements AutoCloseable {
+    /** How serious a finding is. */
+    public enum Level { HAPPENED, AT_RISK, NOTE }
+
+    /** A mistake of a client, such as the kind "weak-acks". The group is empty if it is about no group. */
+    public record Finding(String kind, Level level, String client, String group, long count, String what,
+        String evidence, String cure) {}
+
+    /** In JSON: a name with its string or number, or the end of an object or array. */
+    private static final Pattern TOKEN = Pattern.compile("\"(\\w+)\":\\s*(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|(-?\\d+))|[}\\]]");
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
+
     private final Process process;
     private final String dir;
     private volatile String bootstrap;
@@ -30,10 +45,24 @@ public final class Kafka implements AutoCloseable {
 
     /** Topics are names, or "NAME:PARTITIONS"; settings are "KEY=VALUE". */
     public static Kafka start(int combined, String[] topics, String[] config) {
+        return start(combined, topics, config, null, false);
+    }
+
+    /**
+     * The fixture is a file of {@link #save}, a directory of TOPIC.jsonl files, or null. With report the clients are
+     * observed, for {@link #findings}.
+     */
+    public static Kafka start(int combined, String[] topics, String[] config, Path fixture, boolean report) {
         List<String> command = new ArrayList<>(List.of(Program.path(), "up", "--ephemeral", "--output", "json",
             "--combined", String.valueOf(combined)));
         Stream.of(topics).forEach(topic -> command.addAll(List.of("--topic", topic)));
         Stream.of(config).forEach(setting -> command.addAll(List.of("--set", setting)));
+        if (fixture != null) {
+            command.addAll(List.of("--fixture", fixture.toString()));
+        }
+        if (report) {
+            command.add("--report");
+        }
         try {
             Process process = new ProcessBuilder(command).start();
             String started = new BufferedReader(new InputStreamReader(process.getInputStream())).readLine();
@@ -139,6 +168,39 @@ public final class Kafka implements AutoCloseable {
         run("balance");
     }
 
+    /** Skips time. Returns when all that becomes due is done: retention, compaction, timeouts. */
+    public void advance(Duration time) {
+        run("clock", "advance", time.toMillis() + "ms");
+    }
+
+    /** Compacts a topic now. Tombstones stay for their delete.retention.ms. */
+    public void compact(String topic) {
+        run("topics", "compact", topic);
+    }
+
+    /** Writes the topics and the groups' offsets to a file, for {@link KafkaTest#fixture}. */
+    public void save(Path file) {
+        run("fixture", "save", file.toString());
+    }
+
+    /** What the clients have done wrong so far. Needs {@link KafkaTest#report}. */
+    public List<Finding> findings() {
+        Matcher token = TOKEN.matcher(field(run("report", "--output", "json"), "(?s)\"findings\":\\s*\\[(.*)"));
+        List<Finding> findings = new ArrayList<>();
+        Map<String, String> fields = new HashMap<>();
+        while (token.find() && !token.group().equals("]")) {
+            if (token.group().equals("}")) {
+                Level level = Level.valueOf(fields.get("level").replace('-', '_').toUpperCase(Locale.ROOT));
+                findings.add(new Finding(fields.get("kind"), level, fields.get("client"), fields.get("group"),
+                    Long.parseLong(fields.get("count")), fields.get("what"), fields.get("evidence"), fields.get("cure")));
+                fields.clear();
+            } else {
+                fields.put(token.group(1), token.group(2) == null ? token.group(3) : unescaped(token.group(2)));
+            }
+        }
+        return findings;
+    }
+
     /** Waits until all replicas of all topics are in sync. */
     public void awaitInSync() {
         run("wait");
@@ -175,6 +237,14 @@ public final class Kafka implements AutoCloseable {
             throw new IllegalStateException("kraft has answered " + json);
         }
         return found.group(1);
+    }
+
+    private static String unescaped(String json) {
+        return ESCAPE.matcher(json).replaceAll(escape -> Matcher.quoteReplacement(switch (escape.group().charAt(1)) {
+            case 'u' -> Character.toString(Integer.parseInt(escape.group(1), 16));
+            case '/' -> "/";
+            default -> escape.group().translateEscapes();
+        }));
     }
 
     private static String text(byte[] bytes) {

@@ -1,5 +1,6 @@
 package kraft.test;
 
+import java.nio.file.Path;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
@@ -18,8 +19,9 @@ final class KafkaExtension implements ParameterResolver, AfterEachCallback {
     @Override
     public Kafka resolveParameter(ParameterContext parameter, ExtensionContext test) {
         KafkaTest wanted = test.getRequiredTestMethod().getAnnotation(KafkaTest.class);
+        Path fixture = wanted.fixture().isEmpty() ? null : Path.of(wanted.fixture());
         return test.getStore(CLUSTERS).getOrComputeIfAbsent(test.getUniqueId(),
-            id -> Kafka.start(wanted.combined(), wanted.topics(), wanted.config()), Kafka.class);
+            id -> Kafka.start(wanted.combined(), wanted.topics(), wanted.config(), fixture, wanted.report()), Kafka.class);
     }
 
     @Override

@@ -24,4 +24,10 @@ public @interface KafkaTest {
 
     /** Keys of every node's configuration, as "KEY=VALUE". */
     String[] config() default {};
+
+    /** The path of a file of {@link Kafka#save}, or of a directory of TOPIC.jsonl files. */
+    String fixture() default "";
+
+    /** Observe the clients, for {@link Kafka#findings}. */
+    boolean report() default false;
 }

@@ -4,7 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
@@ -13,9 +16,11 @@ import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class KafkaTestTest {
     @KafkaTest(topics = "orders:3")
@@ -67,5 +72,94 @@ class KafkaTestTest {
         var error = assertThrows(IllegalStateException.class,
             () -> Kafka.start(1, new String[0], new String[] {"num.partitions=four"}));
         assertTrue(error.getMessage().contains("num.partitions"), error.getMessage());
+    }
+
+    @KafkaTest(topics = "t:1", combined = 1)
+    void recordsStayForSevenDays(Kafka kafka) throws Exception {
+        send(kafka, "old");
+        kafka.advance(Duration.ofDays(6));
+        assertEquals("old\n", stored(kafka));
+        kafka.advance(Duration.ofDays(2));
+        assertEquals("", stored(kafka));
+        send(kafka, "new");
+        kafka.advance(Duration.ofHours(1));
+        assertEquals("new\n", stored(kafka));
+    }
+
+    @KafkaTest(topics = "t:1", combined = 1, config = "log.cleanup.policy=compact")
+    void aTombstoneIsRemoved(Kafka kafka) throws Exception {
+        send(kafka, "old");
+        send(kafka, null);
+        kafka.compact("t");
+        assertEquals("null\n", stored(kafka, "--null", "null"));
+        kafka.advance(Duration.ofDays(2));
+        assertEquals("", stored(kafka));
+    }
+
+    @KafkaTest(topics = "t:1", combined = 1, config = "log.retention.ms=-1")
+    void theOffsetsOfAGroupExpire(Kafka kafka) throws Exception {
+        send(kafka, "one");
+        assertEquals("one\n", stored(kafka, "--group", "g"));
+        assertEquals("", stored(kafka, "--group", "g"));
+        kafka.advance(Duration.ofDays(8));
+        assertEquals("one\n", stored(kafka, "--group", "g"));
+    }
+
+    @KafkaTest(topics = "t:1", combined = 1)
+    void aTransactionTimesOut(Kafka kafka) throws Exception {
+        try (var producer = producer(kafka, Map.of("transactional.id", "slow"))) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>("t", "aborted")).get();
+            send(kafka, "later");
+            kafka.advance(Duration.ofMinutes(2));
+            assertEquals("later\n", stored(kafka, "--isolation-level", "read_committed"));
+            assertThrows(ProducerFencedException.class, producer::commitTransaction);
+        }
+    }
+
+    @KafkaTest
+    void aBrokerThatIsCutOffIsFenced(Kafka kafka) {
+        kafka.cut(3);
+        kafka.advance(Duration.ofSeconds(10));
+        var fenced = kafka.run("brokers", "list").lines().filter(row -> row.contains(" fenced"));
+        assertEquals(List.of("3"), fenced.map(row -> row.split(" ")[0]).toList());
+    }
+
+    @KafkaTest(fixture = "src/test/fixture", combined = 1)
+    void aClusterStartsFromLinesOrFromASavedFixture(Kafka kafka, @TempDir Path dir) {
+        kafka.save(dir.resolve("saved"));
+        try (var copy = Kafka.start(1, new String[0], new String[0], dir.resolve("saved"), false)) {
+            assertEquals("b\n", stored(copy));
+        }
+    }
+
+    @KafkaTest(topics = "t:1", combined = 1, report = true)
+    void weakAcksAreAFindingWhateverTheClientsName(Kafka kafka) throws Exception {
+        assertEquals(List.of(), kafka.findings());
+        String name = "\"count\": 7}] $1 é\n\1\\n\\";
+        try (var producer = producer(kafka, Map.of("acks", "1", "client.id", name))) {
+            producer.send(new ProducerRecord<>("t", "one")).get();
+        }
+        var found = kafka.findings().stream().filter(it -> it.kind().equals("weak-acks")).findFirst().orElseThrow();
+        assertEquals(List.of(Kafka.Level.AT_RISK, name, 1L), List.of(found.level(), found.client(), found.count()));
+    }
+
+    private static KafkaProducer<String, String> producer(Kafka kafka, Map<String, Object> settings) {
+        var config = new HashMap<>(settings);
+        config.put("bootstrap.servers", kafka.bootstrapServers());
+        return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
+    }
+
+    private static void send(Kafka kafka, String value) throws Exception {
+        try (var producer = producer(kafka, Map.of())) {
+            producer.send(new ProducerRecord<>("t", "k", value)).get();
+        }
+    }
+
+    private static String stored(Kafka kafka, String... options) {
+        var command = new ArrayList<>(List.of("consume", "t", "--from-beginning", "--exit-at-end"));
+        command.addAll(List.of(options));
+        return kafka.run(command.toArray(String[]::new));
     }
 }
