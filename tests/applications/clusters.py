@@ -1,6 +1,7 @@
 """A cluster for one recipe, in the current directory: three nodes of kraft, or one of Apache Kafka."""
 
 import contextlib
+import json
 import os
 import pathlib
 
@@ -9,6 +10,9 @@ import jvm
 from harness import KRAFT, ApacheKafka, KraftUp, write_properties
 
 SETTINGS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
+LOSS_OR_DUPLICATION = {"lost-records", "duplicate-records", "reordered-records", "skipped-by-reset", "skipped-by-commit",
+                       "rewound-offsets", "read-again-uncommitted", "aborted-read", "weak-acks", "no-idempotence",
+                       "commit-ahead", "commit-one-short", "incomplete"}
 OPEN_AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
@@ -54,11 +58,12 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def kraft(secure=False, authorizer=False):
+def kraft(secure=False, authorizer=False, exactly_once=False):
     """If it is `secure`, applications encrypt, and log in with SCRAM as a user who has ACLs."""
     directory = pathlib.Path("cluster").resolve()
     settings = SETTINGS | (OPEN_AUTHORIZER if authorizer else {})
-    with KraftUp("--combined=3", *["--secure"] * secure, settings=settings, directory=directory) as running:
+    options = ["--combined=3", *["--secure"] * secure, *["--report"] * exactly_once]
+    with KraftUp(*options, settings=settings, directory=directory) as running:
         client = {"bootstrap.servers": running.bootstrap}
         if secure:
             client = dict(line.split("=", 1) for line in (directory / "secure/app.properties").read_text().splitlines())
@@ -67,6 +72,16 @@ def kraft(secure=False, authorizer=False):
         os.environ.update(KRAFT=str(KRAFT), KRAFT_DIR=str(directory))
         yield Cluster(running, client, [1, 2, 3], running.started["controllers"][0], directory / "node-1/data")
         running.kraft("status", "--verify")
+        if exactly_once:
+            check_report(running)
+
+
+def check_report(running):
+    report = json.loads(running.kraft("report", "--output=json", "--report-json=report.json"))
+    assert any(client["produced"] for client in report["clients"] if client["client"] != "kraft"), report
+    wrong = [it for it in report["findings"] if it["kind"] in LOSS_OR_DUPLICATION]
+    assert not wrong, wrong
+    print(f"  ok: no finding of loss or duplication; others: {sorted({it['kind'] for it in report['findings']})}")
 
 
 class StandaloneKafka(ApacheKafka):

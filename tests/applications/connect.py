@@ -85,7 +85,8 @@ def files():
     def arrive(last):
         eventually(f"{last} lines arrive", lambda: sink.exists() and set(sink.read_text().split()) == set(numbers(1, last)))
 
-    with clusters.kraft(secure=True) as cluster, worker("one", cluster, plugin) as one, worker("two", cluster, plugin) as two:
+    with (clusters.kraft(secure=True, exactly_once=True) as cluster,
+          worker("one", cluster, plugin) as one, worker("two", cluster, plugin) as two):
         one.ask("GET", "/health")
         two.ask("GET", "/health")
         append(1, 2000)

@@ -25,7 +25,7 @@ def old_clients():
 def streams():
     """Over TLS, with a login. Afterwards the tool resets the application."""
     javac(jvm.kafka(), "StreamsApp")
-    with clusters.kraft(secure=True) as cluster:
+    with clusters.kraft(secure=True, exactly_once=True) as cluster:
         finish("streams", java(jvm.kafka(), "StreamsApp"))
         assert cluster.has("app-counts-changelog")
         reset = ["--bootstrap-server", cluster.bootstrap, "--config-file", "client.properties", "--application-id", "app",
@@ -40,7 +40,7 @@ def flink(version, connector, naming):
     parts = [f"org.apache.flink:flink-{it}:{version}" for it in ["clients", "streaming-java", "connector-base"]]
     jars = jvm.jars(f"flink-{version}", *parts, f"org.apache.flink:flink-connector-kafka:{connector}", LOGGER)
     javac(jars, "FlinkJob")
-    with clusters.kraft() as cluster:
+    with clusters.kraft(exactly_once=True) as cluster:
         cluster.create("in", 2)
         cluster.create("out", 2)
         cluster.write("in", 0, numbers(1, 3000))

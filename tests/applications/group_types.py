@@ -14,7 +14,7 @@ from jvm import finish, java, javac
 def either(on_kafka):
     """kraft's cluster has TLS, a login and ACLs. Recipe.java kills nodes only there."""
     os.environ.pop("KRAFT_DIR", None)
-    with clusters.kafka() if on_kafka else clusters.kraft(secure=True) as cluster:
+    with clusters.kafka() if on_kafka else clusters.kraft(secure=True, exactly_once=True) as cluster:
         write_properties("client.properties", cluster.client)
         yield cluster
 

@@ -124,6 +124,13 @@ async function slowBrokersAndOddMessages(page, kraft, produce, url) {
   await page.getByText('"id": 12345678901234567891').waitFor()
 }
 
+async function aFindingAppears(page, produce, url) {
+  await page.goto(`${url}/#report`)
+  await page.locator('#report').getByText('Clients').waitFor()
+  produce('late', 'risky\n', '--acks=1')
+  await page.locator('.finding.at-risk').getByText('Cure: set acks=all').waitFor()
+}
+
 /** The page gets the events of 30 brokers with 1,000 topics, which this machine need not run. */
 async function largeCluster(page, url) {
   const nodes = Object.fromEntries(Array.from({ length: 30 }, (_, id) => [id, { broker: true, address: '', state: 'running' }]))
@@ -149,6 +156,7 @@ export async function dailyWork(page, url, kraft, produce) {
   await watchTheBalancer(page, kraft)
   await remove(page, kraft, url)
   await slowBrokersAndOddMessages(page, kraft, produce, url)
+  await aFindingAppears(page, produce, url)
   await largeCluster(page, url)
   await page.close()
 }

@@ -136,7 +136,7 @@ async function breakTheNetwork(url) {
 
 try {
   const ports = picture ? [] : ['--port', '0', '--ui-port', '0']
-  const { page: url } = JSON.parse(kraft('up', '--detach', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
+  const { page: url } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
   await killUnderLoad(url)
   await writeAndRead(url)
   await travel(url)

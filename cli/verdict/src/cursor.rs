@@ -38,7 +38,9 @@ pub struct Cursor {
 /// How the commits have related to the end of the delivered records.
 #[derive(Default)]
 struct Commits {
+    /// The different ends that commits have met, and the last one.
     all: i64,
+    reached: i64,
     exact: i64,
     short: i64,
 }
@@ -89,7 +91,8 @@ impl Cursor {
         let before = self.claimed.replace(offset);
         self.passed_by_commit.add(before.unwrap_or(offset)..offset);
         if let Some(reached) = reached.filter(|_| before != Some(offset)) {
-            self.commits.all += 1;
+            self.commits.all +=
+                i64::from(std::mem::replace(&mut self.commits.reached, reached) != reached);
             if offset > reached {
                 self.ahead = (self.ahead.0 + 1, offset, reached);
             } else if offset == reached || log.blank.contains(offset) {
@@ -137,7 +140,7 @@ impl Cursor {
             count,
             format!("{place}: committed {offset} when the next record to deliver was {reached}"),
         );
-        let Commits { all, exact, short } = self.commits;
+        let Commits { all, exact, short, .. } = self.commits;
         if let Some(last) = self.claimed.filter(|_| exact == 0 && short >= HABIT && 2 * short > all)
         {
             findings.add(

@@ -1,12 +1,14 @@
 //! The members of groups, and how they end.
 //!
-//! A member is blamed only if its last request has succeeded, and its coordinator has had no fault since.
+//! A member is blamed only if its last request has succeeded, and its coordinator has had no fault since. Some clients
+//! cannot leave during a rebalance, so such an end counts only if it recurs in a group that nobody ever leaves.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_admin::output::duration;
-use kraft_base::tap::{Entry, group};
+use kraft_base::tap::{Entry, Event, group};
+use kraft_model::ErrorCode;
 use kraft_model::group::{Request, Response};
 
 use crate::findings::Findings;
@@ -15,6 +17,9 @@ use crate::room::Room;
 
 /// A node that is told to stop still answers for a while, and then closes its connections.
 const AFTERMATH_MS: i64 = 1_000;
+
+/// Members that end within this time may have met the same rebalance.
+const SAME_REBALANCE_MS: i64 = 2_000;
 
 #[derive(Default)]
 pub struct Groups {
@@ -29,6 +34,7 @@ pub struct Group {
     pub clients: BTreeMap<String, bool>,
     members: BTreeMap<String, Member>,
     has_tried_to_commit: bool,
+    has_tried_to_leave: bool,
     /// By connection: members that have left after more than their `max.poll.interval.ms`.
     left: BTreeMap<u64, Member>,
     /// By kind and client.
@@ -44,6 +50,7 @@ struct Member {
     last_ms: i64,
     poll_interval_ms: i64,
     is_well: bool,
+    is_rebalancing: bool,
     is_closed: bool,
     /// Static members, Kafka Streams and Kafka Connect keep their places on purpose.
     should_leave: bool,
@@ -71,6 +78,10 @@ impl Exits {
 }
 
 impl Member {
+    fn has_ended_in_rebalance(&self) -> bool {
+        self.is_rebalancing && self.is_closed && self.should_leave
+    }
+
     fn has_vanished(&self) -> bool {
         self.is_well && self.is_closed && self.should_leave
     }
@@ -106,7 +117,11 @@ impl Group {
         room: &mut Room,
     ) -> Option<()> {
         *room.entry(&mut self.clients, &entry.client)? = true;
-        if let Some(before) = self.left.remove(&entry.connection) {
+        let is_same = |(connection, it): &(&u64, &Member)| {
+            **connection == entry.connection || !it.is_well && it.client == entry.client
+        };
+        let same = self.left.iter().find(is_same).map(|(connection, _)| *connection);
+        if let Some(before) = same.and_then(|connection| self.left.remove(&connection)) {
             room.free(1);
             self.blame(Kind::PollInterval, &before, room);
         }
@@ -114,7 +129,7 @@ impl Group {
         self.members
             .values_mut()
             .filter(|it| it.connection == entry.connection)
-            .for_each(|it| it.is_well = false);
+            .for_each(|it| (it.is_well, it.is_rebalancing) = (false, false));
         let member = room.entry(&mut self.members, id)?;
         if member.joined_ms == 0 {
             *member = Member {
@@ -159,11 +174,12 @@ impl Groups {
         group.has_tried_to_commit |=
             matches!(request, Request::CommitOffsets(_) | Request::CommitInTransaction(_));
         if group::leaves(request) {
+            group.has_tried_to_leave = true;
             let member = group
                 .remove(id, room)
                 .filter(|it| entry.at_ms - it.joined_ms >= it.poll_interval_ms)?;
             *room.entry(&mut group.left, &entry.connection)? =
-                Member { last_ms: entry.at_ms, ..member };
+                Member { last_ms: entry.at_ms, node: entry.node, is_well: true, ..member };
             return None;
         }
         if let Some(terms) = terms(request).filter(|_| response.is_some()) {
@@ -177,6 +193,8 @@ impl Groups {
             .get_mut(id)
             .filter(|_| !matches!(request, Request::CommitInTransaction(_)))?;
         let is_calm = self.faults.get(&entry.node).is_none_or(|at| entry.at_ms > at + AFTERMATH_MS);
+        member.is_rebalancing =
+            is_calm && (matches!(request, Request::Join(_)) || is_told_to_rejoin(entry));
         member.is_well = response.is_some() && is_calm && !matches!(request, Request::Join(_));
         (member.node, member.connection, member.last_ms, member.is_closed) =
             (entry.node, entry.connection, entry.at_ms, false);
@@ -191,7 +209,11 @@ impl Groups {
     pub fn expired(&mut self, node: i32, group: &str, id: &str, room: &mut Room) -> Option<()> {
         let group = self.groups.get_mut(group)?;
         // A replaced coordinator misses a member that is with the next one.
-        group.members.get(id).filter(|it| it.node == node || !it.is_well || it.is_closed)?;
+        group
+            .members
+            .get(id)
+            .filter(|it| it.node == node || !it.is_well || it.is_closed)
+            .filter(|it| !it.has_ended_in_rebalance())?;
         let member = group.remove(id, room)?;
         if member.has_vanished() {
             group.blame(Kind::NoLeave, &member, room);
@@ -203,7 +225,10 @@ impl Groups {
 
     pub fn closed(&mut self, entry: &Entry, room: &mut Room) {
         for group in self.groups.values_mut() {
-            room.free(group.left.remove(&entry.connection).iter().count());
+            // After a fault the member comes back on another connection.
+            if group.left.get(&entry.connection).is_some_and(|it| it.is_well) {
+                room.free(group.left.remove(&entry.connection).iter().count());
+            }
             for member in group.members.values_mut().filter(|it| it.connection == entry.connection)
             {
                 (member.is_closed, member.last_ms) = (true, entry.at_ms);
@@ -213,15 +238,19 @@ impl Groups {
 
     pub fn fault(&mut self, entry: &Entry) {
         self.faults.insert(entry.node, entry.at_ms);
-        let members = self.groups.values_mut().flat_map(|group| group.members.values_mut());
+        let members = self
+            .groups
+            .values_mut()
+            .flat_map(|group| group.members.values_mut().chain(group.left.values_mut()));
         members
             .filter(|it| it.node == entry.node && !it.is_closed)
-            .for_each(|it| it.is_well = false);
+            .for_each(|it| (it.is_well, it.is_rebalancing) = (false, false));
     }
 
     /// No client runs any more.
     pub fn end(&mut self) {
         for member in self.groups.values_mut().flat_map(|group| group.members.values_mut()) {
+            member.is_rebalancing &= member.is_closed;
             (member.is_well, member.is_closed) = (member.is_well && member.is_closed, true);
         }
     }
@@ -229,7 +258,19 @@ impl Groups {
     pub fn judge(&self, now_ms: i64, findings: &mut Findings) {
         for (name, group) in &self.groups {
             let mut exits = group.exits.clone();
-            for member in group.members.values().filter(|it| it.has_vanished()) {
+            let ends = || {
+                group.members.values().filter(|it| it.has_ended_in_rebalance()).map(|it| it.last_ms)
+            };
+            let recurs = !group.has_tried_to_leave
+                && ends()
+                    .max()
+                    .zip(ends().min())
+                    .is_some_and(|(last, first)| last - first > SAME_REBALANCE_MS);
+            for member in group
+                .members
+                .values()
+                .filter(|it| it.has_vanished() || recurs && it.has_ended_in_rebalance())
+            {
                 exits.entry((Kind::NoLeave, member.client.clone())).or_default().add(member);
             }
             for ((kind, client), mut exits) in exits {
@@ -264,6 +305,11 @@ fn terms(request: &Request) -> Option<(i32, bool)> {
         }
         _ => None,
     }
+}
+
+fn is_told_to_rejoin(entry: &Entry) -> bool {
+    let Event::Group { response: Some(response), .. } = &entry.event else { return false };
+    matches!(**response, Ok(Response::Heartbeat(Err(error)) | Response::CommitOffsets(Err(error)) | Response::Sync(Err(error))) if error == ErrorCode::RebalanceInProgress)
 }
 
 fn assigns(response: &Response) -> bool {

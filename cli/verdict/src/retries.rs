@@ -1,6 +1,7 @@
 //! The retries of producers without idempotence in one partition.
 //!
-//! A batch is a retry if it begins with the same record, timestamp included, as one that its client has sent in vain.
+//! A batch is a retry if it begins with the same record as one that its client has sent in vain. Some clients give it a new
+//! timestamp, so that is compared only for a client that has equal records.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -27,7 +28,10 @@ struct Sender {
     unacknowledged: VecDeque<Attempt>,
     /// Each failed attempt with the position of its retry.
     retried: VecDeque<(Attempt, Position)>,
-    last: Option<u64>,
+    last: Option<(u64, i64)>,
+    /// The hashes of the last batches' first records, and whether such a record has come again.
+    acknowledged: VecDeque<u64>,
+    has_equal_records: bool,
     /// It sends equal records within a millisecond on purpose, so a retry cannot be told.
     is_repetitive: bool,
 }
@@ -37,7 +41,9 @@ struct Attempt {
     node: i32,
     connection: u64,
     crc: u32,
-    first: u64,
+    first: (u64, i64),
+    /// Its retry has another timestamp.
+    is_restamped: bool,
     records: i64,
     has_failed: bool,
     position: Option<Position>,
@@ -46,7 +52,7 @@ struct Attempt {
 }
 
 impl Retries {
-    pub fn offered(&mut self, entry: &Entry, offer: &Offer, first: u64, room: &mut Room) {
+    pub fn offered(&mut self, entry: &Entry, offer: &Offer, first: (u64, i64), room: &mut Room) {
         let Some(sender) = room.entry(&mut self.0, &entry.client) else { return };
         let (node, connection) = (entry.node, entry.connection);
         // The old leader or connection may not have noticed the failure yet.
@@ -55,6 +61,7 @@ impl Retries {
             .iter()
             .any(|it| it.first == first && (it.has_failed || it.connection != connection));
         sender.is_repetitive |= sender.last.replace(first) == Some(first) && !may_be_retry;
+        sender.has_equal_records |= sender.acknowledged.contains(&first.0);
         let attempt = Attempt {
             node,
             connection,
@@ -82,11 +89,14 @@ impl Retries {
             .unacknowledged
             .iter_mut()
             .take(index)
-            .filter(|it| it.connection == connection && it.first != first)
+            .filter(|it| it.connection == connection && it.first.0 != first.0)
         {
             earlier.overtaker.get_or_insert(position);
         }
-        let is_retried = |it: &Attempt| it.has_failed && it.first == first;
+        let is_retried = |it: &Attempt| {
+            it.has_failed
+                && (it.first == first || it.first.0 == first.0 && !sender.has_equal_records)
+        };
         let failed = sender
             .unacknowledged
             .iter()
@@ -95,7 +105,14 @@ impl Retries {
         if let Some(failed) = failed.cloned() {
             push_recent(
                 &mut sender.retried,
-                (Attempt { records: records.min(failed.records), ..failed }, position),
+                (
+                    Attempt {
+                        records: records.min(failed.records),
+                        is_restamped: failed.first != first,
+                        ..failed
+                    },
+                    position,
+                ),
                 MOST,
             );
             sender.unacknowledged.retain(|it| !is_retried(it));
@@ -103,12 +120,19 @@ impl Retries {
     }
 
     pub fn answered(&mut self, entry: &Entry, offer: &Offer, is_acknowledged: bool) {
-        let Some(Sender { unacknowledged, .. }) = self.0.get_mut(&entry.client) else { return };
+        let Some(Sender { unacknowledged, acknowledged, .. }) = self.0.get_mut(&entry.client)
+        else {
+            return;
+        };
         match unacknowledged
             .iter()
             .rposition(|it| it.connection == entry.connection && it.crc == offer.crc)
         {
-            Some(index) if is_acknowledged => drop(unacknowledged.remove(index)),
+            Some(index) if is_acknowledged => {
+                _ = unacknowledged
+                    .remove(index)
+                    .map(|it| push_recent(acknowledged, it.first.0, MOST))
+            }
             Some(index) => unacknowledged[index].has_failed = true,
             None => {}
         }
@@ -127,7 +151,11 @@ impl Retries {
             position.filter(|&(epoch, offset)| log.has(epoch, offset)).map(|it| it.1)
         };
         for (client, sender) in self.0.iter().filter(|(_, it)| !it.is_repetitive) {
-            for (failed, position) in &sender.retried {
+            for (failed, position) in sender
+                .retried
+                .iter()
+                .filter(|(it, _)| !(it.is_restamped && sender.has_equal_records))
+            {
                 let (kind, evidence) =
                     match (kept(Some(*position)), kept(failed.position), kept(failed.overtaker)) {
                         (Some(retry), Some(first), _) => (

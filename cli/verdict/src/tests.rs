@@ -1,1 +1,228 @@
+//! Each story ends with a finding, and has a turn that clears its client.
 
+use std::ops::Range;
+
+use kraft_base::tap::{Appended, Entry, Event, Offer, Place, Read};
+use kraft_model::group::{
+    Caller, CommitOffsets, Committed, FetchOffsets, FetchedOffset, FetchedTopic, OffsetToCommit,
+    Request, Response,
+};
+use kraft_model::replica::{Acks, BatchHeader};
+use kraft_model::{ErrorCode, LeaderEpoch, Offset};
+
+use super::room::ENTRIES;
+use super::*;
+
+#[derive(Default)]
+struct Story {
+    observer: Observer,
+    /// The leader, whose epoch is its id.
+    node: i32,
+    timestamp: i64,
+}
+
+fn place() -> Place {
+    Place { topic: "t".to_owned(), id: Default::default() }
+}
+
+fn caller() -> Caller {
+    Caller { group: "g".to_owned(), member: "m".to_owned(), instance: None, generation: 1 }
+}
+
+impl Story {
+    fn see(&mut self, event: Event) {
+        self.observer.see(&Entry {
+            at_ms: 1,
+            node: self.node,
+            connection: self.node as u64,
+            client: "c".to_owned(),
+            event,
+        });
+    }
+
+    fn elect(&mut self, node: i32, end: i64, last_epoch: i32) {
+        self.node = node;
+        self.see(Event::Led { place: place(), epoch: node, end, last_epoch: Some(last_epoch) });
+    }
+
+    /// One record, which is appended at `offset` if there is one.
+    fn produce(&mut self, acks: Acks, record: u32, offset: Option<i64>, is_acknowledged: bool) {
+        let offer = Offer { place: place(), crc: record, records: 1, producer: -1 };
+        self.see(Event::Offered { offer: offer.clone(), first: (record.into(), self.timestamp) });
+        if let Some(base) = offset.map(Offset) {
+            let header = BatchHeader {
+                base,
+                end: base.plus(1),
+                epoch: LeaderEpoch(self.node),
+                producer: None,
+            };
+            self.see(Event::Appended(Appended { place: place(), crc: record, header }));
+        }
+        let result = offset.filter(|_| is_acknowledged).ok_or(ErrorCode::RequestTimedOut);
+        self.see(Event::Produced { acks, transaction: None, batches: vec![(offer, result)] });
+    }
+
+    fn fetch(&mut self, offsets: Range<i64>) {
+        self.see(Event::Fetched {
+            committed_only: true,
+            reads: vec![Read { place: place(), result: Ok((offsets, 0)) }],
+        });
+    }
+
+    fn ask(&mut self, request: Request, response: Response) {
+        self.see(Event::Group {
+            request: Box::new(request),
+            response: Some(Box::new(Ok(response))),
+        });
+    }
+
+    fn resume(&mut self, offset: Option<i64>) {
+        let committed = Ok(offset.map(|it| Committed {
+            offset: Offset(it),
+            leader_epoch: None,
+            metadata: String::new(),
+        }));
+        let partitions =
+            vec![FetchedOffset { partition: 0, topic_id: place().id.topic, committed }];
+        let request =
+            FetchOffsets { caller: caller(), topics: Some(Vec::new()), require_stable: true };
+        self.ask(
+            Request::FetchOffsets(request),
+            Response::FetchOffsets(Ok(vec![FetchedTopic { topic: place().topic, partitions }])),
+        );
+    }
+
+    fn commit(&mut self, offset: i64) {
+        let offsets = vec![OffsetToCommit {
+            topic: place().topic,
+            topic_id: place().id.topic,
+            partition: 0,
+            offset: Offset(offset),
+            leader_epoch: None,
+            metadata: String::new(),
+        }];
+        let request =
+            CommitOffsets { accepted: 1, caller: caller(), version: 9, retention: None, offsets };
+        self.ask(Request::CommitOffsets(request), Response::CommitOffsets(Ok(vec![Ok(())])));
+    }
+
+    fn count(&self, kind: Kind) -> i64 {
+        self.observer
+            .report(1)
+            .findings
+            .iter()
+            .filter(|it| it.kind == kind)
+            .map(|it| it.count)
+            .sum()
+    }
+}
+
+#[test]
+fn records_are_lost_unless_their_log_leads_again() {
+    let mut story = Story::default();
+    (0..5).for_each(|it| story.produce(Acks::Leader, it, Some(it.into()), true));
+    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|it| story.count(it)), [0, 5]);
+    story.elect(1, 3, 0);
+    story.node = 0;
+    story.produce(Acks::Leader, 5, Some(5), true);
+    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|it| story.count(it)), [3, 0]);
+    story.elect(2, 6, 0);
+    assert_eq!(story.count(Kind::LostRecords), 0);
+}
+
+#[test]
+fn a_retry_is_a_duplicate_only_if_the_first_attempt_is_in_the_log() {
+    for end in [1, 2] {
+        let mut story = Story::default();
+        story.produce(Acks::All, 0, Some(0), true);
+        story.produce(Acks::All, 1, Some(1), false);
+        story.elect(1, end, 0);
+        story.produce(Acks::All, 1, Some(end), true);
+        assert_eq!(
+            [Kind::DuplicateRecords, Kind::ReorderedRecords].map(|it| story.count(it)),
+            [end - 1, 0]
+        );
+    }
+}
+
+#[test]
+fn a_retry_behind_a_later_batch_is_out_of_order_unless_the_client_repeats_itself_anyway() {
+    let mut story = Story::default();
+    story.produce(Acks::All, 1, None, false);
+    story.produce(Acks::All, 2, Some(0), true);
+    story.produce(Acks::All, 1, Some(1), true);
+    assert_eq!(story.count(Kind::ReorderedRecords), 1);
+    story.produce(Acks::All, 1, Some(2), true);
+    assert_eq!(story.count(Kind::ReorderedRecords), 0);
+}
+
+#[test]
+fn a_retry_may_have_a_new_timestamp_unless_the_client_has_equal_records() {
+    let mut story = Story::default();
+    for (offset, expected) in [(0, 0), (1, 1), (2, 0)] {
+        story.timestamp = offset;
+        story.produce(Acks::All, 7, Some(offset), offset > 0);
+        assert_eq!(story.count(Kind::DuplicateRecords), expected);
+    }
+}
+
+#[test]
+fn records_are_skipped_until_they_are_fetched() {
+    let mut story = Story::default();
+    story.resume(None);
+    story.see(Event::Listed { place: place(), offset: 4 });
+    story.fetch(4..6);
+    story.commit(9);
+    story.fetch(9..10);
+    let counts = |story: &Story| {
+        [Kind::SkippedByReset, Kind::SkippedByCommit, Kind::CommitAhead].map(|it| story.count(it))
+    };
+    assert_eq!(counts(&story), [4, 3, 1]);
+    story.fetch(1..9);
+    assert_eq!(counts(&story), [1, 0, 1]);
+    story.see(Event::Gap);
+    assert_eq!((counts(&story), story.count(Kind::Incomplete)), ([0; 3], 1));
+}
+
+#[test]
+fn reading_again_is_a_note_unless_the_records_were_committed() {
+    let mut story = Story::default();
+    story.resume(Some(0));
+    story.fetch(0..10);
+    for (offset, expected) in [(7, [3, 0]), (5, [3, 2])] {
+        story.commit(offset);
+        story.resume(Some(offset));
+        story.fetch(offset..10);
+        assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|it| story.count(it)), expected);
+    }
+}
+
+#[test]
+fn the_report_of_endless_clients_is_bounded_and_says_so() {
+    let mut story = Story::default();
+    for client in 0..ENTRIES {
+        let event = Event::Fetched {
+            committed_only: true,
+            reads: vec![Read { place: place(), result: Ok((0..1, 0)) }],
+        };
+        story.observer.see(&Entry {
+            at_ms: 1,
+            node: 0,
+            connection: 1,
+            client: client.to_string(),
+            event,
+        });
+    }
+    assert!(story.observer.report(1).clients.len() < ENTRIES / 2);
+    assert_eq!(story.count(Kind::Incomplete), 1);
+}
+
+#[test]
+fn the_manual_has_each_kind() {
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/report.md"))
+            .expect("it exists");
+    Kind::ALL
+        .iter()
+        .for_each(|kind| assert!(page.contains(&format!("| `{}` |", kind.name())), "{kind:?}"));
+}

@@ -43,6 +43,23 @@ pub enum Which<'a> {
     CoordinatorOf(&'a str),
 }
 
+/// What the brokers have seen a client do wrong.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Finding {
+    /// Such as `lost-records`.
+    pub kind: String,
+    /// `happened`, `at-risk` or `note`.
+    pub level: String,
+    pub client: String,
+    /// Empty if it is about no group.
+    pub group: String,
+    pub count: u64,
+    pub what: String,
+    pub evidence: String,
+    pub cure: String,
+}
+
 impl Kafka {
     /// Three nodes, each broker and controller.
     pub fn start() -> Kafka {
@@ -187,6 +204,47 @@ impl Kafka {
         let answer: Value = serde_json::from_str(&printed).expect("the command prints JSON");
         self.bootstrap = bootstrap(&answer);
         answer["id"].as_i64().expect("the command prints the node's id") as i32
+    }
+
+    /// Skips time, and waits for the retention, compaction and timeouts that become due.
+    #[track_caller]
+    pub fn advance(&self, time: Duration) {
+        self.run(&["clock", "advance", &format!("{}ms", time.as_millis())]);
+    }
+
+    /// Compacts a topic up to its end.
+    #[track_caller]
+    pub fn compact(&self, topic: &str) {
+        self.run(&["topics", "compact", topic]);
+    }
+
+    /// Saves all topics and groups, for the argument `--fixture` of another cluster.
+    #[track_caller]
+    pub fn save(&self, file: impl AsRef<Path>) {
+        self.run(&["fixture", "save", &file.as_ref().to_string_lossy()]);
+    }
+
+    /// The findings so far. The cluster needs the argument `--report`.
+    #[track_caller]
+    pub fn findings(&self) -> Vec<Finding> {
+        let report: Value = serde_json::from_str(&self.run(&["report", "--output", "json"]))
+            .expect("the command prints JSON");
+        let finding = |it: &Value| {
+            let fields = ["kind", "level", "client", "group", "what", "evidence", "cure"];
+            let [kind, level, client, group, what, evidence, cure] =
+                fields.map(|name| it[name].as_str().unwrap_or_default().to_owned());
+            Finding {
+                kind,
+                level,
+                client,
+                group,
+                count: it["count"].as_u64().unwrap_or_default(),
+                what,
+                evidence,
+                cure,
+            }
+        };
+        report["findings"].as_array().into_iter().flatten().map(finding).collect()
     }
 
     /// Waits until all replicas of all topics are in sync.

@@ -7,8 +7,23 @@ use kraft_tests::binary::binary;
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::{eventually, wire};
 
-fn kafka(arguments: &[&str]) -> Kafka {
+pub fn kafka(arguments: &[&str]) -> Kafka {
     Kafka::run_by(binary().into(), arguments)
+}
+
+pub fn write(kafka: &Kafka, arguments: &[&str], lines: &str) {
+    let file = kafka.dir().join("lines");
+    std::fs::write(&file, lines).expect("the directory is ours");
+    kafka.run(&[&["produce", "--file", file.to_str().expect("a plain path")], arguments].concat());
+}
+
+pub fn read(kafka: &Kafka, arguments: &[&str]) -> String {
+    kafka.run(&[&["consume", "--from-beginning", "--exit-at-end"], arguments].concat())
+}
+
+/// To the only broker.
+pub fn connect(kafka: &Kafka) -> wire::Connection {
+    wire::Connection::open(kafka.bootstrap.parse().expect("one address")).expect("it listens")
 }
 
 #[test]

@@ -3,11 +3,13 @@
 
 mod bad_input;
 mod clients;
+mod clock;
 mod damage;
 mod differing_files;
 mod disks;
 mod failover;
 mod features;
+mod fixtures;
 mod full_disk;
 mod groups;
 mod joining;
@@ -27,6 +29,7 @@ mod probes;
 mod queues;
 mod quorum;
 mod refusals;
+mod report;
 mod restarts;
 mod restore;
 mod run;

@@ -50,7 +50,7 @@ fn write(connection: &mut Connection, name: &str, producer: Producer, version: i
 }
 
 /// Writes a record in a transaction that the producer leaves open.
-fn open(connection: &mut Connection, name: &str) -> Producer {
+pub fn open(connection: &mut Connection, name: &str) -> Producer {
     let producer = own(connection, name);
     assert_eq!(write(connection, name, producer, 12), 0);
     producer

@@ -109,7 +109,7 @@ impl<'a> Chores<'a> {
             .filter(|it| it.controller_port.is_some())
             .map(|it| it.id)
             .collect();
-        while Instant::now() < self.deadline {
+        loop {
             let (silent, orders) = (
                 self.silent()?,
                 Orders::load(&faults_dir(self.dir)).doing(|| self.failed.clone())?,
@@ -118,14 +118,22 @@ impl<'a> Chores<'a> {
             let has_majority = |id: &i32| {
                 2 * running().filter(|other| !orders.cuts(*id, *other)).count() > voters.len()
             };
-            let controllers = running().filter(has_majority).collect();
-            let done =
-                self.run(Chore::Brokers { by_ms, silent, controllers }, "the sessions of brokers")?;
+            let controllers: BTreeSet<_> = running().filter(has_majority).collect();
+            let done = match controllers.is_empty() {
+                true => Vec::new(),
+                false => self.run(
+                    Chore::Brokers { by_ms, silent, controllers },
+                    "the sessions of brokers",
+                )?,
+            };
             if let Some((end, unheard)) = done.into_iter().filter_map(|it| it.controller).max() {
                 self.away = unheard;
                 return self.run(Chore::Replay(end), "the replay of the metadata").map(drop);
             }
             std::thread::sleep(ELECTION_POLL);
+            if Instant::now() >= self.deadline {
+                break;
+            }
         }
         Err(Failure::new(&self.failed)
             .because("there is no active controller")

@@ -55,13 +55,19 @@ impl Faults {
     pub async fn do_chores(&self, work: impl AsyncFn(&Chore) -> Done) {
         let Some(shared) = &self.shared else { return };
         let mut ordered = shared.chore.subscribe();
+        // The skipped time that the logs have had.
+        let mut applied_ms = 0;
         loop {
             let next = ordered.borrow_and_update().clone();
             let doing = async {
-                if let Some((number, chore)) = next
-                    && let Err(error) = work(&chore).await.save(&shared.dir, shared.me, number)
-                {
-                    tracing::warn!(%error, "the end of an ordered chore cannot be reported");
+                let skipped_ms = self.skipped_ms();
+                // The node was down, paused or cut off during a skip.
+                let missed = (applied_ms < skipped_ms).then_some((0, Chore::Logs));
+                if let Some((number, chore)) = next.or(missed) {
+                    if let Err(error) = work(&chore).await.save(&shared.dir, shared.me, number) {
+                        tracing::warn!(%error, "the end of an ordered chore cannot be reported");
+                    }
+                    applied_ms = if chore == Chore::Logs { skipped_ms } else { applied_ms };
                 }
                 std::future::pending().await
             };

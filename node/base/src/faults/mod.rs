@@ -144,7 +144,9 @@ impl Shared {
             self.taps.follow(&self.dir, &orders.taps);
             state.skips = Arc::new(orders.skips.clone());
             self.skipped_ms.store(orders.skips.total_ms(), Ordering::Relaxed);
-            if state.orders.chore != orders.chore {
+            if state.orders.chore != orders.chore
+                || orders.chore.is_none() && state.orders.skips != orders.skips
+            {
                 self.chore.send_replace(orders.chore.clone());
             }
             if !orders.unreachable.contains(&self.me) {

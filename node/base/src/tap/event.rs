@@ -31,10 +31,10 @@ pub struct Entry {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Event {
     Exchange(Exchange),
-    /// A batch without a producer id goes to its partition. `first` is a hash of its first record with its timestamp.
+    /// A batch without a producer id goes to its partition. `first` is the hash of its first record, and its timestamp.
     Offered {
         offer: Offer,
-        first: u64,
+        first: (u64, i64),
     },
     Appended(Appended),
     /// The response to a Produce request: each batch with its first offset.

@@ -15,7 +15,8 @@ const MOST_BATCHES: usize = 10_000;
 
 /// The origin of the request's batches.
 pub fn origin(call: &Call, request: &ProduceRequest) -> Result<Origin, Refusal> {
-    call.authorize_cluster(Operation::Alter)?;
+    call.authorize_cluster(Operation::Alter)
+        .map_err(|code| Refusal::new(code, "loading a fixture needs Alter on the cluster"))?;
     if request.acks != -1 || request.transactional_id.is_some() {
         return Err(Refusal::new(
             ErrorCode::InvalidRequest,

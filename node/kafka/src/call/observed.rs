@@ -133,11 +133,11 @@ impl Call {
 }
 
 /// A retry begins with the same record, even if its client has made another batch.
-fn first_record(batch: RecordBatch, bytes: &[u8]) -> Option<u64> {
+fn first_record(batch: RecordBatch, bytes: &[u8]) -> Option<(u64, i64)> {
     let (mut scratch, mut hasher) = (Vec::new(), DefaultHasher::new());
     let mut records = RecordReader::new(batch, bytes, USUAL_INFLATED, &mut scratch).ok()?;
     let first = records.next().ok()??;
-    (first.timestamp_ms, first.key, first.value).hash(&mut hasher);
+    (first.key, first.value).hash(&mut hasher);
     first.headers().for_each(|header| header.hash(&mut hasher));
-    Some(hasher.finish())
+    Some((hasher.finish(), first.timestamp_ms))
 }

@@ -123,6 +123,15 @@ fn records() -> Vec<(&'static str, Record)> {
                 value: Some("50000".to_owned()),
             }),
         ),
+        (
+            "mirror-config",
+            Record::Config(ConfigRecord {
+                kind: ResourceKind::Topic,
+                resource: "orders".to_owned(),
+                name: "mirror.source".to_owned(),
+                value: Some("cluster/topic".to_owned()),
+            }),
+        ),
         ("format-level", FormatLevel::FEATURES.record()),
         (
             "transaction-version",
