@@ -75,6 +75,15 @@ def attempt(name, variant, seed, seconds):
     return Outcome(name, variant, is_expected, bool(accusations), has_failed, faults)
 
 
+def attempts(name, variant, seed, options):
+    """Chaos may miss a mistake. A twin gets no second try."""
+    for retry in range(options.retries + 1):
+        outcome = attempt(name, variant, seed + retry * 1_000_000, options.seconds)
+        if outcome.is_expected or variant == "fixed":
+            break
+    return outcome
+
+
 def judge(name, outcomes):
     """The row of one application, and whether it has passed."""
     faulty, twins = ([it for it in outcomes if (it.name, it.variant) == (name, variant)] for variant in ["faulty", "fixed"])
@@ -97,6 +106,7 @@ def parse():
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(MISTAKES))
     parser.add_argument("--runs", type=int, default=1, metavar="N", help="of each faulty application (default 1)")
     parser.add_argument("--twin-runs", type=int, default=1, metavar="N", help="of each corrected twin (default 1)")
+    parser.add_argument("--retries", type=int, default=0, metavar="N", help="of a run that misses its mistake (default 0)")
     parser.add_argument("--seconds", type=int, default=20, metavar="S", help="of one run (default 20)")
     parser.add_argument("--jobs", type=int, default=4, metavar="J", help="runs at once (default 4)")
     parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), metavar="N",
@@ -120,7 +130,7 @@ def main():
     runs = [(name, variant) for variant in ["faulty"] * options.runs + ["fixed"] * options.twin_runs for name in names]
     seeds = range(options.seed, options.seed + len(runs))
     with ThreadPoolExecutor(options.jobs) as pool:
-        outcomes = list(pool.map(lambda what, seed: attempt(*what, seed, options.seconds), runs, seeds))
+        outcomes = list(pool.map(lambda what, seed: attempts(*what, seed, options), runs, seeds))
     rows, passes = zip(*(judge(name, outcomes) for name in names))
     print_table(rows)
     print(f"{sum(passes)} passed, {len(passes) - sum(passes)} failed")

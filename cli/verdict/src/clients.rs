@@ -21,6 +21,10 @@ pub struct Connections {
 
 impl Connections {
     pub fn produced(&mut self, entry: &Entry, room: &mut Room) {
+        // Each `kraft produce` is a process of its own.
+        if entry.client == "kraft" {
+            return;
+        }
         let Some((client, requests)) = room.entry(&mut self.open, &entry.connection) else {
             return;
         };

@@ -43,6 +43,24 @@ struct Commits {
     reached: i64,
     exact: i64,
     short: i64,
+    /// The first committed offset, and how often it has changed since.
+    first: Option<i64>,
+    changes: i64,
+}
+
+impl Commits {
+    /// How many have named the last record instead of the next one. The group has begun to read at `start`.
+    fn one_short(&self, start: Option<i64>, last: i64) -> i64 {
+        // Who commits each record shows with the first commit what an offset means to it, whatever it has prefetched.
+        let of_each_record = self.first.filter(|first| last - first == self.changes);
+        let count = match of_each_record.zip(start).map(|(first, start)| first - start) {
+            Some(0) if last == self.reached - 1 => self.changes + 1,
+            Some(1) => 0,
+            _ if 2 * self.short > self.all => self.short,
+            _ => 0,
+        };
+        if self.exact == 0 && count >= HABIT { count } else { 0 }
+    }
 }
 
 impl Cursor {
@@ -90,6 +108,12 @@ impl Cursor {
         client.clone_into(&mut self.committer);
         let before = self.claimed.replace(offset);
         self.passed_by_commit.add(before.unwrap_or(offset)..offset);
+        match reached {
+            Some(_) if self.commits.first.is_none() => self.commits.first = Some(offset),
+            Some(_) => self.commits.changes += i64::from(before != Some(offset)),
+            // An operator who resets the group wants it to read again.
+            None => self.highest = self.highest.min(offset),
+        }
         if let Some(reached) = reached.filter(|_| before != Some(offset)) {
             self.commits.all +=
                 i64::from(std::mem::replace(&mut self.commits.reached, reached) != reached);
@@ -140,13 +164,11 @@ impl Cursor {
             count,
             format!("{place}: committed {offset} when the next record to deliver was {reached}"),
         );
-        let Commits { all, exact, short, .. } = self.commits;
-        if let Some(last) = self.claimed.filter(|_| exact == 0 && short >= HABIT && 2 * short > all)
-        {
+        if let Some(last) = self.claimed {
             findings.add(
                 Kind::CommitOneShort,
                 committer,
-                short,
+                self.commits.one_short(self.read.iter().next().map(|it| it.start), last),
                 format!("{place}: the last commit is {last}"),
             );
         }

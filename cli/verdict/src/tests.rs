@@ -93,6 +93,10 @@ impl Story {
     }
 
     fn commit(&mut self, offset: i64) {
+        self.commit_as(caller(), offset);
+    }
+
+    fn commit_as(&mut self, caller: Caller, offset: i64) {
         let offsets = vec![OffsetToCommit {
             topic: place().topic,
             topic_id: place().id.topic,
@@ -101,8 +105,7 @@ impl Story {
             leader_epoch: None,
             metadata: String::new(),
         }];
-        let request =
-            CommitOffsets { accepted: 1, caller: caller(), version: 9, retention: None, offsets };
+        let request = CommitOffsets { accepted: 1, caller, version: 9, retention: None, offsets };
         self.ask(Request::CommitOffsets(request), Response::CommitOffsets(Ok(vec![Ok(())])));
     }
 
@@ -195,6 +198,32 @@ fn reading_again_is_a_note_unless_the_records_were_committed() {
         story.fetch(offset..10);
         assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|it| story.count(it)), expected);
     }
+}
+
+#[test]
+fn an_operators_reset_is_no_mistake_of_the_consumer() {
+    let mut story = Story::default();
+    for _ in 0..2 {
+        story.resume(Some(0));
+        story.fetch(0..10);
+        story.commit(10);
+        story.commit_as(Caller { member: String::new(), ..caller() }, 0);
+    }
+    assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|it| story.count(it)), [10, 0]);
+}
+
+#[test]
+fn prefetching_neither_hides_nor_feigns_a_commit_that_is_one_short() {
+    let [mut wrong, mut right] = [Story::default(), Story::default()];
+    wrong.resume(None);
+    wrong.fetch(0..10);
+    right.resume(None);
+    for record in 0..10 {
+        wrong.commit(record);
+        right.fetch(record..record + 2);
+        right.commit(record + 1);
+    }
+    assert_eq!([wrong, right].map(|it| it.count(Kind::CommitOneShort)), [10, 0]);
 }
 
 #[test]

@@ -24,7 +24,8 @@ pub fn text(report: &Report) -> String {
     let mut parts = vec![match report.clients.len() {
         0 => "no client has produced or fetched\n".to_owned(),
         count => {
-            table(&["client", "groups", "produced", "fetched"], clients) + &more(count, "clients")
+            table(&["client", "groups", "produced", "offsets fetched"], clients)
+                + &more(count, "clients")
         }
     }];
     parts.extend((!report.recoveries.is_empty()).then(|| recoveries(report)));
