@@ -42,7 +42,8 @@ const ABSENT: [(&str, &str); 1] =
     [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 34] = [
+const MODELS: [&str; 35] = [
+    "mirror",
     "balancer-disks",
     "quorum-described",
     "quorum-probed",
