@@ -64,6 +64,7 @@ families!(
     consumers,
     migration,
     transactions,
+    mirror,
     share,
     streams
 );

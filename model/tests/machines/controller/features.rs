@@ -78,7 +78,10 @@ fn a_fresh_cluster_begins_at_the_newest_level_unless_an_old_node_is_there() {
 #[test]
 fn a_raise_waits_for_every_voter_and_broker_and_names_them() {
     let mut cluster = Cluster::with_releases([OLD, NEW, OLD]);
-    assert_says(cluster.raise(), "Nodes 1, 7 have a release without format level 7");
+    assert_says(
+        cluster.raise(),
+        &format!("Nodes 1, 7 have a release without format level {}", NEW.0),
+    );
     cluster.link(7, NEW);
     cluster.link(1, NEW);
     assert_says(cluster.raise(), "Node 1 has a release");

@@ -288,7 +288,11 @@ mod tests {
     #[test]
     fn a_log_without_a_policy_keeps_everything() {
         let kept = |policy: &'static str| {
-            let text = |name| if name == "cleanup.policy" { policy } else { "1000" }.to_owned();
+            let text = |name| match name {
+                "cleanup.policy" => policy.to_owned(),
+                "mirror.source" => String::new(),
+                _ => "1000".to_owned(),
+            };
             Settings::read(FlushPolicy::PageCache, text).log.retention_ms
         };
         assert_eq!(["delete", "compact,delete", "compact", ""].map(kept), [1000, 1000, -1, -1]);
