@@ -42,6 +42,8 @@ fn with_parameters(function: &str, parameters: &[&str]) -> Vec<String> {
 }
 
 fn python(text: &str) -> Vec<String> {
+    // A list of parameters can have several lines.
+    let text = text.replace(",\n", ", ");
     let (mut items, mut class) = (Vec::new(), "");
     let is_public = |name: &str| !name.starts_with('_') || name.starts_with("__");
     for line in text.lines() {
