@@ -55,7 +55,7 @@ fn python(text: &str) -> Vec<String> {
             && is_public(name)
         {
             let owner = if line.starts_with(' ') { format!("{class}.") } else { String::new() };
-            let names = parameters.iter().filter_map(|it| it.split([':', '=']).next());
+            let names = parameters.iter().filter_map(|it| it.trim().split([':', '=']).next());
             let names: Vec<_> = names.filter(|name| *name != "self").collect();
             // From a star on, their order does not matter.
             let ordered = names.iter().take_while(|name| !name.starts_with('*')).count();
