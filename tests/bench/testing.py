@@ -43,18 +43,21 @@ def load(file):
         return seconds(cluster, "fixture", "load", file)
 
 
-def traffic(options, *command):
+def traffic(options, *commands):
     """With the time in which the report catches up."""
     with KraftUp("--combined=3", *options) as cluster:
-        return seconds(cluster, "bench", *command) + (seconds(cluster, "report") if options else 0)
+        cluster.kraft("topics", "create", "t", "-p", 3)
+        took = sum(seconds(cluster, "bench", *command, "t") for command in commands)
+        return took + (seconds(cluster, "report") if options else 0)
 
 
+FULL = ["produce", "--records=300000", "--size=1000"]
+SINGLE = ["produce", "--records=30000", "--size=100", "--batch-bytes=1", "--linger-ms=0"]
 TRAFFIC = {
-    "full batches": ["produce", "--records=1000000", "--size=1000"],
-    "one record in each batch": ["produce", "--records=100000", "--size=100", "--batch-bytes=1", "--linger-ms=0"],
-    "the same without idempotence":
-        ["produce", "--records=100000", "--size=100", "--batch-bytes=1", "--linger-ms=0", "--no-idempotence"],
-    "produce and consume": ["consume", "--records=1000000", "--size=1000"],
+    "full batches": [FULL],
+    "one record in each batch": [SINGLE],
+    "the same without idempotence": [[*SINGLE, "--no-idempotence"]],
+    "produce and consume": [FULL, ["consume", "--records=300000"]],
 }
 
 
@@ -70,8 +73,8 @@ def main():
             produce(lines, partitions, file)
             sides = functools.partial(load, file), functools.partial(produce, lines, partitions)
             compare(f"load over produce, 100 MB, partitions: {partitions}", options.runs, *sides)
-    for name, command in TRAFFIC.items() if "report" in options.parts else []:
-        sides = (functools.partial(traffic, it, *command) for it in [[], ["--report"]])
+    for name, commands in TRAFFIC.items() if "report" in options.parts else []:
+        sides = (functools.partial(traffic, it, *commands) for it in [[], ["--report"]])
         compare(f"throughput with the report, {name}", options.runs, *sides)
 
 
