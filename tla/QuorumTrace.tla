@@ -17,10 +17,11 @@ VARIABLES
     line,
     sent,    \* the messages sent between voters, in the trace's format
     states,  \* the FetchSnapshot responses, with the snapshots' contents
+    files,   \* per id: the states that its election file may have, oldest first
     asking,  \* per id: whether this follower waits for a fetch response
     change   \* per id: <<>>, or <<this leader's pending voter change>> (Q12)
 
-vars == <<node, led, committed, line, sent, states, asking, change>>
+vars == <<node, led, committed, line, sent, states, files, asking, change>>
 
 \* The directory of a node before its first process starts; it matches no real disk.
 NoDisk == -1
@@ -29,6 +30,7 @@ Init ==
     /\ node = [id \in Nodes |-> NewNode(id, NoDisk, {})]
     /\ led = {} /\ committed = <<>>
     /\ line = 1 /\ sent = {} /\ states = {}
+    /\ files = [id \in Nodes |-> <<>>]
     /\ asking = [id \in Nodes |-> FALSE]
     /\ change = [id \in Nodes |-> <<>>]
 
@@ -76,6 +78,29 @@ Asking(n, r, l) ==
     ELSE /\ asking[n.id] /\ l.event # "Began"
          /\ ~(l.event \in {"Disconnected", "PeerGone"} /\ l.peer = n.leader)
          /\ ~(l.event = "Received" /\ IsCurrent(n, l.message))
+
+-----------------------------------------------------------------------------
+(* Q2: a store runs in the background, so a process can end before its     *)
+(* last states are in the file. Messages wait for the store: a state is    *)
+(* known to be on disk once a peer has received a message that was first   *)
+(* sent in it.                                                             *)
+
+File(l) == [epoch |-> l.message.epoch, vote |-> l.message.vote, leader |-> l.message.leader]
+
+Requested(all, state, out) ==
+    IF all[Len(all)].state = state THEN [all EXCEPT ![Len(all)].out = @ \cup out]
+    ELSE Append(all, [state |-> state, out |-> out])
+
+Proven(all, m) ==
+    LET at == {k \in 2..Len(all) : m \in all[k].out}
+    IN  IF at = {} THEN all ELSE SubSeq(all, CHOOSE k \in at : TRUE, Len(all))
+
+Files(r, l) ==
+    LET own == IF l.event = "Began" THEN <<[state |-> File(l), out |-> {}]>> ELSE files[l.node]
+    IN  [id \in Nodes |->
+            CASE id = l.node -> Requested(own, Stored(r), {m \in l.out : m.to \in TraceVoters} \ sent)
+              [] id # l.node /\ l.event = "Received" -> Proven(files[id], l.message)
+              [] OTHER -> files[id]]
 
 -----------------------------------------------------------------------------
 (* Voter changes (Q12): request, refusal, start and response.              *)
@@ -145,8 +170,11 @@ ChangesFit(n, r, l) ==
 \* The disk may have flushed more records since the last line.
 OnDisk(n, l) == [n EXCEPT !.flushed = Max(@, Min(l.after.flushed, Len(n.log)))]
 
-\* The disk with which a process starts: the previous one, or a new one.
-Disk(n, l) == IF l.message.me = Key(n) THEN n ELSE NewNode(n.id, l.message.me[2], l.message.voters)
+\* The disk with which a process starts: the previous one, or a new one. A snapshot of committed records may have been
+\* completed after the last line.
+Disk(n, l) ==
+    IF l.message.me = Key(n) THEN [n EXCEPT !.snapshot = Max(@, Min(l.after.start, n.hw))]
+    ELSE NewNode(n.id, l.message.me[2], l.message.voters)
 
 \* The possible logs after a restart, which loses at most the unflushed records. If the process was killed during a
 \* step, the trace lacks that step, which sent no message. The log may still have the records that the step
@@ -160,7 +188,7 @@ LogsOnDisk(disk, l) ==
 \* Q2: the node restarts from its last stored state.
 Begun(n, l) ==
     LET disk == Disk(n, l)
-    IN  {Restarted(disk, Stored(disk), log, l.after.start) : log \in LogsOnDisk(disk, l)}
+    IN  {Restarted(disk, File(l), log, l.after.start) : log \in LogsOnDisk(disk, l)}
 
 TimeRanOut(n, l) ==
     CASE l.timer = "Election" /\ n.role = "Follower" ->
@@ -276,8 +304,9 @@ WasSent(l) ==
 
 WasOnDisk(n, l) ==
     l.event = "Began" =>
-        LET disk == Disk(n, l) m == l.message
-        IN  /\ Stored(disk) = [epoch |-> m.epoch, vote |-> m.vote, leader |-> m.leader]
+        LET disk == Disk(n, l)
+        IN  /\ IF Key(disk) = Key(n) THEN File(l) \in {files[n.id][k].state : k \in DOMAIN files[n.id]}
+               ELSE File(l) = Stored(disk)
             /\ l.after.end >= disk.flushed
             /\ l.after.start <= disk.snapshot
 
@@ -295,6 +324,7 @@ Next ==
                 /\ node' = [node EXCEPT ![l.node] = r.n]
                 /\ sent' = sent \cup {m \in l.out : m.to \in TraceVoters}
                 /\ states' = states \cup {m \in r.out : m.kind = "FetchSnapshotResponse" /\ m.found}
+                /\ files' = Files(r.n, l)
                 /\ asking' = [asking EXCEPT ![l.node] = Asking(n, r.n, l)]
                 /\ change' = [change EXCEPT ![l.node] =
                         IF Ends(n, r.n, l) = <<>> THEN Under(n, r.n, l) ELSE <<>>]
@@ -303,6 +333,6 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-\* The VIEW omits the sent messages, because `line` determines them.
+\* The VIEW omits the sent messages and the files, because `line` determines them.
 Place == <<line, node, asking, change>>
 =============================================================================
