@@ -8,6 +8,9 @@ use crate::findings::Findings;
 use crate::kinds::Kind;
 use crate::room::Room;
 
+/// The client id of `kraft` commands, each of which is a process of its own.
+pub const COMMANDS: &str = "kraft";
+
 /// Fewer connections for a single request are those of a few short tests.
 const HABIT: i64 = 20;
 
@@ -21,8 +24,7 @@ pub struct Connections {
 
 impl Connections {
     pub fn produced(&mut self, entry: &Entry, room: &mut Room) {
-        // Each `kraft produce` is a process of its own.
-        if entry.client == "kraft" {
+        if entry.client == COMMANDS {
             return;
         }
         let Some((client, requests)) = room.entry(&mut self.open, &entry.connection) else {

@@ -5,13 +5,27 @@ use std::ops::Range;
 use kraft_base::tap::Place;
 
 use crate::findings::Findings;
+use crate::groups::Group;
 use crate::kinds::Kind;
 use crate::log::Log;
-use crate::members::Group;
 use crate::ranges::Ranges;
 
 /// So many commits that are one short are no chance.
 const HABIT: i64 = 5;
+
+/// A successful commit.
+pub struct Commit<'a> {
+    pub client: &'a str,
+    pub offset: i64,
+    /// It is not a part of a transaction.
+    pub is_final: bool,
+    /// The end of all that was delivered, for the commit of a member.
+    pub reached: Option<i64>,
+    /// An operator who resets the group wants it to read again.
+    pub is_reset: bool,
+    /// After a fault, librdkafka repeats an automatic commit even behind a later one.
+    pub may_be_retry: bool,
+}
 
 #[derive(Default)]
 pub struct Cursor {
@@ -21,7 +35,10 @@ pub struct Cursor {
     committed: Option<i64>,
     /// The same with the commits in transactions, which may not count.
     claimed: Option<i64>,
+    /// Reading again below this offset is a mistake.
     highest: i64,
+    /// The committed offset when the reader has started.
+    resumed: Option<i64>,
     /// From the reader's question to its first fetch: the last offset that it has looked up.
     starting: Option<Option<i64>>,
     passed_by_reset: Ranges,
@@ -71,7 +88,12 @@ impl Cursor {
 
     pub fn start(&mut self, reader: &str) {
         (self.reader, self.starting) = (Some(reader.to_owned()), Some(None));
-        self.read_before_start = self.read.clone();
+        (self.read_before_start, self.resumed) = (self.read.clone(), self.committed);
+    }
+
+    /// An operator has deleted the offset.
+    pub fn deleted(&mut self) {
+        (self.committed, self.claimed, self.highest) = (None, None, 0);
     }
 
     pub fn listed(&mut self, offset: i64) {
@@ -96,23 +118,18 @@ impl Cursor {
         }
     }
 
-    /// `reached` is the end of all that was delivered, for the commit of a member.
-    pub fn commit(
-        &mut self,
-        client: &str,
-        offset: i64,
-        is_final: bool,
-        reached: Option<i64>,
-        log: &Log,
-    ) {
+    pub fn commit(&mut self, commit: &Commit<'_>, log: &Log) {
+        let Commit { client, offset, is_final, reached, is_reset, may_be_retry } = *commit;
+        if is_reset || may_be_retry && Some(offset) >= self.resumed {
+            self.highest = self.highest.min(offset);
+        }
         client.clone_into(&mut self.committer);
         let before = self.claimed.replace(offset);
         self.passed_by_commit.add(before.unwrap_or(offset)..offset);
         match reached {
             Some(_) if self.commits.first.is_none() => self.commits.first = Some(offset),
             Some(_) => self.commits.changes += i64::from(before != Some(offset)),
-            // An operator who resets the group wants it to read again.
-            None => self.highest = self.highest.min(offset),
+            None => {}
         }
         if let Some(reached) = reached.filter(|_| before != Some(offset)) {
             self.commits.all +=

@@ -53,7 +53,7 @@ kinds! {
         "commit the offset of the last processed record plus one, and do not seek over records";
     RewoundOffsets "rewound-offsets" Happened,
         "record" "delivered again after the group had committed them",
-        "keep the group's offsets: do not commit lower ones (as a retry of an old commit does), delete them, or let them expire (offsets.retention.minutes)";
+        "keep the group's offsets: do not commit lower ones, or let them expire (offsets.retention.minutes)";
     ReadAgainUncommitted "read-again-uncommitted" Happened,
         "record" "delivered again, because the group never commits",
         "commit offsets after processing, or set enable.auto.commit=true";
@@ -89,7 +89,7 @@ kinds! {
         "commit offsets after processing, or set enable.auto.commit=true";
     PollInterval "poll-interval" AtRisk,
         "member" "left and joined again, as clients do when the application does not poll in time",
-        "poll more often: lower max.poll.records, or raise max.poll.interval.ms; to change topics, subscribe without unsubscribing";
+        "poll more often: lower max.poll.records, or raise max.poll.interval.ms";
     UncommittedRead "uncommitted-read" AtRisk,
         "partition" "with transactions read by a consumer that would also get aborted records",
         "set isolation.level=read_committed";

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   entries ──▶ Observer ──┬─ for each partition: its log, retries, readers, groups' offsets ─┬──▶ Report
-//!                          └─ members, transactions, clients, recoveries ────────────────────┘
+//!                          └─ groups, transactions, clients, recoveries ─────────────────────┘
 //! ```
 //!
 //! Later events can clear a client: a record that seemed lost returns with its leader, a skipped one is fetched. So the
@@ -11,9 +11,10 @@
 mod clients;
 mod cursor;
 mod findings;
+mod groups;
 mod kinds;
 mod log;
-mod members;
+mod member;
 mod observer;
 mod partition;
 mod ranges;

@@ -9,11 +9,12 @@ use kraft_model::group::{CommitOffsets, FetchOffsets, FetchedTopic, Request, Res
 use kraft_model::replica::Acks;
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 
-use crate::clients::Connections;
+use crate::clients::{COMMANDS, Connections};
+use crate::cursor::{Commit, Cursor};
 use crate::findings::{ClientSummary, Findings, Report};
+use crate::groups::Groups;
 use crate::kinds::Kind;
 use crate::log::Leader;
-use crate::members::Groups;
 use crate::partition::Partition;
 use crate::recoveries::Recoveries;
 use crate::room::{ENTRIES, Room};
@@ -159,6 +160,10 @@ impl Observer {
         request: &Request,
         answer: Option<&Result<Response, ErrorCode>>,
     ) -> Option<()> {
+        if let Request::DeleteGroup { group } | Request::DeleteOffsets { group, .. } = request {
+            self.deleted(group, request, answer?.as_ref().ok()?);
+            return None;
+        }
         let response = answer.and_then(|it| it.as_ref().ok()).filter(|it| is_success(it));
         if answer.is_some() {
             self.recoveries.response(
@@ -188,6 +193,19 @@ impl Observer {
         }
     }
 
+    fn deleted(&mut self, group: &str, request: &Request, response: &Response) {
+        let is_deleted = |place: &Place| match (request, response) {
+            (Request::DeleteOffsets { partitions, .. }, Response::DeleteOffsets(Ok(results))) => {
+                partitions.iter().zip(results).any(|((topic, partition), result)| {
+                    result.is_ok() && *topic == place.topic && *partition == place.id.partition
+                })
+            }
+            _ => matches!(response, Response::DeleteGroup(Ok(()))),
+        };
+        let partitions = self.partitions.iter_mut().filter(|(place, _)| is_deleted(place));
+        partitions.filter_map(|(_, it)| it.cursors.get_mut(group)).for_each(Cursor::deleted);
+    }
+
     fn committed(
         &mut self,
         entry: &Entry,
@@ -195,6 +213,8 @@ impl Observer {
         results: &[Result<(), ErrorCode>],
         is_final: bool,
     ) -> Option<()> {
+        let (client, name) = (&entry.client, &commit.caller.group);
+        let (group, is_member) = (self.groups.get(name)?, !commit.caller.member.is_empty());
         for (it, _) in commit
             .offsets
             .iter()
@@ -204,14 +224,18 @@ impl Observer {
             let partition = self
                 .room
                 .entry(&mut self.partitions, &place(&it.topic, it.topic_id, it.partition))?;
-            let reached = partition.reached.filter(|_| !commit.caller.member.is_empty());
-            self.room.entry(&mut partition.cursors, &commit.caller.group)?.commit(
-                &entry.client,
-                it.offset.0,
+            let assigns_itself = client != COMMANDS
+                && partition.readers.contains_key(client)
+                && !group.has_had(client);
+            let commit = Commit {
+                client,
+                offset: it.offset.0,
                 is_final,
-                reached,
-                &partition.log,
-            );
+                reached: partition.reached.filter(|_| is_member),
+                is_reset: !is_member && !assigns_itself,
+                may_be_retry: group.may_retry_commits(entry.at_ms),
+            };
+            self.room.entry(&mut partition.cursors, name)?.commit(&commit, &partition.log);
         }
         Some(())
     }
@@ -263,11 +287,15 @@ impl Observer {
             self.room.was_full.into(),
             format!("more than {ENTRIES} partitions, clients and members"),
         );
-        Report {
-            findings: findings.finish(!self.has_gap && !self.room.was_full),
-            clients: self.clients(),
-            recoveries: self.recoveries.all(),
-        }
+        let mut findings = findings.finish(!self.has_gap && !self.room.was_full);
+        // No setting gives them idempotence, and only the last record of each key counts.
+        findings.retain(|it| {
+            !matches!(
+                it.kind,
+                Kind::NoIdempotence | Kind::DuplicateRecords | Kind::ReorderedRecords
+            ) || !self.groups.is_store_of_connect(&it.client)
+        });
+        Report { findings, clients: self.clients(), recoveries: self.recoveries.all() }
     }
 
     fn judge_topics(&self, findings: &mut Findings) {

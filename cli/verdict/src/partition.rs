@@ -7,9 +7,9 @@ use kraft_base::tap::Place;
 
 use crate::cursor::Cursor;
 use crate::findings::Findings;
+use crate::groups::Groups;
 use crate::kinds::Kind;
 use crate::log::Log;
-use crate::members::Groups;
 use crate::ranges::Ranges;
 use crate::retries::Retries;
 use crate::room::Room;

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use kraft_base::tap::{Appended, Entry, Event, Offer, Place, Read};
 use kraft_model::group::{
-    Caller, CommitOffsets, Committed, FetchOffsets, FetchedOffset, FetchedTopic, OffsetToCommit,
-    Request, Response,
+    Beat, Caller, CommitOffsets, Committed, ConsumerHeartbeat, FetchOffsets, FetchedOffset,
+    FetchedTopic, OffsetToCommit, Request, Response,
 };
 use kraft_model::replica::{Acks, BatchHeader};
 use kraft_model::{ErrorCode, LeaderEpoch, Offset};
@@ -19,6 +19,8 @@ struct Story {
     /// The leader, whose epoch is its id.
     node: i32,
     timestamp: i64,
+    elapsed_ms: i64,
+    client: &'static str,
 }
 
 fn place() -> Place {
@@ -32,10 +34,10 @@ fn caller() -> Caller {
 impl Story {
     fn see(&mut self, event: Event) {
         self.observer.see(&Entry {
-            at_ms: 1,
+            at_ms: 1 + self.elapsed_ms,
             node: self.node,
             connection: self.node as u64,
-            client: "c".to_owned(),
+            client: self.client.to_owned(),
             event,
         });
     }
@@ -107,6 +109,32 @@ impl Story {
         }];
         let request = CommitOffsets { accepted: 1, caller, version: 9, retention: None, offsets };
         self.ask(Request::CommitOffsets(request), Response::CommitOffsets(Ok(vec![Ok(())])));
+    }
+
+    /// Epoch 0 joins, and -1 leaves.
+    fn beat(&mut self, epoch: i32, topic: &str) {
+        let Caller { group, member, .. } = caller();
+        let beat = Beat {
+            member: member.clone(),
+            epoch: 1,
+            interval: 1,
+            assignment: None,
+            unresolved: None,
+        };
+        let (rebalance_timeout, topics) = (Some(1_000), Some(vec![topic.to_owned()]));
+        let request = ConsumerHeartbeat {
+            group,
+            member,
+            epoch,
+            rebalance_timeout,
+            topics,
+            ..Default::default()
+        };
+        self.ask(Request::ConsumerHeartbeat(request), Response::ConsumerHeartbeat(Ok(beat)));
+    }
+
+    fn fault(&mut self) {
+        self.see(Event::Fault("restart".to_owned()));
     }
 
     fn count(&self, kind: Kind) -> i64 {
@@ -200,16 +228,98 @@ fn reading_again_is_a_note_unless_the_records_were_committed() {
     }
 }
 
-#[test]
-fn an_operators_reset_is_no_mistake_of_the_consumer() {
+/// How many records are blamed, if a group commits 2 to 10, and reads from `offset` after this turn.
+fn rewound(offset: Option<i64>, turn: impl FnOnce(&mut Story)) -> i64 {
     let mut story = Story::default();
-    for _ in 0..2 {
-        story.resume(Some(0));
-        story.fetch(0..10);
-        story.commit(10);
-        story.commit_as(Caller { member: String::new(), ..caller() }, 0);
+    story.resume(Some(2));
+    story.fetch(2..10);
+    story.commit(10);
+    turn(&mut story);
+    story.resume(offset);
+    story.fetch(offset.unwrap_or(0)..10);
+    story.count(Kind::RewoundOffsets)
+}
+
+#[test]
+fn a_lower_commit_without_a_member_is_a_reset_unless_its_client_reads() {
+    for (client, expected) in [("", 5), ("operator", 0)] {
+        let turn = |story: &mut Story| {
+            story.client = client;
+            story.commit_as(Caller { member: String::new(), ..caller() }, 5);
+        };
+        assert_eq!(rewound(Some(5), turn), expected);
     }
-    assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|it| story.count(it)), [10, 0]);
+}
+
+#[test]
+fn a_lower_commit_soon_after_a_fault_may_be_the_librarys_retry() {
+    for (offset, elapsed_ms, expected) in [(9, 2_000, 0), (9, 60_000, 1), (0, 2_000, 8)] {
+        let turn = |story: &mut Story| {
+            story.fault();
+            story.elapsed_ms = elapsed_ms;
+            story.commit(offset);
+        };
+        assert_eq!(rewound(Some(offset), turn), expected);
+    }
+    assert_eq!(rewound(Some(9), Story::fault), 1, "no retry explains a lost commit");
+}
+
+#[test]
+fn offsets_that_are_gone_are_a_mistake_unless_they_were_deleted() {
+    let group =
+        |result| (Request::DeleteGroup { group: caller().group }, Response::DeleteGroup(result));
+    let offset = |partition| {
+        let partitions = vec![(place().topic, partition)];
+        (
+            Request::DeleteOffsets { group: caller().group, partitions },
+            Response::DeleteOffsets(Ok(vec![Ok(())])),
+        )
+    };
+    let turns = [group(Ok(())), group(Err(ErrorCode::NonEmptyGroup)), offset(0), offset(1)];
+    let counts = turns.map(|(request, response)| rewound(None, |it| it.ask(request, response)));
+    assert_eq!(counts, [0, 8, 0, 8]);
+}
+
+#[test]
+fn after_a_fault_a_member_must_leave_only_once_it_has_a_steady_coordinator() {
+    for (node, elapsed_ms, beats, expected) in
+        [(1, 100, false, 0), (1, 100, true, 1), (0, 2_000, true, 0), (0, 9_000, true, 1)]
+    {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        story.fault();
+        (story.node, story.elapsed_ms) = (node, elapsed_ms);
+        if beats {
+            story.beat(1, "t");
+        }
+        story.commit(1);
+        story.see(Event::Closed);
+        assert_eq!(story.count(Kind::NoLeave), expected);
+    }
+}
+
+#[test]
+fn a_member_that_leaves_and_joins_has_polled_too_late_unless_it_changes_its_topics() {
+    for (topic, expected) in [("t", 1), ("other", 0)] {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        story.elapsed_ms = 2_000;
+        story.beat(-1, "t");
+        story.beat(0, topic);
+        assert_eq!(story.count(Kind::PollInterval), expected);
+    }
+}
+
+#[test]
+fn a_connection_for_each_record_is_a_mistake_except_for_commands() {
+    for (client, expected) in [("shop", 20), ("kraft", 0)] {
+        let mut story = Story { client, ..Story::default() };
+        for record in 0..20 {
+            story.produce(Acks::All, record, Some(record.into()), true);
+            story.see(Event::Closed);
+        }
+        assert_eq!(story.count(Kind::ConnectionPerRecord), expected);
+    }
 }
 
 #[test]

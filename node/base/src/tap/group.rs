@@ -3,7 +3,7 @@
 use kraft_model::group::share::ShareRequest;
 use kraft_model::group::{Request, Response};
 
-/// The group and the member id, which may be empty. `None` for the requests of administrators and brokers.
+/// The group and the member id, which may be empty. `None` for descriptions, and the requests of brokers.
 pub fn sender(request: &Request) -> Option<(&str, &str)> {
     let caller = match request {
         Request::Join(it) => return Some((&it.group, &it.member)),
@@ -12,6 +12,9 @@ pub fn sender(request: &Request) -> Option<(&str, &str)> {
         Request::StreamsHeartbeat(it) => return Some((&it.common.group, &it.common.member)),
         Request::Share { group, request: ShareRequest::Heartbeat(it) } => {
             return Some((group, &it.member));
+        }
+        Request::DeleteGroup { group } | Request::DeleteOffsets { group, .. } => {
+            return Some((group, ""));
         }
         Request::Heartbeat(caller) => caller,
         Request::Sync(it) => &it.caller,

@@ -1,22 +1,19 @@
-//! The members of groups, and how they end.
-//!
-//! A member is blamed only if its last request has succeeded, and its coordinator has had no fault since. Some clients
-//! cannot leave during a rebalance, so such an end counts only if it recurs in a group that nobody ever leaves.
+//! The groups with their members, and how those have ended.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_admin::output::duration;
-use kraft_base::tap::{Entry, Event, group};
-use kraft_model::ErrorCode;
+use kraft_base::tap::{Entry, group};
 use kraft_model::group::{Request, Response};
 
 use crate::findings::Findings;
 use crate::kinds::Kind;
+use crate::member::{Member, Terms};
 use crate::room::Room;
 
-/// A node that is told to stop still answers for a while, and then closes its connections.
-const AFTERMATH_MS: i64 = 1_000;
+/// A client may repeat a commit for so long: the usual `request.timeout.ms`.
+const RETRY_MS: i64 = 30_000;
 
 /// Members that end within this time may have met the same rebalance.
 const SAME_REBALANCE_MS: i64 = 2_000;
@@ -33,27 +30,16 @@ pub struct Group {
     /// The client ids that have used it, and whether as members.
     pub clients: BTreeMap<String, bool>,
     members: BTreeMap<String, Member>,
+    is_connect: bool,
+    coordinator: i32,
+    /// The last failed commit, or fault of the coordinator.
+    disturbed_ms: Option<i64>,
     has_tried_to_commit: bool,
     has_tried_to_leave: bool,
     /// By connection: members that have left after more than their `max.poll.interval.ms`.
     left: BTreeMap<u64, Member>,
     /// By kind and client.
     exits: BTreeMap<(Kind, String), Exits>,
-}
-
-#[derive(Clone, Default)]
-struct Member {
-    client: String,
-    node: i32,
-    connection: u64,
-    joined_ms: i64,
-    last_ms: i64,
-    poll_interval_ms: i64,
-    is_well: bool,
-    is_rebalancing: bool,
-    is_closed: bool,
-    /// Static members, Kafka Streams and Kafka Connect keep their places on purpose.
-    should_leave: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -77,20 +63,14 @@ impl Exits {
     }
 }
 
-impl Member {
-    fn has_ended_in_rebalance(&self) -> bool {
-        self.is_rebalancing && self.is_closed && self.should_leave
-    }
-
-    fn has_vanished(&self) -> bool {
-        self.is_well && self.is_closed && self.should_leave
-    }
-}
-
 impl Group {
     /// Whether this client id has been a member's.
     pub fn has_had(&self, client: &str) -> bool {
         self.clients.get(client) == Some(&true)
+    }
+
+    pub fn may_retry_commits(&self, now_ms: i64) -> bool {
+        self.disturbed_ms.is_some_and(|at| now_ms - at <= RETRY_MS)
     }
 
     pub fn has_ended_without_commit(&self) -> bool {
@@ -109,13 +89,7 @@ impl Group {
             .for_each(|it| it.add(member));
     }
 
-    fn join(
-        &mut self,
-        entry: &Entry,
-        id: &str,
-        (poll_interval, should_leave): (i32, bool),
-        room: &mut Room,
-    ) -> Option<()> {
+    fn join(&mut self, entry: &Entry, id: &str, terms: Terms, room: &mut Room) -> Option<()> {
         *room.entry(&mut self.clients, &entry.client)? = true;
         let is_same = |(connection, it): &(&u64, &Member)| {
             **connection == entry.connection || !it.is_well && it.client == entry.client
@@ -123,23 +97,20 @@ impl Group {
         let same = self.left.iter().find(is_same).map(|(connection, _)| *connection);
         if let Some(before) = same.and_then(|connection| self.left.remove(&connection)) {
             room.free(1);
-            self.blame(Kind::PollInterval, &before, room);
+            if before.terms.subscription == terms.subscription {
+                self.blame(Kind::PollInterval, &before, room);
+            }
         }
         // A client that has lost its id has not been silent.
         self.members
             .values_mut()
             .filter(|it| it.connection == entry.connection)
-            .for_each(|it| (it.is_well, it.is_rebalancing) = (false, false));
+            .for_each(Member::excuse);
         let member = room.entry(&mut self.members, id)?;
         if member.joined_ms == 0 {
-            *member = Member {
-                client: entry.client.clone(),
-                joined_ms: entry.at_ms,
-                poll_interval_ms: poll_interval.into(),
-                should_leave,
-                ..Member::default()
-            };
+            (member.client, member.joined_ms) = (entry.client.clone(), entry.at_ms);
         }
+        member.terms = terms;
         Some(())
     }
 }
@@ -147,6 +118,12 @@ impl Group {
 impl Groups {
     pub fn get(&self, name: &str) -> Option<&Group> {
         self.groups.get(name)
+    }
+
+    /// Whether this is a producer for the internal topics of Kafka Connect, which are named after the workers' group.
+    pub fn is_store_of_connect(&self, client: &str) -> bool {
+        ["-configs", "-statuses", "-offsets"].iter().any(|store| client.ends_with(store))
+            && self.groups.iter().any(|(name, it)| it.is_connect && client.starts_with(name))
     }
 
     pub fn of_client(&self, client: &str) -> Vec<String> {
@@ -171,18 +148,24 @@ impl Groups {
         if !matches!(request, Request::FetchOffsets(it) if it.topics.is_none()) {
             room.entry(&mut group.clients, &entry.client)?;
         }
+        group.is_connect |= matches!(request, Request::Join(it) if it.protocol_type == "connect");
         group.has_tried_to_commit |=
             matches!(request, Request::CommitOffsets(_) | Request::CommitInTransaction(_));
+        if response.is_some() {
+            group.coordinator = entry.node;
+        } else if matches!(request, Request::CommitOffsets(_)) {
+            group.disturbed_ms = Some(entry.at_ms);
+        }
         if group::leaves(request) {
             group.has_tried_to_leave = true;
             let member = group
                 .remove(id, room)
-                .filter(|it| entry.at_ms - it.joined_ms >= it.poll_interval_ms)?;
+                .filter(|it| entry.at_ms - it.joined_ms >= it.terms.poll_interval_ms)?;
             *room.entry(&mut group.left, &entry.connection)? =
                 Member { last_ms: entry.at_ms, node: entry.node, is_well: true, ..member };
             return None;
         }
-        if let Some(terms) = terms(request).filter(|_| response.is_some()) {
+        if let Some(terms) = Terms::of(request).filter(|_| response.is_some()) {
             group.join(entry, id, terms, room);
         }
         if response.is_some_and(assigns) {
@@ -192,12 +175,7 @@ impl Groups {
             .members
             .get_mut(id)
             .filter(|_| !matches!(request, Request::CommitInTransaction(_)))?;
-        let is_calm = self.faults.get(&entry.node).is_none_or(|at| entry.at_ms > at + AFTERMATH_MS);
-        member.is_rebalancing =
-            is_calm && (matches!(request, Request::Join(_)) || is_told_to_rejoin(entry));
-        member.is_well = response.is_some() && is_calm && !matches!(request, Request::Join(_));
-        (member.node, member.connection, member.last_ms, member.is_closed) =
-            (entry.node, entry.connection, entry.at_ms, false);
+        member.asked(entry, request, response.is_some(), self.faults.get(&entry.node).copied());
         Some(())
     }
 
@@ -238,13 +216,14 @@ impl Groups {
 
     pub fn fault(&mut self, entry: &Entry) {
         self.faults.insert(entry.node, entry.at_ms);
+        for group in self.groups.values_mut().filter(|it| it.coordinator == entry.node) {
+            group.disturbed_ms = Some(entry.at_ms);
+        }
         let members = self
             .groups
             .values_mut()
             .flat_map(|group| group.members.values_mut().chain(group.left.values_mut()));
-        members
-            .filter(|it| it.node == entry.node && !it.is_closed)
-            .for_each(|it| (it.is_well, it.is_rebalancing) = (false, false));
+        members.filter(|it| it.node == entry.node && !it.is_closed).for_each(Member::excuse);
     }
 
     /// No client runs any more.
@@ -287,29 +266,6 @@ impl Groups {
             }
         }
     }
-}
-
-/// Of a request that joins: the member's `max.poll.interval.ms`, and whether it should leave at its end.
-fn terms(request: &Request) -> Option<(i32, bool)> {
-    match request {
-        Request::Join(it) => {
-            let is_consumer =
-                it.protocol_type == "consumer" && it.protocols.iter().all(|it| it.name != "stream");
-            Some((it.rebalance_timeout, is_consumer && it.instance.is_none()))
-        }
-        Request::ConsumerHeartbeat(it) if it.epoch == 0 => {
-            Some((it.rebalance_timeout?, it.instance.is_none()))
-        }
-        Request::StreamsHeartbeat(it) if it.common.epoch == 0 => {
-            Some((it.common.rebalance_timeout?, false))
-        }
-        _ => None,
-    }
-}
-
-fn is_told_to_rejoin(entry: &Entry) -> bool {
-    let Event::Group { response: Some(response), .. } = &entry.event else { return false };
-    matches!(**response, Ok(Response::Heartbeat(Err(error)) | Response::CommitOffsets(Err(error)) | Response::Sync(Err(error))) if error == ErrorCode::RebalanceInProgress)
 }
 
 fn assigns(response: &Response) -> bool {
