@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_admin::output::notice;
 use kraft_admin::visible::visible;
 use kraft_records::NewRecord;
-use serde::de::IgnoredAny;
+use serde::de::{Error, IgnoredAny};
 use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
 
 /// Editors on Windows begin a file with it.
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
@@ -22,19 +23,32 @@ struct JsonRecord<'a> {
     #[serde(default, borrow)]
     headers: Vec<(Cow<'a, str>, Option<Cow<'a, str>>)>,
     headers_hex: Option<Vec<(Hex, Option<Hex>)>>,
-    #[serde(borrow)]
-    key: Option<Cow<'a, str>>,
+    key: Option<Text>,
     key_hex: Option<Hex>,
     /// `Some(None)` if it is null, which deletes the key from a compacted topic.
-    #[serde(default, borrow, deserialize_with = "given")]
-    value: Option<Option<Cow<'a, str>>>,
+    #[serde(default, deserialize_with = "given")]
+    value: Option<Option<Text>>,
     value_hex: Option<Hex>,
     #[serde(flatten)]
     others: BTreeMap<String, IgnoredAny>,
 }
 
-fn given<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<Cow<'de, str>>>, D::Error> {
+fn given<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<Text>>, D::Error> {
     Option::deserialize(from).map(Some)
+}
+
+/// The contents of a string, or other JSON as it is written.
+struct Text(String);
+
+impl<'de> Deserialize<'de> for Text {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Text, D::Error> {
+        match <&RawValue>::deserialize(from)?.get() {
+            string if string.starts_with('"') => {
+                serde_json::from_str(string).map(Text).map_err(D::Error::custom)
+            }
+            other => Ok(Text(other.to_owned())),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -91,11 +105,12 @@ impl JsonLines {
                 .map(|(key, value)| (key.as_bytes(), value.as_deref().map(str::as_bytes)))
                 .collect(),
         };
-        let (key, value) = (read.key.as_deref(), read.value.as_ref().and_then(Option::as_deref));
+        let [key, value] = [read.key.as_ref(), read.value.as_ref().and_then(Option::as_ref)]
+            .map(|text| text.map(|it| it.0.as_bytes()));
         let record = NewRecord {
             timestamp_ms: read.timestamp_ms.unwrap_or(now_ms),
-            key: read.key_hex.as_ref().map(Hex::bytes).or(key.map(str::as_bytes)),
-            value: read.value_hex.as_ref().map(Hex::bytes).or(value.map(str::as_bytes)),
+            key: read.key_hex.as_ref().map(Hex::bytes).or(key),
+            value: read.value_hex.as_ref().map(Hex::bytes).or(value),
             headers: &headers,
         };
         Ok(Some(send(record).await))
@@ -127,6 +142,14 @@ fn bytes_of(digits: &str) -> Result<Vec<u8>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn json_that_is_no_string_is_taken_as_it_is_written() {
+        let line = r#"{"key": "a\"b", "value": {"z": 1.10, "a": [null]} , "offset": 1}"#;
+        let read: JsonRecord<'_> = serde_json::from_str(line).expect("a record");
+        let texts = [read.key, read.value.flatten()].map(|it| it.expect("it is given").0);
+        assert_eq!(texts, [r#"a"b"#, r#"{"z": 1.10, "a": [null]}"#]);
+    }
 
     #[test]
     fn bytes_are_read_from_hexadecimal_digits() {
