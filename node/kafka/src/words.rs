@@ -28,16 +28,8 @@ const BLANK: [&str; 8] = [
     "-2147483648",
     "00000000-0000-0000-0000-000000000000",
 ];
-const TOPICS: [&str; 8] = [
-    "name",
-    "topic",
-    "topics",
-    "topic_id",
-    "topic_name",
-    "topic_names",
-    "subscribed_topic_names",
-    "resource_name",
-];
+const TOPICS: [&str; 7] =
+    ["name", "topic", "topics", "topic_id", "topic_name", "topic_names", "subscribed_topic_names"];
 const GROUPS: [&str; 6] =
     ["group_id", "groups", "group_ids", "groups_names", "key", "coordinator_keys"];
 
@@ -92,7 +84,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// The fields or elements up to the closing bracket, in the field `outer`.
     fn items(&mut self, outer: &str) -> String {
-        let (mut items, mut is_public) = (Vec::new(), false);
+        let (mut items, mut is_public, mut resource) = (Vec::new(), false, "");
         loop {
             self.rest = self.rest.trim_start_matches([' ', ',', ':']);
             if self.rest.is_empty() || self.take(&['}', ']', ')']) {
@@ -108,7 +100,14 @@ impl<'a> Reader<'a> {
             let is_other = name == "name"
                 && !outer.contains("topic")
                 && !["responses", "results"].contains(&outer);
-            let mut value = self.value(if is_other { "" } else { name });
+            let field = if name == "resource_name" { resource } else { name };
+            let mut value = self.value(if is_other { "" } else { field });
+            // Configurations and ACLs have different numbers for groups.
+            match (name, value.as_str()) {
+                ("resource_type", "2") => resource = "topic",
+                ("resource_type", "3" | "32") => resource = "group_id",
+                _ => {}
+            }
             is_public |= name == "name" && topic_key(value.trim_matches('"')).is_some();
             // A key of a broker or of a plugin may be a password.
             if name == "value" && value.starts_with('"') && !is_public {

@@ -45,3 +45,15 @@ fn passwords_are_not_shown_even_in_a_message_that_is_cut() {
         "{shown}"
     );
 }
+
+#[test]
+fn a_resource_is_a_topic_or_a_group_by_its_type() {
+    let mut exchange = Exchange::default();
+    for (kind, name) in [(2, "t"), (4, "1"), (32, "g")] {
+        let resource = AlterConfigsResource::default()
+            .with_resource_type(kind)
+            .with_resource_name(name.into());
+        describe(&resource, &Image::default(), &mut exchange);
+    }
+    assert_eq!([exchange.topics, exchange.groups], [["t"], ["g"]]);
+}
