@@ -1,6 +1,7 @@
 package krafttest
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -23,7 +24,7 @@ func TestRecordsSurviveTheDeathOfTheirLeader(t *testing.T) {
 	produce("two\n")
 	cluster.Wait("orders")
 	cluster.Kill(Controller(), Node(1))
-	read := cluster.Run("consume", "orders", "--from-beginning", "--exit-at-end")
+	read := cluster.read("orders")
 	if read != "one\ntwo\n" {
 		t.Fatalf("read %q", read)
 	}
@@ -40,7 +41,7 @@ func TestAProducerSurvivesErrorsAndASlowNetwork(t *testing.T) {
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s", output)
 	}
-	if read := cluster.Run("consume", "orders", "--from-beginning", "--exit-at-end"); read != "one\n" {
+	if read := cluster.read("orders"); read != "one\n" {
 		t.Fatalf("read %q", read)
 	}
 }
@@ -73,9 +74,21 @@ func (c *Cluster) send(lines string, options ...string) {
 	}
 }
 
+// read returns the records alone. Run would add the warnings.
+func (c *Cluster) read(topic string, options ...string) string {
+	c.t.Helper()
+	command := exec.Command(binary(), append([]string{"consume", topic, "--from-beginning", "--exit-at-end", "--dir", c.Dir}, options...)...)
+	command.Stderr = os.Stderr
+	output, err := command.Output()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return string(output)
+}
+
 func (c *Cluster) expect(want string, options ...string) {
 	c.t.Helper()
-	if read := c.Run(append([]string{"consume", "t", "--from-beginning", "--exit-at-end"}, options...)...); read != want {
+	if read := c.read("t", options...); read != want {
 		c.t.Fatalf("read %q, want %q", read, want)
 	}
 }
