@@ -8,7 +8,6 @@ import argparse
 import json
 import math
 import random
-import re
 import subprocess
 import sys
 from collections import namedtuple
@@ -39,13 +38,13 @@ MISTAKES = {
     "no-close": Mistake("confluent-kafka", ["no-leave"], "close the consumer"),
     "no-abort": Mistake("confluent-kafka", ["open-transaction"], "abort on every path"),
     "read-uncommitted": Mistake("confluent-kafka", ["aborted-read"], "isolation.level=read_committed"),
+    "misspelt-topic": Mistake("confluent-kafka", ["accidental-topic"], "check the name"),
     "reset-latest": Mistake("aiokafka", ["skipped-by-reset"], "auto.offset.reset=earliest"),
     "seek-to-end": Mistake("aiokafka", ["skipped-by-commit"], "do not seek"),
     "never-commit": Mistake("aiokafka", ["read-again-uncommitted"], "commit offsets"),
     "producer-per-record": Mistake("aiokafka", ["connection-per-record"], "one producer"),
     "no-idempotence": Mistake("kafkajs", ["duplicate-records"], "enable.idempotence=true"),
     "commit-same-offset": Mistake("kafkajs", ["commit-one-short"], "plus one"),
-    "misspelt-topic": Mistake("kafkajs", ["accidental-topic"], "check the name"),
 }
 
 Outcome = namedtuple("Outcome", "name variant is_expected is_accused has_failed faults")
@@ -60,10 +59,9 @@ def attempt(name, variant, seed, seconds):
                "timeout", seconds + GRACE_S, *LIBRARIES[library][1], name, variant, seconds]
     with log.open("w") as file:
         code = subprocess.call([*map(str, command)], stdin=subprocess.DEVNULL, stdout=file, stderr=file)
-    findings = json.loads(report.read_text())["findings"] if report.exists() else []
+    written = json.loads(report.read_text()) if report.exists() else {"findings": [], "chaos": {"faults": 0}}
+    findings, faults = written["findings"], written["chaos"]["faults"]
     accusations = [it["kind"] for it in findings if it["level"] != "note"]
-    counted = re.search(r"chaos: (\d+) fault", log.read_text(errors="replace"))
-    faults = int(counted[1]) if counted else 0
     has_failed = code != (3 if accusations else 0) or not report.exists()
     is_found = any(it["kind"] in kinds and cure in it["cure"] for it in findings)
     is_expected = not (has_failed or accusations) if variant == "fixed" else code == 3 and is_found

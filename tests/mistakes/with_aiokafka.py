@@ -5,7 +5,7 @@ import itertools
 import os
 import sys
 import time
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from aiokafka.errors import CommitFailedError, KafkaError
@@ -37,7 +37,9 @@ async def started(create):
     try:
         yield client
     finally:
-        await client.stop()
+        # The library lets the cancellation of a fetch escape, if that is waiting for its retry.
+        with suppress(asyncio.CancelledError):
+            await client.stop()
 
 
 def shop():

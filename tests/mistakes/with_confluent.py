@@ -29,11 +29,11 @@ def meanwhile(function, *arguments):
         task.result()
 
 
-def write_orders(seconds, settings=()):
+def write_orders(seconds, settings=(), topic="orders"):
     producer = Producer({**COMMON, "client.id": "shop", "enable.idempotence": True, **dict(settings)})
     results = []
     for number in ticks(seconds):
-        producer.produce("orders", f"order {number}", str(number), on_delivery=lambda error, _: results.append(error))
+        producer.produce(topic, f"order {number}", str(number), on_delivery=lambda error, _: results.append(error))
         producer.poll(0)
     assert producer.flush(60) == 0
     assert not any(results), next(filter(None, results))
@@ -138,6 +138,12 @@ def read_uncommitted(is_fixed, seconds):
     """Bills the orders of aborted transactions, too."""
     level = "read_committed" if is_fixed else "read_uncommitted"
     with meanwhile(run_imports, seconds), closing(subscribed({"isolation.level": level})) as consumer:
+        bill(consumer, seconds)
+
+
+def misspelt_topic(is_fixed, seconds):
+    """The producer has another spelling than the consumer."""
+    with meanwhile(write_orders, seconds, {}, "orders" if is_fixed else "oders"), closing(subscribed()) as consumer:
         bill(consumer, seconds)
 
 

@@ -114,10 +114,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let verified = if args.verify { judge(&cluster).await } else { Ok(()) };
         let outcome = passed_on(ended).and(verified);
         let reported = match is_reported {
-            true => {
-                conclude(&cluster, &args.verdict, schedule.map(|it| (seed, it)), outcome.is_err())
-                    .await
-            }
+            true => conclude(&cluster, &args.verdict, schedule.as_ref(), outcome.is_err()).await,
             false => Ok(()),
         };
         let outcome = match (outcome, reported) {
@@ -142,7 +139,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
 async fn conclude(
     cluster: &Ephemeral,
     verdict: &VerdictArgs,
-    chaos: Option<(u64, Schedule)>,
+    chaos: Option<&Schedule>,
     has_failed: bool,
 ) -> Result<(), Failure> {
     // Brokers that were paused or cut off get the command's last requests, and new leaders show what is lost.
@@ -150,10 +147,10 @@ async fn conclude(
     heal(&cluster.dir, &nodes)?;
     tokio::time::sleep(LAST_REQUESTS).await;
     let report = verdict.report(&cluster.dir, true)?;
-    if let Some((seed, Schedule { faults, lines })) = chaos {
+    if let Some(Schedule { seed, faults, lines }) = chaos {
         notice(&format!(
             "\nchaos: {}; --chaos --seed {seed} repeats their order, but not their timing",
-            counted(faults, "fault")
+            counted(*faults, "fault")
         ));
         lines
             .iter()
@@ -161,7 +158,7 @@ async fn conclude(
             .for_each(|line| notice(&format!("  {line}")));
     }
     notice(&format!("\n{}", report::text(&report).trim_end()));
-    verdict.conclude(&report)
+    verdict.conclude(&report, chaos)
 }
 
 async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {

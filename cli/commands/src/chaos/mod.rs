@@ -31,10 +31,12 @@ pub struct Chaos {
 }
 
 /// The faults of a run.
-#[derive(Default)]
+#[derive(Default, serde::Serialize)]
 pub struct Schedule {
+    pub seed: u64,
     pub faults: usize,
     /// Commands for a shell.
+    #[serde(rename = "commands")]
     pub lines: Vec<String>,
 }
 
@@ -58,7 +60,7 @@ impl Chaos {
             tap: open_tap(dir, cluster, "tap-chaos", TapKind::Conduct)?,
             traffic: Traffic::default(),
             stopped,
-            schedule: Schedule::default(),
+            schedule: Schedule { seed, ..Schedule::default() },
             last: Instant::now(),
         };
         let thread = thread::spawn(move || {

@@ -12,6 +12,7 @@ use kraft_local::cluster::ask_report;
 use kraft_local::target::Dir;
 use kraft_verdict::{Kind, Level, Report};
 
+use crate::chaos::Schedule;
 pub(crate) use forms::text;
 pub(crate) use observer::start;
 pub use observer::{ObserveArgs, observe};
@@ -79,8 +80,12 @@ impl VerdictArgs {
     }
 
     /// Writes the files, and judges.
-    pub fn conclude(&self, report: &Report) -> Result<(), Failure> {
-        let json = format!("{:#}\n", serde_json::json!(report));
+    pub fn conclude(&self, report: &Report, chaos: Option<&Schedule>) -> Result<(), Failure> {
+        let mut json = serde_json::json!(report);
+        if let Some(schedule) = chaos {
+            json["chaos"] = serde_json::json!(schedule);
+        }
+        let json = format!("{json:#}\n");
         for (path, text) in [(&self.report_json, json), (&self.report_junit, forms::junit(report))]
         {
             let Some(path) = path else { continue };
@@ -102,5 +107,5 @@ pub fn run(args: &ReportArgs) -> Result<(), Failure> {
     args.dir.running()?;
     let report = args.verdict.report(&args.dir.dir, false)?;
     let printed = args.output.answer(&report, text);
-    args.verdict.conclude(&report).and(printed)
+    args.verdict.conclude(&report, None).and(printed)
 }
