@@ -15,6 +15,9 @@ use crate::room::Room;
 /// A client may repeat a commit for so long: the usual `request.timeout.ms`.
 const RETRY_MS: i64 = 30_000;
 
+/// A fault so near to a member's leaving can hide that it has closed its connection.
+const CLOSING_MS: i64 = 500;
+
 /// Members that end within this time may have met the same rebalance.
 const SAME_REBALANCE_MS: i64 = 2_000;
 
@@ -175,7 +178,7 @@ impl Groups {
             .members
             .get_mut(id)
             .filter(|_| !matches!(request, Request::CommitInTransaction(_)))?;
-        member.asked(entry, request, response.is_some(), self.faults.get(&entry.node).copied());
+        member.asked(entry, request, response, self.faults.get(&entry.node).copied());
         Some(())
     }
 
@@ -214,8 +217,17 @@ impl Groups {
         }
     }
 
-    pub fn fault(&mut self, entry: &Entry) {
-        self.faults.insert(entry.node, entry.at_ms);
+    pub fn fault(&mut self, entry: &Entry, room: &mut Room) {
+        let faults = [self.faults.insert(entry.node, entry.at_ms), Some(entry.at_ms)];
+        let may_have_closed = |it: &Member| {
+            it.node == entry.node
+                && faults.iter().flatten().any(|at| (at - it.last_ms).abs() < CLOSING_MS)
+        };
+        for group in self.groups.values_mut() {
+            let before = group.left.len();
+            group.left.retain(|_, it| !may_have_closed(it));
+            room.free(before - group.left.len());
+        }
         for group in self.groups.values_mut().filter(|it| it.coordinator == entry.node) {
             group.disturbed_ms = Some(entry.at_ms);
         }

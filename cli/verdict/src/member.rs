@@ -75,7 +75,7 @@ impl Member {
         &mut self,
         entry: &Entry,
         request: &Request,
-        has_succeeded: bool,
+        response: Option<&Response>,
         fault_ms: Option<i64>,
     ) {
         if self.connection != entry.connection {
@@ -84,6 +84,8 @@ impl Member {
                 (entry.node, entry.connection, entry.at_ms);
         }
         (self.last_ms, self.is_closed) = (entry.at_ms, false);
+        let has_succeeded = response.is_some();
+        self.terms.should_leave &= !response.is_some_and(leaves_cooperative_member_idle);
         // If librdkafka is closed while it has no coordinator, it finishes its commits, but does not leave.
         if has_succeeded && matches!(request, Request::CommitOffsets(_) | Request::FetchOffsets(_))
         {
@@ -108,6 +110,13 @@ impl Member {
     pub fn has_vanished(&self) -> bool {
         self.is_well && self.is_closed && self.terms.should_leave
     }
+}
+
+/// librdkafka does not leave when it is closed then. An assignment begins with its version and its number of topics.
+fn leaves_cooperative_member_idle(response: &Response) -> bool {
+    let Response::Sync(Ok(synced)) = response else { return false };
+    synced.protocol == "cooperative-sticky"
+        && synced.assignment.get(2..6).is_none_or(|it| it == [0; 4])
 }
 
 fn is_told_to_rejoin(entry: &Entry) -> bool {

@@ -109,7 +109,7 @@ impl Observer {
                 partition.compacted = partition.compacted.max(*below);
             }
             Event::Fault(what) => {
-                groups.fault(entry);
+                groups.fault(entry, room);
                 transactions.fault(node);
                 self.recoveries.fault(entry, what);
             }

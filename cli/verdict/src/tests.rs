@@ -5,7 +5,7 @@ use std::ops::Range;
 use kraft_base::tap::{Appended, Entry, Event, Offer, Place, Read};
 use kraft_model::group::{
     Beat, Caller, CommitOffsets, Committed, ConsumerHeartbeat, FetchOffsets, FetchedOffset,
-    FetchedTopic, OffsetToCommit, Request, Response,
+    FetchedTopic, OffsetToCommit, Request, Response, Synced,
 };
 use kraft_model::replica::{Acks, BatchHeader};
 use kraft_model::{ErrorCode, LeaderEpoch, Offset};
@@ -307,6 +307,39 @@ fn a_member_that_leaves_and_joins_has_polled_too_late_unless_it_changes_its_topi
         story.beat(-1, "t");
         story.beat(0, topic);
         assert_eq!(story.count(Kind::PollInterval), expected);
+    }
+}
+
+#[test]
+fn a_fault_at_the_moment_of_leaving_hides_whether_the_next_member_is_the_same() {
+    for (fault_ms, expected) in [(2_010, 0), (3_000, 1)] {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        story.elapsed_ms = 2_000;
+        story.beat(-1, "t");
+        story.elapsed_ms = fault_ms;
+        story.fault();
+        story.node = 1;
+        story.beat(0, "t");
+        assert_eq!(story.count(Kind::PollInterval), expected);
+    }
+}
+
+#[test]
+fn a_cooperative_member_without_partitions_need_not_leave() {
+    for (protocol, topics, expected) in
+        [("cooperative-sticky", 0, 0), ("cooperative-sticky", 1, 1), ("range", 0, 1)]
+    {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        let synced = Synced {
+            protocol_type: "consumer".to_owned(),
+            protocol: protocol.to_owned(),
+            assignment: vec![0, 0, 0, 0, 0, topics],
+        };
+        story.ask(Request::Heartbeat(caller()), Response::Sync(Ok(synced)));
+        story.see(Event::Closed);
+        assert_eq!(story.count(Kind::NoLeave), expected);
     }
 }
 

@@ -245,6 +245,8 @@ fn a_directory_of_lines_is_a_fixture() {
     local.run(&["topics", "create", "b", "-c", "cleanup.policy=compact", "-c", "retention.ms=77"]);
     put("b.jsonl", r#"{"value": "x"}"#);
     assert!(local.failure(&load).1.contains("a line has no key"));
+    put("b.jsonl", r#"{"key": 1, "value": {}, "partition": 40}"#);
+    assert!(local.failure(&load).1.contains("--topic b:41"));
     put("b.jsonl", "");
     local.run(&load);
     assert!(
