@@ -170,11 +170,8 @@ ChangesFit(n, r, l) ==
 \* The disk may have flushed more records since the last line.
 OnDisk(n, l) == [n EXCEPT !.flushed = Max(@, Min(l.after.flushed, Len(n.log)))]
 
-\* The disk with which a process starts: the previous one, or a new one. A snapshot of committed records may have been
-\* completed after the last line.
-Disk(n, l) ==
-    IF l.message.me = Key(n) THEN [n EXCEPT !.snapshot = Max(@, Min(l.after.start, n.hw))]
-    ELSE NewNode(n.id, l.message.me[2], l.message.voters)
+\* The disk with which a process starts: the previous one, or a new one.
+Disk(n, l) == IF l.message.me = Key(n) THEN n ELSE NewNode(n.id, l.message.me[2], l.message.voters)
 
 \* The possible logs after a restart, which loses at most the unflushed records. If the process was killed during a
 \* step, the trace lacks that step, which sent no message. The log may still have the records that the step
