@@ -38,16 +38,21 @@ fn given<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<Text>>, D::
 }
 
 /// The contents of a string, or other JSON as it is written.
-struct Text(String);
+struct Text {
+    text: String,
+    is_string: bool,
+}
 
 impl<'de> Deserialize<'de> for Text {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Text, D::Error> {
-        match <&RawValue>::deserialize(from)?.get() {
-            string if string.starts_with('"') => {
-                serde_json::from_str(string).map(Text).map_err(D::Error::custom)
-            }
-            other => Ok(Text(other.to_owned())),
-        }
+        let written = <&RawValue>::deserialize(from)?.get();
+        let is_string = written.starts_with('"');
+        let text = if is_string {
+            serde_json::from_str(written).map_err(D::Error::custom)?
+        } else {
+            written.to_owned()
+        };
+        Ok(Text { text, is_string })
     }
 }
 
@@ -74,9 +79,15 @@ impl Hex {
 pub struct JsonLines {
     /// The unknown fields of which the user was warned.
     unknown: BTreeSet<String>,
+    takes_any_json: bool,
 }
 
 impl JsonLines {
+    /// Its keys and values need not be strings.
+    pub fn of_fixture() -> JsonLines {
+        JsonLines { takes_any_json: true, ..JsonLines::default() }
+    }
+
     /// Calls `send` with the record of a line, unless the line is blank. The error says why it has no record.
     pub async fn record<T>(
         &mut self,
@@ -105,8 +116,11 @@ impl JsonLines {
                 .map(|(key, value)| (key.as_bytes(), value.as_deref().map(str::as_bytes)))
                 .collect(),
         };
-        let [key, value] = [read.key.as_ref(), read.value.as_ref().and_then(Option::as_ref)]
-            .map(|text| text.map(|it| it.0.as_bytes()));
+        let texts = [read.key.as_ref(), read.value.as_ref().and_then(Option::as_ref)];
+        if !self.takes_any_json && texts.iter().flatten().any(|it| !it.is_string) {
+            return Err("its key and value must be strings or null".to_owned());
+        }
+        let [key, value] = texts.map(|text| text.map(|it| it.text.as_bytes()));
         let record = NewRecord {
             timestamp_ms: read.timestamp_ms.unwrap_or(now_ms),
             key: read.key_hex.as_ref().map(Hex::bytes).or(key),
@@ -147,7 +161,7 @@ mod tests {
     fn json_that_is_no_string_is_taken_as_it_is_written() {
         let line = r#"{"key": "a\"b", "value": {"z": 1.10, "a": [null]} , "offset": 1}"#;
         let read: JsonRecord<'_> = serde_json::from_str(line).expect("a record");
-        let texts = [read.key, read.value.flatten()].map(|it| it.expect("it is given").0);
+        let texts = [read.key, read.value.flatten()].map(|it| it.expect("it is given").text);
         assert_eq!(texts, [r#"a"b"#, r#"{"z": 1.10, "a": [null]}"#]);
     }
 
