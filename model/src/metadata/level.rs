@@ -38,8 +38,10 @@ impl FormatLevel {
 
     /// Mirror topics, into which fixtures are loaded.
     pub const MIRRORS: FormatLevel = FormatLevel(8);
+    /// Nodes log in at listeners that ask for a login or a certificate, and get no link there otherwise.
+    pub const PEER_LOGINS: FormatLevel = FormatLevel(9);
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::MIRRORS;
+    pub const NEWEST: FormatLevel = FormatLevel::PEER_LOGINS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;
