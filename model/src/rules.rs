@@ -364,6 +364,12 @@ bugs! {
     StandInIsTrusted = "stand-in-is-trusted",
     /// D3: a leader that resigns drops the uncommitted records of its epoch.
     ResignedKeepsTail = "resigned-keeps-tail",
+    /// D10: a start takes a log's end only from a batch whose checksum is right.
+    UncheckedEnd = "unchecked-end",
+    /// D10: retention takes a segment's age only from batches whose checksums are right.
+    UncheckedTimestamp = "unchecked-timestamp",
+    /// D10: the state of producers follows only from checked batches, and a repair discards what contradicts it.
+    UncheckedProducer = "unchecked-producer",
     /// K4: a node stops if a read of the metadata log lacks records.
     ReplayOverGap = "replay-over-gap",
     /// L1: a follower with a new broker epoch sends all its positions again.
@@ -378,6 +384,8 @@ bugs! {
     ReportOutlivesReplica = "report-outlives-replica",
     /// C12: a report of a broker's earlier process does not count.
     ReportOutlivesProcess = "report-outlives-process",
+    /// C14: a log that ends below removed tombstones is discarded, and not continued.
+    OldCopyContinues = "old-copy-continues",
     /// C6: an aborted record replaces no other.
     AbortedReplaces = "aborted-replaces",
     /// C6: a marker stays as long as its transaction has data.

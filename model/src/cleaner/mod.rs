@@ -14,6 +14,7 @@ mod clean_points;
 mod everywhere;
 mod passes;
 mod policy;
+mod purged;
 #[cfg(test)]
 mod tests;
 
@@ -22,3 +23,4 @@ pub use clean_points::CleanPoints;
 pub use everywhere::{ReportedEnd, Reports, clean_everywhere, reportable_end};
 pub use passes::{Fate, Reading, Survey, Sweep};
 pub use policy::{Cleaning, CleaningPolicy, Dirt, is_cleanable};
+pub use purged::{PurgePoint, PurgedLog, Purging};

@@ -38,7 +38,8 @@ impl FormatLevel {
 
     /// Mirror topics, into which fixtures are loaded.
     pub const MIRRORS: FormatLevel = FormatLevel(8);
-    /// Nodes log in at listeners that ask for a login or a certificate, and get no link there otherwise.
+    /// Nodes log in at listeners that ask for a login or a certificate, and get no link there otherwise. Also the
+    /// purge points and imprints of compacted logs.
     pub const PEER_LOGINS: FormatLevel = FormatLevel(9);
     /// The highest level that this release supports. It supports all lower ones.
     pub const NEWEST: FormatLevel = FormatLevel::PEER_LOGINS;

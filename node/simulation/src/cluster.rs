@@ -2,6 +2,7 @@
 
 mod clocks;
 mod damage;
+mod headers;
 mod injection;
 mod messages;
 mod moments;
@@ -29,6 +30,7 @@ use crate::setup::Setup;
 use crate::shape::{MORE_NODES, Shape, UPGRADE, VOTERS, address};
 use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
+use headers::CHANGED_HEADERS;
 use messages::SentMessages;
 use moments::Plan;
 
@@ -249,7 +251,9 @@ impl Cluster {
                 self.wait_for_flushes()?;
                 self.wait_for_compaction()?;
                 self.wait_for_deletions()?;
-                return self.compare_replicas();
+                self.compare_replicas()?;
+                let changes_headers = self.shape.has_bad_disk && setup.has(CHANGED_HEADERS);
+                return if changes_headers { self.try_changed_headers(setup.seed) } else { Ok(()) };
             }
         }
         let waiting = match &self.workload.borrow().running[..] {
@@ -291,7 +295,11 @@ impl Cluster {
 /// The names of what a run may do without: more nodes than necessary, an upgrade, clients, and kinds of faults.
 pub fn parts() -> Vec<&'static str> {
     let faults = Fault::ALL.iter().map(|fault| fault.name());
-    [MORE_NODES, UPGRADE].into_iter().chain(workload::CLIENTS).chain(faults).collect()
+    [MORE_NODES, UPGRADE, CHANGED_HEADERS]
+        .into_iter()
+        .chain(workload::CLIENTS)
+        .chain(faults)
+        .collect()
 }
 
 /// A whole run.

@@ -25,4 +25,6 @@ pub enum Action {
     ReplaceDisk,
     /// The last replica is removed from the partition, and added again.
     AddAgain,
+    /// The last replica's broker restarts with a copy from when its log had so many batches.
+    RestoreBackup(usize),
 }

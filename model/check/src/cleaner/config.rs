@@ -40,6 +40,8 @@ pub struct CleanerModel {
     pub elects: bool,
     /// Whether the first replica has a release without C13.
     pub has_older_leader: bool,
+    /// Whether the last replica can become an older copy, and the format level has purge points.
+    pub has_backups: bool,
 }
 
 const A: &[Record] = &[Put('a')];
@@ -70,6 +72,7 @@ pub(super) const KEYS: CleanerModel = CleanerModel {
     replicas: 1,
     elects: false,
     has_older_leader: false,
+    has_backups: false,
 };
 
 /// `min.compaction.lag.ms`, and a batch that is not on disk.
@@ -170,6 +173,13 @@ const OLDER: CleanerModel = CleanerModel {
     ..ANY_LEADERS
 };
 
+/// A replica goes back to before a key's deletion.
+const BACKUP: CleanerModel = CleanerModel { name: "cleaner-backup", has_backups: true, ..REPLICAS };
+
+/// A replica goes back to before a transaction's abort.
+const BACKUP_ABORTS: CleanerModel =
+    CleanerModel { name: "cleaner-backup-aborts", has_backups: true, ..ABORTS };
+
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
     vec![
@@ -183,6 +193,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(ABORTS, Tier::Quick),
         configuration!(LEADERS, Tier::Quick),
         configuration!(OLDER, Tier::Quick),
+        configuration!(BACKUP, Tier::Quick),
+        configuration!(BACKUP_ABORTS, Tier::Quick),
         configuration!(TIMES, Tier::Quick),
         configuration!(ANY_LEADERS, Tier::Full),
     ]
@@ -196,6 +208,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ReportLogEnd, REPLICAS),
         mutation!(ReportOutlivesReplica, REPLICAS),
         mutation!(ReportOutlivesProcess, REPLICAS),
+        mutation!(OldCopyContinues, BACKUP),
         mutation!(AbortedReplaces, TRANSACTIONS),
         mutation!(MarkerBeforeData, OLDER),
         mutation!(BatchNeedsMarker, LEADERS),

@@ -24,6 +24,7 @@ impl Checked for CleanerModel {
             (self.policy.min_lag_ms > 0, ", a lag"),
             (self.expires, ", a producer expires"),
             (*replicas > 1, ", a log is lost"),
+            (self.has_backups, " or an older copy"),
             (self.elects, ", an election"),
         ];
         text.extend(options.into_iter().filter(|(is_on, _)| *is_on).map(|(_, words)| words));
@@ -74,6 +75,12 @@ fn sentence(action: Action, after: &State) -> String {
         Action::Report(replica) => format!("replica {replica} reports how far it is clean"),
         Action::Elect(replica) => format!("replica {replica} becomes the leader"),
         Action::ReplaceDisk => "the last replica restarts with an empty disk".to_owned(),
+        Action::RestoreBackup(batches) => {
+            format!(
+                "the last replica restarts with a backup that ends at {}",
+                after.end_of(batches)
+            )
+        }
         Action::AddAgain => "the last replica is removed, and added again".to_owned(),
     }
 }

@@ -1,6 +1,8 @@
 //! The state of the model, and how actions change it.
 
-use kraft_model::cleaner::{ReportedEnd, Reports, is_cleanable, reportable_end};
+use kraft_model::cleaner::{
+    PurgePoint, PurgedLog, Purging, ReportedEnd, Reports, is_cleanable, reportable_end,
+};
 use kraft_model::metadata::Partition;
 use kraft_model::{
     BrokerEpoch, NodeId, Offset, PartitionEpoch, ProducerId, TopicId, TopicPartition,
@@ -32,6 +34,7 @@ pub struct Replica {
     pub log: Log,
     pub restarts: u8,
     pub reports: Reports,
+    pub purge_point: PurgePoint,
 }
 
 fn node(replica: usize) -> NodeId {
@@ -73,6 +76,8 @@ impl State {
         }
         if model.replicas > 1 && !self.has_emptied {
             actions.extend([Action::ReplaceDisk, Action::AddAgain]);
+            let backups = (1..=self.written.len()).filter(|_| model.has_backups);
+            actions.extend(backups.map(Action::RestoreBackup));
         }
     }
 
@@ -135,7 +140,12 @@ impl State {
                     interrupted,
                     is_older,
                 };
-                self.replicas[replica].log.clean(&self.written, &order);
+                let Replica { log, purge_point, .. } = &mut self.replicas[replica];
+                if model.has_backups {
+                    let removable = policy.removable_tombstones(&log.points, everywhere, now);
+                    *purge_point = PurgePoint(removable).max(*purge_point);
+                }
+                log.clean(&self.written, &order);
                 self.report(model, replica);
             }
             Action::Tick => {
@@ -144,11 +154,7 @@ impl State {
                 self.horizon = ends.fold(self.horizon, Offset::max);
             }
             Action::Expire => self.has_expired = true,
-            Action::Fetch(replica) => {
-                let next = self.replicas[replica].log.slots.len();
-                let slot = self.replicas[self.leader].log.slots[next];
-                self.replicas[replica].log.append(&self.written, slot);
-            }
+            Action::Fetch(replica) => self.fetch(model, replica),
             Action::Report(replica) => self.report(model, replica),
             Action::Elect(replica) => self.leader = replica,
             Action::ReplaceDisk => {
@@ -159,8 +165,33 @@ impl State {
                 self.has_emptied = true;
                 self.partition_epoch.0 += 1;
                 self.replicas[last].log = Log::default();
+                self.replicas[last].purge_point = PurgePoint::default();
                 self.replicas[last].reports.retain(|id| id != ID);
             }
+            Action::RestoreBackup(batches) => {
+                self.apply(model, Action::ReplaceDisk);
+                for batch in &self.written[..batches] {
+                    self.replicas[last].log.append(&self.written, Slot::whole(batch));
+                }
+            }
+        }
+    }
+
+    /// The follower gets the next batch, or the leader's purge point.
+    fn fetch(&mut self, model: &CleanerModel, replica: usize) {
+        let next = self.replicas[replica].log.slots.len();
+        let (leader, end) = (&self.replicas[self.leader], self.end_of(next));
+        let (slot, of_leader) = (leader.log.slots[next], leader.purge_point);
+        let Replica { log, purge_point, .. } = &mut self.replicas[replica];
+        if of_leader.serves(model.rules, *purge_point, end) {
+            return log.append(&self.written, slot);
+        }
+        let (start, clean_point) = (Offset::ZERO, log.points.end());
+        match of_leader.applied_to(PurgedLog { start, end, clean_point, purge_point: *purge_point })
+        {
+            Purging::Nothing => {}
+            Purging::Adopt => *purge_point = of_leader,
+            Purging::Discard => (*log, *purge_point) = Default::default(),
         }
     }
 

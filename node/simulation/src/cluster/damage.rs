@@ -62,7 +62,7 @@ pub(super) struct BadDisk {
 }
 
 impl Cluster {
-    fn bad_broker(&self) -> usize {
+    pub(super) fn bad_broker(&self) -> usize {
         usize::from(*self.shape.brokers.end() - 1)
     }
 

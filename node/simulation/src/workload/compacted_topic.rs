@@ -18,7 +18,11 @@ struct Writes {
 }
 
 pub async fn run(client: Client, shared: Workload) {
-    let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")];
+    let configs = [
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+        ("delete.retention.ms", "3000"),
+    ];
     let configs = configs.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let configs = configs.into_iter().chain(tiny_segments()).collect();
     let topic = NewTopic { partitions: Some(1), configs, ..NewTopic::named(TOPIC) };

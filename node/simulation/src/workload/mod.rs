@@ -2,7 +2,7 @@
 
 mod abandoned;
 mod compacted_topic;
-mod consumer;
+pub mod consumer;
 mod crowded_topic;
 mod disconnects;
 mod features;
@@ -12,12 +12,12 @@ mod groups;
 mod list_offsets;
 mod metadata;
 mod moving_topic;
-mod producer;
+pub mod producer;
 mod queue;
 mod recreated_topic;
 mod restarted_producer;
 mod shortened_topic;
-mod transactional;
+pub mod transactional;
 mod transactions;
 mod voters;
 
@@ -126,7 +126,7 @@ fn tiny_segments() -> Option<(String, String)> {
     fastrand::bool().then(|| ("segment.ms".to_owned(), "1".to_owned()))
 }
 
-fn client(brokers: &[String], name: &str) -> Client {
+pub fn client(brokers: &[String], name: &str) -> Client {
     let mut options = ClientOptions::new(brokers.to_vec());
     options.client_id = name.to_owned();
     options.request_timeout = Duration::from_secs(5);
@@ -134,7 +134,7 @@ fn client(brokers: &[String], name: &str) -> Client {
 }
 
 /// Calls until it succeeds.
-async fn retry<T>(mut call: impl AsyncFnMut() -> Result<T, ClientError>) -> T {
+pub async fn retry<T>(mut call: impl AsyncFnMut() -> Result<T, ClientError>) -> T {
     loop {
         match call().await {
             Ok(done) => return done,
