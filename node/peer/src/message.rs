@@ -1,5 +1,6 @@
 //! The messages between nodes after the handshake.
 
+use kraft_model::cleaner::PurgePoint;
 use kraft_model::metadata::{FormatLevel, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
@@ -113,6 +114,9 @@ impl Message {
             | Message::HighWatermarksFound { .. }
             | Message::Transaction { .. }
             | Message::TransactionAnswer { .. } => FormatLevel::GROUPS,
+            Message::Repair { repair: Repair::Purged(_) | Repair::Adopted(_), .. } => {
+                FormatLevel::PEER_LOGINS
+            }
             Message::Repair { .. } => FormatLevel::REPAIRS,
             Message::Controller { request, .. } => request.level(),
             Message::ControllerReply { response, .. } => response.level(),
@@ -198,6 +202,9 @@ pub enum Repair<B> {
         from: Offset,
         supply: Supply<B>,
     },
+    /// C14: the sender's purge point. A follower responds to its leader with its own.
+    Purged(PurgePoint),
+    Adopted(PurgePoint),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -221,6 +228,8 @@ impl<B> Repair<B> {
                 Repair::Objection { broker_epoch, objection }
             }
             Repair::Overruled(objection) => Repair::Overruled(objection),
+            Repair::Purged(point) => Repair::Purged(point),
+            Repair::Adopted(point) => Repair::Adopted(point),
             Repair::Wanted { from, to } => Repair::Wanted { from, to },
             Repair::Found { from, supply } => {
                 let supply = match supply {

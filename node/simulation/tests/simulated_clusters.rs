@@ -46,6 +46,24 @@ fn a_failed_run_is_made_simpler() {
 }
 
 #[test]
+fn a_header_that_is_believed_stops_a_partition_or_changes_its_records() {
+    let expected = [
+        ("unchecked-end", "a partition with two intact replicas accepts records"),
+        ("unchecked-timestamp", "one changed bit costs no record"),
+        ("unchecked-producer", "one changed bit costs no record"),
+    ];
+    for (bug, promise) in expected {
+        // The background scan may come first.
+        let is_found = (0..10).any(|half| {
+            let seed = (2 * half).to_string();
+            let run = run(&["--seed", &seed, "--faults", "0", "--steps", "100", "--bug", bug]);
+            !run.status.success() && text(&run.stdout).starts_with(promise)
+        });
+        assert!(is_found, "{bug}");
+    }
+}
+
+#[test]
 fn bugs_in_the_machines_are_found() {
     let expected = [
         ("restart-as-leader", "a restarted node is neither leader nor candidate"),

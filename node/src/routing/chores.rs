@@ -47,7 +47,11 @@ impl Chores {
             }
             Chore::Transactions => self.broker().await?.transactions.expire_transactions().await,
             Chore::Offsets => self.broker().await?.transactions.expire_offsets().await,
-            Chore::Logs => _ = self.broker().await?.partitions.hasten(None).await,
+            Chore::Logs => {
+                let partitions = self.broker().await?.partitions.clone();
+                partitions.hasten(None).await;
+                done.ends = partitions.log_ends().await;
+            }
             Chore::Compact(topic) => {
                 done.compacted = self.broker().await?.partitions.hasten(Some(topic)).await
             }

@@ -21,7 +21,7 @@ use super::error::{Context, StorageError};
 use super::files::FileKind;
 use super::index::{Entry, entry_count, partition_point};
 use super::log::SegmentedLog;
-use super::producers::SnapshotSource;
+use super::producer_source::SnapshotSource;
 use super::segment::LogFiles;
 use crate::fs::File;
 
@@ -131,10 +131,9 @@ impl SegmentedLog {
         Ok((found, below))
     }
 
-    /// Removes the entries of the records that were truncated.
-    pub(super) fn truncate_aborted(&mut self) -> io::Result<()> {
-        let end = self.end();
-        let Some((&base, index)) = self.with_aborted.iter_mut().next_back() else { return Ok(()) };
+    /// Removes the entries of a segment whose markers are behind its new end.
+    pub(super) fn truncate_aborted(&mut self, base: Offset, end: Offset) -> io::Result<()> {
+        let Some(index) = self.with_aborted.get_mut(&base) else { return Ok(()) };
         let file = self.home.open(FileKind::Aborted, base)?;
         // A wrong index keeps its checksum, so that it is rebuilt.
         let Ok(bytes) = index.checksum.read(&file) else { return Ok(()) };
@@ -154,7 +153,8 @@ impl SegmentedLog {
         if from >= self.end() {
             return Ok(ended);
         }
-        let mut producers = self.producers_at(from);
+        let mut producers =
+            self.try_producers_at(from).context("read the batches in", &self.dir())?;
         let replay = |header: BatchHeader| {
             if header.base >= from {
                 ended.extend(producers.replay_and_look(&header));
@@ -190,6 +190,11 @@ impl AbortedRanges {
         let mut aborts = Aborts::default();
         self.entries.values().for_each(|it| aborts.add(it.producer, it.first, it.marker));
         aborts
+    }
+
+    /// The entries of the markers from this offset on.
+    pub fn from(&self, offset: Offset) -> impl Iterator<Item = &Aborted> {
+        self.entries.range(offset..).map(|(_, entry)| entry)
     }
 
     /// The entry of an abort marker.

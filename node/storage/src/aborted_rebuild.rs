@@ -4,6 +4,7 @@ use std::io;
 use std::ops::Range;
 
 use kraft_model::Offset;
+use kraft_model::replica::Producers;
 
 use crate::aborted::Aborted;
 use crate::aborted_checksums::{self, Checksum};
@@ -13,7 +14,8 @@ use crate::files::FileKind;
 use crate::fs;
 use crate::index::Entry;
 use crate::log::SegmentedLog;
-use crate::producers::{SnapshotSource, has_snapshot};
+use crate::producer_source::SnapshotSource;
+use crate::producers::has_snapshot;
 use crate::segment::Segment;
 
 impl SegmentedLog {
@@ -91,18 +93,9 @@ impl SegmentedLog {
             && self.rebuild_aborted(base..self.segment_at(base).1).is_ok()
     }
 
-    /// The indexes of later segments were built without the repaired records, unless a snapshot had the producers.
-    pub(super) fn rebuild_aborted_after_repair(&mut self, mut offsets: Range<Offset>) {
-        while offsets.end < self.end() && !has_snapshot(&self.home.place, offsets.end) {
-            offsets.end = self.segment_at(offsets.end).1;
-        }
-        // Later segments may be damaged too. Reads of committed records fail until they are repaired.
-        let _ = self.rebuild_aborted(offsets);
-    }
-
     /// Rebuilds the indexes of whole segments; the first may keep its entries below a resume point. If that fails, their
-    /// entries are unknown, and reads that need them fail.
-    fn rebuild_aborted(&mut self, offsets: Range<Offset>) -> io::Result<()> {
+    /// entries are unknown, and reads that need them fail. Returns the producer state at their end.
+    pub(super) fn rebuild_aborted(&mut self, offsets: Range<Offset>) -> io::Result<Producers> {
         let (mut from, mut producers) = (offsets.start, None);
         while from < offsets.end {
             let (Segment { base, .. }, end) = self.segment_at(from);
@@ -129,6 +122,6 @@ impl SegmentedLog {
             }
             (from, producers) = (end, Some(state));
         }
-        Ok(())
+        Ok(producers.unwrap_or_default())
     }
 }

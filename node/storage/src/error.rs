@@ -107,9 +107,13 @@ impl StorageError {
 
     /// Whether a file could be read, but does not contain what was written.
     pub fn is_damage(&self) -> bool {
-        use io::ErrorKind::{InvalidData, UnexpectedEof};
-        matches!(self, StorageError::Io { source, .. } if matches!(source.kind(), InvalidData | UnexpectedEof))
+        matches!(self, StorageError::Io { source, .. } if is_damage(source))
     }
+}
+
+/// A file has other bytes than it should, or fewer.
+pub(crate) fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
 }
 
 /// ENOSPC, an exceeded quota, or a file of the largest possible size.

@@ -168,22 +168,12 @@ impl<E: Entry> GrowingIndex<E> {
         }
         last_where(&*file()?, self.on_disk, pred)
     }
+}
 
-    /// Removes the entries that do not fulfil `keep`. They must come after all others.
-    pub fn truncate(
-        &mut self,
-        file: impl FnOnce() -> io::Result<std::sync::Arc<File>>,
-        keep: impl Fn(E) -> bool,
-    ) -> io::Result<()> {
-        let kept = self.pending.partition_point(|entry| keep(*entry));
-        self.pending.truncate(kept);
-        if kept == 0 && self.on_disk > 0 {
-            let file = file()?;
-            self.on_disk = partition_point(&file, self.on_disk, keep)?;
-            file.set_len(u64::from(self.on_disk) * E::SIZE as u64)?;
-        }
-        Ok(())
-    }
+/// Removes the entries of a file that do not fulfil `keep`. They must come after all others.
+pub(super) fn truncate<E: Entry>(file: &File, keep: impl Fn(E) -> bool) -> io::Result<()> {
+    let kept = partition_point(file, entry_count::<E>(file)?, keep)?;
+    file.set_len(u64::from(kept) * E::SIZE as u64)
 }
 
 /// The last of the first `count` entries of `file` that fulfils `pred`.

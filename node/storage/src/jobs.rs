@@ -12,7 +12,8 @@ use super::files::FileKind;
 use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
-use super::producers::{self, Expired, SnapshotSource};
+use super::producer_source::SnapshotSource;
+use super::producers::{self, Expired};
 use super::resume_point::ResumeJob;
 use super::{aborted_checksums, checkpoint};
 use crate::fs::{self, File};
@@ -219,6 +220,7 @@ impl SegmentedLog {
         let checksums =
             sealed_ends.last().and_then(|_| self.aborted_checksums(end.min(self.active.base)));
         let producers = sealed_ends.into_iter().filter_map(|at| self.snapshot_order(at)).collect();
+        self.appended.forget_below(self.segment_base(self.flushed));
         let epochs = std::mem::take(&mut self.epochs_changed)
             .then(|| (checkpoint::EPOCHS, checkpoint::epochs_text(self.epochs.entries())));
         FlushJob {

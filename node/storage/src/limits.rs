@@ -38,3 +38,13 @@ pub const JOURNAL_FROM_LOGS: usize = 256;
 /// The longest journal of checkpoints. A start reads it, and the complete write that replaces it costs about as much as its
 /// lines have.
 pub const JOURNAL_LINES_PER_LOG: usize = 2;
+
+/// A start reads the batches behind the last entry of a time index if they are at most so many bytes. There are more only
+/// if timestamps do not rise, and these are read when retention or a search needs them.
+pub const TIMES_READ_AT_START: u64 = 4 * 1024 * 1024;
+
+/// A full disk ends a segment, or removes its deleted beginning, for at least so many bytes. Fewer are not worth the files.
+pub const WORTH_FREEING: u64 = 64 * 1024;
+
+/// A step of retention ends after so many bytes. It reads a segment from its largest timestamp on, which may be its first.
+pub const RETENTION_READ: u64 = 64 * 1024 * 1024;

@@ -15,12 +15,14 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use kraft_model::cleaner::CleanPoints;
+use kraft_model::cleaner::{CleanPoints, PurgePoint};
 use kraft_model::epochs::EpochCache;
 use kraft_model::time::Skips;
 use kraft_model::{EpochEnd, Offset};
 
 use super::aborted_checksums::AbortedIndex;
+use super::appended::Appended;
+use super::cleaner::Imprint;
 use super::error::StorageError;
 use super::files::{FileKind, OpenFiles};
 use super::flush_limit::FlushLimits;
@@ -31,8 +33,9 @@ use super::log_path::LogPath;
 use super::read::Floor;
 use super::segment::{ActiveSegment, LogFiles, Segment, roll_time};
 use super::truncation_notes::TruncationNote;
+use super::valid::ValidBatch;
 use super::verified::Verified;
-use kraft_records::{RecordBatch, Records, STAMP};
+use kraft_records::{Records, STAMP};
 
 /// The topic settings that a log needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -100,6 +103,10 @@ pub struct SegmentedLog {
     /// How far the log is compacted, and the cleaning that is under way.
     pub(super) clean_points: CleanPoints,
     pub(super) cleaning: Option<Grant>,
+    /// C14, C15: whether the format level has the files of these two.
+    pub(super) may_note_cleanings: bool,
+    pub(super) purge_point: PurgePoint,
+    pub(super) imprints: Vec<Imprint>,
     /// The segments with abort markers, by their first offsets.
     pub(super) with_aborted: BTreeMap<Offset, AbortedIndex>,
     pub(super) has_aborted_checksums: bool,
@@ -109,11 +116,20 @@ pub struct SegmentedLog {
     /// Damaged records that are still in their segments, and the holes with a file and a gap.
     pub(super) holes: Vec<Hole>,
     pub(super) bridged: Vec<Hole>,
+    /// C15: segments that may be older copies, and so count as holes.
+    pub(super) outdated: Vec<Hole>,
+    /// The bases of segments with batches of which only the leader epoch is wrong.
+    pub(super) with_wrong_epochs: Vec<Offset>,
+    pub(super) appended: Appended,
+    /// The last round of retention has not measured all segments.
+    pub(super) is_measuring: bool,
     /// Rises when written batches are removed or replaced.
     pub(super) version: u64,
     pub(super) verified: Arc<Verified>,
     /// W3
     pub(super) skips: Option<Arc<Skips>>,
+    /// W3: the log's end at each skip, with the real time of that.
+    pub(super) ends_at_skips: Vec<(Offset, i64)>,
     failure: OnceLock<StorageError>,
 }
 
@@ -125,9 +141,8 @@ impl SegmentedLog {
         files: Arc<OpenFiles>,
         start: Offset,
     ) -> SegmentedLog {
-        let home = LogFiles { place: LogPath::new(dir), log: files.new_log(), files };
         SegmentedLog {
-            home,
+            home: LogFiles::new(LogPath::new(dir), files),
             config,
             sealed: Vec::new(),
             active: ActiveSegment::new(start),
@@ -143,15 +158,23 @@ impl SegmentedLog {
             flush_limits: FlushLimits::default(),
             clean_points: CleanPoints::default(),
             cleaning: None,
+            may_note_cleanings: false,
+            purge_point: PurgePoint::default(),
+            imprints: Vec::new(),
             with_aborted: BTreeMap::new(),
             has_aborted_checksums: false,
             may_repair: false,
             noted_start: None,
             holes: Vec::new(),
             bridged: Vec::new(),
+            outdated: Vec::new(),
+            with_wrong_epochs: Vec::new(),
+            appended: Appended::default(),
+            is_measuring: false,
             version: 0,
             verified: Arc::default(),
             skips: None,
+            ends_at_skips: Vec::new(),
             failure: OnceLock::new(),
         }
     }
@@ -236,13 +259,15 @@ impl SegmentedLog {
             self.fail(StorageError::Append { path, position: self.active.size, source });
             return;
         }
-        let Some(first) = records.batches().next().map(|(_, batch)| batch) else { return };
+        let Some(first) = ValidBatch::appended(records).next().map(|(_, batch)| batch) else {
+            return;
+        };
         self.roll_if_full(records.bytes.len() as u64, &first, records.end);
         let position = self.active.size;
         if !self.write(&mut [IoSlice::new(&records.bytes)], position) {
             return;
         }
-        for (at, batch) in records.batches() {
+        for (at, batch) in ValidBatch::appended(records) {
             self.note(position + at as u64, &batch);
         }
         self.active.note_append(records.base, position);
@@ -252,13 +277,12 @@ impl SegmentedLog {
     /// Assigns offsets and `epoch` to the batches, and appends them. The payload is neither copied
     /// nor changed: the new beginning of each header is written, then the rest of the batch.
     pub fn append_as_leader(&mut self, epoch: i32, records: &Records) {
-        for (at, batch) in records.batches() {
+        for (at, batch) in ValidBatch::appended(records) {
             if self.failure.get().is_some() {
                 return;
             }
             let base = self.end();
-            let batch =
-                RecordBatch { base, leader_epoch: kraft_model::LeaderEpoch(epoch), ..batch };
+            let batch = batch.placed(base, epoch);
             self.roll_if_full(batch.size as u64, &batch, batch.end());
             let position = self.active.size;
             let stamp = batch.stamped(base, epoch);
@@ -275,8 +299,9 @@ impl SegmentedLog {
         }
     }
 
-    fn note(&mut self, position: u64, batch: &RecordBatch) {
+    fn note(&mut self, position: u64, batch: &ValidBatch) {
         self.epochs_changed |= self.epochs.note(batch.leader_epoch.0, batch.base);
+        self.appended.note(self.active.base, position, batch);
         self.active.note(position, batch, self.config.index_interval_bytes);
     }
 
@@ -301,17 +326,20 @@ impl SegmentedLog {
         }
     }
 
-    fn roll_if_full(&mut self, bytes: u64, first: &RecordBatch, end: Offset) {
+    fn roll_if_full(&mut self, bytes: u64, first: &ValidBatch, end: Offset) {
         let active = &self.active;
         if active.size == 0 {
             return;
         }
         let limit = self.config.segment_bytes.min(MAX_SEGMENT_BYTES);
-        let age = active.first_timestamp.map_or(0, |time| roll_time(first).saturating_sub(time));
+        let since = |time| roll_time(first.max_timestamp).saturating_sub(time);
+        let age = active.first_timestamp.map_or(0, since);
         let is_old = age > self.config.segment_ms && self.sealed.len() < MANY_SEGMENTS;
         let is_wide = end.since(active.base) > i64::from(i32::MAX);
-        if active.size + bytes > limit || active.batches >= MAX_SEGMENT_BATCHES || is_old || is_wide
-        {
+        let is_full = active.size + bytes > limit || active.batches >= MAX_SEGMENT_BATCHES;
+        // W3: a copy of the log ends its segments where a skip has ended those of the others.
+        let is_at_skip = self.ends_at_skips.iter().any(|(end, _)| *end == first.base);
+        if is_full || is_old || is_wide || is_at_skip {
             self.roll();
         }
     }
@@ -325,6 +353,11 @@ impl SegmentedLog {
         let full = std::mem::replace(&mut self.active, next);
         self.sealed.push(full.seal(&self.home));
         self.names_changed = true;
+    }
+
+    /// All segments in order, the active one too.
+    pub(super) fn segments(&self) -> impl Iterator<Item = Segment> + '_ {
+        self.sealed.iter().copied().chain([self.active.as_segment()])
     }
 
     /// The segment that contains `offset`, or the nearest one, and its end.

@@ -2,7 +2,9 @@
 //! `partition.metadata`.
 
 mod machine;
+mod purged;
 mod repair;
+mod room;
 mod skips;
 
 use std::io;
@@ -274,9 +276,14 @@ impl PartitionLog {
     ///
     /// # Errors
     ///
-    /// If a segment's timestamps cannot be read.
+    /// I/O errors that are no sign of damage.
     pub fn retention_start(&mut self, now_ms: i64, high_watermark: Offset) -> io::Result<Offset> {
         self.log.retention_start(now_ms, high_watermark)
+    }
+
+    /// Whether the last [`PartitionLog::retention_start`] has ended before it knew the ages and sizes that it needs.
+    pub fn is_measuring(&self) -> bool {
+        self.log.is_measuring
     }
 
     /// Whether whole segments are below the log's start, because it has passed many at once.

@@ -11,83 +11,23 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::ops::ControlFlow;
 
 use bytes::{Buf, BufMut};
 use kraft_model::inline::InlineVec;
-use kraft_model::replica::{BatchHeader, ProducedBatch, ProducerEntry, Producers};
+use kraft_model::replica::{ProducedBatch, ProducerEntry, Producers};
 use kraft_model::{Offset, ProducerEpoch, ProducerId};
 
-use super::error::StorageError;
-use super::files::FileKind;
+use super::error::{StorageError, is_damage};
 use super::flush_limit::FlushLimit;
 use super::log::SegmentedLog;
 use super::log_path::LogPath;
-use super::read::{Floor, HeaderWalk, locate};
-use super::segment::{LogFiles, Segment};
+use super::producer_source::SnapshotSource;
 use crate::fs;
 
 const VERSION: u16 = 1;
 const CRC_END: usize = 6;
 const KAFKA_ENTRY: usize = 46;
 const OWN_MARK: &[u8; 4] = b"KRF2";
-
-/// The segments from which a snapshot is created.
-#[derive(Debug)]
-pub(super) struct SnapshotSource {
-    home: LogFiles,
-    /// Base offsets and sizes, in order.
-    segments: Vec<(Offset, u64)>,
-}
-
-impl SnapshotSource {
-    /// The segments of `log` that begin below `at`.
-    pub fn below(log: &SegmentedLog, at: Offset) -> SnapshotSource {
-        let active = (log.active.base, log.active.size);
-        let sealed = log.sealed.iter().map(|segment| (segment.base, segment.size));
-        let segments = sealed.chain([active]).filter(|(base, _)| *base < at).collect();
-        SnapshotSource { home: log.home.clone(), segments }
-    }
-
-    pub fn has_base(&self, offset: Offset) -> bool {
-        self.segments.binary_search_by_key(&offset, |(base, _)| *base).is_ok()
-    }
-
-    /// [`Segment::border`] in the last segment.
-    pub fn border(&self, offset: Offset) -> io::Result<Option<u64>> {
-        let Some(&(base, size)) = self.segments.last() else { return Ok(None) };
-        segment(base, size).border(&self.home, offset)
-    }
-
-    /// Calls `visit` with the headers of idempotent batches from `from` on.
-    pub fn visit(&self, from: Offset, mut visit: impl FnMut(BatchHeader)) -> io::Result<()> {
-        let after = self.segments.partition_point(|(base, _)| *base <= from);
-        for &(base, size) in &self.segments[after.saturating_sub(1)..] {
-            if size == 0 {
-                continue;
-            }
-            let file = self.home.open(FileKind::Log, base)?;
-            let floor = if from > base {
-                segment(base, size).floor(&self.home, from)
-            } else {
-                Floor::START
-            };
-            let position = locate(&file, size, floor, from)?;
-            HeaderWalk::new(&file, size).visit(position, |_, batch| {
-                let header = batch.header();
-                if header.producer.is_some() {
-                    visit(header);
-                }
-                ControlFlow::Continue(())
-            })?;
-        }
-        Ok(())
-    }
-}
-
-fn segment(base: Offset, size: u64) -> Segment {
-    Segment { base, size, largest: None, is_unsynced: false }
-}
 
 /// The producers that a replica has forgotten. It forgets those first whose last batches are furthest back.
 #[derive(Clone, Copy, Debug)]
@@ -172,10 +112,9 @@ pub(super) fn last_batches(
 }
 
 /// Retention or a truncation may have removed data in the meantime, or it is damaged. No snapshot
-/// is written then; the next start reads the headers from the log.
+/// is written then; the next start reads the batches from the log.
 fn is_no_failure(error: &io::Error) -> bool {
-    use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
-    matches!(error.kind(), NotFound | UnexpectedEof | InvalidData)
+    error.kind() == io::ErrorKind::NotFound || is_damage(error)
 }
 
 /// The newest valid snapshot at or below `at`; otherwise an empty state at offset 0.
@@ -203,7 +142,7 @@ pub(super) fn remove_snapshots_below(place: &LogPath, base: Offset) {
     remove_snapshots(place, |at| at < base);
 }
 
-fn remove_snapshots(place: &LogPath, is_void: impl Fn(Offset) -> bool) {
+pub(super) fn remove_snapshots(place: &LogPath, is_void: impl Fn(Offset) -> bool) {
     let void: Vec<Offset> = snapshots(place).into_iter().filter(|at| is_void(*at)).collect();
     remove_snapshots_at(place, &void);
 }
@@ -322,34 +261,39 @@ impl SegmentedLog {
         remove_snapshots(&self.home.place, |at| at < unflushed && !is_base(at));
     }
 
-    /// I1: the producer state after all records below `to`.
+    /// I1: the producer state after all records below `to`. If the log can repair damage on the way, the state ends there
+    /// until the repair, as it does at a hole.
     pub fn producers_at(&self, to: Offset) -> Producers {
-        self.try_producers_at(to).unwrap_or_else(|source| {
+        let (producers, replayed) = self.replay_up_to(to);
+        if let Err(source) = replayed
+            && !(self.may_repair && is_no_failure(&source))
+        {
             let path = self.dir();
             self.fail(StorageError::Io { operation: "read the batches in", path, source });
-            Producers::default()
-        })
+        }
+        producers
     }
 
     pub(super) fn try_producers_at(&self, to: Offset) -> io::Result<Producers> {
+        let (producers, replayed) = self.replay_up_to(to);
+        replayed.map(|()| producers)
+    }
+
+    fn replay_up_to(&self, to: Offset) -> (Producers, io::Result<()>) {
         let (covered, mut producers) = latest_snapshot(&self.home.place, to);
-        let replay = |header: BatchHeader| {
+        let replayed = SnapshotSource::below(self, to).visit(covered, |header| {
             if header.end <= to {
                 producers.replay(&header);
             }
-        };
-        // A snapshot at the end of a damaged segment makes it unnecessary to read that one.
-        if covered < to {
-            SnapshotSource::below(self, to).visit(covered, replay)?;
-        }
-        Ok(producers)
+        });
+        (producers, replayed)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use kraft_model::LeaderEpoch;
-    use kraft_model::replica::{BatchKind, Marker, ProducerBatch};
+    use kraft_model::replica::{BatchHeader, BatchKind, Marker, ProducerBatch};
 
     use super::*;
 

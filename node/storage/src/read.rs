@@ -1,13 +1,14 @@
-//! Reading a segment: batch headers, and the search for an offset.
+//! Finds the place of a batch by headers alone. No checksum is checked here, so the results are positions, and answers to
+//! whether a header agrees with something that is known. Facts come from [`crate::valid`].
 
 use std::io;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
 use kraft_model::Offset;
 
 use crate::fs::File;
+use crate::verify::OUT_OF_ORDER;
 pub(super) use crate::verify::not_a_batch;
-use crate::verify::{Expected, OUT_OF_ORDER};
 use kraft_records::{BatchError, HEADER, LONGEST_MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once when reading headers: the distance between two index entries, and one header with a
@@ -105,29 +106,67 @@ pub(super) fn locate(file: &File, size: u64, floor: Floor, offset: Offset) -> io
 }
 
 /// As [`locate`], but each batch on the way must begin where the one before it ends, and there must be one with `offset`.
-pub(super) fn locate_exactly(
-    file: &File,
-    size: u64,
-    floor: Floor,
-    offset: Offset,
-    expected: &Expected,
-) -> io::Result<(u64, RecordBatch)> {
-    let mut walk = HeaderWalk::new(file, size);
-    let (mut position, mut base) = match floor.last.map(|last| (last, walk.at(floor.position))) {
-        None => (floor.position, expected.floor),
-        Some((last, Ok(batch))) if batch.last_offset() == last && batch.base <= offset => {
-            (floor.position, batch.base)
-        }
-        Some(_) => (0, expected.segment.start),
-    };
-    loop {
-        let batch = walk.at(position)?;
-        if batch.base != base {
-            return Err(not_a_batch(OUT_OF_ORDER));
-        }
-        if batch.end() > offset {
-            return Ok((position, batch));
-        }
-        (position, base) = (position + batch.size as u64, batch.end());
+pub(super) struct Search<'a> {
+    pub file: &'a File,
+    pub size: u64,
+    /// That of the segment.
+    pub base: Offset,
+    pub floor: Floor,
+    /// The offset of the batch at the floor, unless that is an entry of the index.
+    pub floor_offset: Offset,
+    pub offset: Offset,
+}
+
+/// Where to read. The index or the batch before it confirms its base.
+#[derive(Clone, Copy)]
+pub(super) struct Located {
+    pub position: u64,
+    pub base: Offset,
+    pub is_gap: bool,
+}
+
+impl Search<'_> {
+    pub fn run(self) -> io::Result<Located> {
+        let (position, header) = self.header()?;
+        Ok(Located { position, base: header.base, is_gap: header.is_gap() })
     }
+
+    /// Whether the batch ends with the offset, and the file with the batch.
+    pub fn is_last_of_file(self) -> bool {
+        self.header().is_ok_and(|(position, header)| {
+            (header.last_offset(), position + header.size as u64) == (self.offset, self.size)
+        })
+    }
+
+    pub fn has_epoch(self, epoch: Option<i32>) -> io::Result<bool> {
+        Ok(Some(self.header()?.1.leader_epoch.0) == epoch)
+    }
+
+    fn header(&self) -> io::Result<(u64, RecordBatch)> {
+        let Search { floor, offset, .. } = *self;
+        let mut walk = HeaderWalk::new(self.file, self.size);
+        let indexed = floor.last.map(|last| (last, walk.at(floor.position)));
+        let (mut position, mut base) = match indexed {
+            None => (floor.position, self.floor_offset),
+            Some((last, Ok(batch))) if batch.last_offset() == last && batch.base <= offset => {
+                (floor.position, batch.base)
+            }
+            Some(_) => (0, self.base),
+        };
+        loop {
+            let batch = walk.at(position)?;
+            if batch.base != base {
+                return Err(not_a_batch(OUT_OF_ORDER));
+            }
+            if batch.end() > offset {
+                return Ok((position, batch));
+            }
+            (position, base) = (position + batch.size as u64, batch.end());
+        }
+    }
+}
+
+/// The first and the largest timestamp in a segment's first header. They may only decide when work is due.
+pub(super) fn first_timestamps(file: &File, size: u64) -> io::Result<Range<i64>> {
+    HeaderWalk::new(file, size).at(0).map(|first| first.base_timestamp..first.max_timestamp)
 }

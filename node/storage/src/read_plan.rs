@@ -9,9 +9,9 @@ use kraft_records::{BatchError, HEADER, RecordBatch};
 
 use crate::file_range::FileRange;
 use crate::fs::File;
-use crate::read::{Floor, locate, locate_exactly};
+use crate::read::{Floor, Located, Search, locate};
 use crate::verified::{BORDER_BYTES, Border};
-use crate::verify::{Expected, not_a_batch};
+use crate::verify::{Expected, OTHER_SIZE, not_a_batch};
 
 /// A planned read of whole batches. It is made by the log, and run by a thread that may wait for
 /// the disk.
@@ -138,7 +138,10 @@ impl ReadPlan {
         let Some(expected) = &self.expected else {
             return self.read_at(file, size, locate(file, size, *floor, self.from)?, has_room);
         };
-        let (position, _) = locate_exactly(file, size, *floor, self.from, expected)?;
+        if expected.size.is_some_and(|size| size != status.size) {
+            return Err(not_a_batch(OTHER_SIZE));
+        }
+        let Located { position, .. } = self.locate(file, size, *floor, expected)?;
         let Some(bytes) = self.read_at(file, size, position, has_room)? else { return Ok(None) };
         Ok(Some(bytes.slice(..expected.valid_part(status, position, &bytes)?)))
     }
@@ -162,10 +165,15 @@ impl ReadPlan {
             verified.forget(status, floor.position);
             return None;
         }
-        let (position, first) = locate_exactly(file, *size, *floor, self.from, expected).ok()?;
-        let end = reach(position).filter(|_| first.gap_from(self.from).is_none())?;
+        let Located { position, base, is_gap } = self.locate(file, *size, *floor, expected).ok()?;
+        let end = reach(position).filter(|_| !is_gap || base == self.from)?;
         let size = (end.position - position) as usize;
         Some(FileRange { file: Arc::clone(file), position, size, end: end.offset })
+    }
+
+    fn locate(&self, file: &File, size: u64, floor: Floor, of: &Expected) -> io::Result<Located> {
+        let (base, floor_offset) = (of.segment.start, of.floor);
+        Search { file, size, base, floor, floor_offset, offset: self.from }.run()
     }
 
     fn read_at(

@@ -75,6 +75,7 @@ impl SegmentedLog {
         let first = epochs.partition_point(|(_, start)| *start <= from).saturating_sub(1);
         let plan = ReadPlan::new(file, segment.size, floor, from).expecting(Expected {
             segment: segment.base..end,
+            size: self.compacted_size(segment.base),
             floor: floor_offset,
             epochs: epochs[first..].to_vec(),
             verified: Some(Arc::clone(&self.verified)),

@@ -13,7 +13,8 @@ use crate::flush_limit::FlushLimit;
 use crate::limits::RESUME_BYTES;
 use crate::log::SegmentedLog;
 use crate::log_path::LogPath;
-use crate::producers::{self, Expired, SnapshotSource};
+use crate::producer_source::SnapshotSource;
+use crate::producers::{self, Expired};
 
 /// Decides when a log gets its next resume point. A truncation makes it void.
 #[derive(Debug, Default)]

@@ -4,12 +4,12 @@ use std::io;
 
 use kraft_model::Offset;
 
-use super::error::StorageError;
+use super::error::{StorageError, is_damage};
 use super::files::FileKind;
-use super::limits::SEGMENTS_AT_ONCE;
+use super::limits::{RETENTION_READ, SEGMENTS_AT_ONCE};
 use super::log::SegmentedLog;
 use super::producers;
-use super::segment::MaxTimestamp;
+use super::segment::{MaxTimestamp, Segment};
 
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
@@ -19,8 +19,9 @@ impl SegmentedLog {
     ///
     /// # Errors
     ///
-    /// If a segment's timestamps cannot be read.
+    /// I/O errors that are no sign of damage.
     pub fn retention_start(&mut self, now_ms: i64, high_watermark: Offset) -> io::Result<Offset> {
+        self.is_measuring = false;
         let by_time = self.first_young_segment(now_ms)?;
         let keeps_nothing = self.config.retention_bytes == 0 && self.active.size > 0;
         if by_time > self.sealed.len() || keeps_nothing {
@@ -40,20 +41,52 @@ impl SegmentedLog {
             return Ok(0);
         }
         let oldest = now_ms.saturating_sub(self.config.retention_ms);
+        let mut read = 0;
         for index in 0..self.sealed.len().min(SEGMENTS_AT_ONCE) {
-            let largest = self.sealed[index].largest(&self.home)?;
-            self.sealed[index].largest = largest;
-            if self.written_ms(self.sealed[index].base, largest, now_ms)? >= oldest {
+            if read > RETENTION_READ {
+                self.is_measuring = true;
+                return Ok(index);
+            }
+            let segment = self.sealed[index];
+            let (written, largest) = self.age_of(segment, now_ms)?;
+            if let (None, Some(found)) = (segment.largest, largest) {
+                read += segment.size - segment.floor(&self.home, found.offset).position;
+                self.sealed[index].largest = largest;
+            }
+            if written >= oldest {
                 return Ok(index);
             }
         }
         if self.sealed.len() >= SEGMENTS_AT_ONCE {
             return Ok(SEGMENTS_AT_ONCE);
         }
-        let active = &self.active;
-        let is_old =
-            active.size > 0 && self.written_ms(active.base, active.largest, now_ms)? < oldest;
-        Ok(self.sealed.len() + usize::from(is_old))
+        let active = self.active.as_segment();
+        // One young record is enough, so the unread ones matter only if there is none.
+        if active.size == 0 || self.written_ms(active, self.active.largest, now_ms)? >= oldest {
+            return Ok(self.sealed.len());
+        }
+        let (written, largest) = self.age_of(active, now_ms)?;
+        if largest.is_some() {
+            self.active.was_read(largest);
+        }
+        Ok(self.sealed.len() + usize::from(written < oldest))
+    }
+
+    /// D10: [`SegmentedLog::written_ms`] and the largest timestamp, from valid batches. Damaged records may be younger than
+    /// all others of their segment, and its file may be an older copy. They are as old as the file of the next segment.
+    fn age_of(&self, segment: Segment, now_ms: i64) -> io::Result<(i64, Option<MaxTimestamp>)> {
+        let is_lost =
+            |error: &io::Error| is_damage(error) || error.kind() == io::ErrorKind::NotFound;
+        if !self.has_hole_in(segment.base, segment.end) {
+            let largest = segment.largest(&self.home);
+            match largest.and_then(|it| Ok((self.written_ms(segment, it, now_ms)?, it))) {
+                Err(error) if is_lost(&error) => self.home.suspicion.note(segment.base),
+                known => return known,
+            }
+        }
+        let mut later = self.segments().filter(|it| it.base >= segment.end && it.size > 0);
+        let written = later.find_map(|next| self.written_ms(next, None, now_ms).ok());
+        Ok((written.unwrap_or(now_ms), None))
     }
 
     /// The time from which a segment's age is counted: its largest timestamp. If no record has a
@@ -62,7 +95,7 @@ impl SegmentedLog {
     /// would keep its segment and all later ones for ever.
     fn written_ms(
         &self,
-        base: Offset,
+        Segment { base, end, .. }: Segment,
         largest: Option<MaxTimestamp>,
         now_ms: i64,
     ) -> io::Result<i64> {
@@ -71,22 +104,38 @@ impl SegmentedLog {
             Some(largest) if (0..=latest).contains(&largest.timestamp) => largest.timestamp,
             _ => self.home.modified_ms(base)?,
         };
-        // W3: only the file shows whether a record was there before a skip, because clients choose timestamps.
+        // W3: clients choose timestamps, so the file shows whether a record was there before a skip. That of a copy is too young.
         let Some(skips) = &self.skips else { return Ok(written) };
-        Ok(written.saturating_sub(skips.since(self.home.modified_ms(base)?)))
+        let before = self.ends_at_skips.iter().filter(|(at_skip, _)| end <= *at_skip);
+        let there_ms =
+            before.map(|(_, real_ms)| *real_ms).fold(self.home.modified_ms(base)?, i64::min);
+        Ok(written.saturating_sub(skips.since(there_ms)))
     }
 
-    fn first_within_size(&self) -> usize {
-        let Ok(limit) = u64::try_from(self.config.retention_bytes) else { return 0 };
-        let mut excess = self.size().saturating_sub(limit);
-        self.sealed
-            .iter()
-            .take_while(|segment| {
-                let fits = segment.size <= excess;
-                excess = excess.saturating_sub(segment.size);
-                fits
-            })
-            .count()
+    /// The number of segments without which the log still has `retention.bytes`. D10: only the bytes of batches count, so
+    /// the segments that stay are measured first.
+    fn first_within_size(&mut self) -> usize {
+        let limit = u64::try_from(self.config.retention_bytes).ok();
+        let Some(limit) = limit.filter(|limit| self.size() >= *limit) else { return 0 };
+        let (mut later, mut steps) = (self.active.size, 0..SEGMENTS_AT_ONCE);
+        for (index, segment) in self.sealed.iter_mut().enumerate().rev() {
+            if later >= limit {
+                return index + 1;
+            }
+            if segment.measured.is_none() {
+                if steps.next().is_none() {
+                    self.is_measuring = true;
+                    break;
+                }
+                let measured = segment.measure(&self.home).ok().flatten();
+                if measured != Some(segment.size) {
+                    self.home.suspicion.note(segment.base);
+                }
+                segment.measured = Some(measured.unwrap_or(0));
+            }
+            later += segment.measured.unwrap_or(0);
+        }
+        0
     }
 
     /// Removes the records below `start`. Whole segments are deleted; part of a segment is only
@@ -117,6 +166,7 @@ impl SegmentedLog {
     pub(super) fn drop_hidden(&mut self) {
         if self.failure().is_none() {
             self.drop_below(self.start);
+            self.fit_imprints();
         }
     }
 

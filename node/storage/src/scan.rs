@@ -10,11 +10,15 @@ use std::ops::Range;
 use kraft_model::Offset;
 
 use crate::fs::File;
+use crate::valid::ValidBatch;
 use crate::verify::OUT_OF_ORDER;
 use kraft_records::{BatchError, HEADER, LONGEST_MARKER_BATCH, RecordBatch};
 
 /// Bytes read at once. A larger batch is read whole.
 const CHUNK: usize = 1 << 20;
+
+/// The first read of a file is this small, because often one batch is wanted. Each further one is four times as large.
+const FIRST_CHUNK: usize = 1 << 12;
 
 /// The size of a block, which a disk writes completely or not at all.
 const SECTOR: u64 = 512;
@@ -51,9 +55,9 @@ pub struct Scan {
 pub fn scan_segment(
     file: &File,
     base: Offset,
-    visit: impl FnMut(u64, &RecordBatch),
+    mut visit: impl FnMut(u64, &RecordBatch),
 ) -> io::Result<Scan> {
-    scan_below(file, ScanStart::of_segment(base), None, visit)
+    scan_below(file, ScanStart::of_segment(base), None, |position, batch| visit(position, batch))
 }
 
 /// The first batch of a scan.
@@ -76,7 +80,7 @@ pub(super) fn scan_below(
     file: &File,
     from: ScanStart,
     next: Option<Offset>,
-    mut visit: impl FnMut(u64, &RecordBatch),
+    mut visit: impl FnMut(u64, &ValidBatch),
 ) -> io::Result<Scan> {
     let size = file.size()?;
     let mut window = Window::new(file, size);
@@ -121,25 +125,34 @@ pub(super) struct Window<'a> {
     size: u64,
     bytes: Vec<u8>,
     start: u64,
+    chunk: usize,
 }
 
 impl<'a> Window<'a> {
     pub fn new(file: &'a File, size: u64) -> Window<'a> {
-        Window { file, size, bytes: Vec::new(), start: 0 }
+        Window { file, size, bytes: Vec::new(), start: 0, chunk: FIRST_CHUNK }
     }
 
     /// `count` bytes at `position`, or fewer at the file's end.
     pub fn at(&mut self, position: u64, count: usize) -> io::Result<&[u8]> {
-        let left = (self.size - position) as usize;
+        let left = self.size.saturating_sub(position) as usize;
         let count = count.min(left);
         let held = position >= self.start
             && position + count as u64 <= self.start + self.bytes.len() as u64;
         if !held {
-            self.bytes = self.file.read_at(position, count.max(CHUNK.min(left)))?;
+            self.bytes = self.file.read_at(position, count.max(self.chunk.min(left)))?;
+            // Behind a large batch, most of a chunk would be read again with the next one.
+            let is_large = count > CHUNK / 16;
+            self.chunk = if is_large { FIRST_CHUNK } else { (4 * self.chunk).min(CHUNK) };
             self.start = position;
         }
         let from = (position - self.start) as usize;
         Ok(&self.bytes[from..from + count])
+    }
+
+    /// What the header at `position` says.
+    pub fn header(&mut self, position: u64) -> io::Result<Result<RecordBatch, BatchError>> {
+        Ok(RecordBatch::read_header(self.at(position, LONGEST_MARKER_BATCH)?))
     }
 
     /// The batch at `position`, if it is valid, begins at `base`, and has at least this epoch.
@@ -148,22 +161,21 @@ impl<'a> Window<'a> {
         position: u64,
         base: Offset,
         epoch: i32,
-    ) -> io::Result<Result<RecordBatch, BatchError>> {
-        let batch = match RecordBatch::read_header(self.at(position, LONGEST_MARKER_BATCH)?) {
-            Ok(batch) => batch,
+    ) -> io::Result<Result<ValidBatch, BatchError>> {
+        let header = match self.header(position)? {
+            Ok(header) => header,
             Err(error) => return Ok(Err(error)),
         };
-        if batch.base != base {
+        if header.base != base {
             return Ok(Err(OUT_OF_ORDER));
         }
-        if batch.leader_epoch.0 < epoch {
+        if header.leader_epoch.0 < epoch {
             return Ok(Err(BatchError::Malformed("the leader epoch goes back")));
         }
-        if batch.size as u64 > self.size - position {
+        if header.size as u64 > self.size - position {
             return Ok(Err(BatchError::Short { have: (self.size - position) as usize }));
         }
-        let bytes = self.at(position, batch.size)?;
-        Ok(batch.verify(bytes).map(|()| batch))
+        Ok(ValidBatch::read(self.at(position, header.size)?, base))
     }
 
     /// The batch at `position`, if it is valid and begins at one of these offsets.
@@ -171,7 +183,7 @@ impl<'a> Window<'a> {
         &mut self,
         position: u64,
         bases: Range<Offset>,
-    ) -> io::Result<Option<RecordBatch>> {
+    ) -> io::Result<Option<ValidBatch>> {
         match RecordBatch::read_header(self.at(position, HEADER)?) {
             Ok(it) if bases.contains(&it.base) => Ok(self.batch(position, it.base, i32::MIN)?.ok()),
             _ => Ok(None),
@@ -230,7 +242,7 @@ impl<'a> Window<'a> {
         mut position: u64,
         from: Offset,
         below: Option<Offset>,
-    ) -> io::Result<Option<(u64, RecordBatch)>> {
+    ) -> io::Result<Option<(u64, ValidBatch)>> {
         let (size, start) = (self.size, position);
         while position + HEADER as u64 <= size {
             let bytes = self.at(position, CHUNK)?;
@@ -246,7 +258,7 @@ impl<'a> Window<'a> {
                 continue;
             };
             let found = position + at as u64;
-            if batch.verify(self.at(found, batch.size)?).is_ok() {
+            if let Ok(batch) = ValidBatch::read(self.at(found, batch.size)?, batch.base) {
                 return Ok(Some((found, batch)));
             }
             position = found + 1;

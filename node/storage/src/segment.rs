@@ -1,21 +1,23 @@
 //! Segments: sealed ones, which need little memory, and the active one at the log's end.
 
 mod load;
+mod sealed;
 
 use std::io;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use kraft_model::Offset;
 
 use super::files::{FileKey, FileKind, OpenFiles};
-use super::index::{self, GrowingIndex, OffsetEntry, TimeEntry};
+use super::index::{GrowingIndex, OffsetEntry, TimeEntry};
 use super::log_path::LogPath;
-use super::read::{Floor, HeaderWalk};
+use super::read::Floor;
 use super::recent::Recent;
 use crate::clock::{now_ms, unix_ms};
 use crate::fs::{self, File};
-use kraft_records::RecordBatch;
+use crate::valid::{Suspicion, ValidBatch};
+
+pub(super) use sealed::Segment;
 
 /// The files of one log, and how they are opened.
 #[derive(Clone, Debug)]
@@ -24,9 +26,14 @@ pub(super) struct LogFiles {
     pub files: Arc<OpenFiles>,
     /// The log's number among the open files.
     pub log: u64,
+    pub suspicion: Arc<Suspicion>,
 }
 
 impl LogFiles {
+    pub fn new(place: Arc<LogPath>, files: Arc<OpenFiles>) -> LogFiles {
+        LogFiles { place, log: files.new_log(), files, suspicion: Arc::default() }
+    }
+
     pub fn open(&self, kind: FileKind, base: Offset) -> io::Result<Arc<File>> {
         self.files.open(self.key(kind, base), &self.place, false)
     }
@@ -82,19 +89,8 @@ impl LogFiles {
 
 /// The time that counts for `segment.ms`: the batch's largest timestamp, or the present time if its
 /// records have none.
-pub(super) fn roll_time(batch: &RecordBatch) -> i64 {
-    if batch.max_timestamp < 0 { now_ms() } else { batch.max_timestamp }
-}
-
-/// A segment that is no longer appended to. It ends where the next one begins.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Segment {
-    pub base: Offset,
-    pub size: u64,
-    /// The largest timestamp, if it was already determined.
-    pub largest: Option<MaxTimestamp>,
-    /// Whether no flush has included the last changes yet: a truncation, or the end of the indexes.
-    pub is_unsynced: bool,
+pub(super) fn roll_time(max_timestamp: i64) -> i64 {
+    if max_timestamp < 0 { now_ms() } else { max_timestamp }
 }
 
 /// The largest timestamp, in milliseconds since the Unix epoch, and the last offset of its batch.
@@ -104,67 +100,9 @@ pub(super) struct MaxTimestamp {
     pub offset: Offset,
 }
 
-impl Segment {
-    /// The position at which to begin the search for `offset`. If the index cannot be read, the
-    /// search is only slower.
-    pub fn floor(&self, home: &LogFiles, offset: Offset) -> Floor {
-        let search = || -> io::Result<Option<OffsetEntry>> {
-            let file = home.open(FileKind::OffsetIndex, self.base)?;
-            let count = index::entry_count::<OffsetEntry>(&file)?;
-            index::last_where(&file, count, |entry| below(entry, self.base, offset))
-        };
-        floor(search(), self.base, self.size)
-    }
-
-    /// The largest timestamp, from the time index if that agrees with the log, otherwise from the
-    /// log.
-    pub fn largest(&self, home: &LogFiles) -> io::Result<Option<MaxTimestamp>> {
-        if self.largest.is_some() {
-            return Ok(self.largest);
-        }
-        let log = home.open(FileKind::Log, self.base)?;
-        let indexed = || -> io::Result<Option<MaxTimestamp>> {
-            let file = home.open(FileKind::TimeIndex, self.base)?;
-            let count = index::entry_count::<TimeEntry>(&file)?;
-            let Some(entry) = index::last_where(&file, count, |_: TimeEntry| true)? else {
-                return Ok(None);
-            };
-            self.confirm(home, &log, entry)
-        };
-        match indexed() {
-            // D7: the index may have lost its end.
-            Ok(Some(largest)) => {
-                let floor = self.floor(home, largest.offset);
-                let position = super::read::locate(&log, self.size, floor, largest.offset)?;
-                largest_from(&log, self.size, position, Some(largest))
-            }
-            _ => largest_from(&log, self.size, 0, None),
-        }
-    }
-
-    /// The position behind the batch that ends at `offset`, if there is one.
-    pub fn border(&self, home: &LogFiles, offset: Offset) -> io::Result<Option<u64>> {
-        let (log, last) = (home.open(FileKind::Log, self.base)?, offset.plus(-1));
-        let position = super::read::locate(&log, self.size, self.floor(home, last), last)?;
-        let batch = HeaderWalk::new(&log, self.size).at(position)?;
-        Ok((batch.end() == offset).then_some(position + batch.size as u64))
-    }
-
-    /// Checks a time entry against the log.
-    pub fn confirm(
-        &self,
-        home: &LogFiles,
-        log: &File,
-        entry: TimeEntry,
-    ) -> io::Result<Option<MaxTimestamp>> {
-        let offset = self.base.plus(i64::from(entry.last));
-        let position = super::read::locate(log, self.size, self.floor(home, offset), offset)?;
-        if position >= self.size {
-            return Ok(None);
-        }
-        let batch = HeaderWalk::new(log, self.size).at(position)?;
-        let agrees = batch.last_offset() == offset && batch.max_timestamp == entry.timestamp;
-        Ok(agrees.then_some(MaxTimestamp { timestamp: entry.timestamp, offset }))
+impl MaxTimestamp {
+    fn of(batch: &ValidBatch) -> MaxTimestamp {
+        MaxTimestamp { timestamp: batch.max_timestamp, offset: batch.last_offset() }
     }
 }
 
@@ -181,27 +119,11 @@ fn floor(found: io::Result<Option<OffsetEntry>>, base: Offset, size: u64) -> Flo
     })
 }
 
-/// The largest timestamp among `known` and the batches from `position` on.
-fn largest_from(
-    log: &File,
-    size: u64,
-    position: u64,
-    known: Option<MaxTimestamp>,
-) -> io::Result<Option<MaxTimestamp>> {
-    let mut largest = known;
-    HeaderWalk::new(log, size).visit(position, |_, batch| {
-        raise(&mut largest, batch);
-        ControlFlow::Continue(())
-    })?;
-    Ok(largest)
-}
-
-fn raise(largest: &mut Option<MaxTimestamp>, batch: &RecordBatch) {
+fn raise(largest: &mut Option<MaxTimestamp>, batch: &ValidBatch) {
     // A batch without records keeps its timestamp for its producer, but no search finds it.
     let has_records = batch.record_count > 0;
     if has_records && largest.is_none_or(|known| batch.max_timestamp > known.timestamp) {
-        let offset = batch.last_offset();
-        *largest = Some(MaxTimestamp { timestamp: batch.max_timestamp, offset });
+        *largest = Some(MaxTimestamp::of(batch));
     }
 }
 
@@ -215,7 +137,10 @@ pub(super) struct ActiveSegment {
     pub batches: u32,
     /// [`roll_time`] of the first batch, from which `segment.ms` is counted.
     pub first_timestamp: Option<i64>,
+    /// Among the batches that were read.
     pub largest: Option<MaxTimestamp>,
+    /// The start has left out batches behind the last entry of the time index. That gets no more entries until they are read.
+    pub has_unread: bool,
     offsets: GrowingIndex<OffsetEntry>,
     times: GrowingIndex<TimeEntry>,
     last_indexed_time: Option<i64>,
@@ -236,6 +161,7 @@ impl ActiveSegment {
             batches: 0,
             first_timestamp: None,
             largest: None,
+            has_unread: false,
             offsets: GrowingIndex::default(),
             times: GrowingIndex::default(),
             last_indexed_time: None,
@@ -246,9 +172,9 @@ impl ActiveSegment {
     }
 
     /// Updates the segment for a batch that was written or found at `position`.
-    pub fn note(&mut self, position: u64, batch: &RecordBatch, interval_bytes: u32) {
+    pub fn note(&mut self, position: u64, batch: &ValidBatch, interval_bytes: u32) {
         raise(&mut self.largest, batch);
-        self.first_timestamp.get_or_insert_with(|| roll_time(batch));
+        self.first_timestamp.get_or_insert_with(|| roll_time(batch.max_timestamp));
         if self.bytes_since_entry > u64::from(interval_bytes) {
             let last = batch.last_offset().since(self.base) as u32;
             self.offsets.push(OffsetEntry { last, position: position as u32 });
@@ -262,12 +188,19 @@ impl ActiveSegment {
     }
 
     fn note_time(&mut self) {
-        let Some(largest) = self.largest else { return };
+        let Some(largest) = self.largest.filter(|_| !self.has_unread) else { return };
         if self.last_indexed_time.is_none_or(|last| largest.timestamp > last) {
             let last = largest.offset.since(self.base) as u32;
             self.times.push(TimeEntry { timestamp: largest.timestamp, last });
             self.last_indexed_time = Some(largest.timestamp);
         }
+    }
+
+    /// All batches up to some offset were read, with this result. The later ones were appended by this process.
+    pub fn was_read(&mut self, largest: Option<MaxTimestamp>) {
+        let both = [self.largest, largest].into_iter().flatten();
+        self.largest = both.max_by_key(|it| (it.timestamp, std::cmp::Reverse(it.offset)));
+        self.has_unread = false;
     }
 
     pub fn note_append(&mut self, at: Offset, position: u64) {
@@ -300,7 +233,7 @@ impl ActiveSegment {
         if self.spill(home).is_err() {
             let _ = home.remove_indexes(self.base);
         }
-        Segment { base: self.base, size: self.size, largest: self.largest, is_unsynced: true }
+        Segment { is_unsynced: true, ..self.as_segment() }
     }
 
     /// The contents of the offset index and the time index of a complete segment of which no entry was written.
@@ -333,22 +266,14 @@ impl ActiveSegment {
 
     /// The same data in the form of a sealed segment.
     pub fn as_segment(&self) -> Segment {
-        Segment { base: self.base, size: self.size, largest: self.largest, is_unsynced: false }
+        let largest = self.largest.filter(|_| !self.has_unread);
+        let found = Segment::found(self.base..self.end, self.size);
+        Segment { measured: Some(self.size), largest, ..found }
     }
 
     /// The last time entry below `timestamp`.
     pub fn time_floor(&self, home: &LogFiles, timestamp: i64) -> Option<TimeEntry> {
         let open = || home.open(FileKind::TimeIndex, self.base);
         self.times.last_where(open, |entry| entry.timestamp < timestamp).ok().flatten()
-    }
-
-    /// Removes the index entries of batches that end above `to`.
-    pub fn truncate_indexes(&mut self, home: &LogFiles, to: Offset) -> io::Result<()> {
-        let base = self.base;
-        let open = |kind| move || home.open(kind, base);
-        self.offsets
-            .truncate(open(FileKind::OffsetIndex), |entry| base.plus(i64::from(entry.last)) < to)?;
-        self.times
-            .truncate(open(FileKind::TimeIndex), |entry| base.plus(i64::from(entry.last)) < to)
     }
 }

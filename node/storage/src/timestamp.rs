@@ -1,20 +1,17 @@
 //! Finding offsets by timestamp (ListOffsets).
 
 use std::io;
-use std::ops::ControlFlow;
 use std::sync::{Mutex, PoisonError};
 
 use kraft_model::{LeaderEpoch, Offset};
 
 use super::files::FileKind;
-use super::index::{self, TimeEntry};
+use super::index::TimeEntry;
 use super::log::SegmentedLog;
-use super::read::{HeaderWalk, locate};
 use super::segment::{LogFiles, Segment};
-use crate::fs::File;
-use kraft_records::{
-    InflateError, MAX_INFLATED, RecordBatch, RecordError, RecordReader, USUAL_INFLATED,
-};
+use crate::valid::ValidBatch;
+use crate::verify::{HOLE, not_a_batch};
+use kraft_records::{InflateError, MAX_INFLATED, RecordError, RecordReader, USUAL_INFLATED};
 
 /// Searches decompress one batch above [`USUAL_INFLATED`] at a time, because each may take [`MAX_INFLATED`] bytes.
 static INFLATING: Mutex<()> = Mutex::new(());
@@ -57,13 +54,13 @@ impl SegmentedLog {
     }
 
     fn timestamp_plan(&self, query: Query) -> TimestampPlan {
-        let segments = self.sealed.iter().copied().chain([self.active.as_segment()]);
         // Those before it are hidden.
         let first = self.segment_base(self.start);
         TimestampPlan {
             home: self.home.clone(),
             start: self.start,
-            segments: segments
+            segments: self
+                .segments()
                 .filter(|segment| segment.size > 0 && segment.base >= first)
                 .collect(),
             active_floor: None,
@@ -77,7 +74,7 @@ impl TimestampPlan {
     ///
     /// # Errors
     ///
-    /// I/O errors, and `InvalidData` if a segment does not contain record batches.
+    /// I/O errors, and `InvalidData` for a damaged batch that may have the record.
     pub fn run(self) -> io::Result<Option<TimestampHit>> {
         match self.query {
             Query::AtOrAfter(timestamp) => self.first_from(timestamp),
@@ -113,116 +110,95 @@ impl TimestampPlan {
     /// The largest timestamp of the segment's records that are not deleted.
     fn largest_after_start(&self, segment: &Segment) -> io::Result<Option<i64>> {
         let log = self.home.open(FileKind::Log, segment.base)?;
-        let from = locate(&log, segment.size, segment.floor(&self.home, self.start), self.start)?;
-        let (mut largest, mut cut) = (None, None);
-        HeaderWalk::new(&log, segment.size).visit(from, |position, batch| {
+        let mut batches = segment.batches(&self.home, &log, self.start)?;
+        let mut largest = None;
+        while let Some((_, batch)) = batches.next()? {
             if batch.base < self.start && !batch.has_append_time() {
-                cut = Some((position, *batch));
+                let note = |timestamp| {
+                    largest = largest.max(Some(timestamp));
+                    false
+                };
+                self.first_record(&batch, batches.bytes(&batch)?, note)
+                    .map_err(io::Error::other)?;
             } else if batch.record_count > 0 {
                 largest = largest.max(Some(batch.max_timestamp));
             }
-            ControlFlow::Continue(())
-        })?;
-        if let Some((position, batch)) = cut {
-            let note = |timestamp| {
-                largest = largest.max(Some(timestamp));
-                false
-            };
-            let bytes = log.read_at(position, batch.size)?;
-            self.first_record(&batch, &bytes, note).map_err(io::Error::other)?;
         }
         Ok(largest)
     }
 
     fn first_from(&self, timestamp: i64) -> io::Result<Option<TimestampHit>> {
         for (index, segment) in self.segments.iter().enumerate() {
-            let reaches = |largest: super::segment::MaxTimestamp| largest.timestamp >= timestamp;
-            if !segment.largest(&self.home)?.is_some_and(reaches) {
+            if segment.largest.is_some_and(|largest| largest.timestamp < timestamp) {
                 continue;
             }
-            let log = self.home.open(FileKind::Log, segment.base)?;
-            let is_active = index + 1 == self.segments.len();
-            let floor = if is_active { self.active_floor } else { None };
-            let from = self.search_from(segment, &log, floor, timestamp)?;
-            if let Some(hit) = self.search(segment, &log, from, timestamp)? {
+            let floor = self.active_floor.filter(|_| index + 1 == self.segments.len());
+            let from = self.search_from(segment, floor, timestamp)?;
+            if let Some(hit) = self.search(segment, from, timestamp)? {
                 return Ok(Some(hit));
             }
         }
         Ok(None)
     }
 
-    /// A position before which all batches are older than `timestamp`. Taken from the time index if
+    /// An offset below which all batches are older than `timestamp`. Taken from the time index if
     /// that agrees with the log.
     fn search_from(
         &self,
         segment: &Segment,
-        log: &File,
         known: Option<TimeEntry>,
         timestamp: i64,
-    ) -> io::Result<u64> {
-        let indexed = || -> io::Result<Option<TimeEntry>> {
-            let file = self.home.open(FileKind::TimeIndex, segment.base)?;
-            let count = index::entry_count::<TimeEntry>(&file)?;
-            index::last_where(&file, count, |entry: TimeEntry| entry.timestamp < timestamp)
-        };
-        let entry = known.or_else(|| indexed().ok().flatten());
-        let confirmed = match entry {
-            Some(entry) => segment.confirm(&self.home, log, entry)?,
-            None => None,
-        };
-        let offset = confirmed.map_or(self.start, |older| older.offset.plus(1).max(self.start));
-        locate(log, segment.size, segment.floor(&self.home, offset), offset)
+    ) -> io::Result<Offset> {
+        let is_older = |entry: TimeEntry| entry.timestamp < timestamp;
+        let indexed = || segment.last_entry(&self.home, FileKind::TimeIndex, is_older).ok()?;
+        let entry = known.or_else(indexed);
+        let older = entry.map_or(Ok(None), |entry| segment.confirm(&self.home, entry))?;
+        Ok(older.map_or(self.start, |(_, batch)| batch.end().max(self.start)))
     }
 
     fn search(
         &self,
         segment: &Segment,
-        log: &File,
-        from: u64,
+        from: Offset,
         timestamp: i64,
     ) -> io::Result<Option<TimestampHit>> {
-        let mut found = None;
-        HeaderWalk::new(log, segment.size).visit(from, |position, batch| {
-            if batch.max_timestamp < timestamp || batch.record_count == 0 {
-                return ControlFlow::Continue(());
+        let log = self.home.open(FileKind::Log, segment.base);
+        let log = log.inspect_err(|_| self.home.suspicion.note(segment.base))?;
+        let mut batches = segment.batches(&self.home, &log, from)?;
+        while let Some((_, batch)) = batches.next()? {
+            if batch.is_hole() {
+                self.home.suspicion.note(batch.base);
+                return Err(not_a_batch(HOLE));
             }
-            match self.in_batch(log, position, batch, timestamp) {
-                Ok(None) => ControlFlow::Continue(()),
-                result => {
-                    found = Some(result);
-                    ControlFlow::Break(())
-                }
+            if batch.max_timestamp >= timestamp
+                && batch.record_count > 0
+                && let Some(hit) = self.in_batch(&batch, batches.bytes(&batch)?, timestamp)
+            {
+                return Ok(Some(hit));
             }
-        })?;
-        found.unwrap_or(Ok(None))
+        }
+        Ok(None)
     }
 
-    fn in_batch(
-        &self,
-        log: &File,
-        position: u64,
-        batch: &RecordBatch,
-        timestamp: i64,
-    ) -> io::Result<Option<TimestampHit>> {
+    fn in_batch(&self, batch: &ValidBatch, bytes: &[u8], timestamp: i64) -> Option<TimestampHit> {
         let leader_epoch = batch.leader_epoch;
         let hit = |offset, timestamp| Some(TimestampHit { offset, timestamp, leader_epoch });
         let first = batch.base.max(self.start);
         if batch.has_append_time() {
-            return Ok(hit(first, batch.max_timestamp));
+            return hit(first, batch.max_timestamp);
         }
-        let bytes = log.read_at(position, batch.size)?;
-        match self.first_record(batch, &bytes, |time| time >= timestamp) {
-            Ok(found) => Ok(found.and_then(|(offset, timestamp)| hit(offset, timestamp))),
+        match self.first_record(batch, bytes, |time| time >= timestamp) {
+            Ok(found) => found.and_then(|(offset, timestamp)| hit(offset, timestamp)),
             // Earlier versions accepted batches that cannot be decompressed. The result is then the
             // beginning of the batch.
-            Err(_) => Ok(hit(first, batch.max_timestamp)),
+            Err(_) => hit(first, batch.max_timestamp),
         }
     }
 
     /// Offset and timestamp of the first record that is not deleted and has a wanted timestamp.
     fn first_record(
         &self,
-        batch: &RecordBatch,
+        batch: &ValidBatch,
         bytes: &[u8],
         mut is_wanted: impl FnMut(i64) -> bool,
     ) -> Result<Option<(Offset, i64)>, RecordError> {
@@ -239,12 +215,12 @@ impl TimestampPlan {
     fn first_within(
         &self,
         bound: usize,
-        batch: &RecordBatch,
+        batch: &ValidBatch,
         bytes: &[u8],
         mut is_wanted: impl FnMut(i64) -> bool,
     ) -> Result<Option<(Offset, i64)>, RecordError> {
         let mut scratch = Vec::new();
-        let mut reader = RecordReader::new(*batch, bytes, bound, &mut scratch)?;
+        let mut reader = RecordReader::new(**batch, bytes, bound, &mut scratch)?;
         while let Some(record) = reader.next()? {
             if record.offset >= self.start && is_wanted(record.timestamp_ms) {
                 return Ok(Some((record.offset, record.timestamp_ms)));

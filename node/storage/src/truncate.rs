@@ -1,16 +1,17 @@
 //! Removing the end of a log, or all of it: truncating and restarting.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use kraft_model::Offset;
 
-use super::error::StorageError;
+use super::error::{StorageError, is_damage};
 use super::files::FileKind;
 use super::log::SegmentedLog;
 use super::producers;
-use super::read::locate;
-use super::segment::ActiveSegment;
+use super::segment::{ActiveSegment, Segment};
+use super::survey::{Epochs, Survey};
 use crate::fs::{self, File, Mode};
 
 /// The suffix of a new first segment while it replaces all others.
@@ -33,8 +34,9 @@ impl SegmentedLog {
         }
         let to = to.max(self.start);
         self.version += 1;
-        let cut = self.lower_clean_point(to).and_then(|()| self.try_truncate(to));
-        if let Err(source) = cut.and_then(|()| self.truncate_aborted()) {
+        self.drop_imprints(|imprint| imprint.end > to);
+        self.lower_purge_point(to);
+        if let Err(source) = self.lower_clean_point(to).and_then(|()| self.try_truncate(to)) {
             let path = self.home.path(FileKind::Log, self.active.base);
             self.fail(StorageError::Io { operation: "truncate", path, source });
         }
@@ -47,49 +49,63 @@ impl SegmentedLog {
         self.flushed = self.flushed.min(self.end());
         self.epochs_changed |= self.epochs.truncate(self.end());
         self.flush_limits.lower(self.end());
+        self.appended.truncate(self.end());
         self.fit_holes();
         producers::remove_snapshots_above(&self.home.place, self.end());
     }
 
     fn try_truncate(&mut self, to: Offset) -> io::Result<()> {
-        let mut is_cut = false;
-        while self.active.base >= to {
-            let Some(previous) = self.sealed.pop() else { break };
+        if self.active.base >= to && !self.sealed.is_empty() {
             self.set_aside(self.active.base)?;
-            is_cut = previous.is_unsynced;
-            let interval = self.config.index_interval_bytes;
-            let loaded = ActiveSegment::load(&self.home, previous.base, previous.size, interval)?;
-            self.active = loaded.0;
+        } else {
+            self.roll();
         }
-        if self.active.end > to {
-            self.cut_active(to)?;
-            is_cut = true;
+        while self.sealed.len() > 1
+            && let Some(removed) = self.sealed.pop_if(|last| last.base >= to)
+        {
+            self.set_aside(removed.base)?;
         }
-        if self.active.size == 0 && !self.sealed.is_empty() {
-            // Nothing is left of it. If there is no other segment, the caller replaces it.
-            self.set_aside(self.active.base)?;
+        let Some(mut last) = self.sealed.pop() else { return Ok(()) };
+        if last.end > to {
+            let (size, end) = self.cut_point(last, to)?;
+            last = self.cut(last.base..end, size)?;
         }
         // Later records get a new segment. If they replaced the removed ones in the same file, a
         // power failure could leave a mixture of both.
-        self.roll();
-        if let Some(last) = self.sealed.last_mut() {
-            last.is_unsynced |= is_cut;
+        self.active = ActiveSegment::new(last.end);
+        self.names_changed = true;
+        if last.end > last.base {
+            self.sealed.push(Segment { is_unsynced: true, ..last });
+        } else if !self.sealed.is_empty() {
+            // Nothing is left of it. If there is no other segment, the caller replaces it.
+            self.set_aside(last.base)?;
         }
         Ok(())
     }
 
-    /// Removes the end of the active segment.
-    fn cut_active(&mut self, to: Offset) -> io::Result<()> {
-        let file = self.home.open(FileKind::Log, self.active.base)?;
-        let floor = self.active.floor(&self.home, to);
-        let position = locate(&file, self.active.size, floor, to)?;
-        file.set_len(position)?;
-        self.active.truncate_indexes(&self.home, to)?;
-        let interval = self.config.index_interval_bytes;
-        // The pending index entries belong to the old state; `load` adds what is missing.
-        self.active.spill(&self.home)?;
-        self.active = ActiveSegment::load(&self.home, self.active.base, position, interval)?.0;
-        Ok(())
+    /// The position and the base of the batch that contains `to`. If that is damaged, the segment keeps a hole up to `to`.
+    fn cut_point(&self, segment: Segment, to: Offset) -> io::Result<(u64, Offset)> {
+        match segment.batch_at(&self.home, to) {
+            Err(error) if is_damage(&error) && self.may_repair => {}
+            found => return Ok(found?.map_or((segment.size, to), |(at, batch)| (at, batch.base))),
+        }
+        let file = self.home.open(FileKind::Log, segment.base)?;
+        let mut first = None;
+        Survey::of(&file, segment, Epochs::Rising).runs(&mut |position, batch| {
+            first = first.or((batch.end() > to).then_some((position, batch.base.min(to))));
+            Ok(())
+        })?;
+        self.home.suspicion.note(segment.base);
+        Ok(first.unwrap_or((segment.size, to)))
+    }
+
+    /// Shortens a sealed segment and its indexes to these offsets.
+    pub(super) fn cut(&mut self, offsets: Range<Offset>, size: u64) -> io::Result<Segment> {
+        let segment = Segment { is_unsynced: true, ..Segment::found(offsets, size) };
+        self.home.open(FileKind::Log, segment.base)?.set_len(size)?;
+        segment.fit_indexes(&self.home)?;
+        self.truncate_aborted(segment.base, segment.end)?;
+        Ok(segment)
     }
 
     /// Removes all records; the empty log continues at `start`.
@@ -98,6 +114,7 @@ impl SegmentedLog {
             return;
         }
         self.note_start(None);
+        self.drop_imprints(|_| true);
         let bases: Vec<_> = self.sealed.iter().map(|segment| segment.base).collect();
         let bases = bases.into_iter().chain([self.active.base]);
         let replaced = self.lower_clean_point(Offset::ZERO).and_then(|()| {
@@ -114,6 +131,7 @@ impl SegmentedLog {
         self.active = ActiveSegment::new(start);
         (self.start, self.flushed) = (start, start);
         self.epochs.clear();
+        self.appended = Default::default();
         self.fit_holes();
         self.flush_limits.lower(Offset::ZERO);
         producers::remove_snapshots_above(&self.home.place, Offset(-1));

@@ -18,6 +18,8 @@ use crate::verified::{Border, Verified};
 pub(super) struct Expected {
     /// The offsets of the segment.
     pub segment: Range<Offset>,
+    /// C15: the size of its file, if a cleaning has written it.
+    pub size: Option<u64>,
     /// The offset of the batch at which the search begins, unless that is an entry of the index.
     pub floor: Offset,
     /// The epochs from the first offset of the read on.
@@ -90,6 +92,8 @@ impl Expected {
 pub(super) const OUT_OF_ORDER: BatchError =
     BatchError::Malformed("the batch does not follow the one before it");
 pub(super) const HOLE: BatchError = BatchError::Malformed("these records wait for their repair");
+pub(super) const OTHER_SIZE: BatchError =
+    BatchError::Malformed("the segment is not the one that compaction has written");
 pub(super) const WRONG_EPOCH: BatchError =
     BatchError::Malformed("the batch has another leader epoch than the log at its offset");
 

@@ -37,11 +37,12 @@ struct Chores<'a> {
 pub fn advance(dir: &Path, cluster: &Cluster, by_ms: u64, limit: Duration) -> Result<i64, Failure> {
     let mut chores = Chores::begin(dir, cluster, "cannot advance the clock", limit)?;
     chores.brokers(by_ms)?;
-    chores.run(Chore::Logs, "retention and compaction")?;
+    let done = chores.run(Chore::Logs, "retention and compaction")?;
+    let ends = done.into_iter().flat_map(|done| done.ends).collect();
     chores.run(Chore::Members { by_ms }, "the sessions of members")?;
     let mut total = 0;
     order(dir, cluster, |orders| {
-        orders.skips.add(now_ms() as i64, by_ms as i64);
+        orders.skip(now_ms() as i64, by_ms as i64, ends);
         total = orders.skips.total_ms();
     })?;
     let skipped = Instant::now();

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_model::Offset;
+use kraft_model::{Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -34,6 +34,9 @@ pub struct Done {
     pub controller: Option<(Offset, BTreeSet<i32>)>,
     /// The partitions that this broker leads.
     pub compacted: Vec<Compacted>,
+    /// The high watermarks of its logs, after [`Chore::Logs`].
+    #[serde(default)]
+    pub ends: Vec<(TopicPartition, Offset)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

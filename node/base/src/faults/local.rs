@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use kraft_model::time::{Skips, Time};
+use kraft_model::{Offset, TopicPartition};
 
 use super::{Chore, Done, End, Faults, Presence};
 use crate::tap::{TapKind, Taps};
@@ -34,6 +35,16 @@ impl Faults {
             .as_ref()
             .filter(|_| self.skipped_ms() > 0)
             .map(|shared| Arc::clone(&shared.state().skips))
+    }
+
+    /// W3: the partition's end at each skip, and the real time of that.
+    pub fn ends_at_skips(&self, id: TopicPartition) -> Vec<(Offset, i64)> {
+        let Some(shared) = self.shared.as_ref().filter(|_| self.skipped_ms() > 0) else {
+            return Vec::new();
+        };
+        let all = &shared.state().orders.ends_at_skips;
+        let own = all[all.partition_point(|it| it.0 < id)..].iter().take_while(|it| it.0 == id);
+        own.map(|&(_, end, real_ms)| (end, real_ms)).collect()
     }
 
     /// A member has sent a request on this connection. `None`: it was sent to another coordinator.

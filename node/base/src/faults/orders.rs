@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use kraft_model::ErrorCode;
 use kraft_model::time::Skips;
+use kraft_model::{ErrorCode, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 
 use super::Chore;
@@ -30,6 +30,9 @@ pub struct Orders {
     /// W3
     #[serde(default)]
     pub skips: Skips,
+    /// W3: the ends of logs, each with the real time of the first skip after it. In the order of partitions.
+    #[serde(default)]
+    pub ends_at_skips: Vec<(TopicPartition, Offset, i64)>,
     /// The files in which readers want events.
     #[serde(default)]
     pub taps: BTreeMap<String, TapKind>,
@@ -164,6 +167,14 @@ impl Orders {
     /// Where a node reports the last generation that it has read.
     pub fn seen_by(dir: &Path, node: i32) -> PathBuf {
         dir.join(format!("seen-{node}"))
+    }
+
+    /// Time is skipped at `now_ms`, when the replicas of partitions have these `ends`.
+    pub fn skip(&mut self, now_ms: i64, by_ms: i64, ends: Vec<(TopicPartition, Offset)>) {
+        self.skips.add(now_ms, by_ms);
+        self.ends_at_skips.extend(ends.into_iter().map(|(id, end)| (id, end, now_ms)));
+        self.ends_at_skips.sort_unstable();
+        self.ends_at_skips.dedup_by_key(|(id, end, _)| (*id, *end));
     }
 
     pub fn has_any(&self) -> bool {

@@ -99,11 +99,13 @@ impl Shard {
             }
             Command::LinkUp(peer) => {
                 self.sessions.drop_peer(peer);
+                self.adopted.forget(peer);
                 self.signs_of_life.note_change(self.now);
                 self.fetchers.link_up(peer);
             }
             Command::LinkDown(peer) => {
                 self.sessions.drop_peer(peer);
+                self.adopted.forget(peer);
                 self.fetchers.link_down(peer);
             }
             Command::Read { follower, id, position, outcome } => {
@@ -121,9 +123,12 @@ impl Shard {
             Command::LookAtStrays => self.look_at_strays(),
             Command::Reported => self.reports.in_flight = false,
             Command::ReadFailed(id, offset) => self.read_failed(id, offset),
+            Command::SearchFailed(id) => _ = self.follow_suspicion(id),
             Command::Checked(checked) => self.checked(checked),
             Command::Repair { peer, id, repair } => self.repair_message(peer, id, repair),
             Command::Repaired(repaired) => self.repaired(repaired),
+            Command::Trimmed(trimmed) => self.trimmed(trimmed),
+            Command::Ends(answer) => self.report_ends(answer),
             Command::SetAside { id, log } => self.begin_again(id, log),
             Command::DirectoryFailed(directory, failure) => {
                 self.directory_failed(&directory, &failure)

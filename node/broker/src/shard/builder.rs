@@ -112,6 +112,8 @@ impl ShardBuilder {
             haste: None,
             scrub: Scrub::new(now, config),
             repairs: Default::default(),
+            adopted: Default::default(),
+            is_trimming: false,
             watermarks_moved: Default::default(),
             recent: Default::default(),
             tails: Default::default(),

@@ -91,6 +91,8 @@ pub(crate) enum Command {
     Reported,
     /// A read at this offset has failed, so the log may be damaged.
     ReadFailed(TopicPartition, Offset),
+    /// A search by time has failed, so the log may be damaged.
+    SearchFailed(TopicPartition),
     Checked(CheckedLog),
     /// A message of another replica.
     Repair {
@@ -99,6 +101,7 @@ pub(crate) enum Command {
         repair: Repair<Records>,
     },
     Repaired(RepairedLog),
+    Trimmed(RepairedLog),
     /// Keep the log with this number under another name, and begin a new one.
     SetAside {
         id: TopicPartition,
@@ -112,6 +115,8 @@ pub(crate) enum Command {
     },
     /// Retention and compaction of all logs, or the compaction of one topic.
     Hasten(Option<String>, oneshot::Sender<Vec<kraft_base::faults::Compacted>>),
+    /// Report the high watermarks of all logs with records.
+    Ends(oneshot::Sender<Vec<(TopicPartition, Offset)>>),
     /// Flush, write checkpoints, stop.
     Shutdown(oneshot::Sender<Durability>),
 }

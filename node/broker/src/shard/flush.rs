@@ -157,6 +157,7 @@ impl Shard {
                     // there may be no further append that requests it.
                     self.flushes.want_full_segments(id, &slot.log);
                     self.step(id, Event::Flushed(to));
+                    self.follow_suspicion(id);
                 }
                 Err(failure) => self.fail(id, &failure),
             }

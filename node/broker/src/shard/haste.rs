@@ -45,6 +45,16 @@ impl Partitions {
         });
         join_all(answers).await.into_iter().flatten().flatten().collect()
     }
+
+    /// The high watermarks of the logs that have records.
+    pub async fn log_ends(&self) -> Vec<(TopicPartition, Offset)> {
+        let answers = self.0.shards.iter().map(|shard| {
+            let (answer, answered) = oneshot::channel();
+            shard.deliver(Command::Ends(answer));
+            answered
+        });
+        join_all(answers).await.into_iter().flatten().flatten().collect()
+    }
 }
 
 impl Shard {
@@ -61,6 +71,7 @@ impl Shard {
             self.slots.iter_mut().filter(|(_, it)| !it.is_offline && is_meant(&it.topic))
         {
             slot.log.roll();
+            slot.log.set_ends_at_skips(self.outside.faults.ends_at_skips(id));
             self.flushes.want_full_segments(id, &slot.log);
             left.insert(id, (slot.end(), None));
         }
@@ -73,6 +84,15 @@ impl Shard {
             compacted: Vec::new(),
             answer,
         });
+    }
+
+    pub(super) fn report_ends(&self, answer: oneshot::Sender<Vec<(TopicPartition, Offset)>>) {
+        let with_records =
+            self.slots.iter().filter(|(_, it)| it.replica.high_watermark() > it.start());
+        // The command may no longer wait.
+        drop(
+            answer.send(with_records.map(|(&id, it)| (id, it.replica.high_watermark())).collect()),
+        );
     }
 
     /// Goes on with the next log, unless the cleaner is at work.

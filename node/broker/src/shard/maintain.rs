@@ -16,8 +16,7 @@ use super::durability::Durability;
 #[cfg(test)]
 mod tests;
 
-/// The time from the start to the first retention, as in Kafka. It is short because a disk may be
-/// full, and not zero because the clock may be wrong after a boot.
+/// The time from the start to the first retention, as in Kafka. It is not zero because the clock may be wrong after a boot.
 const FIRST_RETENTION: Duration = Duration::from_secs(30);
 
 /// The longest time between two rounds of retention while a disk is full.
@@ -28,6 +27,8 @@ pub(super) struct Maintenance {
     checkpoint_interval: Duration,
     retention_at: Instant,
     retention_interval: Duration,
+    /// Earlier rounds are for a full disk, and take no record for old.
+    first_retention_at: Instant,
     /// The partitions that the present round of retention has not reached yet.
     unchecked: Vec<TopicPartition>,
     /// When the next round may begin if a disk is full.
@@ -41,13 +42,15 @@ impl Maintenance {
     pub fn new(now: Instant, config: &NodeConfig) -> Maintenance {
         let checkpoint_interval = config.watermark_checkpoint_interval;
         let retention_interval = config.retention_check_interval;
+        let first_retention_at = now + FIRST_RETENTION.min(retention_interval);
         Maintenance {
             checkpoint_at: now + checkpoint_interval,
             checkpoint_interval,
-            retention_at: now + FIRST_RETENTION.min(retention_interval),
+            retention_at: first_retention_at,
+            first_retention_at,
             retention_interval,
             unchecked: Vec::new(),
-            urgent_at: None,
+            urgent_at: Some(now + URGENT_RETENTION),
             hidden: BTreeSet::new(),
             hidden_at: now,
         }
@@ -115,8 +118,11 @@ impl Shard {
         if unchecked.is_empty() {
             unchecked.extend(self.slots.keys());
         }
+        let is_early = self.now < self.maintenance.first_retention_at;
+        // W1: without a confirmed time nothing is old, as in 1970.
+        let now_ms = self.outside.clock.now().confirmed().filter(|_| !is_early).unwrap_or(0);
         while let Some(id) = unchecked.pop_if(|_| slice.allows_more()) {
-            if self.expire_some(id) {
+            if self.expire_at(id, now_ms) {
                 unchecked.push(id);
             }
         }
@@ -125,6 +131,7 @@ impl Shard {
             self.count_strays();
         }
         self.maintenance.retention_at = match unchecked.is_empty() {
+            true if is_early => self.maintenance.first_retention_at,
             true => self.now + self.maintenance.retention_interval,
             false => Instant::now() + self.config.short_slice(),
         };
@@ -134,15 +141,21 @@ impl Shard {
 
     /// One step of retention. Returns whether more segments of the log may have expired.
     pub(super) fn expire_some(&mut self, id: TopicPartition) -> bool {
+        self.expire_at(id, self.outside.clock.now().confirmed().unwrap_or(0))
+    }
+
+    fn expire_at(&mut self, id: TopicPartition, now_ms: i64) -> bool {
         let Some(slot) = self.slots.get(&id) else { return false };
         slot.log.forget_old_reads();
         let (segments, producers) = (slot.log.segment_count(), slot.replica.producers().len());
-        self.delete_expired(id);
+        self.delete_expired(id, now_ms);
+        self.follow_suspicion(id);
         let Some(slot) = self.slots.get_mut(&id) else { return false };
         if slot.replica.producers().len() < producers {
             slot.log.producers_expired(slot.replica.producers());
         }
         slot.log.segment_count() + SEGMENTS_AT_ONCE <= segments
+            || slot.replica.decides_retention() && !slot.is_offline && slot.log.is_measuring()
     }
 
     /// Deletes segments that DeleteRecords or a leader's start has hidden, in slices as retention does.
@@ -163,26 +176,41 @@ impl Shard {
         self.maintenance.hidden_at = Instant::now() + self.config.short_slice();
     }
 
-    /// Forgets old producers, and deletes committed records by age and size, in whole segments.
-    fn delete_expired(&mut self, id: TopicPartition) {
-        // W1: without a confirmed time nothing is old, as in 1970.
-        let now = self.outside.clock.now().confirmed().unwrap_or(0);
+    /// Forgets old producers, and deletes committed records by age and size.
+    fn delete_expired(&mut self, id: TopicPartition, now: i64) {
         if now > 0 {
             let expiration = self.live.producer_id_expiration.as_millis() as i64;
             let now = now.saturating_add(self.outside.faults.skipped_ms());
             self.step(id, Event::ProducersChecked { now, expiration });
         }
         let Some(slot) = self.slots.get_mut(&id).filter(|slot| !slot.is_offline) else { return };
-        if !slot.replica.decides_retention() {
-            return;
+        let is_full = !self.metrics.space.admits_producer(&slot.directory, 0);
+        if is_full {
+            slot.log.roll_for_room();
+            self.flushes.want_full_segments(id, &slot.log);
         }
-        slot.log.set_skips(self.outside.faults.skips());
-        match slot.log.retention_start(now, slot.replica.high_watermark()) {
-            Ok(start) => self.move_start(id, start),
-            Err(error) => {
-                tracing::warn!(?id, %error, "cannot determine a log's age");
-                self.scrub.suspect(id, slot.start()..slot.end());
+        if slot.replica.decides_retention() {
+            slot.log.set_skips(self.outside.faults.skips());
+            self.apply_retention_to(id, now, is_full);
+        }
+        if is_full {
+            self.trim(id);
+        }
+    }
+
+    /// On a full disk, retention also takes the beginning of a segment.
+    fn apply_retention_to(&mut self, id: TopicPartition, now_ms: i64, is_full: bool) {
+        let Some(slot) = self.slots.get_mut(&id) else { return };
+        let committed = slot.replica.high_watermark();
+        let start = slot.log.retention_start(now_ms, committed).and_then(|start| {
+            match is_full && start == slot.start() {
+                true => Ok(slot.log.expired_in_first_segment(now_ms)?.min(committed)),
+                false => Ok(start),
             }
+        });
+        match start {
+            Ok(start) => self.move_start(id, start),
+            Err(error) => tracing::warn!(?id, %error, "cannot determine a log's age"),
         }
     }
 

@@ -41,6 +41,7 @@ mod partitions;
 mod peer_repairs;
 mod produce;
 mod publish;
+mod purged;
 mod query;
 mod reads;
 mod recent;
@@ -61,6 +62,7 @@ mod throttle;
 mod timers;
 mod traffic;
 mod transactions;
+mod trim;
 mod turn;
 mod watches;
 mod watermarks;
@@ -152,6 +154,9 @@ struct Shard {
     reports: reports::Reports,
     scrub: scrub::Scrub,
     repairs: repair::Repairs,
+    adopted: purged::Adopted,
+    /// Whether a job divides a segment to free its deleted records.
+    is_trimming: bool,
     watermarks_moved: BTreeSet<TopicPartition>,
     tails: replicate::Tails,
     /// The logs that keep their last batches in memory, and until when.

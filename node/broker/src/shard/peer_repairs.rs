@@ -41,6 +41,8 @@ impl Shard {
             Repair::Overruled(objection) => {
                 self.step(id, Event::Overruled { leader: peer, objection })
             }
+            Repair::Purged(point) => self.purged(peer, id, point),
+            Repair::Adopted(point) => self.note_adopted(peer, id, point),
             Repair::Wanted { from, to } => self.supply(peer, id, from, to),
             Repair::Found { from, supply } => self.found_records(peer, id, from, supply),
         }
@@ -69,6 +71,10 @@ impl Shard {
                 }
             }
         });
+        // C14: the records may lack tombstones that the other replica had.
+        if let Some(point) = slot.map(|it| it.log.purge_point()).filter(|point| from < point.0) {
+            self.send_repair(peer, id, Repair::Purged(point));
+        }
         let (peers, handle) = (self.outside.peers.clone(), self.handle.clone());
         drop(kraft_platform::spawn_blocking(move || {
             let read =

@@ -206,6 +206,10 @@ impl Shard {
         if header.size > slot.settings.max_message_bytes && !is_mirrored {
             return Err(ErrorCode::MessageTooLarge);
         }
+        // D10: the damaged records may be what shows that this batch is a duplicate, or that a transaction is open.
+        if slot.log.has_holes() && self.repairs.is_likely(id) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
         if !self.admits(slot, origin, bytes.len()) {
             self.give_way(id);
             return Err(ErrorCode::KafkaStorageError);

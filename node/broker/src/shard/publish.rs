@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kraft_model::metadata::{Changes, FormatLevel, Image, effective_min_isr};
 use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{ErrorCode, NodeId, Offset, Shipped, TopicPartition};
-use kraft_storage::{FoundLog, OpenError, Stray};
+use kraft_storage::{FoundLog, LogManager, OpenError, Stray};
 
 use super::Shard;
 use super::dependencies::DiskFailure;
@@ -100,12 +100,17 @@ impl Shard {
         if slot.settings.cleaning.is_some() {
             self.cleaner.expect_dirt(id, self.now);
         }
+        if self.image.format_level() >= FormatLevel::PEER_LOGINS {
+            slot.log.allow_purge_points();
+        }
         if self.image.format_level() >= FormatLevel::REPAIRS && !slot.replica.may_report() {
             slot.log.allow_repairs();
-            let has_holes = slot.log.has_holes();
-            add(&self.metrics.damage_found, slot.log.holes().len());
+            let holes = slot.log.holes();
+            add(&self.metrics.damage_found, holes.len());
             self.step(id, Event::MayReport);
-            if has_holes {
+            if !holes.is_empty() {
+                // An operator may have put the segment back.
+                holes.iter().for_each(|hole| self.scrub.suspect(id, hole.from..hole.to));
                 self.want_repair(id, None);
             }
         }
@@ -121,11 +126,23 @@ impl Shard {
     /// D3: the follower's log is kept under another name, and an empty one takes its place.
     pub(super) fn begin_again(&mut self, id: TopicPartition, log: u64) {
         let slot = self.slots.get(&id).filter(|slot| slot.log.number() == log && !slot.is_offline);
-        let Some(slot) = slot.filter(|slot| !slot.partition.depends_on(self.me)) else { return };
+        if slot.is_some_and(|slot| !slot.partition.depends_on(self.me)) {
+            let why = "it has committed records that its leader's log has replaced";
+            self.replace_log(id, |disks, stray| disks.replace(stray, why));
+        }
+    }
+
+    /// The replica begins again with an empty log. `dispose` takes the old one away.
+    pub(super) fn replace_log(
+        &mut self,
+        id: TopicPartition,
+        dispose: impl FnOnce(&LogManager, Stray),
+    ) {
+        let Some(slot) = self.slots.get(&id) else { return };
         let (settings, view) = (Arc::clone(&slot.settings), Box::new(*slot.replica.view()));
         let Some(stray) = self.remove(id) else { return };
         let topic = Arc::clone(&stray.topic);
-        self.disks.replace(stray, "it has committed records that its leader's log has replaced");
+        dispose(&self.disks, stray);
         self.apply_partition(ChangedPartition { id, topic, settings, view });
     }
 
@@ -151,7 +168,14 @@ impl Shard {
                 found
             }
         };
-        let FoundLog { log, high_watermark, producers, ending, directory, .. } = found;
+        let FoundLog { mut log, high_watermark, producers, ending, directory, .. } = found;
+        log.set_ends_at_skips(self.outside.faults.ends_at_skips(id));
+        if self.image.format_level() >= FormatLevel::REPAIRS
+            && let Some(partition) = self.image.partition(id)
+            && let Some(at) = log.doubt_epoch_above(partition.leader_epoch, high_watermark)
+        {
+            self.scrub.suspect(id, at..at.plus(1));
+        }
         let me = self.me;
         let track = self.recorder.begin(&log, || Start {
             id,

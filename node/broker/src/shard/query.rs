@@ -7,7 +7,7 @@ use kraft_storage::TimestampPlan;
 use tokio::sync::oneshot;
 
 use super::Shard;
-use super::command::{Asked, OffsetQuery};
+use super::command::{Asked, Command, OffsetQuery};
 use super::hosted::HostedReplica;
 
 impl Shard {
@@ -18,8 +18,13 @@ impl Shard {
             Ok(Listed::Now(listed)) => drop(answer.send(Ok(listed))),
             Err(error) => drop(answer.send(Err(error))),
             Ok(Listed::Search { plan, below }) => {
+                let shard = self.handle.clone();
                 drop(kraft_platform::spawn_blocking(move || {
-                    let _ = answer.send(search(plan, below));
+                    let found = search(plan, below);
+                    if found.is_err() {
+                        shard.deliver(Command::SearchFailed(id));
+                    }
+                    let _ = answer.send(found);
                     drop(turn);
                 }));
             }

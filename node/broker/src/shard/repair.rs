@@ -49,6 +49,8 @@ struct Wanted {
     flawed: Option<Offset>,
     /// The operator was told that no replica has some records.
     is_reported: bool,
+    /// No pass has ended without hope.
+    is_likely: bool,
 }
 
 /// The collection of records for one segment.
@@ -62,11 +64,17 @@ struct Attempt {
     patch: Vec<Records>,
     /// Every other replica has responded that it lacks the records that are not in `patch`.
     is_final: bool,
+    accepts_loss: bool,
     /// `None` while the job runs.
     deadline: Option<Instant>,
 }
 
 impl Repairs {
+    /// Whether the log's repair has only begun, and other replicas may have its records. That takes some seconds at most.
+    pub fn is_likely(&self, id: TopicPartition) -> bool {
+        self.logs.get(&id).is_some_and(|it| it.is_likely && it.pause < PAUSES.1)
+    }
+
     pub fn next_due(&self) -> Option<Instant> {
         match &self.attempt {
             Some(attempt) => attempt.deadline,
@@ -80,7 +88,9 @@ impl Shard {
     pub(super) fn want_repair(&mut self, id: TopicPartition, flawed: Option<Offset>) {
         let (at, pause, from) = (self.now, PAUSES.0, Offset::ZERO);
         let flawed = flawed.or(self.repairs.logs.get(&id).and_then(|it| it.flawed));
-        let wanted = Wanted { at, pause, from, has_hope: false, flawed, is_reported: false };
+        let is_likely = !self.sources(id).is_empty();
+        let wanted =
+            Wanted { at, pause, from, has_hope: false, flawed, is_reported: false, is_likely };
         self.repairs.logs.insert(id, wanted);
         if self.slots.get(&id).is_some_and(|slot| slot.log.has_holes()) {
             self.step(id, Event::Damaged(true));
@@ -120,13 +130,25 @@ impl Shard {
         if first.is_some_and(|first| first == offset) {
             wanted.from = end;
         }
-        // Other replicas may have other records above the high watermark.
-        let committed = slot.replica.high_watermark().min(end);
+        // Other replicas may have other records above the high watermark. A leader that cannot give way has to ask all the
+        // same, because its followers cannot pass the hole. They send only what is committed, and that is in its log.
+        let is_alone = slot.replica.is_leader() && slot.partition.isr.len() == 1;
+        let committed = if is_alone { end } else { slot.replica.high_watermark().min(end) };
         let is_final = holes.iter().all(|hole| hole.from >= end || hole.to <= committed);
         let holes = holes.iter().filter_map(|hole| hole.within(offset, committed)).collect();
         let (log, sources, patch) = (slot.log.number(), self.sources(id), Vec::new());
-        self.repairs.attempt =
-            Some(Attempt { id, log, offset, holes, sources, patch, is_final, deadline: None });
+        let (accepts_loss, deadline) = (false, None);
+        self.repairs.attempt = Some(Attempt {
+            id,
+            log,
+            offset,
+            holes,
+            sources,
+            patch,
+            is_final,
+            accepts_loss,
+            deadline,
+        });
         self.ask_for_records();
     }
 
@@ -203,10 +225,11 @@ impl Shard {
         let is_final = attempt.is_final && attempt.holes.is_empty();
         let end = slot.log.segment_end(offset);
         let is_whole = slot.log.holes().iter().all(|hole| hole.within(offset, end).is_none());
-        let accepts_loss =
-            is_final && attempt.patch.is_empty() && slot.settings.unclean && !is_whole;
+        let is_hopeless = is_final && attempt.patch.is_empty() && !is_whole;
+        let corrects_epochs = is_hopeless && slot.log.has_wrong_epochs(offset);
+        let accepts_loss = is_hopeless && slot.settings.unclean && !corrects_epochs;
         wanted.has_hope |= !is_final;
-        if attempt.patch.is_empty() && !accepts_loss && !is_whole {
+        if attempt.patch.is_empty() && !accepts_loss && !corrects_epochs && !is_whole {
             return;
         }
         let Some(mut job) = slot.log.repair_job(offset) else { return };
@@ -215,7 +238,8 @@ impl Shard {
             error!(log = %log.display(), %offset, "damaged records are given up: no replica has them, and unclean.leader.election.enable is true");
         }
         (job.patch, job.accepts_loss) = (std::mem::take(&mut attempt.patch), accepts_loss);
-        self.repairs.attempt = Some(Attempt { deadline: None, ..attempt });
+        job.corrects_epochs = corrects_epochs;
+        self.repairs.attempt = Some(Attempt { deadline: None, accepts_loss, ..attempt });
         let handle = self.handle.clone();
         drop(kraft_platform::spawn_blocking(move || {
             let bytes = job.patch.iter().map(|records| records.bytes.len()).sum();
@@ -225,22 +249,30 @@ impl Shard {
 
     pub(super) fn repaired(&mut self, repaired: RepairedLog) {
         let RepairedLog { id, log, bytes, result } = repaired;
-        let offset = self.repairs.attempt.take().map_or(Offset::ZERO, |attempt| attempt.offset);
+        let Some(Attempt { offset, accepts_loss, .. }) = self.repairs.attempt.take() else {
+            return;
+        };
         let slot = self.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
         let Some((slot, wanted)) = slot.zip(self.repairs.logs.get_mut(&id)) else { return };
-        let before = slot.log.holes();
+        let (before, end) = (slot.log.holes(), slot.log.segment_end(offset));
         match result.map(|repaired| slot.log.repaired(repaired)) {
             Ok(true) if slot.log.holes() != before => {
                 add(&self.metrics.bytes_repaired, bytes);
-                if bytes == 0 {
+                if accepts_loss {
                     let closed = offsets_in(&before).saturating_sub(offsets_in(&slot.log.holes()));
                     add(&self.metrics.records_given_up, closed);
                 }
                 // The segment may have more holes than one job could fill.
                 wanted.from = wanted.from.min(offset);
             }
-            Ok(_) => {}
+            // The disk had room only to divide the segment.
+            Ok(true) if slot.log.segment_end(offset) < end => {
+                wanted.from = wanted.from.min(offset);
+                wanted.flawed = wanted.flawed.or(before.is_empty().then_some(offset));
+            }
+            Ok(_) => wanted.has_hope = true,
             Err(error) => {
+                wanted.has_hope = true;
                 slot.log.end_cleaning();
                 warn!(error = explain(&error), "a repair has failed, and will be repeated");
             }
@@ -250,6 +282,9 @@ impl Shard {
         if let Some(failure) = slot.log.failure() {
             let failure = failure.into();
             self.fail(id, &failure);
+        } else if !before.is_empty() && !slot.log.has_holes() && wanted.flawed.is_none() {
+            // At once, because the next marker needs the producers of the repaired records.
+            self.end_pass(id);
         }
     }
 
@@ -270,6 +305,7 @@ impl Shard {
             return self.step(id, Event::Damaged(false));
         };
         let has_hope = std::mem::take(&mut wanted.has_hope);
+        wanted.is_likely &= has_hope;
         if !has_hope
             && slot.replica.may_report()
             && !std::mem::replace(&mut wanted.is_reported, true)

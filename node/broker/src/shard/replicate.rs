@@ -62,6 +62,10 @@ impl Shard {
             }
         };
         let Some(end) = self.slots.get(&id).map(HostedReplica::end) else { return };
+        if from < end && !self.may_continue(id, follower, position) {
+            let refusal = FetchOutcome::Refused(ErrorCode::ReplicaNotAvailable);
+            return self.sessions.respond(follower, id, position, refusal);
+        }
         if from >= end {
             if self.sessions.queue_watermark(follower, id, high_watermark, log_start) {
                 self.watermarks_at.get_or_insert(self.now + WATERMARK_DELAY);

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use kraft_config::NodeConfig;
+use kraft_model::replica::Event;
 use kraft_model::{Offset, TopicPartition};
 use kraft_storage::{CheckJob, Findings, Flaw, explain};
 use tracing::{error, warn};
@@ -60,6 +61,13 @@ impl Shard {
         if !slot.log.holes().iter().any(|hole| (hole.from..hole.to).contains(&offset)) {
             self.scrub.suspect(id, offset..offset.plus(1));
         }
+    }
+
+    /// D10: checks the segment in which the log or one of its jobs has met damage. Returns whether there is one.
+    pub(super) fn follow_suspicion(&mut self, id: TopicPartition) -> bool {
+        let Some(slot) = self.slots.get(&id) else { return false };
+        let offset = slot.log.take_suspicion().filter(|offset| *offset < slot.end());
+        offset.inspect(|offset| self.read_failed(id, *offset)).is_some()
     }
 
     /// For reads that end on another thread.
@@ -147,6 +155,7 @@ impl Shard {
         let CheckedLog { id, log, from, is_urgent, bytes, began, result } = checked;
         add(&self.metrics.bytes_scrubbed, bytes as usize);
         let slot = self.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
+        let had_holes = slot.as_ref().is_some_and(|slot| slot.log.has_holes());
         let findings = slot.and_then(|slot| match result {
             Ok(checked) => {
                 let mut findings = slot.log.checked(checked)?;
@@ -169,6 +178,10 @@ impl Shard {
         }
         if let Some(findings) = findings {
             self.note_findings(id, findings);
+        }
+        // The segment was put back, and the next marker needs its producers.
+        if had_holes && self.slots.get(&id).is_some_and(|slot| !slot.log.has_holes()) {
+            self.step(id, Event::Repaired);
         }
     }
 
@@ -193,6 +206,9 @@ impl Shard {
         }
         for hole in &holes {
             let next = match slot.replica.may_report() {
+                true if slot.log.is_outdated(hole.from) => {
+                    "their segment is not the one that compaction has written, so it is fetched again"
+                }
                 true => "they are fetched again if another replica has them",
                 false => {
                     "raise the format level with 'kraft features upgrade', so that they are repaired"

@@ -87,7 +87,13 @@ impl Shard {
                 self.watermarks_moved.insert(id);
             }
             Effect::Flush => self.flushes.want(id),
-            Effect::Truncated(to) => tracing::info!(?id, %to, "the log is truncated"),
+            Effect::Truncated(to) => {
+                tracing::info!(?id, %to, "the log is truncated");
+                // The state of its producers ends at the damage, until the repair reads it again.
+                if self.follow_suspicion(id) {
+                    self.want_repair(id, None);
+                }
+            }
             Effect::SetTimer(timer) => {
                 let after = match timer {
                     Timer::Lag(_) => self.config.replica_lag_time_max,
@@ -101,6 +107,7 @@ impl Shard {
             Effect::Became { leader, epoch } => {
                 tracing::debug!(?id, leader, %epoch, "the replica has a new role");
                 self.shares.changed(id);
+                self.fit_purge_point(id);
                 self.expect_followers(id, leader);
                 self.observe_leadership(id);
                 self.report_leadership(id, epoch, leader);

@@ -7,25 +7,18 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::fs::File;
+use kraft_model::Offset;
+
+use crate::files::FileKind;
 use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
 use crate::log_path::LogPath;
-use crate::read::not_a_batch;
-use crate::segment::Segment;
-use crate::verify::{HOLE, OUT_OF_ORDER};
-use kraft_model::Offset;
-use kraft_records::RecordBatch;
+use crate::segment::{LogFiles, Segment};
+use crate::valid::ValidBatch;
+use crate::verify::{HOLE, not_a_batch};
 
 /// The maximum delay until a job notices that it should stop.
 const NOTICE: Duration = Duration::from_millis(100);
-
-/// A segment to clean, and the offset after its last one.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Input {
-    pub segment: Segment,
-    pub end: Offset,
-}
 
 /// Pauses after each read for as long as the work has taken, or longer to keep the rate.
 pub(super) struct Pace {
@@ -57,40 +50,28 @@ impl Pace {
     }
 }
 
-/// Calls `visit` with each batch from `position` on, until it breaks. Returns whether it reached
+/// Calls `visit` with each batch from the offset `from` on, until it breaks. Returns whether it reached
 /// the end. D8: damaged batches must not decide which records stay, or get a new checksum.
 pub(super) fn visit(
-    file: &File,
-    input: &Input,
-    mut position: u64,
+    log: &LogFiles,
+    segment: &Segment,
+    from: Offset,
     pace: &mut Pace,
-    mut visit: impl FnMut(&RecordBatch, &[u8]) -> io::Result<ControlFlow<()>>,
+    mut visit: impl FnMut(&ValidBatch, &[u8]) -> io::Result<ControlFlow<()>>,
 ) -> io::Result<bool> {
-    let (size, mut next) = (input.segment.size, (position == 0).then_some(input.segment.base));
-    while position < size {
-        let left = (size - position) as usize;
-        let mut bytes = file.read_at(position, CLEANER_READ.min(left))?;
-        let first = RecordBatch::read_header(&bytes).map_err(not_a_batch)?;
-        if first.size > bytes.len() {
-            bytes = file.read_at(position, first.size)?;
+    let file = log.open(FileKind::Log, segment.base)?;
+    let (mut batches, mut unpaid) = (segment.batches(log, &file, from)?, 0);
+    while let Some((_, batch)) = batches.next()? {
+        if batch.is_hole() {
+            return Err(not_a_batch(HOLE));
         }
-        let mut at = 0;
-        // An incomplete batch at the end is read again as the first of the next part.
-        while let Ok(batch) = RecordBatch::read(&bytes[at..]) {
-            if batch.is_hole() {
-                return Err(not_a_batch(HOLE));
-            }
-            if next.replace(batch.end()).is_some_and(|next| next != batch.base) {
-                return Err(not_a_batch(OUT_OF_ORDER));
-            }
-            batch.verify(&bytes[at..]).map_err(not_a_batch)?;
-            if visit(&batch, &bytes[at..at + batch.size])?.is_break() {
-                return Ok(false);
-            }
-            at += batch.size;
+        if visit(&batch, batches.bytes(&batch)?)?.is_break() {
+            return Ok(false);
         }
-        position += at as u64;
-        pace.pause(at)?;
+        unpaid += batch.size;
+        if unpaid >= CLEANER_READ {
+            pace.pause(std::mem::take(&mut unpaid))?;
+        }
     }
-    if next == Some(input.end) { Ok(true) } else { Err(not_a_batch(OUT_OF_ORDER)) }
+    pace.pause(unpaid).map(|()| true)
 }

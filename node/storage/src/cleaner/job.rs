@@ -10,7 +10,7 @@ use kraft_model::cleaner::{
 };
 use kraft_model::{Offset, ProducerId, Shipped};
 
-use super::batches::{Input, Pace, visit};
+use super::batches::{Pace, visit};
 use super::keys::KeyMap;
 use super::output::Output;
 use super::points;
@@ -20,9 +20,10 @@ use crate::aborted_checksums::Checksum;
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
 use crate::lease::Lease;
-use crate::producers::{SnapshotSource, last_batches};
-use crate::read::{Floor, locate};
+use crate::producer_source::SnapshotSource;
+use crate::producers::last_batches;
 use crate::segment::{LogFiles, Segment};
+use crate::valid::ValidBatch;
 use kraft_records::{RecordBatch, Retained};
 
 /// The parameters of a cleaning: the records that it may remove, and the resources that it may use.
@@ -64,7 +65,7 @@ pub struct CleanJob {
     pub(super) lease: Lease,
     pub(super) order: CleaningOrder,
     pub(super) points: CleanPoints,
-    pub(super) inputs: VecDeque<Input>,
+    pub(super) inputs: VecDeque<Segment>,
     pub(super) producers: SnapshotSource,
     pub(super) segment_bytes: u64,
     pub(super) interval_bytes: u32,
@@ -73,6 +74,8 @@ pub struct CleanJob {
     pub(super) plan: Option<Plan>,
     /// The segments with abort markers.
     pub(super) with_aborted: Vec<(Offset, Checksum)>,
+    /// C15: the number for the imprints of new segments.
+    pub(super) imprint: Option<u64>,
 }
 
 /// The result of reading the dirty part of the log.
@@ -110,7 +113,7 @@ impl CleanJob {
         let end = plan.sweep.end();
         let mut group = None;
         while group.is_none()
-            && let Some(first) = self.take_if(|input| input.segment.base < end)
+            && let Some(first) = self.take_if(|input| input.base < end)
         {
             group = self.rewrite(first, &mut plan)?;
         }
@@ -118,7 +121,7 @@ impl CleanJob {
         Ok(group)
     }
 
-    fn take_if(&mut self, is_wanted: impl Fn(&Input) -> bool) -> Option<Input> {
+    fn take_if(&mut self, is_wanted: impl Fn(&Segment) -> bool) -> Option<Segment> {
         if self.inputs.front().is_some_and(is_wanted) { self.inputs.pop_front() } else { None }
     }
 
@@ -142,14 +145,12 @@ impl CleanJob {
         let mut keys = KeyMap::new(self.order.memory);
         let aborted = AbortedRanges::read(&self.log, &self.with_aborted)?;
         let mut survey = Survey::new(Shipped, &self.points, aborted.aborts());
-        for input @ Input { segment, .. } in self.inputs.iter().filter(|input| input.end > clean) {
+        for segment in self.inputs.iter().filter(|input| input.end > clean) {
             let newest = segment.largest(&self.log)?.map_or(i64::MIN, |newest| newest.timestamp);
             if !policy.is_old_enough(newest, now_ms) {
                 break;
             }
-            let file = self.log.open(FileKind::Log, segment.base)?;
-            let from = locate(&file, segment.size, Floor::START, clean.max(segment.base))?;
-            let is_read = visit(&file, input, from, &mut self.pace, |batch, bytes| {
+            let is_read = visit(&self.log, segment, clean, &mut self.pace, |batch, bytes| {
                 match survey.read(&outline(batch), keys.is_full()) {
                     Reading::Stop => return Ok(ControlFlow::Break(())),
                     Reading::Keys => keys.add(batch, bytes, &mut scratch)?,
@@ -168,21 +169,21 @@ impl CleanJob {
     }
 
     /// C9: writes a segment and those after it as one, as long as they fit. `None` if nothing changes.
-    fn rewrite(&mut self, first: Input, plan: &mut Plan) -> io::Result<Option<Group>> {
-        let base = first.segment.base;
+    fn rewrite(&mut self, first: Segment, plan: &mut Plan) -> io::Result<Option<Group>> {
+        let base = first.base;
         let staging = Staging::new(&self.log, base)?;
         let mut output = Output::new(staging.files(), base, self.interval_bytes)?;
         let (mut last, mut modified) = (first, SystemTime::UNIX_EPOCH);
         let (mut is_changed, mut next) = (false, Some(first));
         while let Some(input) = next {
             is_changed |= self.copy(input, plan, &mut output)?;
-            let file = self.log.open(FileKind::Log, input.segment.base)?;
+            let file = self.log.open(FileKind::Log, input.base)?;
             modified = modified.max(file.status()?.modified);
             last = input;
             let room = self.segment_bytes.saturating_sub(output.size());
             next = self.take_if(|next| {
-                next.segment.base < plan.sweep.end()
-                    && next.segment.size <= room
+                next.base < plan.sweep.end()
+                    && next.size <= room
                     && next.end.since(base) <= i64::from(i32::MAX)
             });
             is_changed |= next.is_some();
@@ -190,16 +191,15 @@ impl CleanJob {
         if !is_changed {
             return Ok(None);
         }
-        let (segment, aborted) = output.finish(modified)?;
+        let (segment, aborted) = output.finish(modified, self.imprint)?;
         let swap = staging.complete(&self.lease, last.end)?;
         Ok(Some(Group { swap, segment, aborted }))
     }
 
     /// Copies the remaining records of a segment. Returns whether anything has changed.
-    fn copy(&mut self, from: Input, plan: &mut Plan, to: &mut Output) -> io::Result<bool> {
-        let file = self.log.open(FileKind::Log, from.segment.base)?;
+    fn copy(&mut self, from: Segment, plan: &mut Plan, to: &mut Output) -> io::Result<bool> {
         let (mut is_changed, mut scratch) = (false, Vec::new());
-        visit(&file, &from, 0, &mut self.pace, |batch, bytes| {
+        visit(&self.log, &from, from.base, &mut self.pace, |batch, bytes| {
             match plan.fate(batch, bytes, &mut scratch)? {
                 Fate::Whole => {
                     to.push(bytes)?;
@@ -228,7 +228,7 @@ impl Plan {
     /// What is left of the next batch.
     fn fate(
         &mut self,
-        batch: &RecordBatch,
+        batch: &ValidBatch,
         bytes: &[u8],
         scratch: &mut Vec<u8>,
     ) -> io::Result<Fate<Vec<u8>>> {
@@ -262,7 +262,7 @@ impl Plan {
     }
 }
 
-fn outline(batch: &RecordBatch) -> BatchOutline {
+fn outline(batch: &ValidBatch) -> BatchOutline {
     let (header, is_control) = (batch.header(), batch.is_control());
     BatchOutline { header, is_control, has_records: batch.record_count != 0 }
 }

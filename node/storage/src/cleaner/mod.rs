@@ -14,6 +14,7 @@
 //! segments itself, by a truncation or by retention, first revokes the job's [`Lease`](crate::lease::Lease).
 
 mod batches;
+mod imprints;
 mod job;
 mod keys;
 mod output;
@@ -21,6 +22,7 @@ mod points;
 mod staging;
 mod swap;
 
+pub(super) use imprints::Imprint;
 pub(super) use job::Group;
 pub use job::{CleanJob, Cleaned, CleaningOrder};
 pub(super) use output::Output;

@@ -6,6 +6,7 @@ use std::time::SystemTime;
 
 use kraft_model::{LeaderEpoch, Offset};
 
+use super::Imprint;
 use crate::aborted::Aborted;
 use crate::aborted_checksums::Checksum;
 use crate::files::FileKind;
@@ -14,6 +15,7 @@ use crate::index::Entry;
 use crate::limits::{CLEANER_LEAVES, CLEANER_READ};
 use crate::read::not_a_batch;
 use crate::segment::{ActiveSegment, LogFiles, Segment};
+use crate::valid::ValidBatch;
 use kraft_records::RecordBatch;
 
 /// Removed batches for which no gap was written yet.
@@ -83,7 +85,7 @@ impl Output {
     }
 
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let batch = RecordBatch::read(bytes).map_err(not_a_batch)?;
+        let batch = ValidBatch::read(bytes, self.segment.end).map_err(not_a_batch)?;
         // Records can be larger when they are compressed again, and the index has no larger positions.
         if self.segment.size > i32::MAX as u64 {
             return Err(io::Error::other("the compacted segment would have more than 2 GiB"));
@@ -110,7 +112,12 @@ impl Output {
 
     /// Flushes the segment and its indexes. Its files get the modification time `modified`, which
     /// retention uses for records without timestamps. Returns the checksum of its aborted transactions, if it has any.
-    pub fn finish(mut self, modified: SystemTime) -> io::Result<(Segment, Option<Checksum>)> {
+    /// With a `number` it gets an imprint.
+    pub fn finish(
+        mut self,
+        modified: SystemTime,
+        number: Option<u64>,
+    ) -> io::Result<(Segment, Option<Checksum>)> {
         self.close_gap()?;
         self.write_buffer()?;
         self.file.set_modified(modified)?;
@@ -128,6 +135,11 @@ impl Output {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => return Err(error),
             }
+        }
+        if let Some(number) = number {
+            let Segment { base, end, size, .. } = segment;
+            let name = Imprint { number, base, end, size }.name();
+            self.home.place.within(|dir| fs::create(dir.join(&name)))?;
         }
         self.home.place.sync()?;
         Ok((

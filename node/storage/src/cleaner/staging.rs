@@ -57,9 +57,7 @@ impl Staging {
 
     /// The files in this directory.
     pub fn files(&self) -> LogFiles {
-        let files = self.log.files.clone();
-        let place = LogPath::new(&self.log.place.dir().join(&self.name));
-        LogFiles { place, log: files.new_log(), files }
+        LogFiles::new(LogPath::new(&self.log.place.dir().join(&self.name)), self.log.files.clone())
     }
 
     /// C10: renames the complete segment. After this it is on disk, and the segments that it covers

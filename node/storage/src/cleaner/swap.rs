@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use kraft_model::Offset;
-use kraft_model::cleaner::{Dirt, is_cleanable};
+use kraft_model::cleaner::{Dirt, PurgePoint, is_cleanable};
 
-use super::batches::{Input, Pace};
+use super::Imprint;
+use super::batches::Pace;
 use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
 use super::points;
 use super::staging::Swap;
@@ -17,20 +18,18 @@ use crate::fs;
 use crate::lease::Lease;
 use crate::log::SegmentedLog;
 use crate::log_path::LogPath;
-use crate::producers::SnapshotSource;
-use crate::read::HeaderWalk;
+use crate::producer_source::SnapshotSource;
+use crate::read::first_timestamps;
+use crate::segment::Segment;
 
 /// The suffix of segments whose offsets another one has now. They do not show that the log's start has moved.
 pub(crate) const REPLACED: &str = ".replaced.deleted";
 
 impl SegmentedLog {
     /// C2: the segments that may be cleaned. Their records are on disk, and their transactions have ended.
-    fn cleanable(&self, last_stable: Offset) -> impl Iterator<Item = Input> + '_ {
-        let ends = self.sealed.iter().skip(1).map(|next| next.base).chain([self.active.base]);
-        let inputs = self.sealed.iter().zip(ends);
-        inputs
-            .map(|(&segment, end)| Input { segment, end })
-            .take_while(move |it| is_cleanable(it.end, last_stable, self.flushed))
+    fn cleanable(&self, last_stable: Offset) -> impl Iterator<Item = Segment> + '_ {
+        let sealed = self.sealed.iter().copied();
+        sealed.take_while(move |it| is_cleanable(it.end, last_stable, self.flushed))
     }
 
     pub(crate) fn dirt(&self, last_stable: Offset) -> Dirt {
@@ -38,7 +37,7 @@ impl SegmentedLog {
         self.cleanable(last_stable).fold(Dirt::default(), |mut dirt, input| {
             let bytes =
                 if input.end <= clean { &mut dirt.clean_bytes } else { &mut dirt.dirty_bytes };
-            *bytes += input.segment.size;
+            *bytes += input.size;
             dirt
         })
     }
@@ -46,16 +45,15 @@ impl SegmentedLog {
     /// The approximate time of the first dirty record.
     pub(crate) fn oldest_dirty_ms(&self, last_stable: Offset) -> Option<i64> {
         let clean = self.clean_points.end();
-        let first = self.cleanable(last_stable).find(|input| input.end > clean)?.segment;
+        let first = self.cleanable(last_stable).find(|input| input.end > clean)?;
         let file = self.home.open(FileKind::Log, first.base).ok()?;
-        let batch = HeaderWalk::new(&file, first.size).at(0).ok()?;
-        Some(batch.base_timestamp).filter(|time| *time >= 0)
+        Some(first_timestamps(&file, first.size).ok()?.start).filter(|time| *time >= 0)
     }
 
     /// `None` if there is nothing to clean, or a cleaning is still in progress.
     pub(crate) fn start_cleaning(
         &mut self,
-        order: CleaningOrder,
+        mut order: CleaningOrder,
         last_stable: Offset,
     ) -> Option<CleanJob> {
         let inputs: std::collections::VecDeque<_> = self.cleanable(last_stable).collect();
@@ -63,6 +61,13 @@ impl SegmentedLog {
         let is_busy = self.cleaning.is_some() || self.has_hidden_segments();
         if is_busy || self.has_holes() || self.failure().is_some() {
             return None;
+        }
+        if self.may_note_cleanings {
+            // C14: nothing is purged before the point is noted.
+            let CleaningOrder { policy, everywhere, now_ms, .. } = order;
+            let removable = policy.removable_tombstones(&self.clean_points, everywhere, now_ms);
+            self.set_purge_point(self.purge_point.max(PurgePoint(removable)));
+            order.everywhere = everywhere.min(self.purge_point.0);
         }
         let lease = Lease::default();
         self.cleaning = Some(lease.grant(end));
@@ -85,6 +90,7 @@ impl SegmentedLog {
             pace,
             started: Instant::now(),
             plan: None,
+            imprint: self.next_imprint(),
         })
     }
 
@@ -127,7 +133,13 @@ impl SegmentedLog {
             .take_while(|base| is_old(*base))
             .collect();
         old.iter().try_for_each(|base| self.rename_away(*base, REPLACED))?;
-        move_in(&self.home.place, &swap)?;
+        let imprint = move_in(&self.home.place, &swap)?;
+        let is_replaced = |it: &Imprint| it.overlaps(&(swap.base..swap.end));
+        // That of outdated segments goes with the last one of them.
+        if imprint.is_some() || self.outdated.is_empty() {
+            self.drop_imprints(is_replaced);
+        }
+        self.imprints.extend(imprint);
         self.with_aborted.extend(aborted.map(|checksum| (swap.base, checksum.into())));
         self.version += 1;
         self.sealed.splice(first..first + old.len(), [segment]);
@@ -200,12 +212,18 @@ impl SegmentedLog {
             bases.push(swap.base);
             bases.sort_unstable();
         }
-        move_in(&self.home.place, swap)
+        self.imprints.extend(move_in(&self.home.place, swap)?);
+        Ok(())
     }
 }
 
-/// Moves the files of a new segment to their place, the indexes last.
-fn move_in(place: &LogPath, swap: &Swap) -> io::Result<()> {
+/// Moves the files of a new segment to their place, the indexes last. Returns its imprint.
+fn move_in(place: &LogPath, swap: &Swap) -> io::Result<Option<Imprint>> {
+    let files = place.within(|dir| fs::list(dir.join(&swap.name)))?;
+    let imprint = files.iter().find_map(|path| Imprint::parse(path.file_name()?.to_str()?));
+    if let Some(name) = imprint.map(Imprint::name) {
+        place.within(|dir| fs::rename(dir.join(&swap.name).join(&name), dir.join(&name)))?;
+    }
     for kind in FileKind::ALL {
         let from = |dir: &Path| -> PathBuf { kind.path(&dir.join(&swap.name), swap.base.0) };
         match place.within(|dir| fs::rename(from(dir), kind.path(dir, swap.base.0))) {
@@ -215,5 +233,5 @@ fn move_in(place: &LogPath, swap: &Swap) -> io::Result<()> {
             moved => moved?,
         }
     }
-    place.within(|dir| fs::remove_dir_all(dir.join(&swap.name)))
+    place.within(|dir| fs::remove_dir_all(dir.join(&swap.name))).map(|()| imprint)
 }

@@ -240,6 +240,11 @@ impl LogManager {
                 config,
                 OpenState { clean: false, scan_all: true, ..state },
             ),
+            // A segment was divided, so that the disk has room for its repair.
+            Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::Interrupted => {
+                let state = OpenState { clean: false, scan_all: true, ..state };
+                self.read(directory, home, config, state)
+            }
             read => read,
         }
     }

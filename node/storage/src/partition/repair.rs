@@ -1,7 +1,7 @@
 //! The checks and repairs of a partition's log (D9).
 
-use kraft_model::Offset;
 use kraft_model::replica::Producers;
+use kraft_model::{LeaderEpoch, Offset};
 
 use super::PartitionLog;
 use crate::error::{Context, StorageError};
@@ -21,6 +21,37 @@ impl PartitionLog {
 
     pub fn has_holes(&self) -> bool {
         self.log.has_holes()
+    }
+
+    /// Where a search, a snapshot, retention or a truncation has met damage since the last call.
+    pub fn take_suspicion(&self) -> Option<Offset> {
+        self.log.home.suspicion.take()
+    }
+
+    /// Whether the segment with this offset has batches that [`RepairJob::corrects_epochs`] would save.
+    pub fn has_wrong_epochs(&self, offset: Offset) -> bool {
+        self.log.with_wrong_epochs.contains(&self.log.segment_base(offset))
+    }
+
+    /// Whether the segment with this offset may be an older copy of one that compaction has written (C15).
+    pub fn is_outdated(&self, offset: Offset) -> bool {
+        self.log.outdated.iter().any(|hole| (hole.from..hole.to).contains(&offset))
+    }
+
+    /// D10: no batch can have an epoch that its partition has not reached. If only the last one has, and no checkpoint
+    /// confirms it, it counts as damaged. Returns its offset.
+    pub fn doubt_epoch_above(&mut self, reached: LeaderEpoch, committed: Offset) -> Option<Offset> {
+        let log = &mut self.log;
+        let &(epoch, start) = log.epochs.entries().last()?;
+        if epoch <= reached.0 || start < committed {
+            return None;
+        }
+        let (_, batch) = log.segment_at(start).0.batch_at(&log.home, start).ok()??;
+        (batch.end() == log.end()).then(|| {
+            log.epochs.truncate(start);
+            log.epochs.note(log.epochs.last().unwrap_or(0), start);
+            start
+        })
     }
 
     /// The end of the segment that contains `offset`.

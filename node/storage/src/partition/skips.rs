@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_model::Offset;
 use kraft_model::time::Skips;
 
 use super::PartitionLog;
@@ -10,6 +11,11 @@ impl PartitionLog {
     /// Ends the active segment, so that retention and compaction can reach its records.
     pub fn roll(&mut self) {
         self.log.roll();
+    }
+
+    /// The log's end at each skip, and the real time of that. They tell a copy of the log what was there before.
+    pub fn set_ends_at_skips(&mut self, ends: Vec<(Offset, i64)>) {
+        self.log.ends_at_skips = ends;
     }
 
     /// For the age of segments.

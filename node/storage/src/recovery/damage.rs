@@ -1,5 +1,6 @@
 //! Reports the damage that ends a log, and sets the files behind it aside.
 
+use std::io;
 use std::path::{Path, PathBuf};
 
 use kraft_model::Offset;
@@ -8,6 +9,7 @@ use super::{Damage, OpenState, Opening};
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
 use crate::log::SegmentedLog;
+use crate::room::room;
 use crate::scan::former_end;
 use crate::{durable, fs};
 
@@ -54,6 +56,9 @@ impl Opening<'_> {
     ) -> Result<(), StorageError> {
         let path = self.path(base);
         self.report(base, end, position, reason, former_end);
+        if position > room(&self.log.home.place) {
+            return self.cut_without_copy(base, position).context("truncate", &path);
+        }
         let front = with_suffix(&path, "tmp");
         let copied = (|| {
             let (whole, copy) = (fs::open(&path)?, fs::create(&front)?);
@@ -69,6 +74,18 @@ impl Opening<'_> {
         self.set_damaged_aside(base)?;
         fs::rename(&front, &path).context("rename", &front)?;
         durable::sync_parent(&path).context("sync the directory of", &path)
+    }
+
+    /// The disk has no room for the original, so an empty file takes its place as the evidence.
+    fn cut_without_copy(&mut self, base: Offset, size: u64) -> io::Result<()> {
+        let path = self.path(base);
+        let evidence = with_suffix(&path, "damaged");
+        fs::create(&evidence)?;
+        self.log.home.place.sync()?;
+        self.recovery.damage.iter_mut().for_each(|it| it.set_aside.push(evidence.clone()));
+        let file = self.log.home.open(FileKind::Log, base)?;
+        file.set_len(size)?;
+        file.sync_all()
     }
 
     fn set_damaged_aside(&mut self, base: Offset) -> Result<(), StorageError> {

@@ -1,35 +1,52 @@
 //! Finds the first offset of each epoch in a log that is opened.
 
 use std::io;
-use std::ops::ControlFlow;
 
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
-use kraft_records::RecordBatch;
 
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
-use crate::read::{HeaderWalk, locate};
+use crate::valid::ValidBatch;
 use crate::{checkpoint, durable};
 
 use super::Opening;
 
 /// Notes the epochs of a log's batches, one after the other.
 ///
-/// No checksum covers a batch's epoch. One that has grown would hide all later epochs, so a single batch above both of
-/// its neighbours counts as damaged, unless the checkpoint has its epoch. It is then found and repaired like any other (D9).
+/// No checksum covers a batch's epoch. So a single batch counts as damaged if the checkpoint has another epoch for it, and
+/// is right about both of its neighbours. So does one above both neighbours that the checkpoint does not confirm: it would hide all later
+/// epochs. Such a batch is then found and repaired like any other (D9).
 pub(super) struct EpochReader {
     stored: EpochCache,
     previous: Option<Offset>,
+    /// The number of batches up to the previous one that disagree with the checkpoint.
+    disagreeing: usize,
+    /// Without repairs, a batch that the checkpoint wrongly outvotes could never be read again.
+    may_repair: bool,
 }
 
 impl EpochReader {
-    pub fn new(stored: Option<EpochCache>) -> EpochReader {
-        EpochReader { stored: stored.unwrap_or_default(), previous: None }
+    pub fn new(stored: Option<EpochCache>, may_repair: bool) -> EpochReader {
+        EpochReader {
+            stored: stored.unwrap_or_default(),
+            previous: None,
+            disagreeing: 0,
+            may_repair,
+        }
     }
 
-    pub fn note(&mut self, epochs: &mut EpochCache, batch: &RecordBatch) {
+    pub fn note(&mut self, epochs: &mut EpochCache, batch: &ValidBatch) {
         let (epoch, mut start) = (batch.leader_epoch.0, batch.base);
+        let agrees = self.stored.epoch_at(batch.last_offset()) == Some(epoch);
+        if let Some(at) =
+            self.previous.filter(|_| self.may_repair && agrees && self.disagreeing == 1)
+            && let Some(stored) = self.stored.epoch_at(start.plus(-1))
+        {
+            epochs.truncate(at);
+            epochs.note(stored, at);
+        }
+        self.disagreeing = if agrees { 0 } else { self.disagreeing + 1 };
         // The epoch of a hole is a guess, perhaps from an old checkpoint. It is no evidence against a batch.
         if batch.is_hole() && epochs.last().is_some_and(|last| epoch < last) {
             return;
@@ -62,19 +79,21 @@ impl Opening<'_> {
         self.log.epochs = EpochCache::default();
         self.recovery.epochs_rebuilt = true;
         self.log.epochs_changed = true;
-        let mut reader = EpochReader::new(self.stored_epochs()?);
-        for segment in self.log.sealed.clone().into_iter().chain([self.log.active.as_segment()]) {
+        let mut reader = EpochReader::new(self.stored_epochs()?, self.log.may_repair);
+        let home = self.log.home.clone();
+        for segment in self.log.segments().collect::<Vec<_>>() {
             if segment.size == 0 || segment.base >= end {
                 continue;
             }
-            let file = self.file(segment.base)?;
-            let epochs = &mut self.log.epochs;
-            HeaderWalk::new(&file, segment.size)
-                .visit(0, |_, batch| {
-                    reader.note(epochs, batch);
-                    ControlFlow::Continue(())
-                })
-                .context("read", &self.path(segment.base))?;
+            let (file, epochs) = (self.file(segment.base)?, &mut self.log.epochs);
+            let mut read = || {
+                let mut batches = segment.batches(&home, &file, segment.base)?;
+                while let Some((_, batch)) = batches.next()? {
+                    reader.note(epochs, &batch);
+                }
+                Ok(())
+            };
+            read().context("read", &self.path(segment.base))?;
         }
         self.log.epochs.advance_start(self.log.start);
         Ok(())
@@ -99,40 +118,59 @@ impl Opening<'_> {
     /// before has the previous epoch, and the last batch has the last epoch.
     fn epochs_hold(&self, end: Offset) -> io::Result<bool> {
         let log = &self.log;
-        let epoch_of = |offset: Offset| -> io::Result<Option<i32>> {
-            let (segment, floor) = log.floor(offset);
+        let has_epoch = |offset: Offset, epoch: Option<i32>| -> io::Result<bool> {
+            let (segment, _) = log.segment_at(offset);
             let file = log.home.open(FileKind::Log, segment.base)?;
-            let position = locate(&file, segment.size, floor, offset)?;
-            Ok(match HeaderWalk::new(&file, segment.size).at(position) {
-                Ok(batch) if batch.base <= offset => Some(batch.leader_epoch.0),
-                _ => None,
-            })
+            segment.search(&log.home, &file, offset).has_epoch(epoch)
         };
         let mut previous = None;
         for &(epoch, start) in log.epochs.entries() {
-            if start > log.start {
-                let before = epoch_of(Offset(start.0 - 1))?;
-                if epoch_of(start)? != Some(epoch) || before != previous {
-                    return Ok(false);
-                }
+            if start > log.start
+                && !(has_epoch(start, Some(epoch))? && has_epoch(start.plus(-1), previous)?)
+            {
+                return Ok(false);
             }
             previous = Some(epoch);
         }
         let covers_start = log.epochs.epoch_at(log.start).is_some();
-        Ok(covers_start && epoch_of(Offset(end.0 - 1))? == log.epochs.last())
+        Ok(covers_start && has_epoch(end.plus(-1), log.epochs.last())?)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use kraft_model::LeaderEpoch;
+    use kraft_records::RecordBatch;
 
     use super::*;
 
     fn epochs_of(batches: &[RecordBatch]) -> Vec<(i32, Offset)> {
-        let (mut reader, mut epochs) = (EpochReader::new(None), EpochCache::default());
-        batches.iter().for_each(|batch| reader.note(&mut epochs, batch));
+        epochs_with(&[], batches)
+    }
+
+    fn epochs_with(stored: &[(i32, Offset)], batches: &[RecordBatch]) -> Vec<(i32, Offset)> {
+        let mut reader = EpochReader::new(EpochCache::from_entries(stored.to_vec()), true);
+        let mut epochs = EpochCache::default();
+        for batch in batches {
+            let valid = ValidBatch::read(&batch.without_records(), batch.base);
+            reader.note(&mut epochs, &valid.expect("it has its checksum"));
+        }
         epochs.entries().to_vec()
+    }
+
+    #[test]
+    fn the_checkpoint_outvotes_one_batch_but_not_two_or_the_last() {
+        let stored = [(1, Offset(0)), (2, Offset(2))];
+        let read = |epochs: [i32; 5]| {
+            let batch =
+                |(at, epoch)| RecordBatch::gap(Offset(at), Offset(at + 1), LeaderEpoch(epoch));
+            epochs_with(&stored, &(0..).zip(epochs).map(batch).collect::<Vec<_>>())
+        };
+        for changed in [[0, 1, 2, 2, 2], [1, 2, 2, 2, 2], [1, 1, 1, 2, 2]] {
+            assert_eq!(read(changed), stored, "{changed:?}");
+        }
+        assert_eq!(read([1, 1, 1, 1, 2]), [(1, Offset(0)), (2, Offset(4))]);
+        assert_eq!(read([1, 1, 2, 2, 3]).last(), Some(&(3, Offset(4))));
     }
 
     #[test]

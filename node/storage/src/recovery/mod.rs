@@ -1,4 +1,4 @@
-//! Opening a log. After a clean stop the indexes are enough; otherwise the unflushed part is
+//! Opening a log. After a clean stop the indexes and the last batches are enough; otherwise the unflushed part is
 //! scanned, after a kill only from the last resume point on.
 
 mod damage;
@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use kraft_model::Offset;
 
-use crate::error::{Context, StorageError};
+use crate::cleaner::Imprint;
+use crate::error::{Context, StorageError, is_damage};
 use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
 use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
-use crate::read::{HeaderWalk, locate};
 use crate::scan::{ScanStart, Verdict, former_end, scan_below};
 use crate::segment::{ActiveSegment, Segment};
 
@@ -58,13 +58,14 @@ impl SegmentedLog {
             bases.insert(0, state.log_start);
             (state.clean, state.scan_all) = (false, true);
         }
+        let outdated = log.find_outdated(&bases).context("look at the segments in", dir)?;
         let state = state.distrust_deleted_recovery_point();
         let mut recovery = Recovery::default();
         if let Some(&last) = bases.last() {
             log.start = state.log_start.max(bases[0]);
             let has_snapshots = !snapshots.is_empty();
-            let mut opening =
-                Opening { log: &mut log, recovery: &mut recovery, state, bases, has_snapshots };
+            let (log, recovery, outdated) = (&mut log, &mut recovery, &outdated[..]);
+            let mut opening = Opening { log, recovery, state, bases, has_snapshots, outdated };
             if !(state.clean && opening.open_clean()?) {
                 opening.recover(last)?;
             }
@@ -76,7 +77,12 @@ impl SegmentedLog {
             recovery.damage = Some(remembered(&log, state, set_aside));
         }
         log.remove_void_snapshots(snapshots, state);
+        outdated.into_iter().for_each(|imprint| log.note_outdated(imprint));
         log.fit_holes();
+        if log.has_hole_in(log.active.base, log.end()) {
+            // So that an operator can put the segment back without losing later records.
+            log.roll();
+        }
         if has_aborted || recovery.with_markers.is_some() {
             recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
         }
@@ -94,6 +100,8 @@ impl SegmentedLog {
             let flushed = log.flush_job().run()?;
             log.flushed_up_to(flushed);
         }
+        // The scan has dealt with it.
+        log.home.suspicion.take();
         recovery.high_watermark = state.high_watermark.min(log.end());
         Ok((log, recovery))
     }
@@ -106,6 +114,7 @@ struct Opening<'a> {
     /// The base offsets of the segments; at least one.
     bases: Vec<Offset>,
     has_snapshots: bool,
+    outdated: &'a [Imprint],
 }
 
 impl Opening<'_> {
@@ -125,11 +134,11 @@ impl Opening<'_> {
     /// Opens the files without a scan. False if the last segment is not as a clean stop leaves it;
     /// nothing was changed then.
     fn open_clean(&mut self) -> Result<bool, StorageError> {
-        let (sealed, last) = self.bases.split_at(self.bases.len() - 1);
-        for &base in sealed {
-            let size = self.size(base)?;
-            self.log.sealed.push(Segment { base, size, largest: None, is_unsynced: false });
+        for pair in self.bases.windows(2) {
+            let size = self.size(pair[0])?;
+            self.log.sealed.push(Segment::found(pair[0]..pair[1], size));
         }
+        let last = &self.bases[self.bases.len() - 1..];
         let size = self.size(last[0])?;
         let interval = self.log.config.index_interval_bytes;
         match ActiveSegment::load(&self.log.home, last[0], size, interval) {
@@ -137,7 +146,7 @@ impl Opening<'_> {
                 self.log.active = active;
                 self.recovery.indexes_rebuilt += u32::from(rebuilt);
             }
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            Err(error) if is_damage(&error) => {
                 self.log.sealed.clear();
                 return Ok(false);
             }
@@ -192,7 +201,7 @@ impl Opening<'_> {
             self.log.active = ActiveSegment::new(bases[first]);
             self.load_epochs(bases[first])?;
         }
-        let mut epochs = EpochReader::new(self.stored_epochs()?);
+        let mut epochs = EpochReader::new(self.stored_epochs()?, self.log.may_repair);
         for (index, &base) in bases.iter().enumerate().skip(first) {
             let next = bases.get(index + 1).copied();
             if !self.recover_segment(base, next, &mut epochs)? {
@@ -219,7 +228,7 @@ impl Opening<'_> {
     /// Opens a segment below the recovery point. False if it does not reach the next one.
     fn open_sealed(&mut self, base: Offset, next: Offset) -> Result<bool, StorageError> {
         let size = self.size(base)?;
-        let mut segment = Segment { base, size, largest: None, is_unsynced: false };
+        let mut segment = Segment::found(base..next, size);
         let file = self.file(base)?;
         let home = &self.log.home;
         let is_sane = |kind| -> io::Result<bool> {
@@ -237,18 +246,11 @@ impl Opening<'_> {
             .and_then(|offsets| Ok(offsets && is_sane(FileKind::TimeIndex)?));
         if !looked.context("read the indexes of", &self.path(base))? {
             let Some(rebuilt) = self.rebuild_indexes(base, size)? else { return Ok(false) };
-            segment = rebuilt;
+            segment = Segment { end: next, ..rebuilt };
         }
-        let last = Offset(next.0 - 1);
-        let found = locate(&file, size, segment.floor(&self.log.home, last), last)
-            .and_then(|at| Ok((at, HeaderWalk::new(&file, size).at(at)?)));
-        let Ok((position, batch)) = found else { return Ok(false) };
-        if batch.end() != next {
-            return Ok(false);
-        }
-        segment.size = position + batch.size as u64;
-        self.cut(&file, base, segment.size)?;
-        self.log.sealed.push(segment);
+        let Ok(Some(size)) = segment.measure(&self.log.home) else { return Ok(false) };
+        self.cut(&file, base, size)?;
+        self.log.sealed.push(Segment { size, measured: Some(size), ..segment });
         Ok(true)
     }
 
@@ -262,7 +264,7 @@ impl Opening<'_> {
         let interval = self.log.config.index_interval_bytes;
         match ActiveSegment::load(&self.log.home, base, size, interval) {
             Ok((active, _)) => Ok(Some(active.seal(&self.log.home))),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
+            Err(error) if is_damage(&error) => Ok(None),
             Err(error) => Err(error).context("read", &self.path(base)),
         }
     }
@@ -289,6 +291,7 @@ impl Opening<'_> {
         let scan = scan_below(&file, from, next, |position, batch| {
             has_marker |= batch.marker.is_some();
             epochs.note(&mut log.epochs, batch);
+            log.appended.note(base, position, batch);
             log.active.note(position, batch, interval);
             log.active.spill_if_due(&log.home);
         })
@@ -301,6 +304,8 @@ impl Opening<'_> {
         if !is_whole && !is_interrupted && self.bridge(base, next)? {
             self.log.active = ActiveSegment::new(base);
             self.log.epochs.truncate(base);
+            self.log.appended.truncate(base);
+            self.log.drop_imprints(|it| it.base == base && !self.outdated.contains(it));
             return self.recover_segment(base, next, epochs);
         }
         let log = &mut *self.log;

@@ -4,14 +4,15 @@ use std::mem::take;
 use std::path::PathBuf;
 
 use kraft_model::Offset;
+use kraft_model::cleaner::PurgePoint;
 
-use crate::cleaner::{REPLACED, Swap, is_unfinished};
+use crate::cleaner::{Imprint, REPLACED, Swap, is_unfinished};
 use crate::error::{Context, StorageError};
 use crate::hole::Hole;
 use crate::log::SegmentedLog;
 use crate::truncate::{RESTARTING, restart_path};
 use crate::truncation_notes::TruncationNote;
-use crate::{aborted_checksums, fs, producers, start_note};
+use crate::{aborted_checksums, fs, offset_note, producers};
 
 use super::{DAMAGED, OpenState};
 
@@ -104,7 +105,8 @@ impl SegmentedLog {
     fn list(&mut self) -> Result<Names, StorageError> {
         let dir = self.dir();
         let mut names = Names::default();
-        let (mut paths, mut starts) = (fs::list(&dir).context("list", &dir)?, None);
+        let mut paths = fs::list(&dir).context("list", &dir)?;
+        let (mut starts, mut purged) = (None, None);
         paths.sort_unstable();
         for path in paths {
             let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
@@ -123,11 +125,16 @@ impl SegmentedLog {
                 self.truncation_notes.push(name.to_owned());
             } else if let Some(hole) = Hole::parse(name) {
                 self.bridged.push(hole);
-            } else if let Some(start) = start_note::parse(name) {
+            } else if let Some(start) = offset_note::START.parse(name) {
                 // A power failure can leave an earlier one. Names sort as their offsets do.
                 if let Some(earlier) = starts.replace((start, path)).map(|(_, path)| path) {
                     self.garbage.push(earlier);
                 }
+            } else if let Some(point) = offset_note::PURGED.parse(name) {
+                self.purge_point = PurgePoint(point);
+                self.garbage.extend(purged.replace(path));
+            } else if let Some(imprint) = Imprint::parse(name) {
+                self.imprints.push(imprint);
             } else if let Some(base) = segment_base(name) {
                 names.bases.push(base);
             } else if let Some(start) = name.strip_suffix(RESTARTING).and_then(segment_base) {

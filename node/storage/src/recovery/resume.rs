@@ -9,7 +9,6 @@ use kraft_model::Offset;
 use super::{OpenState, Opening};
 use crate::files::FileKind;
 use crate::fs::File;
-use crate::index::{self, Entry, GrowingIndex, OffsetEntry, TimeEntry};
 use crate::log::SegmentedLog;
 use crate::producers::{latest_snapshot, remove_snapshots_at};
 use crate::scan::{Scan, Verdict, Window};
@@ -34,12 +33,9 @@ impl Opening<'_> {
     /// Makes the part of a segment below `at` the active one. Unless the result is true, the caller scans all of it.
     pub(super) fn resume(&mut self, base: Offset, at: Offset) -> io::Result<bool> {
         let home = &self.log.home;
-        let size = home.open(FileKind::Log, base)?.size()?;
-        let segment = Segment { base, size, largest: None, is_unsynced: false };
-        let Some(position) = segment.border(home, at)? else { return Ok(false) };
-        let is_below = |last: u32| base.plus(i64::from(last)) < at;
-        self.cut_index(FileKind::OffsetIndex, base, |entry: OffsetEntry| is_below(entry.last))?;
-        self.cut_index(FileKind::TimeIndex, base, |entry: TimeEntry| is_below(entry.last))?;
+        let whole = Segment::found(base..at, home.open(FileKind::Log, base)?.size()?);
+        let Some(position) = whole.border(home, at)? else { return Ok(false) };
+        whole.fit_indexes(home)?;
         let interval = self.log.config.index_interval_bytes;
         let (active, was_rebuilt) = ActiveSegment::load(home, base, position, interval)?;
         if was_rebuilt || active.end != at {
@@ -48,16 +44,6 @@ impl Opening<'_> {
         self.log.active = active;
         Ok(self.take_stored_epochs(at).map_err(io::Error::other)?
             && self.log.keep_aborted_below(base, at)?)
-    }
-
-    fn cut_index<E: Entry>(
-        &self,
-        kind: FileKind,
-        base: Offset,
-        keep: impl Fn(E) -> bool,
-    ) -> io::Result<()> {
-        let file = self.log.home.open(kind, base)?;
-        GrowingIndex::after(index::entry_count::<E>(&file)?).truncate(|| Ok(file), keep)
     }
 }
 

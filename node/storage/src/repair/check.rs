@@ -8,13 +8,14 @@ use std::time::Duration;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{Offset, TopicId};
 
-use super::survey::{Survey, between};
+use crate::cleaner::Imprint;
 use crate::error::{Context, StorageError};
 use crate::files::{FileKind, REPORTED};
 use crate::fs;
 use crate::hole::Hole;
 use crate::log::SegmentedLog;
 use crate::segment::{ActiveSegment, LogFiles, MaxTimestamp, Segment};
+use crate::survey::{Epochs, Survey, between};
 use crate::topic_file;
 
 /// A check with a rate limit pauses after so many bytes.
@@ -25,8 +26,8 @@ pub struct CheckJob {
     log: LogFiles,
     topic: TopicId,
     segment: Segment,
-    end: Offset,
     is_sealed: bool,
+    imprint: Option<Imprint>,
     epochs: EpochCache,
     interval_bytes: u32,
     version: u64,
@@ -42,10 +43,16 @@ pub struct Checked {
     version: u64,
     holes: Vec<Hole>,
     flaw: Option<Flaw>,
+    /// Some batches lack nothing but the right leader epoch.
+    has_wrong_epochs: bool,
+    /// C15: the segment is not the one of this imprint.
+    outdated: Option<Imprint>,
+    /// The largest timestamp of the valid batches.
+    largest: Option<MaxTimestamp>,
     /// The aborted transactions with both a record and their marker in the segment.
     aborted: usize,
     /// The contents of both indexes, if their files have others.
-    indexes: Option<([Vec<u8>; 2], Option<MaxTimestamp>)>,
+    indexes: Option<[Vec<u8>; 2]>,
 }
 
 /// What can be wrong with a segment that has all its records.
@@ -73,7 +80,7 @@ pub struct Findings {
 impl CheckJob {
     /// The offset after the segment.
     pub fn end(&self) -> Offset {
-        self.end
+        self.segment.end
     }
 
     /// The bytes of the segment.
@@ -96,17 +103,20 @@ impl CheckJob {
     }
 
     fn check(&self) -> io::Result<Checked> {
-        let Segment { base, size, .. } = self.segment;
-        let offsets = Hole { from: base, to: self.end };
+        let Segment { base, end, size, .. } = self.segment;
+        let offsets = Hole { from: base, to: end };
         let mut checked = Checked {
             offsets,
             version: self.version,
             holes: vec![],
             flaw: None,
+            has_wrong_epochs: false,
+            outdated: None,
+            largest: None,
             aborted: 0,
             indexes: None,
         };
-        if base == self.end {
+        if base == end {
             return Ok(checked);
         }
         let file = match self.log.open(FileKind::Log, base) {
@@ -115,9 +125,10 @@ impl CheckJob {
             }
             file => file?,
         };
+        let file_size = file.size()?;
+        checked.outdated = self.imprint.filter(|imprint| !imprint.fits(&self.log, file_size));
         let (mut indexed, mut unpaid) = (ActiveSegment::new(base), 0);
-        let survey =
-            Survey { file: &file, size, offsets: base..self.end, epochs: Some(&self.epochs) };
+        let survey = Survey::of(&file, self.segment, Epochs::Known(&self.epochs));
         let mut open = BTreeSet::new();
         let runs = survey.runs(&mut |position, batch| {
             if batch.is_hole() {
@@ -131,22 +142,27 @@ impl CheckJob {
             unpaid += batch.size;
             if unpaid >= PORTION { self.pause(std::mem::take(&mut unpaid)) } else { Ok(()) }
         })?;
-        let missing = between(&runs, base..self.end).into_iter();
-        checked.holes.extend(missing.map(|it| Hole { from: it.start, to: it.end }));
+        let missing = between(&runs, base..end);
+        if !missing.is_empty() {
+            let with_any = Survey::of(&file, self.segment, Epochs::Any).runs(&mut |_, _| Ok(()))?;
+            checked.has_wrong_epochs = between(&with_any, base..end) != missing;
+        }
+        checked.holes.extend(missing.iter().map(|it| Hole { from: it.start, to: it.end }));
         let valid: u64 = runs.iter().map(|run| run.bytes.end - run.bytes.start).sum();
+        let has_junk = valid < if self.imprint.is_some() { file_size } else { size };
         let is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
-        checked.flaw =
-            is_detached.then_some(Flaw::Detached).or((valid < size).then_some(Flaw::Junk));
+        checked.flaw = is_detached.then_some(Flaw::Detached).or(has_junk.then_some(Flaw::Junk));
+        checked.largest = indexed.largest;
         let largest = self.segment.largest.zip(indexed.largest).filter(|_| !self.is_sealed);
         if largest.is_some_and(|(believed, found)| believed.timestamp < found.timestamp) {
             checked.flaw.get_or_insert(Flaw::LostTimes);
         }
         if self.is_sealed && checked.holes.is_empty() {
-            let (largest, indexes) = (indexed.largest, indexed.into_indexes());
+            let indexes = indexed.into_indexes();
             let read = |kind: FileKind| {
                 self.log.place.within(|dir| fs::read(kind.path(dir, base.0))).unwrap_or_default()
             };
-            checked.indexes = (INDEXES.map(read) != indexes).then_some((indexes, largest));
+            checked.indexes = (INDEXES.map(read) != indexes).then_some(indexes);
         }
         Ok(checked)
     }
@@ -175,13 +191,14 @@ const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 impl SegmentedLog {
     /// A check of the segment that contains `offset`.
     pub(crate) fn check_job(&self, topic: TopicId, offset: Offset) -> CheckJob {
-        let (segment, end) = self.segment_at(offset);
+        let (segment, _) = self.segment_at(offset);
+        let is_sealed = segment.base < self.active.base;
         CheckJob {
             log: self.home.clone(),
             topic,
             segment,
-            end,
-            is_sealed: segment.base < self.active.base,
+            is_sealed,
+            imprint: self.imprint_of(segment.base).filter(|_| is_sealed),
             epochs: self.epochs.clone(),
             interval_bytes: self.config.index_interval_bytes,
             version: self.version,
@@ -192,33 +209,56 @@ impl SegmentedLog {
 
     /// `None` if the log has removed or replaced segments since the check began, which may look like damage.
     pub(crate) fn checked(&mut self, checked: Checked) -> Option<Findings> {
-        let Checked { offsets, version, mut holes, flaw, aborted, indexes } = checked;
+        let Checked { offsets, version, holes, flaw, outdated, largest, aborted, .. } = checked;
         let Hole { from: base, to: end } = offsets;
         if version != self.version || self.failure().is_some() {
             return None;
         }
-        holes = holes.iter().filter_map(|it| it.within(self.start, end)).collect();
-        holes.retain(|hole| {
-            !self.bridged.iter().any(|it| it.within(hole.from, hole.to) == Some(*hole))
-        });
-        let new: Vec<_> = holes.iter().copied().filter(|it| !self.holes.contains(it)).collect();
-        self.holes.retain(|hole| hole.within(base, end).is_none());
-        self.holes.extend(holes);
-        let is_whole = self.holes().iter().all(|hole| hole.within(base, end).is_none());
+        let known = self.holes();
+        let has_ended_hole = self.note_holes(offsets, &holes);
+        outdated.into_iter().for_each(|imprint| self.note_outdated(imprint));
+        self.with_wrong_epochs.retain(|at| *at != base);
+        self.with_wrong_epochs.extend(checked.has_wrong_epochs.then_some(base));
+        let is_whole = !self.has_hole_in(base, end);
         if (flaw.is_some() || !is_whole) && base == self.active.base {
             // Only sealed segments are replaced.
             self.roll();
+        } else if base == self.active.base && self.active.has_unread {
+            self.active.was_read(largest);
         }
-        if let Some((indexes, largest)) = indexes
+        if let Some(indexes) = checked.indexes.filter(|_| is_whole)
             && let Some(at) = self.sealed.iter().position(|it| it.base == base)
         {
             self.sealed[at] = Segment { largest, is_unsynced: true, ..self.sealed[at] };
             // Indexes only save time, and a read checks each entry that it uses.
             let _ = self.replace_indexes(base, &indexes);
         }
+        if has_ended_hole {
+            self.rebuild_derived(base..end, is_whole);
+        }
         let has_rebuilt_aborted = is_whole && self.restore_aborted(base, aborted);
         let flawed = flaw.filter(|_| is_whole).map(|flaw| (base, flaw));
-        Some(Findings { holes: new, flawed, has_rebuilt_aborted })
+        let mut holes = self.holes();
+        holes.retain(|hole| !known.contains(hole));
+        Some(Findings { holes, flawed, has_rebuilt_aborted })
+    }
+
+    /// What a check has `found` in a segment replaces what was known about it: an operator may have put the segment back.
+    /// Returns whether a hole has ended in this way.
+    fn note_holes(&mut self, segment: Hole, found: &[Hole]) -> bool {
+        let is_here = |hole: Hole| hole.within(segment.from, segment.to).is_some();
+        let is_over = |hole: Hole| {
+            is_here(hole) && found.iter().all(|it| it.within(hole.from, hole.to).is_none())
+        };
+        let has_ended = self.holes.iter().chain(&self.bridged).any(|hole| is_over(*hole));
+        self.remove_hole_files(is_over);
+        self.holes.retain(|hole| !is_here(*hole));
+        let is_bridged = |hole: &Hole| {
+            self.bridged.iter().any(|it| it.within(hole.from, hole.to) == Some(*hole))
+        };
+        let visible = found.iter().filter_map(|it| it.within(self.start, segment.to));
+        self.holes.extend(visible.filter(|hole| !is_bridged(hole)));
+        has_ended
     }
 
     fn replace_indexes(&self, base: Offset, contents: &[Vec<u8>; 2]) -> io::Result<()> {

@@ -2,6 +2,8 @@
 
 use std::io;
 
+use kraft_model::Offset;
+
 use crate::fs;
 use crate::hole::Hole;
 use crate::log::SegmentedLog;
@@ -9,7 +11,7 @@ use crate::log::SegmentedLog;
 impl SegmentedLog {
     /// The holes between the log's start and its end, in order.
     pub fn holes(&self) -> Vec<Hole> {
-        let all = self.holes.iter().chain(&self.bridged);
+        let all = self.holes.iter().chain(&self.bridged).chain(&self.outdated);
         let mut holes: Vec<_> = all.filter_map(|it| it.within(self.start, self.end())).collect();
         holes.sort_unstable();
         holes.dedup_by(|next, before| {
@@ -20,15 +22,22 @@ impl SegmentedLog {
         holes
     }
 
+    pub(crate) fn has_hole_in(&self, from: Offset, to: Offset) -> bool {
+        self.holes().iter().any(|hole| hole.within(from, to).is_some())
+    }
+
     pub fn has_holes(&self) -> bool {
-        !(self.holes.is_empty() && self.bridged.is_empty())
+        !(self.holes.is_empty() && self.bridged.is_empty() && self.outdated.is_empty())
     }
 
     /// Forgets the holes of records that were deleted or truncated.
     pub(crate) fn fit_holes(&mut self) {
         let (start, end) = (self.start, self.end());
-        self.holes.retain_mut(|hole| hole.within(start, end).inspect(|it| *hole = *it).is_some());
+        for holes in [&mut self.holes, &mut self.outdated] {
+            holes.retain_mut(|hole| hole.within(start, end).inspect(|it| *hole = *it).is_some());
+        }
         self.remove_hole_files(|hole| hole.within(start, end).is_none());
+        self.fit_imprints();
     }
 
     /// A file that stays makes the next process fetch these records once more.

@@ -13,9 +13,11 @@
 //! job without any records: the segment gets a gap batch, and a file notes that the gap is a [`Hole`](crate::Hole).
 
 mod check;
+mod derived;
 mod holes;
+mod replace;
 mod rewrite;
-mod survey;
+mod writer;
 
 pub use check::{CheckJob, Checked, Findings, Flaw};
 pub use rewrite::{RepairJob, Repaired};

@@ -1,14 +1,19 @@
 //! Writes a damaged segment again: its valid batches, and between them those of another replica.
+//!
+//! The new file exists beside the old one for a moment. Without room for that, the job moves only the end of the segment
+//! to a new one, and the next job has less to copy.
 
 use std::io;
 use std::ops::Range;
 use std::time::SystemTime;
 
+use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
-use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{RecordBatch, Records};
 
-use super::survey::{Run, Survey, between};
+use super::writer::Writer;
+use crate::aborted::AbortedRanges;
+use crate::aborted_checksums::Checksum;
 use crate::cleaner::{Group, Output, Staging};
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
@@ -16,90 +21,150 @@ use crate::fs::{self, File};
 use crate::hole::Hole;
 use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
-use crate::log::SegmentedLog;
-use crate::read::not_a_batch;
-use crate::scan::Window;
+use crate::room::room;
 use crate::segment::{LogFiles, Segment};
+use crate::survey::{Epochs, Run, Survey};
+use crate::valid::Batches;
 
 /// A valid beginning of this size stays a segment of its own, and is not copied.
 const LARGE_FRONT: u64 = 64 << 20;
 
 /// Prepares a new segment, on a thread that may wait for the disk.
 pub struct RepairJob {
-    log: LogFiles,
-    lease: Lease,
-    segment: Segment,
-    end: Offset,
+    pub(super) log: LogFiles,
+    pub(super) lease: Lease,
+    pub(super) segment: Segment,
     /// Records below the log's start need no repair.
-    start: Offset,
+    pub(super) start: Offset,
     /// The holes that already have their files.
-    bridged: Vec<Hole>,
-    epochs: EpochCache,
-    interval_bytes: u32,
+    pub(super) bridged: Vec<Hole>,
+    pub(super) epochs: EpochCache,
+    pub(super) interval_bytes: u32,
+    /// That of the segment's index of aborted transactions.
+    pub(super) aborted: Option<Checksum>,
+    /// C15: the segment's own batches count only if nothing better will come.
+    pub(super) is_outdated: bool,
+    pub(super) imprint: Option<u64>,
+    /// Nothing is damaged. The segment is divided at the log's start, so that its deleted beginning can go.
+    pub(super) divides_at_start: bool,
     /// Committed records of other replicas, in order.
     pub patch: Vec<Records>,
     /// Records that are still missing are given up: they leave a gap, as compacted ones do.
     pub accepts_loss: bool,
+    /// Batches of which only the leader epoch is wrong get that of the log. For records that no other replica has.
+    pub corrects_epochs: bool,
 }
 
 /// The result of a [`RepairJob`], for [`PartitionLog::repaired`](crate::PartitionLog::repaired).
 pub struct Repaired {
-    group: Group,
-    lease: Lease,
+    pub(super) group: Group,
+    pub(super) lease: Lease,
     /// The offsets of the old segment.
-    old: Range<Offset>,
+    pub(super) old: Range<Offset>,
     /// The size of its beginning, if that stays.
-    front: Option<u64>,
-    /// The holes that are left.
-    holes: Vec<Hole>,
-    epochs: EpochCache,
+    pub(super) front: Option<u64>,
+    /// The holes that are left in the new one.
+    pub(super) holes: Vec<Hole>,
+    pub(super) epochs: EpochCache,
+    pub(super) change: Change,
 }
 
-/// A new segment while it is written.
-struct Writer<'a> {
-    job: &'a RepairJob,
-    output: Output,
-    /// The next offset.
-    end: Offset,
-    epochs: EpochCache,
-    holes: Vec<Hole>,
+/// What a job has done to the records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    /// They are only in two segments now.
+    Divided,
+    Patched,
+    GivenUp,
 }
+
+/// The position and the base of a valid batch.
+type Border = (u64, Offset);
 
 impl RepairJob {
     /// # Errors
     /// I/O errors. The log is not changed.
-    pub fn run(self) -> Result<Repaired, StorageError> {
+    pub fn run(mut self) -> Result<Repaired, StorageError> {
         self.repair().context("repair", &self.log.path(FileKind::Log, self.segment.base))
     }
 
-    fn repair(&self) -> io::Result<Repaired> {
-        let Segment { base, size, .. } = self.segment;
-        let file = match self.log.open(FileKind::Log, base) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return self.write(None, &[], None);
-            }
-            file => file?,
+    fn repair(&mut self) -> io::Result<Repaired> {
+        let file = match self.log.open(FileKind::Log, self.segment.base) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            file => Some(file?),
         };
-        let mut front = Run { bytes: 0..0, offsets: base..base };
-        let survey =
-            Survey { file: &file, size, offsets: base..self.end, epochs: Some(&self.epochs) };
-        let mut runs = survey.runs(&mut |position, batch| {
-            if position == front.bytes.end && self.keeps(batch) {
-                (front.bytes.end, front.offsets.end) = (position + batch.size as u64, batch.end());
+        let Some(file) = file.filter(|_| !self.is_outdated || self.accepts_loss) else {
+            return self.write(None, &[], None, Change::Patched);
+        };
+        let mut front = (0, self.segment.base);
+        let epochs = if self.corrects_epochs { Epochs::Any } else { Epochs::Known(&self.epochs) };
+        let runs = Survey::of(&file, self.segment, epochs).runs(&mut |position, batch| {
+            if position == front.0 && self.keeps(batch) && !self.corrects_epochs {
+                front = (position + batch.size as u64, batch.end());
             }
             Ok(())
         })?;
-        let stays = front.bytes.end >= LARGE_FRONT
-            && front.offsets.end < self.end
-            && !self.log.is_detached(FileKind::Log, base, &file)?;
-        if let Some(first) = runs.first_mut().filter(|_| stays) {
-            (first.bytes.start, first.offsets.start) = (front.bytes.end, front.offsets.end);
+        self.rewrite(&file, runs, Some(front))
+    }
+
+    /// `front` is the end of the valid beginning, if that may stay.
+    pub(super) fn rewrite(
+        &mut self,
+        file: &File,
+        mut runs: Vec<Run>,
+        front: Option<Border>,
+    ) -> io::Result<Repaired> {
+        let Segment { base, end, .. } = self.segment;
+        let size = runs.last().map_or(0, |run| run.bytes.end);
+        let patch: u64 = self.patch.iter().map(|records| records.bytes.len() as u64).sum();
+        let room = room(&self.log.place);
+        let fits = |from: u64| size.saturating_sub(from) + patch <= room;
+        let is_named = !self.log.is_detached(FileKind::Log, base, file)?;
+        let is_inside = |border: &Border| is_named && border.0 > 0 && border.1 < end;
+        let (mut cut, mut change) = match self.divides_at_start {
+            true => (self.border(file, &runs, |_, it| it.end() > self.start)?, Change::Divided),
+            false => (front.filter(|it| it.0 >= LARGE_FRONT || !fits(0)), Change::Patched),
+        };
+        cut = cut.filter(is_inside);
+        if !fits(cut.map_or(0, |cut| cut.0)) {
+            // The other half is for the appends of other logs.
+            cut = self.border(file, &runs, |position, _| size - position <= room / 2)?;
+            (change, self.patch, self.accepts_loss) = (Change::Divided, Vec::new(), false);
         }
-        self.write(Some(&file), &runs, stays.then_some(front))
+        if change == Change::Divided && !cut.as_ref().is_some_and(is_inside) {
+            let why = format!("{room} bytes are free for a copy of its last batches");
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        }
+        if let Some((position, offset)) = cut {
+            runs.retain(|run| run.bytes.end >= position);
+            runs.iter_mut()
+                .take(1)
+                .for_each(|it| (it.bytes.start, it.offsets.start) = (position, offset));
+        }
+        self.write(Some(file), &runs, cut, if self.accepts_loss { Change::GivenUp } else { change })
+    }
+
+    /// The first batch with records or a gap that `is_wanted` at its position.
+    fn border(
+        &self,
+        file: &File,
+        runs: &[Run],
+        is_wanted: impl Fn(u64, &RecordBatch) -> bool,
+    ) -> io::Result<Option<Border>> {
+        for run in runs {
+            let from = (run.bytes.start, run.offsets.start);
+            let mut batches = Batches::new((file, run.bytes.end), from, None, &self.log.suspicion);
+            while let Some((position, batch)) = batches.next()? {
+                if !batch.is_hole() && is_wanted(position, &batch) {
+                    return Ok(Some((position, batch.base)));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// A gap below the log's start may stand for the deleted part of a batch, which another replica sends whole.
-    fn keeps(&self, batch: &RecordBatch) -> bool {
+    pub(super) fn keeps(&self, batch: &RecordBatch) -> bool {
         !(batch.is_hole() || batch.is_gap() && batch.end() <= self.start)
     }
 
@@ -109,8 +174,14 @@ impl RepairJob {
         first.map_or(self.segment.base, |records| records.base.min(self.segment.base))
     }
 
-    fn write(&self, file: Option<&File>, runs: &[Run], front: Option<Run>) -> io::Result<Repaired> {
-        let base = front.as_ref().map_or(self.base(), |front| front.offsets.end);
+    fn write(
+        &self,
+        file: Option<&File>,
+        runs: &[Run],
+        cut: Option<Border>,
+        change: Change,
+    ) -> io::Result<Repaired> {
+        let (base, end) = (cut.map_or(self.base(), |cut| cut.1), self.segment.end);
         let staging = Staging::new(&self.log, base)?;
         let output = Output::new(staging.files(), base, self.interval_bytes)?;
         let (epochs, holes) = (EpochCache::default(), Vec::new());
@@ -118,16 +189,21 @@ impl RepairJob {
         for (file, run) in file.into_iter().cycle().zip(runs) {
             writer.copy(file, run)?;
         }
-        writer.fill(self.end, i32::MAX)?;
-        let Writer { output, epochs, holes, .. } = writer;
+        writer.fill(end, i32::MAX)?;
+        let Writer { mut output, epochs, holes, .. } = writer;
+        if let Some(checksum) = self.aborted.filter(|_| change == Change::Divided) {
+            let aborted = AbortedRanges::read(&self.log, &[(self.segment.base, checksum)])?;
+            aborted.from(base).for_each(|entry| output.note_aborted(Some(entry)));
+        }
         holes.iter().try_for_each(|hole| self.note(*hole, file, runs))?;
         self.log.place.sync()?;
         let modified =
             file.map_or(Ok(SystemTime::now()), |it| it.status().map(|it| it.modified))?;
-        let (segment, aborted) = output.finish(modified)?;
-        let group = Group { swap: staging.complete(&self.lease, self.end)?, segment, aborted };
-        let (lease, old) = (self.lease.clone(), base.min(self.segment.base)..self.end);
-        Ok(Repaired { group, lease, old, front: front.map(|it| it.bytes.end), holes, epochs })
+        let (segment, aborted) =
+            output.finish(modified, self.imprint.filter(|_| holes.is_empty()))?;
+        let group = Group { swap: staging.complete(&self.lease, end)?, segment, aborted };
+        let (lease, old) = (self.lease.clone(), base.min(self.segment.base)..end);
+        Ok(Repaired { group, lease, old, front: cut.map(|cut| cut.0), holes, epochs, change })
     }
 
     /// Creates the file of a hole. It gets the damaged bytes, as far as they can be read and there is room.
@@ -140,186 +216,10 @@ impl RepairJob {
         let from = runs.iter().rfind(|run| run.offsets.start <= hole.from).map(|it| it.bytes.end);
         let to = runs.iter().find(|run| run.offsets.end >= hole.to).map(|it| it.bytes.start);
         let (from, to) = (from.unwrap_or(0), to.unwrap_or(file.size()?));
+        let to = to.min(from.saturating_add(room(&self.log.place) / 2));
         let _ = (from..to).step_by(CLEANER_READ).try_for_each(|at| {
             note.write_all_at(&file.read_at(at, CLEANER_READ.min((to - at) as usize))?, at - from)
         });
         Ok(())
-    }
-}
-
-impl Writer<'_> {
-    fn copy(&mut self, file: &File, run: &Run) -> io::Result<()> {
-        let mut window = Window::new(file, run.bytes.end);
-        let (mut position, mut base) = (run.bytes.start, run.offsets.start);
-        while position < run.bytes.end {
-            let batch = window.batch(position, base, i32::MIN)?.map_err(not_a_batch)?;
-            if self.job.keeps(&batch) {
-                self.fill(batch.base, batch.leader_epoch.0)?;
-                self.push(&batch, window.at(position, batch.size)?)?;
-            }
-            (position, base) = (position + batch.size as u64, batch.end());
-        }
-        Ok(())
-    }
-
-    fn push(&mut self, batch: &RecordBatch, bytes: &[u8]) -> io::Result<()> {
-        self.epochs.note(batch.leader_epoch.0, batch.base);
-        self.end = batch.end();
-        self.output.push(bytes)
-    }
-
-    /// Writes the offsets below `to`, where a batch of `next_epoch` follows.
-    fn fill(&mut self, to: Offset, next_epoch: i32) -> io::Result<()> {
-        let job = self.job;
-        for records in &job.patch {
-            if self.end >= to {
-                break;
-            }
-            for (at, batch) in records.batches().take_while(|(_, batch)| batch.base < to) {
-                let epoch = batch.leader_epoch;
-                if !(self.epochs.last().unwrap_or(0)..=next_epoch).contains(&epoch.0) {
-                    continue;
-                }
-                // C11: the gaps of two replicas need not have the same borders.
-                let (base, end) = (batch.base.max(self.end), batch.end().min(to));
-                if batch.is_gap() && base < end {
-                    self.bridge(base, epoch.0)?;
-                    self.push_empty(RecordBatch::gap(self.end, end, epoch))?;
-                } else if (base, end) == (batch.base, batch.end()) {
-                    self.bridge(base, epoch.0)?;
-                    self.push(&batch, &records.bytes[at..at + batch.size])?;
-                }
-            }
-        }
-        self.bridge(to, next_epoch)
-    }
-
-    /// Writes gaps for offsets whose records are missing.
-    fn bridge(&mut self, to: Offset, next_epoch: i32) -> io::Result<()> {
-        let hole = Hole { from: self.end, to }.within(self.job.start, to);
-        self.holes.extend(hole.filter(|_| !self.job.accepts_loss));
-        while self.end < to {
-            let known = &self.job.epochs;
-            let change = known.entries().iter().map(|it| it.1).find(|start| *start > self.end);
-            let epoch = known.epoch_at(self.end.max(self.job.start)).unwrap_or(0).min(next_epoch);
-            let end = change.unwrap_or(to).min(to).min(self.end.plus(i32::MAX.into()));
-            let epoch = LeaderEpoch(epoch.max(self.epochs.last().unwrap_or(0)));
-            let is_given_up = self.job.accepts_loss || end <= self.job.start;
-            let empty = if is_given_up { RecordBatch::gap } else { RecordBatch::hole };
-            self.push_empty(empty(self.end, end, epoch))?;
-        }
-        Ok(())
-    }
-
-    fn push_empty(&mut self, batch: RecordBatch) -> io::Result<()> {
-        self.push(&batch, &batch.without_records())
-    }
-}
-
-impl SegmentedLog {
-    fn job(&self, lease: Lease, segment: Segment, end: Offset, epochs: EpochCache) -> RepairJob {
-        let overlaps = |hole: &Hole| hole.within(segment.base, end).is_some();
-        RepairJob {
-            log: self.home.clone(),
-            lease,
-            segment,
-            end,
-            start: self.start,
-            bridged: self.bridged.iter().copied().filter(overlaps).collect(),
-            epochs,
-            interval_bytes: self.config.index_interval_bytes,
-            patch: Vec::new(),
-            accepts_loss: false,
-        }
-    }
-
-    /// The repair of the segment that contains `offset`. It takes the place of a cleaning.
-    pub(crate) fn repair_job(&mut self, offset: Offset) -> Option<RepairJob> {
-        self.end_cleaning();
-        if offset >= self.active.base {
-            self.roll();
-        }
-        let (segment, end) = self.segment_at(offset);
-        if segment.base == self.active.base || self.failure().is_some() {
-            return None;
-        }
-        let lease = Lease::default();
-        self.cleaning = Some(lease.grant(end));
-        Some(self.job(lease, segment, end, self.epochs.clone()))
-    }
-
-    /// Puts the new segment in place. False if the log has changed its segments meanwhile.
-    pub(crate) fn repaired(&mut self, repaired: Repaired) -> bool {
-        if !self.cleaning.as_ref().is_some_and(|it| it.is_of(&repaired.lease)) {
-            return false;
-        }
-        if let Err(source) = self.replace_damaged(repaired) {
-            let path = self.dir();
-            self.fail(StorageError::Io { operation: "replace a segment in", path, source });
-        }
-        self.failure().is_none()
-    }
-
-    fn replace_damaged(&mut self, repaired: Repaired) -> io::Result<()> {
-        let Repaired { group, old, front, holes, epochs, .. } = repaired;
-        let base = group.segment.base;
-        // C12: the other replica may have compacted less.
-        self.forget_clean_points()?;
-        self.put_in_place(group)?;
-        self.stop_cleaning()?;
-        if let Some(size) = front
-            && let Some(front) = self.sealed.iter_mut().find(|it| it.base == old.start)
-        {
-            *front = Segment { base: old.start, size, largest: None, is_unsynced: true };
-            self.home.open(FileKind::Log, old.start)?.set_len(size)?;
-        }
-        let known = std::mem::take(&mut self.epochs);
-        let earlier = known.entries().iter().copied().filter(|(_, start)| *start < base);
-        let next = known.epoch_at(old.end).filter(|_| old.end < self.end()).map(|it| (it, old.end));
-        let later = known.entries().iter().copied().filter(|(_, start)| *start > old.end);
-        for (epoch, start) in
-            earlier.chain(epochs.entries().iter().copied()).chain(next).chain(later)
-        {
-            self.epochs.note(epoch, start);
-        }
-        self.epochs.advance_start(self.start);
-        self.epochs_changed = true;
-        self.rebuild_aborted_after_repair(old.clone());
-        let is_here = |hole: Hole| hole.within(old.start, old.end).is_some();
-        self.holes.retain(|hole| !is_here(*hole));
-        self.remove_hole_files(|hole| is_here(hole) && !holes.contains(&hole));
-        self.bridged.retain(|hole| !is_here(*hole));
-        self.bridged.extend(holes);
-        Ok(())
-    }
-
-    /// While the log is opened: replaces the damaged parts of a segment by gaps, if valid batches follow them.
-    /// `next` is the base of the next segment, if there are records from there on. Nothing is kept behind damage at
-    /// `torn_from` or later, where it is the result of a power failure. Returns whether the segment has changed.
-    pub(crate) fn bridge_damage(
-        &mut self,
-        base: Offset,
-        next: Option<Offset>,
-        torn_from: Offset,
-        epochs: EpochCache,
-    ) -> io::Result<bool> {
-        let file = self.home.open(FileKind::Log, base)?;
-        let (size, offsets) = (file.size()?, base..next.unwrap_or(base.plus(1 << 31)));
-        let mut runs =
-            Survey { file: &file, size, offsets, epochs: None }.runs(&mut |_, _| Ok(()))?;
-        let end = next.or(runs.last().map(|run| run.offsets.end)).unwrap_or(base);
-        let missing = between(&runs, base..end);
-        let end = missing.iter().find(|it| it.end > torn_from).map_or(end, |torn| torn.start);
-        if missing.first().is_none_or(|first| first.start >= end) {
-            return Ok(false);
-        }
-        runs.retain(|run| run.offsets.end <= end);
-        let segment = Segment { base, size, largest: None, is_unsynced: false };
-        let job = self.job(Lease::default(), segment, end, epochs);
-        let Repaired { group, holes, .. } = job.write(Some(&file), &runs, None)?;
-        self.finish_swap(&group.swap, &mut vec![base])?;
-        self.bridged.retain(|hole| !holes.contains(hole));
-        self.bridged.extend(holes);
-        Ok(true)
     }
 }

@@ -12,7 +12,7 @@ use kraft_storage::{
     Cleaned, CleaningOrder, DataView, Depth, LogConfig, OpenFiles, OpenState, PartitionLog,
 };
 
-use crate::support::{Home, Random, TOPIC, append, bases, read_all, small};
+use crate::support::{Home, Random, TOPIC, append, bases, change, read_all, repair, small};
 
 const ORDER: CleaningOrder = CleaningOrder {
     policy: CleaningPolicy {
@@ -367,4 +367,47 @@ fn a_damaged_log_is_not_compacted() {
     assert!(job.run().is_err());
     log.end_cleaning();
     assert!(home.files(".cleaned").is_empty() && home.files(".swap").is_empty());
+}
+
+/// A log whose key `ada` is deleted without a trace, and its first segment from before that.
+fn purged(home: &Home) -> (PartitionLog, Vec<u8>) {
+    let mut log = home.create();
+    log.allow_repairs();
+    log.allow_purge_points();
+    put(&mut log, 1, &[("ada", Some("1")), ("bob", Some("2"))]);
+    let older = std::fs::read(&home.files(".log")[0]).unwrap();
+    put(&mut log, 1, &[("ada", None)]);
+    seal(&mut log, home.config);
+    clean(&mut log, ORDER);
+    clean(&mut log, CleaningOrder { now_ms: 9_000_000, ..ORDER });
+    assert!(!table(&log).contains_key(&b"ada"[..]));
+    (log, older)
+}
+
+#[test]
+fn a_cleaning_notes_how_far_it_may_have_removed_tombstones() {
+    let home = Home::new(small());
+    home.close(purged(&home).0);
+    assert_eq!(home.reopen(OpenState::default()).0.purge_point().0, Offset(3));
+}
+
+#[test]
+fn an_older_copy_of_a_compacted_segment_is_not_read_but_fetched_again() {
+    for restarts in [false, true] {
+        let (home, other) = (Home::new(small()), Home::new(small()));
+        let ((mut log, older), (healthy, _)) = (purged(&home), purged(&other));
+        let put_back = || change(&home.files(".log")[0], |bytes| *bytes = older);
+        if restarts {
+            home.close(log);
+            put_back();
+            log = home.reopen(OpenState::default()).0;
+        } else {
+            put_back();
+        }
+        assert!(log.read(Offset::ZERO, 1_000, log.end()).and_then(|plan| plan.run()).is_err());
+        repair(&mut log, Offset::ZERO, Some(&healthy));
+        assert_eq!((log.holes(), table(&log)), (vec![], table(&healthy)));
+        home.close(log);
+        assert_eq!(home.reopen(OpenState::default()).0.holes(), []);
+    }
 }

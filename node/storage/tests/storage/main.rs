@@ -7,6 +7,7 @@ mod cleaner;
 mod corruption;
 mod data;
 mod directory;
+mod headers;
 mod metadata;
 mod model;
 mod reads;

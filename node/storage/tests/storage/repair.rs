@@ -1,14 +1,12 @@
 //! Damaged segments get their records again from the log of another replica.
 
-use std::path::Path;
-
 use kraft_model::Offset;
 use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
 use kraft_records::Records;
 use kraft_storage::{Hole, OpenFiles, OpenState, PartitionLog};
 
-use crate::support::{Home, TOPIC, append, batch, read_all, small};
+use crate::support::{Home, TOPIC, append, batch, change, read_all, small};
 
 /// Thirty batches of four records, in several segments. The last ten have the second epoch.
 fn replica() -> (Home, PartitionLog) {
@@ -17,12 +15,6 @@ fn replica() -> (Home, PartitionLog) {
     log.allow_repairs();
     (0..30).for_each(|i| append(&mut log, 1 + i32::from(i >= 20), batch(4, 100, i)));
     (home, log)
-}
-
-fn change(file: &Path, change: impl FnOnce(&mut Vec<u8>)) {
-    let mut bytes = std::fs::read(file).unwrap();
-    change(&mut bytes);
-    std::fs::write(file, bytes).unwrap();
 }
 
 fn check_first_segment(log: &mut PartitionLog) -> Vec<Hole> {
@@ -77,20 +69,4 @@ fn a_segment_that_is_removed_before_its_flush_is_a_hole_and_no_failed_disk() {
     log.sealed_flush_job().unwrap().run().unwrap();
     let to = log.segment_end(Offset::ZERO);
     assert_eq!(check_first_segment(&mut log), [Hole { from: Offset::ZERO, to }]);
-}
-
-#[test]
-fn a_check_finds_the_largest_timestamp_that_a_cut_time_index_has_lost() {
-    let home = Home::new(kraft_storage::LogConfig { segment_bytes: 1 << 20, ..small() });
-    let mut log = home.create();
-    (0..40).for_each(|i| append(&mut log, 1, batch(1, 300, if i < 20 { i } else { 0 })));
-    home.close(log);
-    change(&home.files(".timeindex")[0], |bytes| bytes.truncate(24));
-    let (mut log, _) =
-        home.reopen(OpenState { recovery_point: Offset(40), ..OpenState::default() });
-    log.allow_repairs();
-    let checked = log.check_job(log.start()).run().unwrap();
-    assert!(log.checked(checked).unwrap().flawed.is_some());
-    repair_first_segment(&mut log, None);
-    assert_eq!(log.offset_for_timestamp(15).run().unwrap().map(|hit| hit.offset), Some(Offset(15)));
 }

@@ -7,7 +7,7 @@ use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
 use kraft_model::{LeaderEpoch, Offset, TopicId};
 use kraft_records::Records;
-use kraft_storage::{LogConfig, OpenFiles, OpenState, PartitionLog, Recovery, StorageError};
+use kraft_storage::{Hole, LogConfig, OpenFiles, OpenState, PartitionLog, Recovery, StorageError};
 
 pub const TOPIC: TopicId = TopicId(0xfeed);
 
@@ -137,4 +137,21 @@ pub fn open_files(capacity: usize) -> Arc<OpenFiles> {
 /// The end of the last batch in the producer state.
 pub fn last_end(log: &PartitionLog) -> Option<Offset> {
     log.producers_at(log.end()).entries().map(|entry| entry.end).max()
+}
+
+pub fn change(file: &Path, change: impl FnOnce(&mut Vec<u8>)) {
+    let mut bytes = std::fs::read(file).unwrap();
+    change(&mut bytes);
+    std::fs::write(file, bytes).unwrap();
+}
+
+/// Checks the segment with this offset, and writes it again with the records of `healthy`. Returns the holes that it had.
+pub fn repair(log: &mut PartitionLog, at: Offset, healthy: Option<&PartitionLog>) -> Vec<Hole> {
+    let checked = log.check_job(at).run().unwrap();
+    log.checked(checked).unwrap();
+    let holes = log.holes();
+    let mut job = log.repair_job(at).unwrap();
+    job.patch.extend(healthy.and_then(|healthy| read_all(healthy, at)));
+    assert!(log.repaired(job.run().unwrap()));
+    holes
 }

@@ -238,3 +238,25 @@ fn order() -> CleaningOrder {
         bytes_per_second: f64::MAX,
     }
 }
+
+#[test]
+fn a_divided_segment_loses_only_its_deleted_beginning() {
+    let home = Home::new(LogConfig::default());
+    let (mut log, mut producers) = (home.create(), Producers::default());
+    for number in 0..600 {
+        write(&mut log, &mut producers, data(1, number));
+        write(&mut log, &mut producers, end(1, number % 3 != 0));
+    }
+    log.advance_start(Offset(1_101));
+    log.roll_for_room();
+    assert!(log.trim_job().is_none(), "the snapshot at its end comes first");
+    let flushed = log.flush_job().run().unwrap();
+    log.flushed_up_to(flushed);
+    let (size, before) = (log.size(), (aborted(&log, 1_101, 1_200), read_all(&log, log.start())));
+    let job = log.trim_job().unwrap();
+    assert!(log.repaired(job.run().unwrap()));
+    log.drop_hidden();
+    assert!(log.size() < size / 10);
+    assert_eq!((aborted(&log, 1_101, 1_200), read_all(&log, log.start())), before);
+    assert_eq!(log.producers_at(log.end()), producers);
+}

@@ -5,10 +5,12 @@ use std::ops::Range;
 
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
-use kraft_records::{BatchError, LONGEST_MARKER_BATCH, RecordBatch};
+use kraft_records::BatchError;
 
 use crate::fs::File;
 use crate::scan::Window;
+use crate::segment::Segment;
+use crate::valid::ValidBatch;
 use crate::verify::WRONG_EPOCH;
 
 /// Valid batches that follow each other.
@@ -24,21 +26,33 @@ pub(super) struct Survey<'a> {
     pub size: u64,
     /// The segment's offsets. Those of a last segment may end earlier.
     pub offsets: Range<Offset>,
-    /// The log's epochs, if they are known. Otherwise they only must not fall.
-    pub epochs: Option<&'a EpochCache>,
+    pub epochs: Epochs<'a>,
+}
+
+/// Which leader epochs the batches may have. No checksum covers them.
+#[derive(Clone, Copy)]
+pub(super) enum Epochs<'a> {
+    /// Those of the log.
+    Known(&'a EpochCache),
+    Rising,
+    Any,
 }
 
 /// Why a run ends, and the length of the batch there according to its header.
 type Break = Option<(BatchError, Option<usize>)>;
 
-impl Survey<'_> {
+impl<'a> Survey<'a> {
+    pub fn of(file: &'a File, segment: Segment, epochs: Epochs<'a>) -> Survey<'a> {
+        Survey { file, size: segment.size, offsets: segment.base..segment.end, epochs }
+    }
+
     /// Calls `visit` with the position of each valid batch. All behind a sector that cannot be read counts as damaged.
     ///
     /// # Errors
     /// Those of `visit`, and other I/O errors.
     pub fn runs(
         &self,
-        visit: &mut impl FnMut(u64, &RecordBatch) -> io::Result<()>,
+        visit: &mut impl FnMut(u64, &ValidBatch) -> io::Result<()>,
     ) -> io::Result<Vec<Run>> {
         let mut runs = Vec::new();
         let found = self.find(&mut runs, visit);
@@ -54,7 +68,7 @@ impl Survey<'_> {
     fn find(
         &self,
         runs: &mut Vec<Run>,
-        visit: &mut impl FnMut(u64, &RecordBatch) -> io::Result<()>,
+        visit: &mut impl FnMut(u64, &ValidBatch) -> io::Result<()>,
     ) -> io::Result<()> {
         let size = self.size.min(self.file.size()?);
         let mut window = Window::new(self.file, size);
@@ -91,7 +105,7 @@ impl Survey<'_> {
         size: u64,
         run: &mut Run,
         epoch: &mut i32,
-        visit: &mut impl FnMut(u64, &RecordBatch) -> io::Result<()>,
+        visit: &mut impl FnMut(u64, &ValidBatch) -> io::Result<()>,
     ) -> io::Result<(u64, Break)> {
         let mut before_last = (run.clone(), *epoch);
         while run.bytes.end < size && run.offsets.end < self.offsets.end {
@@ -99,8 +113,11 @@ impl Survey<'_> {
             let checked = window.batch(position, run.offsets.end, i32::MIN)?.and_then(|batch| {
                 let found = batch.leader_epoch.0;
                 let is_right = match self.epochs {
-                    Some(all) => all.epoch_at(batch.last_offset()).is_none_or(|it| it == found),
-                    None => found >= *epoch,
+                    Epochs::Known(all) => {
+                        all.epoch_at(batch.last_offset()).is_none_or(|it| it == found)
+                    }
+                    Epochs::Rising => found >= *epoch,
+                    Epochs::Any => true,
                 };
                 if is_right && batch.end() <= self.offsets.end {
                     Ok(batch)
@@ -111,12 +128,11 @@ impl Survey<'_> {
             let batch = match checked {
                 Ok(batch) => batch,
                 Err(error) => {
-                    if error == WRONG_EPOCH && self.epochs.is_none() {
+                    if error == WRONG_EPOCH && matches!(self.epochs, Epochs::Rising) {
                         // The epoch of either batch may have changed.
                         (*run, *epoch) = before_last;
                     }
-                    let header =
-                        RecordBatch::read_header(window.at(position, LONGEST_MARKER_BATCH)?);
+                    let header = window.header(position)?;
                     return Ok((position, Some((error, header.ok().map(|it| it.size)))));
                 }
             };

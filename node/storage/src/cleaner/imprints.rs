@@ -1,0 +1,121 @@
+//! C15: an empty file beside each segment that a cleaning has written: `compacted-<number>-<base>-<end>-<size>`.
+//!
+//! An older copy of that segment has valid batches, among them records whose tombstones are gone. Only its size gives it away.
+//! The file moves in with its segment. Where two name the same offsets, the higher number counts, so that a backup which is
+//! copied over the directory cannot bring its own.
+
+use std::cmp::Reverse;
+use std::io;
+use std::ops::Range;
+
+use kraft_model::Offset;
+
+use crate::files::FileKind;
+use crate::fs;
+use crate::hole::Hole;
+use crate::log::SegmentedLog;
+use crate::segment::{LogFiles, Segment};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Imprint {
+    pub number: u64,
+    pub base: Offset,
+    pub end: Offset,
+    pub size: u64,
+}
+
+impl Imprint {
+    pub fn name(self) -> String {
+        let Imprint { number, base, end, size } = self;
+        format!("compacted-{number}-{base}-{end}-{size}")
+    }
+
+    pub fn parse(name: &str) -> Option<Imprint> {
+        let mut numbers = name.strip_prefix("compacted-")?.split('-');
+        let mut next = || numbers.next()?.parse::<i64>().ok();
+        let (number, base, end, size) = (next()?, Offset(next()?), Offset(next()?), next()?);
+        let imprint = Imprint { number: number as u64, base, end, size: size as u64 };
+        (imprint.name() == name).then_some(imprint)
+    }
+
+    pub fn overlaps(self, offsets: &Range<Offset>) -> bool {
+        self.base < offsets.end && offsets.start < self.end
+    }
+
+    /// Whether a file of this size is the segment, perhaps with other bytes behind it.
+    pub fn fits(self, home: &LogFiles, size: u64) -> bool {
+        let segment = Segment::found(self.base..self.end, self.size);
+        size == self.size
+            || size > self.size
+                && segment.border(home, self.end).is_ok_and(|it| it == Some(self.size))
+    }
+}
+
+impl SegmentedLog {
+    /// The number for the imprints of a job, if the format level has them.
+    pub(crate) fn next_imprint(&self) -> Option<u64> {
+        let highest = self.imprints.iter().map(|imprint| imprint.number).max();
+        self.may_note_cleanings.then(|| highest.unwrap_or(0) + 1)
+    }
+
+    pub(crate) fn imprint_of(&self, base: Offset) -> Option<Imprint> {
+        self.imprints.iter().copied().find(|imprint| imprint.base == base)
+    }
+
+    pub(crate) fn compacted_size(&self, base: Offset) -> Option<u64> {
+        self.imprint_of(base).filter(|_| base < self.active.base).map(|imprint| imprint.size)
+    }
+
+    /// At a start, before anything changes a segment: the offsets whose segments are not those of their imprints.
+    pub(crate) fn find_outdated(&mut self, bases: &[Offset]) -> io::Result<Vec<Imprint>> {
+        let all = self.imprints.clone();
+        self.drop_imprints(|old| {
+            all.iter().any(|new| new.number > old.number && new.overlaps(&(old.base..old.end)))
+        });
+        self.imprints.sort_by_key(|imprint| (imprint.base, Reverse(imprint.number)));
+        let mut outdated = Vec::new();
+        for &imprint in &self.imprints {
+            let below = |offset| bases.partition_point(|base| *base < offset);
+            let fits = match bases[below(imprint.base)..below(imprint.end)] {
+                // The segment is deleted, or a hole of the usual kind.
+                [] => true,
+                [base] if base == imprint.base => {
+                    let size = fs::status(self.home.path(FileKind::Log, base))?.size;
+                    imprint.fits(&self.home, size)
+                }
+                _ => false,
+            };
+            outdated.extend((!fits).then_some(imprint));
+        }
+        Ok(outdated)
+    }
+
+    /// The segments with offsets of this imprint count as holes until they are fetched again.
+    pub(crate) fn note_outdated(&mut self, imprint: Imprint) {
+        let segments = self.segments().filter(|it| imprint.overlaps(&(it.base..it.end)));
+        let holes = segments.filter_map(|it| {
+            Hole { from: it.base, to: it.end }.within(self.start.max(imprint.base), it.end)
+        });
+        let new: Vec<_> = holes.filter(|hole| !self.outdated.contains(hole)).collect();
+        self.outdated.extend(new);
+    }
+
+    /// Deletes the imprints of segments that this process has removed or changed.
+    pub(crate) fn fit_imprints(&mut self) {
+        let stays = |imprint: &Imprint| {
+            let (segment, _) = self.segment_at(imprint.base);
+            segment.base == imprint.base && segment.size >= imprint.size
+                || self.outdated.iter().any(|hole| imprint.overlaps(&(hole.from..hole.to)))
+        };
+        let void: Vec<_> = self.imprints.iter().copied().filter(|it| !stays(it)).collect();
+        self.drop_imprints(|imprint| void.contains(imprint));
+    }
+
+    /// A file that stays makes the next process fetch these records once more.
+    pub(crate) fn drop_imprints(&mut self, is_void: impl Fn(&Imprint) -> bool) {
+        for imprint in self.imprints.extract_if(.., |imprint| is_void(imprint)) {
+            self.names_changed = true;
+            let _ = self.home.place.within(|dir| fs::remove_file(dir.join(imprint.name())));
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Empty files whose names are offsets. A rename changes one at once, and needs no space.
+//!
+//! | name | offset |
+//! |---|---|
+//! | `<offset>.start` | D6: the log's start, from the moment at which it moves. The checkpoints follow seconds later, and a kill in between must not bring deleted records back |
+//! | `<offset>.purged` | C14: the purge point |
+
+use std::io;
+use std::path::Path;
+
+use kraft_model::Offset;
+use kraft_model::cleaner::PurgePoint;
+
+use crate::error::StorageError;
+use crate::fs;
+use crate::log::SegmentedLog;
+
+/// A kind of such files, by its suffix.
+#[derive(Clone, Copy)]
+pub(super) struct OffsetNote(&'static str);
+
+pub(super) const START: OffsetNote = OffsetNote(".start");
+pub(super) const PURGED: OffsetNote = OffsetNote(".purged");
+
+impl OffsetNote {
+    fn name(self, offset: Offset) -> String {
+        format!("{:020}{}", offset.0, self.0)
+    }
+
+    /// The offset in the name of such a file.
+    pub fn parse(self, name: &str) -> Option<Offset> {
+        let offset = Offset(name.strip_suffix(self.0)?.parse().ok()?);
+        (self.name(offset) == name).then_some(offset)
+    }
+
+    /// Renames or creates the file. Without a new offset it is deleted.
+    fn change(self, dir: &Path, old: Option<Offset>, new: Option<Offset>) -> io::Result<()> {
+        let path = |offset| dir.join(self.name(offset));
+        let moved = match (old, new) {
+            (Some(old), Some(new)) => fs::rename(path(old), path(new)),
+            (Some(old), None) => fs::remove_file(path(old)),
+            (None, _) => Err(io::ErrorKind::NotFound.into()),
+        };
+        match (moved, new) {
+            (Err(error), _) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            (Err(_), Some(new)) => fs::create(path(new)).map(drop),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl SegmentedLog {
+    pub(super) fn note_start(&mut self, start: Option<Offset>) {
+        // A full disk is a reason to delete records. The checkpoints still get the new start.
+        if self.change_note(START, self.noted_start, start) {
+            self.noted_start = start;
+        }
+    }
+
+    /// The point stays if the disk is full.
+    pub(super) fn set_purge_point(&mut self, point: PurgePoint) {
+        let noted = |point: PurgePoint| Some(point.0).filter(|offset| *offset > Offset::ZERO);
+        if point != self.purge_point
+            && self.change_note(PURGED, noted(self.purge_point), noted(point))
+        {
+            self.purge_point = point;
+        }
+    }
+
+    /// The records from `end` on will be others than those of which the point was true.
+    pub(super) fn lower_purge_point(&mut self, end: Offset) {
+        self.set_purge_point(self.purge_point.min(PurgePoint(end)));
+    }
+
+    fn change_note(&mut self, note: OffsetNote, old: Option<Offset>, new: Option<Offset>) -> bool {
+        self.names_changed |= old != new;
+        match self.home.place.within(|dir| note.change(dir, old, new)) {
+            Ok(()) => return true,
+            Err(error) if crate::is_disk_full(&error) && new.is_some() => {}
+            Err(source) => {
+                let path = self.dir();
+                self.fail(StorageError::Io { operation: "note an offset in", path, source });
+            }
+        }
+        false
+    }
+}
