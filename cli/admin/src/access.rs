@@ -7,8 +7,9 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use kraft_client::{ClientOptions, Invalid, Login, Security};
-use kraft_config::{PeerTls, parse_properties, read_properties};
-use kraft_peer::Credentials;
+use kraft_config::{NodeConfig, OwnLogin, PeerTls, parse_properties, read_properties};
+use kraft_model::metadata::WithoutLogin;
+use kraft_peer::{Credentials, Pass};
 use kraft_sasl::oauth::unsigned;
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
 
@@ -23,6 +24,8 @@ pub struct Access {
     security: Security,
     /// For controllers, with `kraft quorum` and its like.
     pub credentials: Option<Credentials>,
+    /// For controllers without `peer.tls.*` whose listener has TLS or SASL.
+    pub pass: Option<Pass>,
 }
 
 impl Access {
@@ -38,6 +41,16 @@ impl Access {
             .transpose()
             .map_err(|why| Failure::usage("cannot use peer.tls.*").because(why))?;
         Ok(Access { credentials, ..Access::default() })
+    }
+
+    /// To controllers, with all that a node shows there.
+    pub fn of_config(config: &NodeConfig) -> Result<Access, Failure> {
+        let listener =
+            config.controller_listeners.first().and_then(|it| config.peer_listeners.get(it));
+        let pass = listener.map(Pass::of_node).transpose();
+        let pass =
+            pass.map_err(|why| Failure::usage("cannot log in at other controllers").because(why))?;
+        Ok(Access { pass, ..Access::of_node(config.peer_tls.as_ref())? })
     }
 
     /// As [`Access::read`], for keys and values. Of equal keys the last counts. `source` names them in messages.
@@ -56,8 +69,10 @@ impl Access {
             }
             _ => None,
         };
+        let security = security(&value).map_err(wrong)?;
         Ok(Access {
-            security: security(&value).map_err(wrong)?,
+            pass: pass(&security),
+            security,
             credentials: files.as_ref().map(Credentials::load).transpose().map_err(wrong)?,
         })
     }
@@ -76,6 +91,21 @@ impl Access {
     pub fn options(&self, bootstrap: Vec<String>) -> ClientOptions {
         ClientOptions { security: self.security.clone(), ..ClientOptions::new(bootstrap) }
     }
+}
+
+/// The client's TLS and login, if it has any, for the protocol between nodes.
+fn pass(Security { tls, login }: &Security) -> Option<Pass> {
+    let own = |Login { mechanism, user, password }: &Login| OwnLogin::Given {
+        mechanism: *mechanism,
+        user: user.clone(),
+        password: password.clone(),
+    };
+    let pass = Pass {
+        tls: tls.clone(),
+        login: login.as_deref().map(own),
+        without_login: WithoutLogin::Never,
+    };
+    (tls.is_some() || login.is_some()).then_some(pass)
 }
 
 /// The keys and values in a file of properties, in order.

@@ -9,7 +9,9 @@ use futures_util::future::join_all;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_model::NodeId;
 use kraft_model::raft::VoterChange;
-use kraft_peer::{Admit, LinkEvent, Links, LocalPeer, Message, Timing, identify};
+use kraft_peer::{
+    Admit, HandshakeError, LinkEvent, Links, LocalPeer, Message, Passes, Timing, identify,
+};
 use kraft_storage::VoterEndpoint;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -156,13 +158,26 @@ async fn ask_one<T>(
     let (host, port) = address.rsplit_once(':').ok_or("HOST:PORT is expected")?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let port: u16 = port.parse().map_err(|_| format!("'{port}' is not a port"))?;
-    let hello = identify((host, port), access.credentials.as_ref())
-        .await
-        .map_err(|error| error.to_string())?;
+    // The pass may be meant for brokers only, so it is shown only where the controller does not answer without it.
+    let (hello, pass) =
+        match (identify((host, port), access.credentials.as_ref()).await, &access.pass) {
+            (Err(HandshakeError::RefusedByPeer(_)), Some(pass)) => {
+                (pass.identify((host, port)).await, Some(pass))
+            }
+            (hello, _) => (hello, None),
+        };
+    let hello = hello.map_err(|error| match (&error, std::error::Error::source(&error)) {
+        (HandshakeError::RefusedByPeer(_), _) if pass.is_none() => {
+            format!("{error}. A command's login and certificates belong in --command-config")
+        }
+        (_, Some(cause)) if pass.is_some() => format!("{error}: {cause}"),
+        _ => error.to_string(),
+    })?;
     let (events, mut received) = mpsc::channel(16);
     let admit: Admit = Arc::new(|_| Ok(()));
     let local = LocalPeer::tool(hello.cluster, access.credentials.clone());
     let links = Links::new(local, admit, Timing::default(), events);
+    links.log_in_with(Passes { to_controllers: pass.cloned(), to_brokers: pass.cloned() }, None);
     links.ensure(hello.node, (host.to_owned(), port));
     while let Some(event) = received.recv().await {
         match event {

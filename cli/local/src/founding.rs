@@ -34,7 +34,7 @@ pub fn founding_address(config: &NodeConfig) -> Result<Option<String>, Failure> 
         ));
         return Ok(None);
     }
-    let access = Access::of_node(config.peer_tls.as_ref())?;
+    let access = Access::of_config(config)?;
     notice(&format!("waiting until each of {others:?} has said whether the cluster is new"));
     block_on(async {
         loop {

@@ -19,6 +19,7 @@ mod endpoint;
 mod error;
 mod listeners;
 mod load;
+mod peer_listeners;
 mod properties;
 mod reader;
 mod sasl;
@@ -49,7 +50,9 @@ pub use container::{Seed, SeedUser};
 pub use coordinators::{CoordinatorKind, CoordinatorTopicConfig};
 pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
+pub use peer_listeners::PeerListener;
 pub use properties::{parse_properties, read as read_properties};
+pub use sasl::OwnLogin;
 pub use secrets::HIDDEN;
 pub use secrets::is_secret;
 pub use source::{Sources, variable_of_key};
@@ -86,6 +89,8 @@ pub struct NodeConfig {
     pub failed_login_delay: Duration,
     /// `peer.tls.*`, if nodes identify each other by certificates.
     pub peer_tls: Option<PeerTls>,
+    /// How nodes without `peer.tls.*` meet at the listeners with TLS or SASL, by their names.
+    pub peer_listeners: BTreeMap<String, PeerListener>,
     /// `allow.plaintext`: other hosts may connect without encryption.
     pub allow_plaintext: bool,
     pub rack: Option<String>,

@@ -27,6 +27,8 @@ pub(super) struct Listeners {
     pub tls: BTreeMap<String, ListenerTls>,
     pub sasl: BTreeMap<String, Arc<SaslSettings>>,
     pub peer_tls: Option<PeerTls>,
+    /// Also of listeners that this node only dials.
+    pub protocols: BTreeMap<String, SecurityProtocol>,
 }
 
 pub(super) fn read(reader: &mut Reader, roles: Roles) -> Listeners {
@@ -42,16 +44,16 @@ pub(super) fn read(reader: &mut Reader, roles: Roles) -> Listeners {
     }
     let peer_tls = tls::of_peers(reader);
     let is_of_peers = |name: &str| controllers.iter().any(|it| it == name);
-    let tls = tls::of_listeners(reader, &bound, is_of_peers, peer_tls.is_some());
+    let tls = tls::of_listeners(reader, &bound, is_of_peers);
     let sasl = sasl::of_listeners(reader, &bound, is_of_peers);
     let is_encrypted = |at: &Endpoint| match is_of_peers(&at.listener) {
-        true => peer_tls.as_ref().is_some_and(|tls| !tls.is_optional),
+        true => peer_tls.as_ref().map_or(tls::encrypts(at.protocol), |tls| !tls.is_optional),
         false => tls.contains_key(&at.listener),
     };
     let bound = on_loopback(reader, bound, is_encrypted);
     let advertised = advertised(reader, &bound, &controllers, &protocols);
     let inter_broker = inter_broker(reader, roles, &advertised, &controllers);
-    Listeners { bound, advertised, inter_broker, controllers, tls, sasl, peer_tls }
+    Listeners { bound, advertised, inter_broker, controllers, tls, sasl, peer_tls, protocols }
 }
 
 impl Listeners {

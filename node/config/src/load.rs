@@ -15,7 +15,7 @@ use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
     Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
-    coordinators, endpoint, listeners, tls,
+    coordinators, endpoint, listeners, peer_listeners,
 };
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
@@ -86,15 +86,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     let listeners = listeners::read(reader, roles);
     listeners.check_hosts(reader, &voters, &bootstrap_servers);
     let access = access::read(reader);
-    let has_peer_tls = listeners.peer_tls.is_some();
-    let needs_certificates =
-        listeners.tls.values().any(|it| it.settings.needs_client_certificate());
-    tls::check_peers(
-        reader,
-        &listeners.bound,
-        has_peer_tls,
-        access.is_some() || needs_certificates,
-    );
+    let peer_listeners = peer_listeners::read(reader, roles, &listeners, access.as_ref());
     // Their present values are read while the node runs.
     kraft_model::metadata::config::node_keys()
         .filter(|key| key.name.starts_with("auto.balance."))
@@ -117,6 +109,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         sasl: listeners.sasl,
         failed_login_delay: reader.millis("connection.failed.authentication.delay.ms"),
         peer_tls: listeners.peer_tls,
+        peer_listeners,
         allow_plaintext: reader.flag("allow.plaintext"),
         rack: reader.text("broker.rack"),
         rack_aware_reads: rack_aware_reads(reader),

@@ -212,6 +212,19 @@ impl Reader {
         self.warnings.push(Warning { key, origin, message: message.into() });
     }
 
+    /// Reads keys whose mistakes must not keep a node from starting. Returns these beside the result.
+    pub fn tolerate<T>(&mut self, read: impl FnOnce(&mut Reader) -> T) -> (T, Vec<ConfigError>) {
+        let (errors, warnings) = (self.errors.len(), self.warnings.len());
+        let value = read(self);
+        // Some keys are read twice.
+        for warning in self.warnings.split_off(warnings) {
+            if !self.warnings.contains(&warning) {
+                self.warnings.push(warning);
+            }
+        }
+        (value, self.errors.split_off(errors))
+    }
+
     fn origin(&self, key: &'static str) -> String {
         self.value(key).map_or_else(|| "default".to_owned(), |given| given.origin)
     }

@@ -1,4 +1,4 @@
-//! SASL: the keys `sasl.*` of the listeners where clients log in, and their JAAS file.
+//! SASL: the keys `sasl.*` of the listeners where clients log in, their JAAS file, and the node's own login.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kraft_base::secure::sasl::{SaslSettings, Tokens};
 use kraft_model::Secret;
+use kraft_model::access::{AccessPolicy, Principal};
 use kraft_model::metadata::config::elements;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
 use kraft_sasl::oauth::{self, TokenRules, unsigned};
@@ -16,10 +17,25 @@ use super::reader::Reader;
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
 const FILE: &str = JaasFile::PROPERTY;
+const AT_BROKERS: &str = "sasl.mechanism.inter.broker.protocol";
+const AT_CONTROLLERS: &str = "sasl.mechanism.controller.protocol";
 const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const SESSION: &str = "connections.max.reauth.ms";
+
+/// How a node, or a tool, logs in at a node.
+#[derive(Clone, Debug)]
+pub enum OwnLogin {
+    /// For OAUTHBEARER the password is the token.
+    Given { mechanism: Mechanism, user: String, password: Secret },
+    /// The options from which each login makes an unsigned token.
+    Unsigned(Jaas),
+}
+
+pub(super) fn has_logins(protocol: SecurityProtocol) -> bool {
+    matches!(protocol, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
+}
 
 /// How clients log in at each listener with SASL_PLAINTEXT or SASL_SSL. Those of controllers accept only
 /// nodes.
@@ -28,16 +44,74 @@ pub(super) fn of_listeners(
     bound: &[Endpoint],
     is_of_peers: impl Fn(&str) -> bool,
 ) -> BTreeMap<String, Arc<SaslSettings>> {
-    let has_logins = |endpoint: &&Endpoint| match endpoint.protocol {
-        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl => true,
-        SecurityProtocol::Plaintext | SecurityProtocol::Ssl => false,
-    };
-    let names = bound.iter().filter(has_logins).map(|endpoint| &endpoint.listener);
+    let names = bound.iter().filter(|at| has_logins(at.protocol)).map(|at| &at.listener);
+    // As in Kafka's `JaasContext`.
+    if let Some(name) = names.clone().next().filter(|_| reader.is_given(JAAS)) {
+        let own = format!("listener.name.{}.plain.{JAAS}", name.to_ascii_lowercase());
+        let message = format!(
+            "has no effect without the prefix of a listener and a mechanism, so nobody logs in by it: use a key such as {own}"
+        );
+        reader.warn(JAAS, message);
+    }
     let names = names.filter(|name| !is_of_peers(name));
     names.map(|name| (name.clone(), Arc::new(settings(reader, name)))).collect()
 }
 
-fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
+/// This node's login at that listener of other nodes: the one that Kafka would use, or else another one that it has.
+///
+/// # Errors
+/// What to set.
+pub(super) fn own_login(
+    reader: &mut Reader,
+    listener: &str,
+    is_of_controllers: bool,
+    settings: &SaslSettings,
+    access: Option<&AccessPolicy>,
+) -> Result<OwnLogin, String> {
+    let key = if is_of_controllers { AT_CONTROLLERS } else { AT_BROKERS };
+    let named = reader.text(key).and_then(|name| Mechanism::from_name(&name.to_ascii_uppercase()));
+    let mut mechanisms = named.iter().chain(&settings.mechanisms).copied().peekable();
+    let first = mechanisms.peek().map_or("plain".to_owned(), |it| it.name().to_ascii_lowercase());
+    let (found, mistakes) = reader
+        .tolerate(|reader| mechanisms.find_map(|mechanism| login_by(reader, listener, mechanism)));
+    // An ordinary user must not become the one of the nodes.
+    let may_be_node = |(user, _): &&(String, Secret)| {
+        access.is_none_or(|it| it.super_users.contains(&Principal::user(user)))
+    };
+    let listed = settings.plain_users.iter().find(may_be_node).cloned();
+    let mechanism = Mechanism::Plain;
+    let listed = listed.map(|(user, password)| OwnLogin::Given { mechanism, user, password });
+    found.or(listed).ok_or_else(|| match mistakes.first() {
+        Some(mistake) => mistake.to_string(),
+        None => format!(
+            "set {key} to PLAIN or a kind of SCRAM, and username and password in the JAAS entry of that mechanism, \
+             such as listener.name.{}.{first}.{JAAS}",
+            listener.to_ascii_lowercase()
+        ),
+    })
+}
+
+fn login_by(reader: &mut Reader, listener: &str, mechanism: Mechanism) -> Option<OwnLogin> {
+    let mut modules = match reader.of_mechanism(listener, mechanism.name(), JAAS) {
+        Some(text) => Vec::from_iter(own_module(reader, listener, mechanism, &text)),
+        None => section(reader, listener),
+    };
+    if mechanism == Mechanism::OAuthBearer {
+        let has_keys = of_tokens(reader, listener, KEYS).is_some();
+        return modules
+            .into_iter()
+            .find(|it| !has_keys && unsigned::is_named(it))
+            .map(OwnLogin::Unsigned);
+    }
+    modules.sort_by_key(|jaas| jaas.module != mechanism.module());
+    modules.iter().find_map(|jaas| {
+        let (user, password) =
+            (jaas.text("username")?.to_owned(), jaas.option("password")?.clone());
+        Some(OwnLogin::Given { mechanism, user, password })
+    })
+}
+
+pub(super) fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
     let mechanisms = mechanisms(reader, listener);
     let session = reader.of_listener(listener, SESSION).and_then(|text| text.parse().ok());
     let session = session.filter(|&millis| millis > 0).map(Duration::from_millis);
@@ -51,7 +125,7 @@ fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
         };
         match mechanism {
             Mechanism::Plain => settings.plain_users = modules.iter().flat_map(users).collect(),
-            // Users of SCRAM are in the metadata. Kafka needs the module for its own connections.
+            // Users of SCRAM are in the metadata. The module is for the node's own login.
             Mechanism::Scram(_) => {}
             // With keys only signed tokens count: Kafka's manual has an option `unsecured...` beside them, too.
             Mechanism::OAuthBearer => {

@@ -163,7 +163,10 @@ fn every_key_of_the_table_is_read() {
     asked.extend(read(&[AUTHORIZER, "audit.log.dir=/audit"]));
     // Shards read these with their present values (`actor/shard/live.rs`).
     asked.extend(read(&[SSL, "ssl.keystore.key=k", "ssl.keystore.certificate.chain=c"]));
-    asked.extend(read(&[SASL, "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER"]));
+    let roles = "process.roles=broker";
+    let controllers = "controller.listener.names=CONTROLLER";
+    asked.extend(read(&[SASL, roles, controllers, "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER"]));
+    asked.extend(read(&[SASL, "controller.listener.names=SASL_PLAINTEXT"]));
     let live = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
     asked.extend(live);
     let known: BTreeSet<&str> = node_keys().map(|key| key.name).collect();
@@ -281,7 +284,7 @@ fn a_listener_can_have_its_own_keys_and_no_secret_is_shown() {
     let auth = |listener: &str| config.tls[listener].settings.client_auth;
     assert_eq!((auth("INSIDE"), auth("OUTSIDE")), (ClientAuth::Required, ClientAuth::None));
     let warned: Vec<_> = warnings.iter().map(|warning| &*warning.key).collect();
-    assert_eq!(warned, ["peer.tls.ca"], "nodes need no certificate here");
+    assert_eq!(warned, ["peer.tls.ca"], "two listeners ask for nothing");
     assert!(!format!("{config:?}").contains("marked"));
     let both = ["ssl.keystore.key=marked", "ssl.keystore.certificate.chain=marked"];
     let refused = loaded(&[&set[..], &both].concat()).expect_err("there are two keys").to_string();
@@ -289,6 +292,40 @@ fn a_listener_can_have_its_own_keys_and_no_secret_is_shown() {
         refused.contains("ssl.keystore.key=[hidden]") && !refused.contains("marked"),
         "{refused}"
     );
+}
+
+#[test]
+fn a_jaas_entry_without_a_prefix_causes_a_warning_with_the_right_key() {
+    let entry = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"marked\";";
+    let (_, warnings) = loaded(&[SASL, "sasl.enabled.mechanisms=PLAIN", entry]).expect("it starts");
+    let warning =
+        warnings.iter().find(|it| it.key == "sasl.jaas.config").expect("a warning").to_string();
+    assert!(warning.contains("listener.name.sasl_plaintext.plain.sasl.jaas.config"), "{warning}");
+    assert!(!warning.contains("marked"), "{warning}");
+}
+
+#[test]
+fn a_node_without_a_username_logs_in_as_a_listed_user_but_never_as_an_ordinary_one() {
+    let users = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
+                 org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"a\" user_admin=\"b\";";
+    let user = |more: &[&str]| {
+        let set = [&[SASL, "sasl.enabled.mechanisms=PLAIN", users], more].concat();
+        let (config, _) = loaded(&set).expect("it starts");
+        match config.peer_listeners["SASL_PLAINTEXT"].login.clone() {
+            Some(Ok(crate::OwnLogin::Given { user, .. })) => user,
+            other => format!("{other:?}"),
+        }
+    };
+    assert_eq!(user(&[]), "ann");
+    assert_eq!(user(&[AUTHORIZER, "super.users=User:admin"]), "admin");
+    assert!(user(&[AUTHORIZER]).contains("set sasl.mechanism.inter.broker.protocol"));
+}
+
+#[test]
+fn a_listener_of_controllers_with_sasl_but_without_its_keys_is_not_refused() {
+    let map = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT";
+    let (config, _) = loaded(&[map]).expect("earlier releases start with it");
+    assert!(matches!(config.peer_listeners["CONTROLLER"].login, Some(Err(_))));
 }
 
 #[test]
@@ -300,7 +337,7 @@ fn a_listener_has_its_mechanisms_and_its_users_of_plain() {
     let settings = &config.sasl["SASL_PLAINTEXT"];
     assert_eq!(settings.mechanisms.len(), 2);
     let warned: Vec<_> = warnings.iter().map(|warning| warning.key.as_str()).collect();
-    assert_eq!(warned, ["peer.tls.ca"], "nodes do not log in");
+    assert_eq!(warned, ["peer.tls.ca"], "the listener of controllers asks for nothing");
     assert_eq!(settings.plain_users, [("ann".to_owned(), Secret::new("marked"))]);
     assert!(!format!("{config:?}").contains("marked"));
     for (wrong, why) in [
@@ -340,7 +377,7 @@ fn errors_about_combinations_say_what_would_be_valid() {
         (&["peer.tls.ca=/ca.pem"], "peer.tls.certificate is missing"),
         (
             &["listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"],
-            "peer.tls.ca is missing",
+            "ssl.keystore.location is missing: listener CONTROLLER needs",
         ),
         (&["broker.heartbeat.interval.ms=9000"], "must be below broker.session.timeout.ms"),
         (&["replica.fetch.wait.max.ms=40000"], "replica.lag.time.max.ms"),

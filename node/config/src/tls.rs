@@ -1,4 +1,4 @@
-//! TLS: the keys `ssl.*` of the listeners for clients, and `peer.tls.*` between nodes.
+//! TLS: the keys `ssl.*` of the listeners, and `peer.tls.*` between nodes.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -6,9 +6,12 @@ use std::path::PathBuf;
 use kraft_base::secure::PrincipalRules;
 use kraft_model::metadata::config::node_key;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
-use kraft_tls::Settings;
+use kraft_tls::{Invalid, Settings};
 
 use super::reader::Reader;
+
+/// The only key for which an empty value is not the default.
+pub(super) const HOST_CHECK: &str = "ssl.endpoint.identification.algorithm";
 
 /// How a listener encrypts, and who its clients are.
 #[derive(Clone, Debug)]
@@ -53,71 +56,55 @@ pub(super) fn of_peers(reader: &mut Reader) -> Option<PeerTls> {
     }
 }
 
-/// The protocol between nodes has neither logins nor permissions.
-pub(super) fn check_peers(
-    reader: &mut Reader,
-    bound: &[Endpoint],
-    has_peer_tls: bool,
-    limits_clients: bool,
-) {
-    let has_login = |at: &Endpoint| {
-        matches!(at.protocol, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
-    };
-    if !has_peer_tls && (limits_clients || bound.iter().any(has_login)) {
-        let message = "without peer.tls.* every listener also accepts the protocol between nodes, which \
-                       goes round logins and ACLs";
-        reader.warn("peer.tls.ca", message);
-    }
+pub(super) fn encrypts(protocol: SecurityProtocol) -> bool {
+    matches!(protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl)
 }
 
-/// How each listener for clients encrypts. Those of controllers accept only nodes, for which `peer.tls.*`
-/// counts.
+/// How each listener for clients encrypts.
 pub(super) fn of_listeners(
     reader: &mut Reader,
     bound: &[Endpoint],
     is_of_peers: impl Fn(&str) -> bool,
-    has_peer_tls: bool,
 ) -> BTreeMap<String, ListenerTls> {
-    let mut all = BTreeMap::new();
-    for Endpoint { listener, protocol, .. } in bound {
-        let has_login = *protocol == SecurityProtocol::SaslSsl;
-        match protocol {
-            SecurityProtocol::Ssl | SecurityProtocol::SaslSsl => {}
-            SecurityProtocol::Plaintext | SecurityProtocol::SaslPlaintext => continue,
-        }
-        if is_of_peers(listener) {
-            if !has_peer_tls {
-                let why = "encrypts the listeners of controllers, together with peer.tls.certificate and \
-                           peer.tls.key";
-                reader.missing("peer.tls.ca", why);
-            }
-            continue;
-        }
-        let read = Settings::read(&|key| match key {
-            // Clients that log in need no certificate, unless this listener says so.
-            "ssl.client.auth" if has_login => reader.only_of_listener(listener, key).flatten(),
-            _ => node_key(key).and_then(|known| reader.of_listener(listener, known.name)),
-        });
-        const RULES: &str = "ssl.principal.mapping.rules";
-        let rules = reader.of_listener(listener, RULES).unwrap_or_default();
-        let principals = PrincipalRules::parse(&rules).unwrap_or_else(|wrong| {
-            reader.conflict(RULES, format!("{listener}: {wrong}"));
-            PrincipalRules::default()
-        });
-        match read {
-            Ok(settings) => {
-                if !settings.has_key() {
-                    let why = format!("listener {listener} needs the node's key and certificate");
-                    reader.missing("ssl.keystore.location", &why);
-                }
-                if settings.lacks_authorities() {
-                    let why = "ssl.client.auth needs the authorities of the clients' certificates";
-                    reader.missing("ssl.truststore.location", why);
-                }
-                all.insert(listener.clone(), ListenerTls { settings, principals });
-            }
-            Err(invalid) => reader.conflict(invalid.key, format!("{listener}: {}", invalid.why)),
-        }
+    let of_clients = bound.iter().filter(|at| !is_of_peers(&at.listener));
+    let read = |Endpoint { listener, protocol, .. }: &Endpoint| {
+        Some((listener.clone(), of_listener(reader, listener, *protocol)?))
+    };
+    of_clients.filter_map(read).collect()
+}
+
+/// How a listener encrypts, if it does.
+pub(super) fn of_listener(
+    reader: &mut Reader,
+    listener: &str,
+    protocol: SecurityProtocol,
+) -> Option<ListenerTls> {
+    if !encrypts(protocol) {
+        return None;
     }
-    all
+    let has_login = protocol == SecurityProtocol::SaslSsl;
+    let read = Settings::read(&|key| match key {
+        // Clients that log in need no certificate, unless this listener says so.
+        "ssl.client.auth" if has_login => reader.only_of_listener(listener, key).flatten(),
+        HOST_CHECK => Some(reader.of_listener(listener, key).unwrap_or_default()),
+        _ => node_key(key).and_then(|known| reader.of_listener(listener, known.name)),
+    });
+    const RULES: &str = "ssl.principal.mapping.rules";
+    let rules = reader.of_listener(listener, RULES).unwrap_or_default();
+    let principals = PrincipalRules::parse(&rules).unwrap_or_else(|wrong| {
+        reader.conflict(RULES, format!("{listener}: {wrong}"));
+        PrincipalRules::default()
+    });
+    let wrong =
+        |invalid: Invalid| reader.conflict(invalid.key, format!("{listener}: {}", invalid.why));
+    let settings = read.map_err(wrong).ok()?;
+    if !settings.has_key() {
+        let why = format!("listener {listener} needs the node's key and certificate");
+        reader.missing("ssl.keystore.location", &why);
+    }
+    if settings.lacks_authorities() {
+        let why = "ssl.client.auth needs the authorities of the clients' certificates";
+        reader.missing("ssl.truststore.location", why);
+    }
+    Some(ListenerTls { settings, principals })
 }

@@ -2,10 +2,10 @@
 
 use bytes::{Bytes, BytesMut};
 use kraft_platform::Connection;
-use kraft_tls::{Opening, is_handshake};
+use kraft_tls::{Opening, PeerCertificates, Server, is_handshake};
 use tokio::io::AsyncReadExt;
 
-use super::credentials::{Certificate, Credentials, PROTOCOL};
+use super::credentials::{Certificate, Credentials, LOGIN_PROTOCOL, PROTOCOL};
 use super::frame::PREFACE;
 use super::handshake::HandshakeError;
 use super::handshake_rate::Steps;
@@ -18,17 +18,27 @@ pub(super) enum Arriving {
 }
 
 pub(super) enum Open {
-    /// A connection with the bytes that were already read, and the peer's certificate if it is encrypted.
-    Peer(Connection, Bytes, Option<Certificate>),
+    /// A connection with the bytes that were already read.
+    Peer(Connection, Bytes, Transport),
     /// A request for a certificate, before its TLS handshake. It never becomes a link.
     ForIssuer(Opening),
 }
 
+/// How a peer's connection is encrypted.
+pub(super) enum Transport {
+    Plain,
+    /// By `peer.tls.*`.
+    OfNodes(Certificate),
+    /// As those of the listener's clients.
+    OfListener(PeerCertificates),
+}
+
 impl Arriving {
-    /// Encrypted with this node's credentials; plain if it has none.
+    /// Encrypted with this node's credentials or by the listener's `server`; plain if there are no credentials.
     pub async fn open(
         self,
         credentials: Option<&Credentials>,
+        server: Option<&Server>,
         steps: &Steps,
     ) -> Result<Open, HandshakeError> {
         let opening = match self {
@@ -43,7 +53,9 @@ impl Arriving {
                 let credentials = credentials.filter(|it| !it.are_optional());
                 match (is_handshake(&first), credentials) {
                     (true, _) => Opening::read(&first, stream).await?,
-                    (false, None) => return Ok(Open::Peer(stream, first.freeze(), None)),
+                    (false, None) => {
+                        return Ok(Open::Peer(stream, first.freeze(), Transport::Plain));
+                    }
                     (false, Some(_)) if first.starts_with(&PREFACE) => {
                         return Err(HandshakeError::Unencrypted);
                     }
@@ -51,6 +63,14 @@ impl Arriving {
                 }
             }
         };
+        // Tools have the TLS of clients, which names no protocol.
+        let wants_credentials = opening.wants(PROTOCOL) || opening.wants(issuing::PROTOCOL);
+        if let Some(server) = server.filter(|_| opening.wants(LOGIN_PROTOCOL) || !wants_credentials)
+        {
+            // Any client may get this far, so the time is not given back.
+            let (stream, certificates) = steps.run(opening.accept(server), |_| false).await?;
+            return Ok(Open::Peer(stream, Bytes::new(), Transport::OfListener(certificates)));
+        }
         if !opening.wants(PROTOCOL) {
             return match credentials.is_some() && opening.wants(issuing::PROTOCOL) {
                 true => Ok(Open::ForIssuer(opening)),
@@ -59,6 +79,6 @@ impl Arriving {
         }
         let credentials = credentials.ok_or(HandshakeError::Encrypted)?;
         let (stream, certificate) = steps.run(credentials.accept(opening), Result::is_ok).await?;
-        Ok(Open::Peer(stream, Bytes::new(), Some(certificate)))
+        Ok(Open::Peer(stream, Bytes::new(), Transport::OfNodes(certificate)))
     }
 }

@@ -4,7 +4,7 @@ use kraft_model::metadata::FormatLevel;
 use kraft_model::{DirectoryId, Incarnation, NodeId};
 
 use super::dial;
-use super::handshake::{self, LocalPeer, Purpose};
+use super::handshake::{self, LocalPeer, Purpose, Wire};
 use super::hello::Hello;
 use super::known::Endpoint;
 
@@ -26,7 +26,7 @@ pub(super) enum Answer {
 }
 
 /// Asks `peer` to identify itself, and whether it has dialled this node with `ticket` (0: no
-/// ticket).
+/// ticket). There is no login: at a secured listener the ticket replaces it.
 pub(super) async fn ask(
     local: &LocalPeer,
     peer: NodeId,
@@ -39,8 +39,9 @@ pub(super) async fn ask(
         Err(_) => return Answer::Unreachable,
     };
     let Ok(stream) = local.encrypt(stream, Some(peer)).await else { return Answer::Broken };
+    let Ok(wire) = Wire::dialled(stream).await else { return Answer::Broken };
     let (newest, purpose) = (FormatLevel::NEWEST, Purpose::Probe(ticket));
-    match handshake::greet(stream, local, newest, peer, purpose, |_| Ok(())).await {
+    match handshake::greet(wire, local, newest, peer, purpose, |_| Ok(())).await {
         Ok((_, hello)) => {
             // The release of the first level has no tickets. There the incarnation at the endpoint is all the evidence.
             let has_dialled = match hello.newest() {

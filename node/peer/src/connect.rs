@@ -12,7 +12,8 @@ use kraft_tls::Opening;
 use tracing::warn;
 
 use super::arriving::Arriving;
-use super::handshake::HandshakeError;
+use super::handshake::{self, HandshakeError};
+use super::hello::Hello;
 use super::known::Endpoint;
 use super::life;
 use super::links::Links;
@@ -35,19 +36,44 @@ impl Links {
         }
     }
 
+    /// The Hello of the controller at `endpoint`, which is asked with this node's certificate or pass.
+    ///
+    /// # Errors
+    /// If no kraft node answers there, or it refuses this one.
+    pub async fn identify(&self, endpoint: (&str, u16)) -> Result<Hello, HandshakeError> {
+        let credentials = self.shared.local.credentials.as_ref();
+        let identified = match self.shared.pass(true).filter(|_| credentials.is_none()) {
+            None => handshake::identify(endpoint, credentials).await,
+            Some(pass) => match pass.identify(endpoint).await {
+                Err(error) if life::dials_without(&self.shared, pass, &error) => {
+                    handshake::identify(endpoint, None).await.or(Err(error))
+                }
+                identified => identified,
+            },
+        };
+        if let Err(error) = &identified
+            && (error.is_about_encryption() || matches!(error, HandshakeError::RefusedByPeer(_)))
+            && self.shared.warned.now()
+        {
+            let ((host, port), error) = (endpoint, life::report(error));
+            warn!(host, port, error, "a bootstrap server does not accept this node");
+        }
+        identified
+    }
+
     /// Handles a connection that began with [`super::PREFACE`]. `first` contains the bytes that
     /// were already read. The link stays on this thread.
     pub fn accept(&self, stream: impl Into<Connection>, from: IpAddr, first: Bytes) {
         let arriving = Arriving::Plain(stream.into(), first);
         // The error has been logged.
-        tokio::spawn(life::accepted(self.shared.clone(), arriving, from));
+        tokio::spawn(life::accepted(self.clone(), arriving, from));
     }
 
     /// Handles an encrypted connection whose client wants [`super::PROTOCOL`].
     pub fn accept_encrypted(&self, opening: Opening, from: IpAddr) {
         let arriving = Arriving::Encrypted(opening);
         // The error has been logged.
-        tokio::spawn(life::accepted(self.shared.clone(), arriving, from));
+        tokio::spawn(life::accepted(self.clone(), arriving, from));
     }
 
     /// Accepts connections until the future is dropped. Only the limit for handshakes applies, not
@@ -60,14 +86,14 @@ impl Links {
         loop {
             match socket.accept().await {
                 Ok((stream, address)) => {
-                    let (shared, name) = (self.shared.clone(), name.clone());
+                    let (links, name) = (self.clone(), name.clone());
                     tokio::spawn(async move {
                         if stream.set_nodelay().is_err() {
                             // The connection may already be closed.
                             return;
                         }
                         let arriving = Arriving::Plain(stream, Bytes::new());
-                        let accepted = life::accepted(shared, arriving, address.ip()).await;
+                        let accepted = life::accepted(links, arriving, address.ip()).await;
                         if let Err(HandshakeError::Preface) = accepted {
                             warn!(listener = %name, %address, "this listener accepts the peer protocol only; clients connect to brokers");
                         }

@@ -15,6 +15,9 @@ use kraft_tls::{Accepted, Client, Facts, Invalid, Opening, Place, Server, Settin
 /// The protocol inside of TLS. It keeps nodes apart from clients that connect to the same listener.
 pub const PROTOCOL: &[u8] = b"kraft-peer/1";
 
+/// The protocol of a node that wants the listener's own TLS instead.
+pub(super) const LOGIN_PROTOCOL: &[u8] = b"kraft-peer-login/1";
+
 /// The certificate with which this node identifies itself, and the authority by which it checks others.
 #[derive(Clone)]
 pub struct Credentials(Arc<Both>);
@@ -59,6 +62,11 @@ impl Credentials {
         self.0.server.certificate()
     }
 
+    /// Whether the attempt to reach `peer` that begins now does without them.
+    pub(super) fn are_left_out(&self, peer: NodeId) -> bool {
+        self.0.plain.as_ref().is_some_and(|plain| lock(plain).remove(&peer))
+    }
+
     /// Encrypts a connection that this node has dialled to reach `peer`. If it is `None`, any
     /// node of the cluster may answer.
     pub(super) async fn dial(
@@ -67,7 +75,7 @@ impl Credentials {
         cluster: ClusterId,
         peer: Option<NodeId>,
     ) -> io::Result<Connection> {
-        if self.0.plain.as_ref().zip(peer).is_some_and(|(plain, peer)| lock(plain).remove(&peer)) {
+        if peer.is_some_and(|peer| self.are_left_out(peer)) {
             return Ok(stream);
         }
         let name = session_name(stream.peer_addr()?);

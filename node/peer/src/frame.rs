@@ -40,6 +40,7 @@ pub enum FrameKind {
     Hello = 1,
     Refusal = 2,
     Ready = 3,
+    Login = 4,
     Quorum = 16,
     Controller = 17,
     ControllerReply = 18,
@@ -59,10 +60,11 @@ pub enum FrameKind {
     Repair = 32,
 }
 
-const KINDS: [FrameKind; 20] = [
+const KINDS: [FrameKind; 21] = [
     FrameKind::Hello,
     FrameKind::Refusal,
     FrameKind::Ready,
+    FrameKind::Login,
     FrameKind::Quorum,
     FrameKind::Controller,
     FrameKind::ControllerReply,

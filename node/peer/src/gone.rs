@@ -30,12 +30,13 @@ pub enum Verdict {
 }
 
 /// Dials `endpoint` to find out whether this incarnation of `peer` is still running. Each attempt
-/// has a timeout of `patience`.
+/// has a timeout of `patience`. A secured listener answers only the `ticket` of a link that its process has dialled.
 pub(super) async fn look(
     local: &LocalPeer,
     peer: NodeId,
     endpoint: &Endpoint,
     incarnation: Incarnation,
+    ticket: u64,
     patience: Duration,
 ) -> Verdict {
     let mut evidence = Evidence::of(incarnation);
@@ -43,7 +44,7 @@ pub(super) async fn look(
         if attempt > 0 {
             tokio::time::sleep(APART).await;
         }
-        let answer = tokio::time::timeout(patience, ask(local, peer, endpoint, 0)).await;
+        let answer = tokio::time::timeout(patience, ask(local, peer, endpoint, ticket)).await;
         if let Some(verdict) = evidence.weigh(answer.unwrap_or(Answer::Unreachable)) {
             return verdict;
         }
@@ -137,7 +138,7 @@ mod tests {
         };
         let started = std::time::Instant::now();
         let endpoint = ("127.0.0.1".to_owned(), port);
-        let verdict = look(&local, NodeId(2), &endpoint, ASKED, Duration::from_secs(9)).await;
+        let verdict = look(&local, NodeId(2), &endpoint, ASKED, 0, Duration::from_secs(9)).await;
         assert_eq!(verdict, Verdict::Gone);
         assert!(started.elapsed() >= APART);
     }

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Before it answers, the acceptor asks the node that the Hello names whether it has dialled (see
-//! `proof`).
+//! `proof`). At a listener with SASL a login comes between the preface and the Hello (see `login`).
 
 use std::io::Cursor;
 
@@ -91,6 +91,9 @@ pub enum HandshakeError {
     Slow,
     #[error("closed for a newer connection: there are too many handshakes")]
     Crowded,
+    /// Before any Hello was answered.
+    #[error("{0}")]
+    Login(String),
     /// This side has refused.
     #[error("refused: {reason}")]
     Refused { peer: NodeId, reason: String },
@@ -100,11 +103,13 @@ pub enum HandshakeError {
 }
 
 impl HandshakeError {
-    /// Whether certificates or their absence are the reason, which does not pass by itself.
+    /// Whether certificates, logins or their absence are the reason, which does not pass by itself.
     pub(super) fn is_about_encryption(&self) -> bool {
         use std::io::ErrorKind::{InvalidData, PermissionDenied};
         match self {
-            HandshakeError::Encrypted | HandshakeError::Unencrypted => true,
+            HandshakeError::Encrypted | HandshakeError::Unencrypted | HandshakeError::Login(_) => {
+                true
+            }
             HandshakeError::Io(error) => matches!(error.kind(), InvalidData | PermissionDenied),
             _ => false,
         }
@@ -124,10 +129,22 @@ pub(super) struct Wire<S> {
 
 impl<S: Stream> Wire<S> {
     /// Starts a connection that this node has dialled.
-    async fn dialled(stream: S) -> std::io::Result<Wire<S>> {
+    pub async fn dialled(stream: S) -> std::io::Result<Wire<S>> {
         let (reader, mut writer) = split(stream);
         writer.write_all(&PREFACE).await?;
         Ok(Wire::new(Cursor::new(Bytes::new()).chain(reader), writer))
+    }
+
+    /// Starts an accepted connection. `first` contains the bytes that were already read.
+    pub async fn accepted(stream: S, first: Bytes) -> Result<Wire<S>, HandshakeError> {
+        let (reader, writer) = split(stream);
+        let mut reader = Cursor::new(first).chain(reader);
+        let mut preface = [0; PREFACE.len()];
+        reader.read_exact(&mut preface).await?;
+        if preface != PREFACE {
+            return Err(HandshakeError::Preface);
+        }
+        Ok(Wire::new(reader, writer))
     }
 
     fn new(reader: Chain<Cursor<Bytes>, ReadHalf<S>>, writer: WriteHalf<S>) -> Wire<S> {
@@ -142,7 +159,7 @@ impl<S: Stream> Wire<S> {
         *self.reader.decoder_mut() = FrameCodec::link(trust.clone());
     }
 
-    async fn send<T: Serialize>(
+    pub async fn send<T: Serialize>(
         &mut self,
         kind: FrameKind,
         body: &T,
@@ -152,15 +169,24 @@ impl<S: Stream> Wire<S> {
 
     /// Sends the reason to the other side, which logs it, and returns it as an error.
     async fn refuse<T>(&mut self, peer: NodeId, reason: String) -> Result<T, HandshakeError> {
-        // The connection is closed in any case.
-        let _ = self.send(FrameKind::Refusal, &reason).await;
-        let _ = self.writer.get_mut().shutdown().await;
+        self.close(&reason).await;
         Err(HandshakeError::Refused { peer, reason })
     }
 
+    /// Sends the reason why the connection is closed.
+    pub async fn close(&mut self, reason: &str) {
+        // The connection is closed in any case.
+        let _ = self.send(FrameKind::Refusal, &reason).await;
+        let _ = self.writer.get_mut().shutdown().await;
+    }
+
+    pub async fn next(&mut self) -> Result<Incoming, HandshakeError> {
+        Ok(self.reader.next().await.ok_or(HandshakeError::Closed)??)
+    }
+
     /// The next frame, if it is of this kind.
-    async fn receive(&mut self, kind: FrameKind) -> Result<Incoming, HandshakeError> {
-        let frame = self.reader.next().await.ok_or(HandshakeError::Closed)??;
+    pub async fn receive(&mut self, kind: FrameKind) -> Result<Incoming, HandshakeError> {
+        let frame = self.next().await?;
         match frame.kind {
             found if found == kind => Ok(frame),
             FrameKind::Refusal => {
@@ -171,7 +197,7 @@ impl<S: Stream> Wire<S> {
         }
     }
 
-    async fn receive_hello(&mut self) -> Result<Hello, HandshakeError> {
+    pub async fn receive_hello(&mut self) -> Result<Hello, HandshakeError> {
         Ok(Hello::read(&self.receive(FrameKind::Hello).await?)?)
     }
 }
@@ -261,14 +287,13 @@ impl LocalPeer {
 
 /// Sends the Hello on a connection that was dialled to reach `peer`, and checks the response.
 pub(super) async fn greet<S: Stream>(
-    stream: S,
+    mut wire: Wire<S>,
     local: &LocalPeer,
     newest: FormatLevel,
     peer: NodeId,
     purpose: Purpose,
     admit: impl FnOnce(&Hello) -> Result<(), String>,
 ) -> Result<(Wire<S>, Hello), HandshakeError> {
-    let mut wire = Wire::dialled(stream).await?;
     wire.send(FrameKind::Hello, &local.hello(newest, purpose)).await?;
     let hello = wire.receive_hello().await?;
     let checked = local.check(&hello).and_then(|()| match hello.node == peer {
@@ -298,32 +323,27 @@ pub async fn identify(
     let ask = async {
         let tool = LocalPeer::tool(ClusterId::ZERO, credentials.cloned());
         let stream = tool.encrypt(dial::connect(endpoint.0, endpoint.1).await?, None).await?;
-        let mut wire = Wire::dialled(stream).await?;
-        wire.send(FrameKind::Hello, &tool.hello(FormatLevel::NEWEST, Purpose::Probe(0))).await?;
-        wire.receive_hello().await
+        who_listens(Wire::dialled(stream).await?).await
     };
     tokio::time::timeout(HANDSHAKE_TIME, ask).await.map_err(|_| HandshakeError::Closed)?
 }
 
-/// Answers an accepted connection. `first` contains the bytes that were already read. `None`: it
-/// was a probe and has been answered. Otherwise also returns whether the connection is known to
-/// come from the named node.
+/// The Hello of the node that was dialled.
+pub(super) async fn who_listens<S: Stream>(mut wire: Wire<S>) -> Result<Hello, HandshakeError> {
+    let tool = LocalPeer::tool(ClusterId::ZERO, None);
+    wire.send(FrameKind::Hello, &tool.hello(FormatLevel::NEWEST, Purpose::Probe(0))).await?;
+    wire.receive_hello().await
+}
+
+/// Answers the Hello of an accepted connection. `None`: it was a probe and has been answered. Otherwise also returns
+/// whether the connection is known to come from the named node.
 pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>>>(
-    stream: S,
-    first: Bytes,
+    mut wire: Wire<S>,
+    hello: Hello,
     local: &LocalPeer,
     newest: FormatLevel,
     judge: impl FnOnce(Hello) -> J,
 ) -> Result<Option<(Wire<S>, Hello, bool)>, HandshakeError> {
-    let (reader, writer) = split(stream);
-    let mut reader = Cursor::new(first).chain(reader);
-    let mut preface = [0; PREFACE.len()];
-    reader.read_exact(&mut preface).await?;
-    if preface != PREFACE {
-        return Err(HandshakeError::Preface);
-    }
-    let mut wire = Wire::new(reader, writer);
-    let hello = wire.receive_hello().await?;
     let judged = match local.check(&hello) {
         Ok(()) => judge(hello.clone()).await,
         Err(reason) => Err(reason),

@@ -51,6 +51,10 @@ impl Known {
         self.controllers.contains_key(&node) || self.brokers.contains_key(&node)
     }
 
+    pub fn has_other_than(&self, node: NodeId) -> bool {
+        self.controllers.keys().chain(self.brokers.keys()).any(|other| *other != node)
+    }
+
     pub fn endpoints(&self, node: NodeId) -> impl Iterator<Item = &Endpoint> {
         self.controllers.get(&node).into_iter().chain(self.brokers.get(&node))
     }

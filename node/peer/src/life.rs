@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use kraft_base::faults::Faulty;
+use kraft_model::metadata::{FormatLevel, LinkCondition, WithoutLogin};
 use kraft_model::{DirectoryId, NodeId};
 use kraft_platform::Connection;
 use kraft_tls::Opening;
@@ -13,15 +14,17 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 
-use super::arriving::{Arriving, Open};
-use super::credentials::Certificate;
+use super::arriving::{Arriving, Open, Transport};
+use super::credentials::{Certificate, Credentials};
 use super::dial::{self, Backoff};
 use super::event::{Cause, LinkEvent, LinkId};
+use super::guard::{Admission, Arrival, Guard};
 use super::handshake::{self, HandshakeError, Judged, Purpose, Stream, Wire};
 use super::hello::Hello;
 use super::known::Endpoint;
 use super::link;
-use super::links::Shared;
+use super::links::{Links, Shared};
+use super::pass::Pass;
 use super::proof::{self, Proof};
 use super::trust::Trust;
 
@@ -31,6 +34,7 @@ struct Opened<S> {
     hello: Hello,
     dialled: bool,
     is_proved: bool,
+    condition: LinkCondition,
 }
 
 /// The number by which this node recognises its own link, from the dialling to the link's end.
@@ -102,11 +106,53 @@ pub(super) async fn keep_dialled(
     }
 }
 
+/// How a connection to a peer is secured.
+#[derive(Clone, Copy)]
+enum Shown<'a> {
+    Nothing,
+    Credentials(&'a Credentials),
+    Pass(&'a Pass),
+}
+
 async fn dial(
+    shared: &Arc<Shared>,
+    peer: NodeId,
+    endpoint: &Endpoint,
+    ticket: u64,
+) -> Result<Opened<Faulty<Connection>>, HandshakeError> {
+    let attempt = |shown| dial_with(shared, peer, endpoint, ticket, shown);
+    if let Some(credentials) = shared.local.credentials.as_ref().filter(|it| !it.are_left_out(peer))
+    {
+        return attempt(Shown::Credentials(credentials)).await;
+    }
+    let is_to_controller = shared.table().known.controllers().get(&peer) == Some(endpoint);
+    let Some(pass) = shared.pass(is_to_controller) else { return attempt(Shown::Nothing).await };
+    let error = match attempt(Shown::Pass(pass)).await {
+        Err(error) if dials_without(shared, pass, &error) => error,
+        dialled => return dialled,
+    };
+    let Ok(opened) = attempt(Shown::Nothing).await else { return Err(error) };
+    if pass.without_login == WithoutLogin::Always {
+        warn!(%peer, error = %report(&error), "the link is not encrypted");
+    } else if opened.hello.newest() >= FormatLevel::PEER_LOGINS {
+        warn!(%peer, error = %report(&error), "the link has no login: mend this before the format level is raised");
+    }
+    Ok(opened)
+}
+
+/// Whether an attempt without the pass follows one that has ended with `error`.
+pub(super) fn dials_without(shared: &Shared, pass: &Pass, error: &HandshakeError) -> bool {
+    use HandshakeError::{Dial, Refused, Slow};
+    !matches!(error, Dial { .. } | Slow | Refused { .. })
+        && shared.table().access.dials_without_login(pass.without_login)
+}
+
+async fn dial_with(
     shared: &Arc<Shared>,
     peer: NodeId,
     (host, port): &Endpoint,
     ticket: u64,
+    shown: Shown<'_>,
 ) -> Result<Opened<Faulty<Connection>>, HandshakeError> {
     let connecting = async {
         shared.faults.reach(peer).await;
@@ -122,11 +168,18 @@ async fn dial(
         shared.table().admit(hello, true)
     };
     let greeting = async {
-        let stream = shared.local.encrypt(stream, Some(peer)).await?;
-        let stream = shared.faults.to(peer, stream);
+        let stream = match shown {
+            Shown::Nothing => stream,
+            Shown::Credentials(own) => own.dial(stream, shared.local.cluster, Some(peer)).await?,
+            Shown::Pass(pass) => pass.encrypt(host, stream).await?,
+        };
+        let mut wire = Wire::dialled(shared.faults.to(peer, stream)).await?;
+        if let Shown::Pass(pass) = shown {
+            pass.log_in(&mut wire).await?;
+        }
         let received = shared.table().received_from(peer);
         let purpose = Purpose::Link { ticket, received };
-        handshake::greet(stream, &shared.local, shared.newest(), peer, purpose, admit).await
+        handshake::greet(wire, &shared.local, shared.newest(), peer, purpose, admit).await
     };
     let greeted = timeout(shared.timing.handshake, greeting).await;
     let (wire, hello) = greeted.unwrap_or(Err(HandshakeError::Slow))?;
@@ -134,13 +187,13 @@ async fn dial(
     table.known.seen(peer, address);
     table.reached(peer, ticket);
     drop(table);
-    Ok(Opened { wire, hello, dialled: true, is_proved: true })
+    Ok(Opened { wire, hello, dialled: true, is_proved: true, condition: LinkCondition::None })
 }
 
 /// Answers an accepted connection, and runs until its link ends. Errors have been logged, except a
 /// client's.
 pub(super) async fn accepted(
-    shared: Arc<Shared>,
+    Links { shared, guard }: Links,
     arriving: Arriving,
     from: IpAddr,
 ) -> Result<(), HandshakeError> {
@@ -149,20 +202,20 @@ pub(super) async fn accepted(
     let mut place = shared.door.enter(from, is_known);
     let steps = place.steps.clone();
     let welcome = async {
-        let (stream, first, certificate) = match arriving
-            .open(shared.local.credentials.as_ref(), &steps)
+        let server = guard.as_ref().and_then(|guard| guard.server.as_deref());
+        let (stream, first, transport) = match arriving
+            .open(shared.local.credentials.as_ref(), server, &steps)
             .await?
         {
-            Open::Peer(stream, first, certificate) => (stream, first, certificate),
+            Open::Peer(stream, first, transport) => (stream, first, transport),
             Open::ForIssuer(opening) => {
                 return steps.run(issue(&shared, opening, from), |_| false).await.map(|()| None);
             }
         };
         let (stream, caller) = shared.faults.from_unknown(stream);
-        let judge = |hello| judge(&shared, hello, certificate.as_ref());
-        let welcomed =
-            handshake::welcome(stream, first, &shared.local, shared.newest(), judge).await?;
-        Ok(welcomed.map(|(wire, hello, is_proved)| (wire, hello, is_proved, caller)))
+        let wire = Wire::accepted(stream, first).await?;
+        let opened = answer(&shared, guard.as_deref(), wire, transport, from).await?;
+        Ok(opened.map(|opened| (opened, caller)))
     };
     let welcomed = tokio::select! {
         welcomed = timeout(shared.timing.handshake, welcome) => {
@@ -172,14 +225,14 @@ pub(super) async fn accepted(
     };
     drop(place);
     match welcomed {
-        Ok(Some((wire, hello, is_proved, caller))) => {
-            caller.is(hello.node);
-            if is_proved {
+        Ok(Some((opened, caller))) => {
+            caller.is(opened.hello.node);
+            if opened.is_proved {
                 let mut table = shared.table();
-                table.known.seen(hello.node, from);
-                table.proved(&hello);
+                table.known.seen(opened.hello.node, from);
+                table.proved(&opened.hello);
             }
-            linked(&shared, Opened { wire, hello, dialled: false, is_proved }).await;
+            linked(&shared, opened).await;
         }
         Ok(None) => {}
         Err(error) => {
@@ -188,6 +241,44 @@ pub(super) async fn accepted(
         }
     }
     Ok(())
+}
+
+/// The handshake of an accepted connection after its preface. `None`: it was a probe.
+async fn answer<S: Stream>(
+    shared: &Arc<Shared>,
+    guard: Option<&Guard>,
+    mut wire: Wire<S>,
+    transport: Transport,
+    from: IpAddr,
+) -> Result<Option<Opened<S>>, HandshakeError> {
+    let (certificate, certificates) = match transport {
+        Transport::Plain => (None, None),
+        Transport::OfNodes(certificate) => (Some(certificate), None),
+        Transport::OfListener(certificates) => (None, Some(certificates)),
+    };
+    let admitted = match guard.filter(|_| certificate.is_none()) {
+        None => Some((wire.receive_hello().await?, Admission::OPEN)),
+        Some(guard) => {
+            let access = shared.table().access.clone();
+            let is_alone = !shared.table().known.has_other_than(shared.local.node);
+            let has_dialled = |hello: &Hello| shared.table().has_dialled(hello.ticket, hello.node);
+            guard
+                .admit(&mut wire, Arrival { from, certificates, access, is_alone }, has_dialled)
+                .await?
+        }
+    };
+    let Some((hello, Admission { is_authenticated, condition })) = admitted else {
+        return Ok(None);
+    };
+    let judge = |hello| judge(shared, hello, certificate.as_ref(), is_authenticated);
+    let welcomed = handshake::welcome(wire, hello, &shared.local, shared.newest(), judge).await?;
+    Ok(welcomed.map(|(wire, hello, is_proved)| Opened {
+        wire,
+        hello,
+        dialled: false,
+        is_proved,
+        condition,
+    }))
 }
 
 /// Answers a request for a certificate. A controller that is no issuer closes the connection without a warning, because
@@ -202,6 +293,7 @@ async fn judge(
     shared: &Arc<Shared>,
     hello: Hello,
     certificate: Option<&Certificate>,
+    is_authenticated: bool,
 ) -> Result<Judged, String> {
     (shared.admit)(&hello)?;
     if hello.probe {
@@ -212,7 +304,8 @@ async fn judge(
     if let Some(certificate) = certificate {
         certificate.check(shared.local.cluster, is_node.then_some(hello.node))?;
     }
-    let is_certified = is_node && certificate.is_some();
+    // As in Kafka, a login does not name the node, and is trusted with any id.
+    let is_certified = is_node && (certificate.is_some() || is_authenticated);
     // Two processes with the same id can have the same certificate. Then the node at the endpoint counts.
     let is_alone = || shared.table().admit(&hello, false).is_ok();
     let proof = match is_certified && is_alone() {
@@ -246,12 +339,14 @@ fn refuted(hello: &Hello, directory: DirectoryId) -> String {
 
 /// Runs a link from the handshake to its end. Returns whether more events are expected.
 async fn linked<S: Stream>(shared: &Arc<Shared>, opened: Opened<S>) -> bool {
-    let Opened { mut wire, hello, dialled, is_proved } = opened;
+    let Opened { mut wire, hello, dialled, is_proved, condition } = opened;
     let trust = Trust::new(is_proved);
     wire.open(&trust);
     let (queue, queued) = link::queue(trust.clone(), hello.newest());
     let pongs = queue.weak();
-    let Some(link) = shared.table().enter(hello.clone(), dialled, queue) else { return true };
+    let Some(link) = shared.table().enter(hello.clone(), dialled, condition, queue) else {
+        return true;
+    };
     let Hello { node: peer, incarnation, ref endpoint, .. } = hello;
     let (roles, endpoint) = (hello.roles(), endpoint.clone());
     if is_proved {
@@ -351,7 +446,7 @@ async fn failed(shared: &Arc<Shared>, dialled: Option<NodeId>, error: &Handshake
 }
 
 /// The error and its causes.
-fn report(error: &HandshakeError) -> String {
+pub(super) fn report(error: &HandshakeError) -> String {
     let mut text = error.to_string();
     let mut cause = std::error::Error::source(error);
     while let Some(error) = cause {

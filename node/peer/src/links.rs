@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use futures_util::future::BoxFuture;
 use kraft_base::faults::Faults;
 use kraft_base::rarely::Rarely;
-use kraft_model::metadata::FormatLevel;
+use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{Incarnation, NodeId};
 use kraft_platform::Crew;
 use tokio::runtime::Handle;
@@ -16,11 +16,13 @@ use tracing::{debug, warn};
 
 use super::event::{LinkError, LinkEvent, LinkId, Timing};
 use super::gone::{self, Verdict};
+use super::guard::Guard;
 use super::handshake::LocalPeer;
 use super::handshake_limits::HandshakeLimits;
 use super::hello::Hello;
 use super::known::Endpoint;
 use super::message::Message;
+use super::pass::{Pass, Passes};
 use super::table::Table;
 use crate::issuing::Issuer;
 
@@ -46,6 +48,8 @@ pub type Admit = Arc<dyn Fn(&Hello) -> Result<(), String> + Send + Sync>;
 #[derive(Clone)]
 pub struct Links {
     pub(super) shared: Arc<Shared>,
+    /// Of the listener whose connections this handle accepts.
+    pub(super) guard: Option<Arc<Guard>>,
 }
 
 pub(super) struct Shared {
@@ -67,6 +71,7 @@ pub(super) struct Shared {
     /// Set if this node issues certificates.
     pub issuer: OnceLock<Arc<Issuer>>,
     newest: OnceLock<FormatLevel>,
+    passes: OnceLock<Passes>,
 }
 
 impl Links {
@@ -109,8 +114,9 @@ impl Links {
             known: watch::Sender::new(()),
             issuer: OnceLock::new(),
             newest: OnceLock::new(),
+            passes: OnceLock::new(),
         };
-        Links { shared: Arc::new(shared) }
+        Links { shared: Arc::new(shared), guard: None }
     }
 
     pub fn local(&self) -> &LocalPeer {
@@ -149,6 +155,26 @@ impl Links {
     /// K8: closes the links of nodes whose releases lack this level, and refuses them from now on.
     pub fn require(&self, level: FormatLevel) {
         self.shared.table().require(level);
+    }
+
+    /// Sets what this node shows at secured listeners, before the first link. `level` is the one at which it has last
+    /// seen the cluster.
+    pub fn log_in_with(&self, passes: Passes, level: Option<FormatLevel>) {
+        self.shared.passes.get_or_init(|| passes);
+        if let Some(level) = level {
+            self.shared.table().access.know_level(level);
+        }
+    }
+
+    /// The same links for a secured listener: the connections that the result accepts must pass `guard`.
+    #[must_use]
+    pub fn behind(&self, guard: Guard) -> Links {
+        Links { shared: self.shared.clone(), guard: Some(Arc::new(guard)) }
+    }
+
+    /// A50: guards decide by this image from now on, also about the open links. `is_whole`: the log has no later records.
+    pub fn follow(&self, image: &Image, is_whole: bool) {
+        self.shared.table().follow(image, is_whole);
     }
 
     /// The highest format level of a controller or broker to which there is a link.
@@ -244,6 +270,11 @@ impl Shared {
         self.newest.get().copied().unwrap_or(FormatLevel::NEWEST)
     }
 
+    pub fn pass(&self, is_to_controller: bool) -> Option<&Pass> {
+        let Passes { to_controllers, to_brokers } = self.passes.get()?;
+        if is_to_controller { to_controllers.as_ref() } else { to_brokers.as_ref() }
+    }
+
     pub fn table(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -260,10 +291,12 @@ impl Shared {
         }
         let this = shared.clone();
         tokio::spawn(async move {
-            let patience = this.timing.probe;
+            let (patience, ticket) = (this.timing.probe, this.table().received_from(peer));
             let verdict = match this.faults.is_cut(peer) {
                 true => Verdict::Silent,
-                false => gone::look(&this.local, peer, &endpoint, incarnation, patience).await,
+                false => {
+                    gone::look(&this.local, peer, &endpoint, incarnation, ticket, patience).await
+                }
             };
             debug!(%peer, %incarnation, ?verdict, "dialled back");
             let is_gone = this.table().end_probe(peer, incarnation, verdict == Verdict::Gone);
@@ -275,7 +308,7 @@ impl Shared {
 
     /// Whether more events are expected.
     pub async fn report(self: &Arc<Shared>, event: LinkEvent) -> bool {
-        let links = Links { shared: self.clone() };
+        let links = Links { shared: self.clone(), guard: None };
         self.handler.handle(&links, event).await
     }
 }

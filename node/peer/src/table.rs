@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_base::limits::UNPROVED_LINKS;
-use kraft_model::metadata::FormatLevel;
+use kraft_model::metadata::{FormatLevel, Image, LinkCondition, PeerAccess};
 use kraft_model::{Incarnation, NodeId};
 use tokio::sync::watch;
 
@@ -29,6 +29,7 @@ pub(super) struct Table {
     probed: BTreeSet<(NodeId, Incarnation)>,
     /// The level that nodes must support.
     required: Option<FormatLevel>,
+    pub access: PeerAccess,
     next: u64,
     closed: bool,
 }
@@ -38,6 +39,7 @@ pub(super) struct Table {
 struct Up {
     hello: Hello,
     dialled: bool,
+    condition: LinkCondition,
     queue: Queue,
 }
 
@@ -97,6 +99,12 @@ impl Table {
     pub fn require(&mut self, level: FormatLevel) {
         self.required = self.required.max(Some(level));
         self.links.retain(|_, up| !lacks(&up.hello, level));
+    }
+
+    /// A50: closes the links that the new metadata does not allow any more.
+    pub fn follow(&mut self, image: &Image, is_whole: bool) {
+        self.access.follow(image, is_whole);
+        self.links.retain(|_, up| self.access.allows(&up.condition));
     }
 
     pub fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
@@ -174,12 +182,20 @@ impl Table {
 
     /// Adds a link that is up. It replaces links of earlier incarnations, and an older one in the
     /// same direction. `None` if no link is wanted.
-    pub fn enter(&mut self, hello: Hello, dialled: bool, queue: Queue) -> Option<LinkId> {
+    pub fn enter(
+        &mut self,
+        hello: Hello,
+        dialled: bool,
+        condition: LinkCondition,
+        queue: Queue,
+    ) -> Option<LinkId> {
         if self.closed || (dialled && !self.wanted.contains_key(&hello.node)) {
             return None;
         }
         // The level may have risen during the handshake.
-        if self.required.is_some_and(|level| lacks(&hello, level)) {
+        if self.required.is_some_and(|level| lacks(&hello, level))
+            || !self.access.allows(&condition)
+        {
             return None;
         }
         if !queue.trust.is_proved() && !self.make_room(&hello) {
@@ -194,7 +210,7 @@ impl Table {
         }
         self.next += 1;
         let id = LinkId(self.next);
-        self.links.insert(id, Up { hello, dialled, queue });
+        self.links.insert(id, Up { hello, dialled, condition, queue });
         Some(id)
     }
 

@@ -155,7 +155,7 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
         FrameKind::Repair => repair(frame),
         FrameKind::Ping => plain(frame).map(|()| Message::Ping),
         FrameKind::Pong => plain(frame).map(|()| Message::Pong),
-        kind @ (FrameKind::Hello | FrameKind::Refusal | FrameKind::Ready) => {
+        kind @ (FrameKind::Hello | FrameKind::Refusal | FrameKind::Ready | FrameKind::Login) => {
             Err(FrameError::Unexpected(kind))
         }
     }

@@ -26,18 +26,13 @@ pub struct ControllerSupervisor {
 
 impl ControllerSupervisor {
     /// Listens on all worker threads, or on this one if there are none.
-    pub fn listen(
-        &self,
-        bound: Vec<Bound>,
-        links: &Links,
-        workers: &[Worker],
-    ) -> Result<(), NodeError> {
+    pub fn listen(&self, bound: Vec<(Bound, Links)>, workers: &[Worker]) -> Result<(), NodeError> {
         let mut threads: Vec<Handle> =
             workers.iter().map(|worker| worker.runtime.clone()).collect();
         if threads.is_empty() {
             threads.push(Handle::current());
         }
-        for Bound { endpoint: at, socket } in bound {
+        for (Bound { endpoint: at, socket }, links) in bound {
             info!(listener = %at.listener, host = %at.host, port = at.port, "listens for peers");
             let name: Arc<str> = at.listener.into();
             for thread in &threads {

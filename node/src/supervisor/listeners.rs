@@ -84,7 +84,8 @@ pub fn encryption(config: &NodeConfig, listener: &str) -> Result<Encryption, Nod
         peer_protocol: PROTOCOL,
         server: server.map(Arc::new),
         principals,
-        allow_plain_peers: config.allow_plaintext,
+        // A guard knows the rule, too, and which probes are exempt.
+        allow_plain_peers: config.allow_plaintext || config.peer_listeners.contains_key(listener),
         warned: Arc::default(),
     })
 }

@@ -25,6 +25,7 @@ mod node;
 mod others;
 mod own_files;
 mod panics;
+mod peer_logins;
 mod run;
 mod seed;
 mod start_broker;

@@ -38,7 +38,7 @@ use super::start_broker::{Parts, start_broker};
 use super::stops_by;
 use super::watchdog::Threads;
 use super::workers::{self, Worker};
-use super::{NodeError, Stop, min_isr};
+use super::{NodeError, Stop, min_isr, peer_logins};
 use crate::monitoring::hosts::settled::Settled;
 use crate::monitoring::metrics::{self, Metrics, OnReady};
 use crate::routing::chores::Chores;
@@ -95,7 +95,7 @@ impl NodeSupervisor {
     /// Starts the parts of a node in the order of their dependencies, except the broker, because
     /// the quorum must not wait for it.
     pub async fn start_up(
-        config: Arc<NodeConfig>,
+        mut config: Arc<NodeConfig>,
         identity: Identity,
         descriptors: Descriptors,
         stop: mpsc::UnboundedSender<Stop>,
@@ -113,6 +113,8 @@ impl NodeSupervisor {
 
         let (log, stored) = open_metadata_log(&config, &metrics)?;
         let metadata_end = kraft_model::log::Log::end(&log);
+        let level = peer_logins::known_level(&identity, &log);
+        let passes = peer_logins::passes(&mut config, level, &log);
         let workers = start_workers(&config)?;
         let own_endpoints = controller_endpoints(&config, &for_peers);
         let endpoint = peer_endpoint(&config, &for_clients, &for_peers, &own_endpoints);
@@ -128,6 +130,7 @@ impl NodeSupervisor {
         let credentials = peer_credentials(&config, &metrics, &children)?;
         let links =
             start_links(&config, &identity, endpoint, credentials, &workers, faults, dispatcher);
+        links.log_in_with(passes, level);
         witness::with(|witness| witness.linked(&links));
         certificates::start_issuing(&config, &links, &children)?;
         let requests = ControllerRequests::new(config.node_id, links.clone());
@@ -189,7 +192,10 @@ impl NodeSupervisor {
             of_controller.map(|children| ControllerSupervisor { children, quorum, others });
         if let Some(controller) = &controller {
             // After the quorum, which knows the nodes of the cluster.
-            controller.listen(for_peers, &links, &workers)?;
+            let guarded =
+                |at| peer_logins::guarded(at, &config, &links, &metrics, &controller.children);
+            controller
+                .listen(for_peers.into_iter().map(guarded).collect::<Result<_, _>>()?, &workers)?;
         }
         let controller = controller.map(|it| children.start("the controller's supervisor", it));
 

@@ -18,10 +18,11 @@ use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, Image};
 use kraft_model::{BrokerEpoch, Incarnation, Offset};
-use kraft_peer::{Links, witness};
+use kraft_peer::{Guard, Links, witness};
 use kraft_protocol::quota::Usage;
 use kraft_protocol::{Backend, ConnectionLimits, Connections, RecentlyFenced};
 use kraft_storage::DirectoryState;
+use kraft_tls::Server;
 use tokio::sync::{Mutex, mpsc, watch};
 use tracing::info;
 
@@ -279,6 +280,18 @@ struct Service {
 }
 
 impl Service {
+    /// The links that accept the peers of a listener.
+    fn links_of(
+        &self,
+        listener: &str,
+        server: Option<Arc<Server>>,
+        failures: &FailedLogins,
+    ) -> Links {
+        let BrokerBackend { config, audit, .. } = &self.backend;
+        let Some(listener) = config.peer_listeners.get(listener) else { return self.links.clone() };
+        self.links.behind(Guard::new(config, listener, server, failures.clone(), audit.clone()))
+    }
+
     /// Serves each listener on every worker thread. A connection stays on the thread that accepts
     /// it.
     fn serve(
@@ -308,11 +321,12 @@ impl Service {
                 let name = format!("the watcher of the certificate of {place}");
                 children.spawn(name, certificates::follow(place, holder, self.metrics.clone()));
             }
+            let links = self.links_of(&at.listener, encryption.server.clone(), &failures);
             info!(listener = %at.listener, host = %at.host, port = at.port, "listens for clients and brokers");
             for (number, worker) in workers.iter().enumerate() {
                 let socket = socket.try_clone().map_err(NodeError::Runtime)?;
                 let bound = Bound { endpoint: at.clone(), socket };
-                let (backend, links) = (self.backend.clone(), self.links.clone());
+                let (backend, links) = (self.backend.clone(), links.clone());
                 let (connections, limits) = (self.connections.clone(), limits.clone());
                 let (mut ends, security) =
                     (self.ends.clone(), (encryption.clone(), logins.clone()));

@@ -24,7 +24,7 @@ mod trust;
 mod verify;
 
 pub use certificate::{Facts, Fingerprint, facts, fingerprint};
-pub use client::Client;
+pub use client::{Client, check_own_certificate};
 pub use key::{Key, requested_key};
 pub use kraft_model::Secret;
 pub use server::{Accepted, Opening, Server, is_handshake};

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use kraft_platform::Connection;
 use rustls::ServerConfig;
+use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::Ticketer;
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{Acceptor, ServerSessionMemoryCache, WebPkiClientVerifier};
 use tokio_rustls::server::StartHandshake;
 use tokio_rustls::{LazyConfigAcceptor, TlsStream};
@@ -66,22 +68,9 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ServerConfi
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&trust::versions(settings))
         .map_err(|_| Invalid::new("ssl.cipher.suites", "no suite fits to ssl.enabled.protocols"))?;
-    let builder = match settings.client_auth {
-        ClientAuth::None => builder.with_no_client_auth(),
-        auth => {
-            const KEY: &str = "ssl.truststore.location";
-            let why = "is missing: it names the authorities of the clients' certificates";
-            let trusted = settings.trusted()?.ok_or_else(|| Invalid::new(KEY, why))?;
-            let roots = trust::roots(trusted.clone()).map_err(|why| Invalid::new(KEY, why))?;
-            let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
-            let verifier = match auth {
-                ClientAuth::Requested => verifier.allow_unauthenticated(),
-                _ => verifier,
-            };
-            let verifier =
-                verifier.build().map_err(|error| Invalid::new(KEY, error.to_string()))?;
-            builder.with_client_cert_verifier(Arc::new(OfClients::new(trusted, verifier)))
-        }
+    let builder = match verifier(settings, provider)? {
+        None => builder.with_no_client_auth(),
+        Some(verifier) => builder.with_client_cert_verifier(verifier),
     };
     let mut config = builder.with_cert_resolver(shown);
     // Clients prefer AES-256, which costs more.
@@ -92,6 +81,27 @@ fn config(settings: &Settings, identity: Option<Identity>) -> Result<ServerConfi
     }
     config.alpn_protocols = settings.protocol.iter().map(|it| it.to_vec()).collect();
     Ok(config)
+}
+
+/// Checks the certificates of clients, if they are asked for one.
+pub(crate) fn verifier(
+    settings: &Settings,
+    provider: Arc<CryptoProvider>,
+) -> Result<Option<Arc<dyn ClientCertVerifier>>, Invalid> {
+    const KEY: &str = "ssl.truststore.location";
+    if settings.client_auth == ClientAuth::None {
+        return Ok(None);
+    }
+    let why = "is missing: it names the authorities of the clients' certificates";
+    let trusted = settings.trusted()?.ok_or_else(|| Invalid::new(KEY, why))?;
+    let roots = trust::roots(trusted.clone()).map_err(|why| Invalid::new(KEY, why))?;
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
+    let verifier = match settings.client_auth {
+        ClientAuth::Requested => verifier.allow_unauthenticated(),
+        _ => verifier,
+    };
+    let verifier = verifier.build().map_err(|error| Invalid::new(KEY, error.to_string()))?;
+    Ok(Some(Arc::new(OfClients::new(trusted, verifier))))
 }
 
 /// Whether a connection that begins with these bytes is encrypted: a record of type 22 (handshake), version 3.x.

@@ -93,6 +93,8 @@ pub struct Settings {
     pub(crate) pinned: Option<Fingerprint>,
     /// A server sends its authorities after its certificate, for clients that have only a hash.
     pub(crate) sends_authorities: bool,
+    /// If not empty, see [`Settings::of_node`].
+    pub(crate) protocols_of_node: &'static [&'static [u8]],
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -149,6 +151,7 @@ impl Settings {
             protocol: None,
             pinned: None,
             sends_authorities: false,
+            protocols_of_node: &[],
         })
     }
 
@@ -180,6 +183,13 @@ impl Settings {
     #[must_use]
     pub fn with_pinned_clients(self) -> Settings {
         Settings { client_auth: ClientAuth::Requested, sends_authorities: true, ..self }
+    }
+
+    /// A listener's settings as those with which its node dials the same listener of others, and offers these protocols.
+    /// It also trusts its own certificate. As in Java, a certificate without names is for the host in its CN.
+    #[must_use]
+    pub fn of_node(self, protocols: &'static [&'static [u8]]) -> Settings {
+        Settings { protocols_of_node: protocols, ..self }
     }
 
     /// Whether there is a key, which every server needs.

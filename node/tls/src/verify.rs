@@ -76,11 +76,20 @@ fn serves(certificate: &CertificateDer<'_>, role: Role) -> bool {
     }
 }
 
+fn has_only_common_name(certificate: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
+    let Ok((_, certificate)) = X509Certificate::from_der(certificate) else { return false };
+    let name = certificate.subject().iter_common_name().last().and_then(|it| it.as_str().ok());
+    matches!(certificate.subject_alternative_name(), Ok(None))
+        && name.is_some_and(|name| name.eq_ignore_ascii_case(&host.to_str()))
+}
+
 /// Checks the certificates of servers.
 #[derive(Debug)]
 pub struct OfServers {
     trusted: Trusted,
     algorithms: WebPkiSupportedAlgorithms,
+    /// Whether a certificate without names is for the host in its CN.
+    pub reads_common_name: bool,
 }
 
 #[derive(Debug)]
@@ -103,7 +112,8 @@ impl OfServers {
         any_name: bool,
     ) -> OfServers {
         let trusted = Trusted::Store { known: Known(known), authorities, any_name };
-        OfServers { trusted, algorithms: provider.signature_verification_algorithms }
+        let algorithms = provider.signature_verification_algorithms;
+        OfServers { trusted, algorithms, reads_common_name: false }
     }
 
     /// Accepts the certificates of this authority, for any host.
@@ -111,6 +121,7 @@ impl OfServers {
         OfServers {
             trusted: Trusted::Pinned(authority),
             algorithms: provider.signature_verification_algorithms,
+            reads_common_name: false,
         }
     }
 }
@@ -136,7 +147,8 @@ impl ServerCertVerifier for OfServers {
                         self.algorithms.all,
                     )?;
                 }
-                if !any_name {
+                if !(*any_name || self.reads_common_name && has_only_common_name(end_entity, name))
+                {
                     verify_server_name(&certificate, name)?;
                 }
             }

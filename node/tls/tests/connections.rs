@@ -137,6 +137,23 @@ async fn a_server_of_another_authority_or_name_is_refused() {
     talk(Server::new(elsewhere), Client::new(any_name)).await.expect("names do not matter");
 }
 
+#[tokio::test]
+async fn a_node_trusts_its_own_certificate_and_reads_the_host_in_one_without_names() {
+    let (files, authority) = (Files::new(), Authority::new("other").expect("random numbers"));
+    files.issue(&authority, "localhost", &[]);
+    let own = settings(&[("ssl.keystore.location", &files.path("localhost.pem"))]);
+    let of_node = own.clone().of_node(&[b"nodes"]);
+    talk(Server::new(own.clone()), Client::new(of_node.clone())).await.expect("it is its own");
+    kraft_tls::check_own_certificate(&of_node, "localhost").expect("the CN is the host");
+    assert!(kraft_tls::check_own_certificate(&of_node, "elsewhere").is_err());
+    let other = settings(&[("ssl.keystore.location", &files.path("server.pem"))]);
+    assert!(talk(Server::new(other), Client::new(of_node)).await.is_err());
+
+    files.write("other.pem", &authority.certificate);
+    let client = settings(&[("ssl.truststore.location", &files.path("other.pem"))]);
+    assert!(talk(Server::new(own), Client::new(client)).await.is_err(), "clients read no CN");
+}
+
 /// As `openssl req -x509` makes them: marked as those of an authority, and trusted themselves.
 #[tokio::test]
 async fn self_signed_certificates_in_the_truststore_are_accepted() {

@@ -23,6 +23,7 @@ mod metadata_damage;
 mod names;
 mod ordered_faults;
 mod panics;
+mod peer_logins;
 mod permissions;
 mod places;
 mod probes;

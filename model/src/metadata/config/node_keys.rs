@@ -76,10 +76,11 @@ pub const NODE_KEYS: &[NodeKey] = &[
     unset("ssl.key.password", Kind::Secret, "The password of an encrypted key in PEM, or of a key in JKS if it is not that of the file."),
     unset("ssl.keystore.key", Kind::Secret, "The node's key itself in PEM, instead of ssl.keystore.location."),
     unset("ssl.keystore.certificate.chain", Kind::Secret, "The certificates for ssl.keystore.key in PEM."),
-    unset("ssl.truststore.location", Kind::Text, "The file with the authorities that issue the clients' certificates, in PEM, PKCS#12 or JKS."),
+    unset("ssl.truststore.location", Kind::Text, "The file with the authorities that issue the certificates of clients and other nodes, in PEM, PKCS#12 or JKS."),
     unset("ssl.truststore.password", Kind::Secret, "The password of ssl.truststore.location in PKCS#12 or JKS."),
     unset("ssl.truststore.certificates", Kind::Secret, "These authorities themselves in PEM, instead of ssl.truststore.location."),
     key("ssl.client.auth", Kind::OneOf(CLIENT_AUTHS), "none", "Whether clients need a certificate. For a listener with SASL_SSL only the key with its prefix counts."),
+    key("ssl.endpoint.identification.algorithm", Kind::Text, "https", "If empty, a node that dials another one does not compare the host with the names in its certificate."),
     key("ssl.enabled.protocols", Kind::List, "TLSv1.2,TLSv1.3", "The versions of TLS. Older ones are not supported."),
     key("ssl.cipher.suites", Kind::List, "", "The cipher suites by their names in Java. By default all safe ones."),
     key("ssl.principal.mapping.rules", Kind::Text, "DEFAULT", "How the user follows from the subject of a client's certificate: RULE:pattern/replacement/[LU] or DEFAULT, comma-separated. The first match counts."),
@@ -88,7 +89,9 @@ pub const NODE_KEYS: &[NodeKey] = &[
 
     // SASL. Each key can have the prefix listener.name.NAME., and then counts for this listener only.
     unset("sasl.enabled.mechanisms", Kind::List, "How clients log in at listeners with SASL_PLAINTEXT or SASL_SSL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER."),
-    unset("sasl.jaas.config", Kind::Secret, "Users of PLAIN, in addition to those of the cluster. It needs the prefix listener.name.NAME.plain., with options such as user_alice=\"PASSWORD\"."),
+    key("sasl.mechanism.inter.broker.protocol", Kind::Text, "GSSAPI", "How this broker logs in at other brokers. With GSSAPI, which kraft lacks: by the first enabled mechanism that has a username."),
+    key("sasl.mechanism.controller.protocol", Kind::Text, "GSSAPI", "The same at controllers."),
+    unset("sasl.jaas.config", Kind::Secret, "This node's username and password at other nodes, and users of PLAIN in addition to those of the cluster. It needs the prefix listener.name.NAME.MECHANISM., and has options such as user_alice=\"PASSWORD\"."),
     unset("java.security.auth.login.config", Kind::Text, "A JAAS file whose section KafkaServer, or NAME.KafkaServer for one listener, counts where sasl.jaas.config is not set. A container takes it from KAFKA_OPTS."),
     unset("sasl.oauthbearer.jwks.endpoint.url", Kind::Text, "The public keys that sign the tokens of OAUTHBEARER, as a JSON Web Key Set: file:PATH."),
     key("sasl.oauthbearer.expected.audience", Kind::List, "", "A token must have one of these in its claim aud. If unset, tokens with that claim are refused."),

@@ -105,6 +105,8 @@ impl fmt::Display for Obstacles {
                 all.join(", ")
             )),
         };
+        let hint = " A node also counts as old if it cannot log in to others; it warns of that at its start.";
+        let old = old.map(|old| if level >= FormatLevel::PEER_LOGINS { old + hint } else { old });
         let absent = match &absent[..] {
             [] => None,
             [one] => Some(format!(

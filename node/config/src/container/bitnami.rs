@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_model::Secret;
 use kraft_model::metadata::ScramMechanism;
-use kraft_sasl::PLAIN_MODULE;
+use kraft_sasl::{Mechanism, PLAIN_MODULE};
 
 use super::seed::SeedUser;
 use super::settings::Settings;
@@ -15,14 +15,12 @@ use crate::error::ConfigError;
 const CONFIGURATION: &str = "/opt/bitnami/kafka/config";
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 
-/// Variables for ZooKeeper, for logins between nodes, and for the image's own clients.
-const WITHOUT_EFFECT: [&str; 9] = [
+/// Variables for ZooKeeper and for the image's own clients.
+const WITHOUT_EFFECT: [&str; 7] = [
     "KAFKA_ENABLE_KRAFT",
     "KAFKA_ZOOKEEPER_PROTOCOL",
     "KAFKA_ZOOKEEPER_USER",
     "KAFKA_ZOOKEEPER_PASSWORD",
-    "KAFKA_CONTROLLER_USER",
-    "KAFKA_CONTROLLER_PASSWORD",
     "KAFKA_CLIENT_LISTENER_NAME",
     "KAFKA_CLIENT_SASL_MECHANISM",
     "KAFKA_TLS_TYPE",
@@ -61,24 +59,51 @@ pub(super) fn add_older_names(settings: &mut Settings) {
 pub(super) fn add_security(settings: &mut Settings) -> Vec<SeedUser> {
     let dir = settings.variable("KAFKA_CONF_DIR").unwrap_or_else(|| CONFIGURATION.to_owned());
     let dir = PathBuf::from(dir);
-    let controllers = settings.list("controller.listener.names");
-    let of_clients = |mut names: Vec<String>| {
-        names.retain(|name| !controllers.iter().any(|it| it.eq_ignore_ascii_case(name)));
-        names
-    };
-    let encrypting = of_clients(settings.listeners_with("SSL"));
+    let encrypting = settings.listeners_with("SSL");
     if !encrypting.is_empty() {
         add_certificates(settings, &dir.join("certs"), &encrypting);
     }
-    let with_logins = of_clients(settings.listeners_with("SASL"));
-    if with_logins.is_empty() {
-        return Vec::new();
-    }
-    let jaas = dir.join("kafka_jaas.conf");
-    if jaas.exists() {
+    let (with_logins, jaas) = (settings.listeners_with("SASL"), dir.join("kafka_jaas.conf"));
+    if !with_logins.is_empty() && jaas.exists() {
         settings.add(JAAS_FILE, jaas.display().to_string());
     }
-    add_users(settings, &with_logins)
+    let controllers = settings.list("controller.listener.names");
+    let is_of_controllers =
+        |name: &String| controllers.iter().any(|it| it.eq_ignore_ascii_case(name));
+    let (of_controllers, of_clients): (Vec<_>, Vec<_>) =
+        with_logins.into_iter().partition(is_of_controllers);
+    let seeded = if of_clients.is_empty() { Vec::new() } else { add_users(settings, &of_clients) };
+    let name =
+        settings.variable("KAFKA_CONTROLLER_USER").unwrap_or_else(|| "controller_user".to_owned());
+    if let Some(password) = settings.variable("KAFKA_CONTROLLER_PASSWORD") {
+        let user = (name, password);
+        for listener in &of_controllers {
+            add_own_login(settings, listener, "sasl.mechanism.controller.protocol", &user);
+        }
+    }
+    seeded
+}
+
+/// Adds the JAAS entry with which nodes log in at `listener`, by the mechanism in `key`.
+fn add_own_login(settings: &mut Settings, listener: &str, key: &str, user: &(String, String)) {
+    if settings.has(JAAS_FILE) {
+        return;
+    }
+    settings.add(key, "PLAIN");
+    let name = settings.text(key).unwrap_or_default().to_ascii_uppercase();
+    if let Some(mechanism) = Mechanism::from_name(&name).filter(|it| *it != Mechanism::OAuthBearer)
+    {
+        let key = format!("listener.name.{listener}.{name}.sasl.jaas.config").to_ascii_lowercase();
+        settings.add(&key, format!("{} required{};", mechanism.module(), login_options(user)));
+    }
+}
+
+fn login_options((name, password): &(String, String)) -> String {
+    format!(" username={} password={}", quoted(name), quoted(password))
+}
+
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 fn add_certificates(settings: &mut Settings, dir: &Path, listeners: &[String]) {
@@ -150,16 +175,21 @@ fn add_users(settings: &mut Settings, listeners: &[String]) -> Vec<SeedUser> {
     let has_plain = mechanisms.iter().any(|name| name == "PLAIN") && !settings.has(JAAS_FILE);
     for listener in listeners.iter().filter(|_| has_plain) {
         let brokers = brokers.iter().filter(|_| listener.eq_ignore_ascii_case(&of_brokers));
-        let quoted =
-            |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
         let option = |(name, password): &(String, String)| {
             format!(" {}={}", quoted(&format!("user_{name}")), quoted(password))
         };
-        let options: String = clients.iter().chain(brokers).map(option).collect();
+        let own = brokers.clone().take(1).map(login_options);
+        let options: String = clients.iter().chain(brokers).map(option).chain(own).collect();
         let key = format!("listener.name.{}.plain.sasl.jaas.config", listener.to_ascii_lowercase());
         settings.add_of("KAFKA_CLIENT_USERS", &key, format!("{PLAIN_MODULE} required{options};"));
     }
-    let between_brokers = settings.text("sasl.mechanism.inter.broker.protocol").unwrap_or_default();
+    const BETWEEN_BROKERS: &str = "sasl.mechanism.inter.broker.protocol";
+    let between_brokers = settings.text(BETWEEN_BROKERS).unwrap_or_default();
+    if let Some(user) = brokers.first()
+        && listeners.iter().any(|listener| listener.eq_ignore_ascii_case(&of_brokers))
+    {
+        add_own_login(settings, &of_brokers, BETWEEN_BROKERS, user);
+    }
     let mut seeded: Vec<SeedUser> = Vec::new();
     for mechanism in
         ScramMechanism::ALL.into_iter().filter(|it| mechanisms.iter().any(|name| name == it.name()))

@@ -20,6 +20,7 @@ use self::settings::Settings;
 use super::endpoint;
 use super::error::{ConfigError, Warning};
 use super::source::Layer;
+use super::tls::HOST_CHECK;
 
 /// The data of Apache's and Confluent's images.
 const DATA: &str = "/var/lib/kafka/data";
@@ -44,7 +45,7 @@ pub(super) fn add_defaults(
     warnings: &mut Vec<Warning>,
 ) -> Seed {
     // `KAFKA_A=${A:-}` in a compose file leaves an empty value, which means the default.
-    given.retain(|_, given| !given.value.trim().is_empty());
+    given.retain(|key, given| !given.value.trim().is_empty() || key.ends_with(HOST_CHECK));
     let settings = &mut Settings { given, environment, errors, warnings };
     let is_bitnami = bitnami::is_meant(environment);
     let has_roles = settings.has("process.roles");

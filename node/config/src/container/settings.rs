@@ -40,10 +40,16 @@ impl Settings<'_> {
         found.map_or(listener, |(_, protocol)| protocol.trim()).to_ascii_uppercase()
     }
 
-    /// The names of the listeners whose protocol contains this word.
+    /// The names of the listeners whose protocol contains this word, with those of controllers that this node only dials.
     pub fn listeners_with(&self, word: &str) -> Vec<String> {
-        let names = self.listeners("listeners").into_iter().map(|listener| listener.name);
-        names.filter(|name| self.protocol(name).contains(word)).collect()
+        let mut names = Vec::from_iter(self.listeners("listeners").into_iter().map(|at| at.name));
+        for name in self.list("controller.listener.names") {
+            if !names.iter().any(|it| it.eq_ignore_ascii_case(&name)) {
+                names.push(name.to_ascii_uppercase());
+            }
+        }
+        names.retain(|name| self.protocol(name).contains(word));
+        names
     }
 
     /// Removes a key that other keys replace.

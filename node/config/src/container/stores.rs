@@ -34,7 +34,8 @@ pub(super) fn add_jaas_file(settings: &mut Settings) {
 /// Each `KAFKA_SSL_*_FILENAME` names a store, and each `KAFKA_SSL_*_CREDENTIALS` a file with a password. As in the
 /// images, a file that no listener needs may be missing.
 pub(super) fn add_from_secrets(settings: &mut Settings) {
-    let encrypts = !settings.listeners_with("SSL").is_empty();
+    let (encrypting, bound) = (settings.listeners_with("SSL"), settings.listeners("listeners"));
+    let encrypts = bound.iter().any(|at| encrypting.contains(&at.name));
     let asks = |value: &str| value.to_ascii_lowercase().contains("requ");
     let mut keys = settings.given.iter();
     let verifies =
@@ -46,17 +47,23 @@ pub(super) fn add_from_secrets(settings: &mut Settings) {
         ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", verifies),
         ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password", verifies),
     ] {
-        let name = settings.variable(variable).filter(|_| is_needed && !settings.has(key));
+        let name =
+            settings.variable(variable).filter(|_| !encrypting.is_empty() && !settings.has(key));
         let Some(name) = name else { continue };
         let inside = format!("{SECRETS}/{name}");
         let is_elsewhere = name.starts_with('/') && !Path::new(&inside).exists();
         let path = if is_elsewhere { name } else { inside };
+        // Nodes use all stores between each other.
+        if !is_needed && !Path::new(&path).is_file() {
+            continue;
+        }
         if key.ends_with(".location") {
             settings.add_of(variable, key, path);
             continue;
         }
         match std::fs::read_to_string(&path) {
             Ok(password) => settings.add_of(variable, key, password),
+            Err(_) if !is_needed => {}
             // The value may be the password itself.
             Err(error) => settings.refuse(
                 variable,

@@ -256,3 +256,45 @@ fn the_data_is_in_the_volume_of_the_files_image() {
     assert_eq!(with("/kafka", false), "/var/lib/kafka/data");
     assert_eq!(with("/", true), "/var/lib/kafka/data");
 }
+
+#[test]
+fn nodes_log_in_with_the_users_in_bitnamis_variables() {
+    for mechanism in ["PLAIN", "SCRAM-SHA-256"] {
+        let (config, _) = started(&[
+            ("KAFKA_CFG_NODE_ID", "4"),
+            ("KAFKA_CFG_PROCESS_ROLES", "broker"),
+            ("KAFKA_CFG_CONTROLLER_QUORUM_VOTERS", "1@one:9093"),
+            ("KAFKA_CFG_LISTENERS", "INTERNAL://:9092"),
+            (
+                "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP",
+                "INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            ),
+            ("KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL", mechanism),
+            ("KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL", mechanism),
+            ("KAFKA_INTER_BROKER_USER", "broker"),
+            ("KAFKA_INTER_BROKER_PASSWORD", "tulip"),
+            ("KAFKA_CONTROLLER_USER", "voter"),
+            ("KAFKA_CONTROLLER_PASSWORD", "lily"),
+        ])
+        .expect("valid");
+        for (listener, expected) in [("INTERNAL", "broker"), ("CONTROLLER", "voter")] {
+            let login = &config.peer_listeners[listener].login;
+            let Some(Ok(crate::OwnLogin::Given { mechanism: found, user, .. })) = login else {
+                panic!("{listener}: {login:?}");
+            };
+            assert_eq!((found.name(), user.as_str()), (mechanism, expected));
+        }
+    }
+}
+
+#[test]
+fn an_empty_variable_turns_the_check_of_host_names_off() {
+    let settings = |more: &[(&str, &str)]| {
+        let base =
+            [("KAFKA_LISTENERS", "SSL://:9092"), ("KAFKA_SSL_KEYSTORE_LOCATION", "/node.p12")];
+        started(&[&base, more].concat()).expect("valid").0.tls["SSL"].settings.clone()
+    };
+    const KEY: &str = "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM";
+    assert_eq!(settings(&[(KEY, "https")]), settings(&[]));
+    assert_ne!(settings(&[(KEY, " ")]), settings(&[]));
+}

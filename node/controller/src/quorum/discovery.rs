@@ -185,8 +185,8 @@ impl QuorumActor {
                 continue;
             }
             let (host, port) = server.clone();
-            let credentials = self.links.local().credentials.clone();
-            let ask = async move { peer::identify((&host, port), credentials.as_ref()).await };
+            let links = self.links.clone();
+            let ask = async move { links.identify((&host, port)).await };
             context.spawn(actix::fut::wrap_future::<_, Self>(ask).map(move |answer, actor, _| {
                 actor.discovery.asked.remove(&server);
                 match answer {

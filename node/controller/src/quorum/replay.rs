@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_model::broker::NextBatch;
-use kraft_model::log::Extent;
+use kraft_model::log::{Extent, Log};
 use kraft_model::metadata::{Event, Image, Record};
 use kraft_model::raft::{self, RaftLog, SnapshotId};
 use kraft_model::{Epoch, Offset, Shipped};
@@ -88,6 +88,7 @@ impl QuorumActor {
     }
 
     fn publish(&mut self) {
+        self.links.follow(self.committed(), self.replayed >= self.log.end());
         if self.config.metrics_listener.is_some() {
             self.listener.measure(self.controller.committed());
         }

@@ -8,4 +8,5 @@ mod identity;
 mod issuing;
 mod levels;
 mod links;
+mod logins;
 mod support;

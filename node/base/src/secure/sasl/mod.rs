@@ -21,6 +21,8 @@ use kraft_model::Secret;
 use kraft_sasl::Mechanism;
 
 pub use crate::failed_logins::FailedLogins;
+pub use exchange::{Exchange, LoginError, Progress};
+pub use passwords::Passwords;
 pub use session::{Answered, Logins, Session, SessionError};
 pub use tokens::{KeysError, Tokens};
 

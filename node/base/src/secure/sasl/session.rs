@@ -264,15 +264,28 @@ impl Sasl {
         Subject { principal, address: self.address, listener: &self.listener }
     }
 
-    /// Logs a failed login, and waits before the client gets its answer.
     async fn delay(&self, cause: &dyn fmt::Display) {
-        let consequence = self.logins.failures.count(self.address, Instant::now());
+        let delay = self.logins.fail(&self.listener, self.address, &self.audit, cause);
+        tokio::time::sleep(delay).await;
+    }
+}
+
+impl Logins {
+    /// Logs a failed login. Returns how long the other side has to wait for its answer.
+    pub fn fail(
+        &self,
+        listener: &str,
+        address: IpAddr,
+        audit: &Audit,
+        cause: &dyn fmt::Display,
+    ) -> Duration {
+        let consequence = self.failures.count(address, Instant::now());
         if let Some(failures) = consequence.logged {
-            let (listener, address) = (&*self.listener, self.address);
             tracing::warn!(listener, %address, failures, %cause, "a login has failed");
             let details = || vec![("cause", cause.to_string().into()), ("count", failures.into())];
-            self.audit.record(Event::LoginFailed, self.subject(&Principal::anonymous()), details);
+            let subject = Subject { principal: &Principal::anonymous(), address, listener };
+            audit.record(Event::LoginFailed, subject, details);
         }
-        tokio::time::sleep(consequence.delay).await;
+        consequence.delay
     }
 }

@@ -19,7 +19,7 @@ use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId,
     Offset, PartitionEpoch, Secret, TopicId, TopicPartition,
 };
-use kraft_peer::{Hello, Message, cbor, decode_frame, encode_message};
+use kraft_peer::{Hello, LoginMessage, Message, cbor, decode_frame, encode_message};
 
 use super::file::golden;
 
@@ -277,6 +277,15 @@ fn every_error_code_is_read_back() {
         let bytes = encode_message(message.clone()).expect("a message of ours");
         assert_eq!(decode_frame(&bytes).expect("what was written"), message);
     }
+}
+
+#[test]
+fn the_encoding_of_a_login_has_not_changed() {
+    let login =
+        LoginMessage { mechanism: "PLAIN".to_owned(), message: Secret::new("\0ann\0tulip") };
+    let bytes = cbor::encode(&login).expect("plain types");
+    golden(FormatLevel::PEER_LOGINS, "handshake", "login", &bytes);
+    assert_eq!(cbor::decode::<LoginMessage>(&bytes).expect("what was written"), login);
 }
 
 #[test]
