@@ -19,6 +19,7 @@ import argparse
 import collections
 import concurrent.futures
 import json
+import os
 import pathlib
 import subprocess
 import threading
@@ -38,7 +39,8 @@ KILL_EVERY_S = 2.0
 
 def options(kafka, **more):
     # Otherwise librdkafka waits up to 10 s before it connects to a broker again that has died twice.
-    return {"bootstrap.servers": kafka.bootstrap, "reconnect.backoff.max.ms": 200, "log_level": 0, **more}
+    return {"bootstrap.servers": kafka.bootstrap, "reconnect.backoff.max.ms": 200, "log_level": 0,
+            **getattr(kafka, "login", {}), **more}
 
 
 class Members:
@@ -52,10 +54,11 @@ class Members:
         self.command = [CACHE / "franz-go-copiers", kafka.bootstrap, "in", "out", "copiers", str(MEMBERS),
                         recorder.path]
         self.committed, self.aborted = [], []
+        self.variables = os.environ | getattr(kafka, "login_variables", {})
         self.start()
 
     def start(self):
-        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, text=True, env=self.variables)
         threading.Thread(target=self.read, args=[self.process.stdout], daemon=True).start()
 
     def read(self, lines):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Upgrades running clusters from earlier releases to this build, by the commands of docs/upgrading.md.
 
-    tests/releases/upgrade.py --from PROGRAM [--first PROGRAM]
+    tests/releases/upgrade.py --from PROGRAM [--sasl] [--first PROGRAM]
 
 Three controllers and three brokers of the release in --from carry the transactional load of exactly_once.py. They are
 restarted node by node, upgraded, rolled back and upgraded again, with administration after each node. Then the format
@@ -12,9 +12,12 @@ level is raised. The script fails if
 * the level can be raised while a node has the old release, or the error does not name that node;
 * the old release starts on a directory afterwards, or changes it.
 
+With --sasl all listeners have SASL, and there is no peer.tls.*. The script then also fails if two upgraded nodes have a link
+without a login, if the level can be raised while a broker lacks its login, or if a listener serves a stranger afterwards.
+
 --first is the release of format level 1, which has no groups: a mixed cluster must refuse what would stop its nodes.
 
-tests/releases/build.sh builds a release. Needs Go, curl and the Python package confluent-kafka.
+tests/releases/build.sh builds a release. Needs Go, curl, openssl and the Python package confluent-kafka.
 KRAFT is the program of this build.
 """
 
@@ -31,7 +34,7 @@ import exactly_once
 import history
 from harness import KRAFT as NEW
 from harness import run_main
-from upgrade_nodes import Cluster, call, output
+from upgrade_nodes import BROKERS_LOGIN, Cluster, call, output
 
 NODE, RAISE = "Upgrade each node", "Raise the format level"
 
@@ -54,7 +57,11 @@ class Load:
 
     def write(self):
         while not self.is_over.is_set():
-            self.writer.write()
+            # On a busy machine the group would fall behind for good. A transaction copies up to 50 records.
+            if sum(self.writer.written) < 1000 + 25 * len(self.members.committed):
+                self.writer.write()
+            else:
+                self.writer.wait(self.writer.producer.poll, 0.01)
 
     def wait_for_commits(self, count):
         wanted, end = len(self.members.committed) + count, time.monotonic() + 60
@@ -110,44 +117,74 @@ class Administrator:
 
 def named(error):
     """The nodes that an error calls old."""
-    found = re.search(r"(?:Nodes?|brokers:) ([\d, ]+)(?:ha|\))", error)
+    found = re.search(r"(?:Nodes?|Controller|brokers:) ([\d, ]+)(?:ha|supports|\))", error)
     assert found, error
     return {int(it) for it in re.findall(r"\d+", found[1])}
 
 
-def check_that_the_level_stays(cluster):
+def check_that_the_level_stays(cluster, level):
     old = {node.id for node in cluster.nodes if node.release != NEW}
     if old:
-        found = named(cluster.refusal("features", "upgrade"))
+        # Without a name the command asks for the newest level of a broker, which may be the present one.
+        wanted = [] if level == "1" else [f"kraft.format={int(level) + 1}"]
+        found = named(cluster.refusal("features", "upgrade", *wanted))
         # A broker that has just started, or is the only one to ask, may not know all of them.
         assert found and found <= old, f"{found} are called old, but {old} are"
-    cluster.refusal("features", "downgrade", "transaction.version=1")
-    assert all(b"kraft.format=1" in (node.folder / "data/meta.properties").read_bytes() for node in cluster.nodes)
+    if level == "1":
+        cluster.refusal("features", "downgrade", "transaction.version=1")
+    assert all(node.level() == level for node in cluster.nodes)
+
+
+def check_that_a_missing_login_keeps_the_level(cluster: Cluster) -> None:
+    for node in cluster.nodes:
+        assert "the link has no login" not in (node.folder / "node.log").read_text(), f"see the log of node {node.id}"
+    broker = cluster.nodes[-1]
+    whole = broker.config.read_text()
+    broker.config.write_text(whole.replace(BROKERS_LOGIN, ""))
+    broker.follow(NODE)
+    refusal = cluster.refusal("features", "upgrade")
+    assert named(refusal) == {broker.id}, refusal
+    assert "nodes cannot log in to each other" in (broker.folder / "node.log").read_text()
+    broker.config.write_text(whole)
+    broker.follow(NODE)
+
+
+def served_strangers(cluster: Cluster) -> int:
+    """The number of nodes that speak the protocol between nodes with a command that has no secret."""
+    addresses = [re.search(r"(?m)^listeners=\w+://([^,\s]+)", node.config.read_text())[1] for node in cluster.nodes]
+    return sum(call(NEW, "quorum", "status", "--bootstrap-controller", at).returncode == 0 for at in addresses)
 
 
 def check_that_it_is_refused(node, old):
     node.stop()
     before = node.files()
     done = call(old, "node", "--config", node.config)
-    assert done.returncode == 1 and "is formatted as version" in done.stderr, done
+    assert done.returncode == 1 and re.search("is formatted as version|this release reads levels up to", done.stderr), done
     assert node.files() == before, f"the old release has changed the directory of node {node.id}"
     node.start()
     node.follow(NODE)
 
 
-def upgrade_under_load(old):
+def upgrade_under_load(old, has_logins):
     settings = [word for setting in SETTINGS for word in ["--set", setting]]
     topics = [word for topic in ["in", "out"] for word in ["--topic", f"{topic}:{exactly_once.PARTITIONS}"]]
-    with (history.Recorder() as recorder, Cluster(old, *settings, *topics) as cluster,
+    with (history.Recorder() as recorder, Cluster(old, *settings, *topics, has_logins=has_logins) as cluster,
           exactly_once.Members(cluster, recorder) as members):
         load, administrator = Load(cluster, recorder, members), Administrator(cluster, old)
+        level = cluster.nodes[0].level()
 
         def roll(release, order):
             for node in (cluster.nodes[it - 1] for it in order):
                 node.follow(NODE, release)
                 administrator.work()
-                check_that_the_level_stays(cluster)
+                check_that_the_level_stays(cluster, level)
                 cluster.check_that_all_run()
+
+        def raise_level() -> None:
+            if has_logins:
+                check_that_a_missing_login_keeps_the_level(cluster)
+                assert served_strangers(cluster) == len(cluster.nodes), "an old release could not come back"
+            print(cluster.nodes[3].follow(RAISE))
 
         restart = load.longest_pause(lambda: roll(old, [4, 5, 6, 1, 2, 3]))
         print(f"restart of the old release: longest pause {restart:.2f} s", flush=True)
@@ -155,12 +192,13 @@ def upgrade_under_load(old):
             "upgrade, brokers first": lambda: roll(NEW, [4, 5, 6, 1, 2, 3]),
             "rollback, in turn": lambda: roll(old, [1, 4, 2, 5, 3, 6]),
             "upgrade, controllers first": lambda: roll(NEW, [1, 2, 3, 4, 5, 6]),
-            "raise of the level": lambda: print(cluster.nodes[3].follow(RAISE)),
+            "raise of the level": raise_level,
         }
         for name, step in steps.items():
             pause = load.longest_pause(step)
             print(f"{name}: longest pause {pause:.2f} s", flush=True)
             assert pause <= restart + CLIENT_PAUSE_S, "clients wait longer than in a rolling restart"
+        assert not has_logins or served_strangers(cluster) == 0
         cluster.kraft("features", "downgrade", "transaction.version=1")
         for node in cluster.nodes:
             check_that_it_is_refused(node, old)
@@ -202,6 +240,7 @@ def is_in_sync(described):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--from", dest="old", type=pathlib.Path, metavar="PROGRAM")
+    parser.add_argument("--sasl", action="store_true")
     parser.add_argument("--first", type=pathlib.Path, metavar="PROGRAM")
     arguments = parser.parse_args()
     if not arguments.old and not arguments.first:
@@ -209,7 +248,7 @@ def main():
     if arguments.first:
         upgrade_from_the_first_level(arguments.first.resolve())
     if arguments.old:
-        upgrade_under_load(arguments.old.resolve())
+        upgrade_under_load(arguments.old.resolve(), arguments.sasl)
 
 
 if __name__ == "__main__":

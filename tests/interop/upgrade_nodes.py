@@ -14,6 +14,10 @@ from harness import ROOT, free_port
 
 PAGE = ROOT / "docs/upgrading.md"
 
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+BROKERS_LOGIN = f'listener.name.plaintext.scram-sha-512.sasl.jaas.config={SCRAM} username="broker" password="lily";\n'
+
 
 def commands(heading):
     """The commands in this section of the page."""
@@ -39,6 +43,7 @@ class Node:
         self.program.parent.mkdir()
         shutil.copy(release, self.program)
         self.config = next(folder.glob("*.properties"))
+        self.config.write_text(self.config.read_text() + cluster.security)
         self.metrics = f"127.0.0.1:{free_port()}"
         self.start()
 
@@ -63,8 +68,12 @@ class Node:
                 self.stop()
                 self.start()
             else:
+                command = " ".join([command, *self.cluster.access]) if command.startswith("kraft ") else command
                 printed += output(call("bash", "-euc", command, env=variables))
         return printed
+
+    def level(self) -> str:
+        return re.search(r"kraft\.format=(\d+)", (self.folder / "data/meta.properties").read_text())[1]
 
     def files(self):
         return {path: path.read_bytes() for path in (self.folder / "data").rglob("*") if path.is_file()}
@@ -73,7 +82,7 @@ class Node:
 class Cluster:
     """`kraft up` of the old release formats the directories. Then the nodes run without its supervisor."""
 
-    def __init__(self, release, *options):
+    def __init__(self, release, *options, has_logins: bool = False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="kraft-upgrade-"))
         self.dir, self.cli, self.nodes = self.home / "cluster", release, []
         output(call(release, "up", "--detach", "--port", 0, "--dir", self.dir, *options))
@@ -81,12 +90,39 @@ class Cluster:
         output(call(release, "down", "--dir", self.dir))
         brokers = status["bootstrap"]
         self.bootstrap = brokers if isinstance(brokers, str) else ",".join(brokers)
+        self.security, self.access, self.login, self.login_variables = "", [], {}, {}
+        if has_logins:
+            self.add_logins()
         folders = [it.parent for it in self.dir.glob("*/data")]
         self.nodes = sorted((Node(self, folder, release) for folder in folders), key=lambda it: it.id)
         self.wait_for("topics", "create", "first", "--replication-factor", 3, check=lambda _: True)
 
+    def add_logins(self) -> None:
+        """Kafka's keys for SASL_SSL and SCRAM between brokers, and for SASL_PLAINTEXT and PLAIN at controllers."""
+        key, certificate, both, client = (self.home / it for it in ["key.pem", "cert.pem", "both.pem", "client.properties"])
+        output(call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 1,
+                    "-subj", "/CN=kafka", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost",
+                    "-keyout", key, "-out", certificate))
+        both.write_text(key.read_text() + certificate.read_text())
+        self.security = f"""
+listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_PLAINTEXT
+ssl.keystore.location={both}
+ssl.truststore.location={certificate}
+sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512
+sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
+sasl.mechanism.controller.protocol=PLAIN
+listener.name.plaintext.plain.sasl.jaas.config={PLAIN} user_app="tulip";
+listener.name.controller.plain.sasl.jaas.config={PLAIN} username="node" password="rose" user_node="rose";
+{BROKERS_LOGIN}"""
+        self.login = {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "app",
+                      "sasl.password": "tulip", "ssl.ca.location": str(certificate)}
+        self.login_variables = {"SASL_USERNAME": "app", "SASL_PASSWORD": "tulip", "SSL_CERT_FILE": str(certificate)}
+        lines = self.login | {"ssl.truststore.location": certificate}
+        client.write_text("".join(f"{name}={value}\n" for name, value in lines.items()))
+        self.access = ["--command-config", str(client)]
+
     def call(self, *arguments, **options):
-        return call(self.cli, *arguments, "--bootstrap-server", self.bootstrap, **options)
+        return call(self.cli, *arguments, "--bootstrap-server", self.bootstrap, *self.access, **options)
 
     def kraft(self, *arguments, **options):
         return output(self.call(*arguments, **options))

@@ -1,6 +1,7 @@
 // Members of a group that copy a topic with franz-go, each transaction with its records' offsets. Prints "committed" or
 // "aborted" after each transaction, and records a history for tests/interop/history.py. Arguments: bootstrap servers,
-// topic, topic of the copies, group, number of members, file of the history.
+// topic, topic of the copies, group, number of members, file of the history. With SASL_USERNAME and SASL_PASSWORD in the
+// environment it uses SASL_SSL and PLAIN, and trusts SSL_CERT_FILE.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
 const recordsPerTransaction = 50
@@ -60,13 +62,17 @@ func listed(records []*kgo.Record, withOffsets bool) (list [][]any) {
 }
 
 func (m *member) session() *kgo.GroupTransactSession {
-	session, err := kgo.NewGroupTransactSession(
+	options := []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.ConsumeTopics(os.Args[2]), kgo.ConsumerGroup(os.Args[4]),
 		kgo.TransactionalID(m.name), kgo.InstanceID(m.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RequireStableFetchOffsets(),
-		kgo.HeartbeatInterval(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { m.assignment.Add(1) }))
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { m.assignment.Add(1) })}
+	if user := os.Getenv("SASL_USERNAME"); user != "" {
+		options = append(options, kgo.DialTLS(), kgo.SASL(plain.Auth{User: user, Pass: os.Getenv("SASL_PASSWORD")}.AsMechanism()))
+	}
+	session, err := kgo.NewGroupTransactSession(options...)
 	if err != nil {
 		panic(err)
 	}
