@@ -36,8 +36,11 @@ for package in "$@"; do
   [[ " ${possible[*]} " = *" $package "* ]] || fail "'$package' cannot be built for $target here: choose from ${possible[*]}"
 done
 
-# The program for Linux is static: it needs a kernel and nothing else.
+has_glibc() { printf 'glibc %s\n%s\n' "$1" "$(getconf GNU_LIBC_VERSION)" | sort --check=quiet --version-sort; }
+
+# The program for Linux is static. It loads no library of its host, not even for names (node/platform/src/names.rs).
 for_linux() {
+  has_glibc 2.34 || fail "a static program with this glibc would load its host's modules for names: build with glibc 2.34 or later"
   # Without the kernel's own random numbers as the only source, a static program needs /dev/random. A panic ends the process,
   # so that nothing reads unwind tables.
   local flags='-C target-feature=+crt-static -C force-unwind-tables=no --cfg getrandom_backend="linux_getrandom"'
@@ -46,7 +49,7 @@ for_linux() {
     command -v "$gcc" > /dev/null || fail "$gcc is missing: on Debian, install gcc-${machine/_/-}-linux-gnu"
     flags+=" -C linker=$gcc"
   # Since this version, static programs unpack such relocations, which need 0.6 MB less.
-  elif printf 'glibc 2.36\n%s\n' "$(getconf GNU_LIBC_VERSION)" | sort --check=quiet --version-sort; then
+  elif has_glibc 2.36; then
     flags+=' -C link-arg=-Wl,-z,pack-relative-relocs'
   fi
   if [ "$target" = "$host" ] && [ "${KRAFT_PGO:-1}" != 0 ]; then

@@ -6,14 +6,14 @@
 
 use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result};
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kraft_base::limits::LOOK_UPS;
 use tokio::sync::watch;
 
 /// The look-ups in progress.
-static NAMES: Names = Names::new(|host| Ok((host, 0).to_socket_addrs()?.collect()));
+static NAMES: Names = Names::new(|host| kraft_platform::resolve(host, 0));
 
 /// The addresses of a host, or why there are none.
 type Found = std::result::Result<Arc<[SocketAddr]>, Arc<str>>;

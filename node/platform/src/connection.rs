@@ -9,8 +9,9 @@ use std::task::{Context, Poll};
 
 use rustix::net::{SendFlags, sendmsg};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpStream, ToSocketAddrs};
+use tokio::net::TcpStream;
 
+use super::names::look_up;
 use super::{is_replaced, replaced};
 
 /// The bytes of a connection that is not TCP.
@@ -41,12 +42,12 @@ pub async fn connect(address: SocketAddr) -> io::Result<Connection> {
     if let Some(connecting) = replaced(|platform| platform.connect(address)) {
         return connecting.await;
     }
-    over_tcp(address).await
+    over_tcp(&[address]).await
 }
 
 /// Tries all addresses of a host.
-async fn over_tcp(address: impl ToSocketAddrs) -> io::Result<Connection> {
-    let stream = TcpStream::connect(address).await?;
+async fn over_tcp(addresses: &[SocketAddr]) -> io::Result<Connection> {
+    let stream = TcpStream::connect(addresses).await?;
     stream.set_nodelay(true)?;
     Ok(Connection::Tcp(stream))
 }
@@ -56,7 +57,7 @@ pub async fn connect_to(address: &str) -> io::Result<Connection> {
     if is_replaced() {
         return connect(address.parse().map_err(io::Error::other)?).await;
     }
-    over_tcp(address).await
+    over_tcp(&look_up(address).await?).await
 }
 
 impl Connection {

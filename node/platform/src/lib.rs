@@ -8,6 +8,7 @@ mod connection;
 mod crew;
 mod jobs;
 mod listener;
+mod names;
 
 use std::cell::RefCell;
 use std::io;
@@ -21,6 +22,7 @@ pub use connection::{Connection, Stream, connect, connect_to};
 pub use crew::Crew;
 pub use jobs::{spawn_blocking, spawn_thread};
 pub use listener::{Incoming, Listener, Socket};
+pub use names::{look_up, resolve};
 
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 

@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use super::names::resolve;
 use super::{Connection, replaced};
 
 /// Connections to an address of another platform.
@@ -40,7 +41,7 @@ impl Socket {
         });
         match other {
             Some(other) => other.map(Socket::Other),
-            None => TcpListener::bind((host, port)).map(Socket::Tcp),
+            None => TcpListener::bind(&resolve(host, port)?[..]).map(Socket::Tcp),
         }
     }
 

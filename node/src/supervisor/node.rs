@@ -310,7 +310,8 @@ async fn serve_metrics(
     children: &Children,
 ) -> Result<(), NodeError> {
     let Some(bind) = &config.metrics_listener else { return Ok(()) };
-    let listener = TcpListener::bind(bind).await.map_err(|source| {
+    let bound = async { TcpListener::bind(&kraft_platform::look_up(bind).await?[..]).await };
+    let listener = bound.await.map_err(|source| {
         let (host, port) = bind.rsplit_once(':').unwrap_or((bind, "0"));
         NodeError::Bind {
             listener: "metrics.listener".to_owned(),
