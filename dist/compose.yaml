@@ -2,6 +2,8 @@
 # Clients on this machine use localhost:19092,localhost:29092,localhost:39092, and other containers kafka-1:9092.
 x-node: &node
   image: kraft-kafka
+  # More than controlled.shutdown.timeout.ms.
+  stop_grace_period: 330s
 x-environment: &environment
   CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qg
   KAFKA_PROCESS_ROLES: broker,controller

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs kraft in each way, outside the checkout, and starts a cluster with it: dist/test.sh [WAY]..., by default all.
 #   program image deb python java node   the packages of dist/build.sh
+#   names                                the static program on a host with systemd's module for names
 #   arm64 macos                          those of dist/build.sh --target; arm64 needs qemu-user-static and Linux 6.7
 #   cargo-git pip-git                    from the last commit. Each compiles kraft; with CARGO_TARGET_DIR only what is new
 #   crates                               `cargo package`, which compiles each crate from its archive
@@ -40,6 +41,30 @@ program() {
   install -D "$packages/kraft" alone/kraft
   works alone
 }
+# Only the module knows these names. It is unpacked, because installing it would change this machine's nsswitch.conf.
+names() {
+  apt-get download -qq libnss-myhostname
+  dpkg-deb --extract libnss-myhostname_*.deb module
+  echo 'hosts: files myhostname' > nsswitch.conf
+  cat > names.properties << END
+node.id=1
+process.roles=broker,controller
+controller.quorum.voters=1@box:9093
+controller.listener.names=CONTROLLER
+listeners=PLAINTEXT://clients.localhost:9092,CONTROLLER://box:9093
+metrics.listener=metrics.localhost:9404
+allow.plaintext=true
+log.dirs=$work/names
+END
+  # shellcheck disable=SC2016
+  LD_LIBRARY_PATH=$(echo "$work"/module/usr/lib/*-linux-gnu) unshare --map-root-user --mount --net --uts --pid --fork bash -ec '
+    hostname box && ip link set lo up && mount --bind nsswitch.conf /etc/nsswitch.conf
+    "$0" storage format --cluster-id "$("$0" storage random-uuid)" --config names.properties
+    "$0" node --config names.properties > names.log 2>&1 &
+    "$0" topics create orders --bootstrap-server clients.localhost:9092 --timeout-ms 30000 || { cat names.log; exit 1; }
+    "$0" quorum status --bootstrap-controller box:9093
+    "$0" topics list --bootstrap-server unknown:9092 --timeout-ms 500 2>&1 | grep "finds no address"' "$packages/kraft"
+}
 image() {
   mkdir -p image/root
   tar -xf "$packages/kraft-image.tar" -C image
@@ -58,6 +83,12 @@ deb() {
   works deb/usr/bin
   sed -i "s#/usr/bin/kraft#$work/deb/usr/bin/kraft#; /^User=/d" deb/lib/systemd/system/kraft@.service
   systemd-analyze verify --man=no deb/lib/systemd/system/kraft@.service
+  # As on a machine that runs systemd, whose commands only print their arguments here.
+  dpkg-deb --control "$packages"/*.deb scripts
+  ln -s /bin/echo scripts/deb-systemd-invoke
+  # shellcheck disable=SC2016
+  PATH=$work/scripts:$PATH unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /run && mkdir -p /run/systemd/system
+    [ "$(scripts/prerm remove)" = "stop kraft@*.service" ] && [ -z "$(scripts/prerm upgrade 1)" ]'
 }
 python() {
   python3 -m venv venv
@@ -129,7 +160,7 @@ macos() {
   file "$packages/aarch64-apple-darwin/kraft" | grep 'Mach-O 64-bit arm64 executable.*NOUNDEFS'
 }
 
-[ $# -gt 0 ] || set -- program image deb python java node arm64 macos cargo-git pip-git crates
+[ $# -gt 0 ] || set -- program names image deb python java node arm64 macos cargo-git pip-git crates
 for package in "$@"; do
   printf '== %s\n' "$package"
   "$package"

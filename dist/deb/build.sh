@@ -31,7 +31,7 @@ kraft-kafka ($version) unstable; urgency=medium
 END
 mkdir -p "$root/usr/share/lintian/overrides" "$root/DEBIAN"
 echo 'kraft-kafka: statically-linked-binary' > "$root/usr/share/lintian/overrides/kraft-kafka"
-install postinst "$root/DEBIAN/postinst"
+install postinst prerm postrm "$root/DEBIAN"
 echo /etc/kraft/1.properties > "$root/DEBIAN/conffiles"
 (cd "$root" && find etc lib usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
 cat > "$root/DEBIAN/control" <<END
