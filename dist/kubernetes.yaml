@@ -1,4 +1,5 @@
 # Three nodes, each controller and broker: kubectl apply --filename dist/kubernetes.yaml
+# After a change of the pods, such as another image, run dist/kubernetes-roll.sh.
 # Clients in the same namespace use kraft:9092. docs/operating.md explains the choices.
 apiVersion: v1
 kind: Service
@@ -35,8 +36,11 @@ spec:
   replicas: 3
   # All at once, because the first needs the others to become ready.
   podManagementPolicy: Parallel
+  # A RollingUpdate of such a set stops a node while another one is down, and from Kubernetes 1.37 on even all of them.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
+    # A set that had the other type may still have these settings.
+    rollingUpdate: null
   selector:
     matchLabels:
       app: kraft
@@ -124,7 +128,7 @@ spec:
               path: /live
               port: 9404
             timeoutSeconds: 10
-          # Updates and the disruption budget wait for this. With /ready they would outrun the replication.
+          # kubernetes-roll.sh and the disruption budget wait for this. With /ready they would outrun the replication.
           readinessProbe:
             httpGet:
               path: /settled

@@ -3,12 +3,14 @@
 
     tests/kubernetes/machine.sh target/interop/venv/bin/python tests/interop/stateful_set.py
 
-It is deployed, loses a pod, and the volume of the pod that has begun the quorum, rolls to another image, and scales from 3 to 5
-and back. That machine has no other network, so exactly_once.py must have downloaded its Go modules before.
+It is deployed, loses a pod, and the volume of the pod that has begun the quorum. It is updated to an image that cannot be pulled,
+while a node is down, and with slow starts. It scales from 3 to 5 and back. That machine has no other network, so
+exactly_once.py must have downloaded its Go modules before.
 """
 
 import json
 import os
+import subprocess
 import time
 from pathlib import Path
 
@@ -17,9 +19,13 @@ import history
 from harness import ROOT, Cluster, eventually, run, run_main
 
 
-def kubectl(line, **options):
+def kubeconfig():
     # Only machine.sh sets WORK, so this reaches no cluster of the user.
-    return run("kubectl", "--kubeconfig", Path(os.environ["WORK"], "kubeconfig"), *line.split(), **options).decode()
+    return "--kubeconfig", Path(os.environ["WORK"], "kubeconfig")
+
+
+def kubectl(line, **options):
+    return run("kubectl", *kubeconfig(), *line.split(), **options).decode()
 
 
 class StatefulSet(Cluster):
@@ -64,6 +70,44 @@ def are_ready(count):
         and any(state["ready"] for state in it["status"].get("containerStatuses", [])) for it in pods)
 
 
+def running():
+    """The ids of the pods whose nodes run, and have not been told to stop."""
+    pods = json.loads(kubectl("get pods --output json"))["items"]
+    return {it["metadata"]["uid"] for it in pods if "deletionTimestamp" not in it["metadata"]
+            and any("running" in state["state"] for state in it["status"].get("containerStatuses", []))}
+
+
+def roll(patience_s):
+    """The exit code of the script for updates, during which two nodes must always run."""
+    environment = os.environ | {"PATIENCE": str(patience_s)}
+    with subprocess.Popen([ROOT / "dist/kubernetes-roll.sh", *kubeconfig()], env=environment) as script:
+        try:
+            while script.poll() is None:
+                assert len(running()) >= 2, "a second node has stopped"
+                time.sleep(0.5)
+        finally:
+            script.kill()
+    return script.returncode
+
+
+def update():
+    before = running()
+    kubectl("set image statefulset/kraft kraft=kraft.invalid/missing")
+    assert roll(20) == 1 and len(running() & before) == 2
+    kubectl("set image statefulset/kraft kraft=kraft-kafka")
+    assert roll(240) == 0 and len(running() & before) == 2
+
+    # Without a machine kraft-0 stays down. A RollingUpdate would begin with kraft-2.
+    kubectl("cordon machine")
+    kubectl("delete pod kraft-0")
+    before = running()
+    kubectl("set image statefulset/kraft kraft=kraft-kafka:next")
+    run("kubectl", *kubeconfig(), "set", "env", "statefulset/kraft", "CUSTOM_INIT_SCRIPT=sleep 8")
+    assert roll(20) == 1 and running() == before
+    kubectl("uncordon machine")
+    assert roll(240) == 0 and are_ready(3) and not running() & before
+
+
 def operate(kafka):
     voters = kafka.voters()
     kafka.change("delete pod kraft-1", 3)
@@ -72,7 +116,7 @@ def operate(kafka):
     kafka.change("delete persistentvolumeclaim/data-kraft-0 pod/kraft-0", 3)
     assert len(kafka.voters()) == 3 and len(kafka.voters() & voters) == 2
 
-    kafka.change("set image statefulset/kraft kraft=kraft-kafka:next", 3)
+    update()
 
     kafka.change("scale statefulset kraft --replicas 5", 5)
     kafka.kraft("balance")

@@ -13,6 +13,8 @@ mod documents;
 mod layers;
 #[path = "tidy/rules.rs"]
 mod rules;
+#[path = "tidy/shipped.rs"]
+mod shipped;
 
 /// The root of the repository.
 fn root() -> PathBuf {
