@@ -102,6 +102,7 @@ async function watchTheBalancer(page, kraft) {
 async function remove(page, kraft, url) {
   await page.goto(`${url}/#topics/daily`)
   await press(page, 'Delete')
+  await page.getByRole('dialog').getByText(/^This changes the local cluster in \/.*\/cluster\.$/).waitFor()
   await page.getByLabel('Type its name').fill('orders')
   await press(page, 'Delete topic')
   await refused(page, "type 'daily'")

@@ -1,7 +1,8 @@
 // A user opens the live page of a cluster, starts the load, and kills the leader of a partition. run.sh starts this.
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -134,11 +135,31 @@ async function breakTheNetwork(url) {
   await page.close()
 }
 
+/** The page of `kraft ui --read-only` has no button that changes something. */
+async function onlyLook() {
+  const ui = spawn(KRAFT, ['ui', '--read-only', '--port', '0', '--dir', join(work, 'cluster')], { stdio: ['ignore', 'pipe', 'inherit'] })
+  try {
+    const url = String(await once(ui.stdout, 'data')).split(' ')[0]
+    const page = await open(url)
+    for (const [view, part] of [['live', '#matrix .lead'], ['topics/orders', '.messages > *'], ['topics/orders/configuration', '#topic table'], ['topics/orders/search', '#topic form']]) {
+      await page.goto(`${url}/#${view}`)
+      await page.locator(part).first().waitFor()
+      const buttons = await page.getByRole('button').allTextContents()
+      assert.deepEqual(buttons.filter((text) => !/^(127\.0\.0\.1:|Search)/.test(text)), [], view)
+    }
+    await page.getByText('read-only').waitFor()
+    await page.close()
+  } finally {
+    ui.kill()
+  }
+}
+
 try {
   const ports = picture ? [] : ['--port', '0', '--ui-port', '0']
   const { page: url } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
   await killUnderLoad(url)
   await writeAndRead(url)
+  await onlyLook()
   await travel(url)
   await pauseAndHold(url)
   await breakTheNetwork(url)

@@ -11,13 +11,19 @@ use kraft_page::{DEFAULT_PORT, Site, Ui};
 ///
 /// It shows brokers, partitions and their leaders as they change. 'kraft up' serves this page for its
 /// own cluster already; 'kraft run' and the test kits do not, but set KRAFT_DIR, with which this
-/// command finds their cluster. With --bootstrap-server it works with any Kafka cluster, and changes
-/// nothing but the messages that you write.
+/// command finds their cluster. With --bootstrap-server it works with any Kafka cluster.
+///
+/// The page can change the cluster, with your permissions: it writes messages, creates, configures,
+/// trims and deletes topics, and resets the offsets of groups. In a local cluster it also kills nodes
+/// and cuts their network. To only look, use --read-only.
 #[derive(Debug, clap::Args)]
 pub struct UiArgs {
     /// The port of the page. If it is in use, another one is chosen
     #[arg(long, default_value_t = DEFAULT_PORT)]
     port: u16,
+    /// Refuse every request of a browser that would change the cluster
+    #[arg(long)]
+    read_only: bool,
     #[command(flatten)]
     target: Target,
 }
@@ -28,12 +34,9 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
             let dir = &args.target.dir.dir;
             Site::local(dir.clone(), Cluster::load(dir)?)
         }
-        brokers => {
-            let (bootstrap, access) = (brokers.to_vec(), args.target.access()?);
-            Site { bootstrap, access, local: None }
-        }
+        brokers => Site::remote(args.target.name(), brokers.to_vec(), args.target.access()?),
     };
-    let page = Ui::start(site, args.port)?;
+    let page = Ui::start(Site { is_read_only: args.read_only, ..site }, args.port)?;
     line(&format!("{}{} (Ctrl-C ends it)", page_address(page.port), page.secret_path))?;
     let interrupted = async { tokio::signal::ctrl_c().await.doing(|| "cannot wait".to_owned()) };
     block_on(interrupted)

@@ -70,18 +70,24 @@ impl Target {
     /// The brokers that the command line or the environment names; none: the local cluster.
     pub fn named_brokers(&self) -> Result<Vec<String>, Failure> {
         let named = |name: &str| addresses(&named_clusters::brokers(name)?, &format!("'{name}'"));
-        if let Some(name) = &self.cluster {
-            return named(name);
+        match (self.name(), self.variable(SERVER_VARIABLE)) {
+            (Some(name), _) => named(&name),
+            (None, Some(brokers)) => addresses(&brokers, SERVER_VARIABLE),
+            (None, None) => Ok(self.bootstrap_server.clone()),
         }
-        if !self.bootstrap_server.is_empty() || self.dir.is_named {
-            return Ok(self.bootstrap_server.clone());
-        }
-        let given = |name| env::var(name).ok().filter(|value| !value.trim().is_empty());
-        match (given(SERVER_VARIABLE), given(NAME_VARIABLE)) {
-            (Some(brokers), _) => addresses(&brokers, SERVER_VARIABLE),
-            (None, Some(name)) => named(&name),
-            (None, None) => Ok(Vec::new()),
-        }
+    }
+
+    /// The cluster's name in `clusters.properties`, if it is chosen by that.
+    pub fn name(&self) -> Option<String> {
+        let given =
+            self.variable(NAME_VARIABLE).filter(|_| self.variable(SERVER_VARIABLE).is_none());
+        self.cluster.clone().or(given)
+    }
+
+    /// A variable counts only if the command line names no cluster.
+    fn variable(&self, name: &str) -> Option<String> {
+        let counts = self.bootstrap_server.is_empty() && !self.dir.is_named;
+        env::var(name).ok().filter(|value| counts && !value.trim().is_empty())
     }
 
     /// The settings from `--command-config`.

@@ -1,5 +1,7 @@
 //! The page: one document without other files, frameworks or a build.
 
+use super::site::Site;
+
 /// The document loads nothing from anywhere, and no other page can show it in a frame.
 pub const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; \
                           img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
@@ -24,7 +26,10 @@ const SCRIPTS: [&str; 14] = [
     include_str!("page/live.js"),
 ];
 
-pub fn document(token: &str) -> String {
+pub fn document(token: &str, site: &Site) -> String {
     let page = INDEX.replace("{{token}}", token).replace("{{style}}", STYLE);
-    page.replace("{{script}}", &SCRIPTS.concat())
+    let page = page.replace("{{mode}}", if site.is_read_only { "read-only" } else { "" });
+    let title = site.title.replace('&', "&amp;").replace('"', "&quot;");
+    // The title comes last, because a user has chosen it.
+    page.replace("{{script}}", &SCRIPTS.concat()).replace("{{cluster}}", &title)
 }

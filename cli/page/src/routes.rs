@@ -20,6 +20,8 @@
 //!   POST /heal                  ends all faults
 //!   POST /load/start            and /load/stop
 //! ```
+//!
+//! No GET changes the cluster. A read-only page refuses every POST but the search.
 
 use std::time::Instant;
 
@@ -49,22 +51,23 @@ pub async fn route(stage: &Stage, path: &str, request: Request<Incoming>) -> Ans
     let path: Vec<String> = path.split('/').skip(1).map(decode).collect();
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     match (request.method(), &path[..]) {
-        (&Method::GET, [""]) => Ok(Content::html(document(&stage.token))),
+        (&Method::GET, [""]) => Ok(Content::html(document(&stage.token, &stage.site))),
         (&Method::GET, ["events"]) => Ok(Content::Events(stage.feed.open(&stage.hello()))),
         (&Method::GET, ["topics", topic, what @ ("messages" | "live")]) => {
             let query = request.uri().query().unwrap_or_default();
             read(stage, topic, query, *what == "live").await
         }
         (&Method::GET, other) => describe(stage, other, request.uri().query()).await,
+        (_, ["topics", topic, "search"]) => {
+            let found = body::<Search>(request).await?.run(&stage.site.asking(), topic).await;
+            Ok(Content::json(&found.doing(|| format!("cannot search '{topic}'")).map_err(failed)?))
+        }
+        _ if stage.site.is_read_only => Err(read_only()),
         (_, ["topics", topic]) => {
             done(actions::change_topic(&stage.site.asking(), topic, body(request).await?).await)
         }
         (_, ["groups", group, "offsets"]) => {
             done(actions::reset(&stage.site.asking(), group, body(request).await?).await)
-        }
-        (_, ["topics", topic, "search"]) => {
-            let found = body::<Search>(request).await?.run(&stage.site.asking(), topic).await;
-            Ok(Content::json(&found.doing(|| format!("cannot search '{topic}'")).map_err(failed)?))
         }
         (_, ["topics", topic, "messages"]) => write(stage, topic, request).await,
         (_, ["nodes", id, fault]) => inflict(stage, id, fault),
@@ -80,6 +83,13 @@ pub async fn route(stage: &Stage, path: &str, request: Request<Incoming>) -> Ans
 
 fn nothing_here() -> Refusal {
     (StatusCode::NOT_FOUND, "there is nothing at this address".to_owned())
+}
+
+fn read_only() -> Refusal {
+    let failure = Failure::new("this page cannot change the cluster")
+        .because("'kraft ui' was started with --read-only")
+        .next("start it without that option");
+    (StatusCode::FORBIDDEN, failure.to_string())
 }
 
 fn failed(failure: Failure) -> Refusal {

@@ -14,6 +14,9 @@ use super::limits::{LOCAL_PATIENCE, PATIENCE};
 
 #[derive(Clone, Debug)]
 pub struct Site {
+    /// By this a person recognises the cluster, before the page changes it.
+    pub title: String,
+    pub is_read_only: bool,
     pub bootstrap: Vec<String>,
     pub access: Access,
     pub local: Option<Local>,
@@ -52,7 +55,16 @@ pub enum Network {
 impl Site {
     pub fn local(dir: PathBuf, cluster: Cluster) -> Site {
         let (bootstrap, access) = (cluster.bootstrap(), cluster.access.clone());
-        Site { bootstrap, access, local: Some(Local { dir, cluster }) }
+        let place = dir.canonicalize().unwrap_or_else(|_| dir.clone());
+        let title = format!("the local cluster in {}", place.display());
+        Site { title, is_read_only: false, bootstrap, access, local: Some(Local { dir, cluster }) }
+    }
+
+    /// `name` is that of `--cluster`.
+    pub fn remote(name: Option<String>, bootstrap: Vec<String>, access: Access) -> Site {
+        let name = name.map(|name| format!(" '{name}'")).unwrap_or_default();
+        let title = format!("the cluster{name} at {}", bootstrap.join(", "));
+        Site { title, is_read_only: false, bootstrap, access, local: None }
     }
 
     pub fn options(&self) -> ClientOptions {

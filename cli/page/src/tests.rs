@@ -11,9 +11,16 @@ use super::{Site, Ui};
 
 /// A page of a cluster that does not run.
 fn ui() -> Ui {
-    let site =
-        Site { bootstrap: vec!["127.0.0.1:1".to_owned()], access: Access::default(), local: None };
-    Ui::start(site, 0).expect("some port is free")
+    Ui::start(site(None, Access::default()), 0).expect("some port is free")
+}
+
+fn site(name: Option<&str>, access: Access) -> Site {
+    Site::remote(name.map(str::to_owned), vec!["127.0.0.1:1".to_owned()], access)
+}
+
+fn token(page: &str) -> &str {
+    let (_, token) = page.split_once("name=\"kraft-token\" content=\"").expect("the token");
+    token.split_once('"').expect("its end").0
 }
 
 fn send(ui: &Ui, text: &str) -> TcpStream {
@@ -47,8 +54,7 @@ fn the_page_of_a_secured_cluster_needs_its_secret_address() {
     let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=b\n";
     std::fs::write(&file, login).expect("it is written");
     let access = Access::read(file.path()).expect("valid properties");
-    let site = Site { bootstrap: vec!["127.0.0.1:1".to_owned()], access, local: None };
-    let ui = Ui::start(site, 0).expect("some port is free");
+    let ui = Ui::start(site(None, access), 0).expect("some port is free");
     let wrong = format!("/{}/", "x".repeat(ui.secret_path.len() - 2));
     for path in ["/", "/events", "/topics/orders/messages", &wrong] {
         assert!(answer(&ui, &format!("GET {path} HTTP/1.1")).starts_with("HTTP/1.1 403"), "{path}");
@@ -62,12 +68,44 @@ fn the_page_has_the_token_that_changes_need() {
     let page = answer(&ui, "GET / HTTP/1.1");
     assert!(page.starts_with("HTTP/1.1 200"), "{page}");
     assert!(!page.replace("{{ ", "").contains("{{"), "every part of the page is in its place");
-    let (_, token) = page.split_once("name=\"kraft-token\" content=\"").expect("the token");
-    let (token, _) = token.split_once('"').expect("its end");
+    let token = token(&page);
     let stop = "POST /load/stop HTTP/1.1\r\ncontent-length: 0";
     assert!(answer(&ui, stop).starts_with("HTTP/1.1 403"));
     let with_token = answer(&ui, &format!("{stop}\r\nx-kraft-token: {token}"));
     assert!(with_token.starts_with("HTTP/1.1 404"), "a foreign cluster gets no load: {with_token}");
+}
+
+#[test]
+fn the_page_names_its_cluster_as_text() {
+    let ui = Ui::start(site(Some("a\">&b"), Access::default()), 0).expect("some port is free");
+    let named = "name=\"kraft-cluster\" content=\"the cluster 'a&quot;>&amp;b' at 127.0.0.1:1\">";
+    assert!(answer(&ui, "GET / HTTP/1.1").contains(named));
+}
+
+#[test]
+fn a_read_only_page_refuses_every_change_even_with_the_token() {
+    let site = Site { is_read_only: true, ..site(None, Access::default()) };
+    let ui = Ui::start(site, 0).expect("some port is free");
+    let page = answer(&ui, "GET / HTTP/1.1");
+    let headers = format!("content-length: 0\r\nx-kraft-token: {}", token(&page));
+    let post = |path| answer(&ui, &format!("POST {path} HTTP/1.1\r\n{headers}"));
+    for path in [
+        "/topics/orders",
+        "/topics/search",
+        "/topics/orders/messages",
+        "/groups/readers/offsets",
+        "/nodes/1/kill",
+        "/nodes/1/network/cut",
+        "/heal",
+        "/load/start",
+    ] {
+        let refused = post(path);
+        assert!(
+            refused.starts_with("HTTP/1.1 403") && refused.contains("--read-only"),
+            "{refused}"
+        );
+    }
+    assert!(post("/topics/orders/search").starts_with("HTTP/1.1 400"), "only its body is wrong");
 }
 
 #[test]

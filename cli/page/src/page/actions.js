@@ -4,6 +4,8 @@
 /* global $, address, choose, link, make, route, token */
 /* exported configureTopic, resetButton, topicButtons */
 
+const clusterTitle = document.querySelector('meta[name=kraft-cluster]')?.getAttribute('content')
+
 /**
  * Posts JSON, and returns that of the response. Throws the server's error.
  * @param {string} path
@@ -18,7 +20,7 @@ async function send(path, body) {
 }
 
 /**
- * A dialog, which stays open and shows the error if `act` fails.
+ * A dialog that names the cluster. It stays open and shows the error if `act` fails.
  * @param {{ title: string, warning?: string, verb: string }} texts
  * @param {Record<string, HTMLElement>} fields by their labels
  * @param {() => Promise<void>} act
@@ -28,7 +30,8 @@ function ask({ title, warning, verb }, fields, act) {
   const go = make('button', { className: warning ? 'main danger' : 'main' }, verb)
   const cancel = make('button', { type: 'button', className: 'quiet', onclick: () => dialog.close() }, 'Cancel')
   const labels = Object.entries(fields).map(([text, field]) => make('label', {}, make('span', {}, text), field))
-  const form = make('form', {}, make('h2', {}, title), make('p', {}, warning ?? ''), ...labels, problem, make('div', {}, go, cancel))
+  const where = make('p', {}, 'This changes ', make('b', {}, clusterTitle), '.')
+  const form = make('form', {}, make('h2', {}, title), where, make('p', {}, warning ?? ''), ...labels, problem, make('div', {}, go, cancel))
   const dialog = make('dialog', { onclose: () => dialog.remove() }, form)
   form.onsubmit = async (/** @type {Event} */ event) => {
     event.preventDefault()

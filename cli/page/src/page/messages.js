@@ -15,7 +15,7 @@ function openMessages(topic, content) {
   const from = make('input', { hidden: true })
   const live = make('input', { type: 'checkbox', checked: true })
   const note = make('span', { className: 'note' })
-  const write = make('button', {}, 'Write a message')
+  const write = make('button', { className: 'changes' }, 'Write a message')
   const form = writeForm(topic, partition)
   const list = make('div', { className: 'messages' })
   write.onclick = () => { form.hidden = !form.hidden; form.elements.value.focus() }
