@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use kraft_base::quorum_view::{QuorumView, VoterView};
@@ -21,6 +21,7 @@ use crate::report::Failure;
 
 /// How long one controller may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(3);
+const POLL: Duration = Duration::from_millis(20);
 
 /// The quorum as one node sees it.
 #[derive(Clone, Debug, Default)]
@@ -85,6 +86,22 @@ pub async fn ask(addresses: &[String], access: &Access) -> Result<Quorum, Failur
             .because(reasons.join("; "))
             .next("check that the controllers run ('kraft status'), or ask a broker with --bootstrap-server")
     })
+}
+
+/// As [`ask`], but while controllers start or elect a leader it asks again, until `patience` is over.
+pub async fn ask_until_led(
+    addresses: &[String],
+    access: &Access,
+    patience: Duration,
+) -> Result<Quorum, Failure> {
+    let began = Instant::now();
+    loop {
+        let asked = ask(addresses, access).await;
+        if asked.as_ref().is_ok_and(|it| it.leader.is_some()) || began.elapsed() >= patience {
+            return asked;
+        }
+        tokio::time::sleep(POLL).await;
+    }
 }
 
 /// The view of each node at `addresses` that responds in time. All are asked at once.

@@ -1,5 +1,6 @@
 //! `kraft down`.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::output::line;
@@ -22,20 +23,26 @@ pub struct DownArgs {
 
 pub fn run(args: &DownArgs) -> Result<(), Failure> {
     Cluster::load(&args.dir.dir)?;
-    let mut state = SupervisorState::load(&args.dir.dir)?;
+    let has_run = stop(&args.dir.dir, args.force)?;
+    line(if has_run { "the cluster is down" } else { "the cluster is not running" })
+}
+
+/// Returns whether something ran.
+pub(crate) fn stop(dir: &Path, force: bool) -> Result<bool, Failure> {
+    let mut state = SupervisorState::load(dir)?;
     let nodes: Vec<ProcessId> = state.nodes.iter().filter_map(NodeState::running).collect();
     let Some(supervisor) = state.running() else {
         if nodes.is_empty() {
-            return line("the cluster is not running");
+            return Ok(false);
         }
         // The supervisor was killed: stop its nodes here.
-        end(&nodes, args.force)?;
+        end(&nodes, force)?;
         state.supervisor = None;
-        state.save(&args.dir.dir)?;
-        return line("the cluster is down");
+        state.save(dir)?;
+        return Ok(true);
     };
     supervisor.signal(Signal::TERM);
-    if args.force {
+    if force {
         // On the second signal the supervisor kills the nodes.
         supervisor.wait_until_gone(Instant::now() + Duration::from_millis(100));
         supervisor.signal(Signal::TERM);
@@ -46,8 +53,8 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
             .next("see 'kraft status', or try 'kraft down --force'"));
     }
     // Nodes that the supervisor left running.
-    let state = SupervisorState::load(&args.dir.dir)?;
+    let state = SupervisorState::load(dir)?;
     let left: Vec<ProcessId> = state.nodes.iter().filter_map(NodeState::running).collect();
-    end(&left, args.force)?;
-    line("the cluster is down")
+    end(&left, force)?;
+    Ok(true)
 }

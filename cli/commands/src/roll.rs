@@ -31,7 +31,8 @@ pub struct RollArgs {
 pub fn run(args: &RollArgs) -> Result<(), Failure> {
     let cluster = args.dir.running()?;
     let limit = Duration::from_millis(args.timeout_ms);
-    let active = block_on(quorum::ask(&cluster.controllers(), &cluster.access))?.leader;
+    let controllers = cluster.controllers();
+    let active = block_on(quorum::ask_until_led(&controllers, &cluster.access, limit))?.leader;
     let mut nodes: Vec<&Node> = cluster.nodes.iter().collect();
     nodes.sort_by_key(|node| (Some(node.id) == active, node.controller_port.is_some()));
     for node in nodes {
@@ -56,7 +57,9 @@ async fn in_sync(dir: &Dir, cluster: &Cluster, limit: Duration) -> Result<(), Fa
     }
     let client = dir.client()?;
     loop {
-        let quorum = quorum::ask(&cluster.controllers(), &cluster.access).await?;
+        // The brokers are ready while a restarted controller still starts.
+        let left = deadline.saturating_duration_since(Instant::now());
+        let quorum = quorum::ask_until_led(&cluster.controllers(), &cluster.access, left).await?;
         let is_behind = |replica: &&quorum::Replica| replica.lag != Some(0);
         let mut late: Vec<String> = quorum
             .replicas

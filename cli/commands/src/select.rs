@@ -11,6 +11,8 @@ use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Dir;
 
 const POLL: Duration = Duration::from_millis(10);
+/// The time for a restart of the active controller, or for an election.
+const ELECTION: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "which", required = true, multiple = true)]
@@ -42,7 +44,9 @@ impl Select {
                 tokio::time::sleep(POLL).await;
             }
             if self.controller {
-                let leader = quorum::ask(&cluster.controllers(), &cluster.access).await?.leader;
+                let controllers = cluster.controllers();
+                let leader =
+                    quorum::ask_until_led(&controllers, &cluster.access, ELECTION).await?.leader;
                 found.insert(leader.ok_or_else(|| {
                     Failure::new("there is no active controller").next("see 'kraft quorum status'")
                 })?);

@@ -9,8 +9,8 @@ use kraft_admin::block_on;
 use kraft_admin::output::{self, OutputArgs, duration, line};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
-    self, Background, Cluster, Ephemeral, Lifetime, NewCluster, NodeState, Notice, READY_LIMIT,
-    Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory, page_address,
+    self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, READY_LIMIT, Shape,
+    SupervisorOptions, SupervisorState, create, input_closed, lock_directory, page_address,
     wait_until_ready,
 };
 use kraft_local::configuration::configuration;
@@ -22,7 +22,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::display::Display;
 use super::new_cluster::NewClusterArgs;
 pub use super::program::this_binary;
-use super::whole;
+use super::{down, whole};
 
 const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
 
@@ -82,6 +82,9 @@ pub struct SuperviseArgs {
     /// Do not delete the directory
     #[arg(long, requires = "ephemeral")]
     keep: bool,
+    /// The directory is still to be made: wait for a byte on standard input
+    #[arg(long, requires = "ephemeral")]
+    early: bool,
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
     #[arg(long)]
@@ -307,13 +310,20 @@ async fn detach(
     options: &SupervisorOptions,
     began: Instant,
 ) -> Result<(), Failure> {
-    let mut supervisor = Background::start(options, Lifetime::Unlimited)?;
+    let mut supervisor = Background::start(options)?;
     let ready = whole::watch(&options.dir, cluster, supervisor.ready(cluster)).await;
     ready.map_err(|failure| {
         failure.next("it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'")
     })?;
     cluster::raise_level(&options.dir, cluster).await;
-    args.new.populate(&options.dir, cluster).await?;
+    if let Err(failure) = args.new.populate(&options.dir, cluster).await {
+        // As without --detach: nobody expects a cluster from a command that has failed.
+        output::notice(&match down::stop(&options.dir, false) {
+            Ok(_) => "the cluster was stopped again; its directory stays".to_owned(),
+            Err(running) => running.to_string(),
+        });
+        return Err(failure);
+    }
     let page = SupervisorState::load(&options.dir)?.page;
     args.output.first_line(&Started::of(&options.dir, cluster), |_| {
         format!(
@@ -360,6 +370,9 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
 pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
     rustix::process::setsid()
         .map_err(|error| Failure::new("cannot begin a session").because(error))?;
+    if args.early && !cluster::await_cluster(&args.dir.dir)? {
+        return Ok(());
+    }
     let cluster = Cluster::load(&args.dir.dir)?;
     let options = SupervisorOptions {
         dir: args.dir.dir.clone(),

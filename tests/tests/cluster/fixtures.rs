@@ -260,3 +260,18 @@ fn a_directory_of_lines_is_a_fixture() {
     );
     assert!(local.failure(&load).1.contains("'a' exists, with records"));
 }
+
+#[test]
+fn a_start_whose_fixture_fails_leaves_no_cluster_running_and_can_be_repeated() {
+    let local = Local::empty();
+    let file = local.dir.path().join("shop/orders.jsonl");
+    fs::create_dir(local.dir.path().join("shop")).expect("a directory");
+    fs::write(&file, "{\"value\": \"v\"}\nno JSON\n").expect("a file");
+    let up = ["up", "--detach", "--no-ui", "--port=0", "--combined=1", "--fixture=shop"];
+    let (code, message) = local.failure(&up);
+    assert!(code == 1 && message.contains("the cluster was stopped again"), "{message}");
+    assert!(local.failure(&["topics", "list"]).1.contains("is down"));
+    fs::write(&file, "{\"value\": \"v\"}\n").expect("a file");
+    local.run(&up);
+    assert_eq!(local.run(&["consume", "orders", "--from-beginning", "--exit-at-end"]), b"v\n");
+}

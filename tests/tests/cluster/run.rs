@@ -1,12 +1,13 @@
 //! `kraft run` and `kraft up --ephemeral`: clusters that end with their user, and leave nothing.
 
 use std::io::{BufRead, BufReader};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process};
 use serde_json::Value;
 
 /// The processes of the nodes of the cluster in `dir`.
@@ -91,6 +92,25 @@ fn nothing_is_left_when_kraft_run_is_killed() {
 }
 
 #[test]
+fn nothing_is_left_when_kraft_run_is_killed_while_it_makes_its_directory() {
+    for option in ["--combined=3", "--docker-api"] {
+        let (local, temporary) = (Local::empty(), tempfile::tempdir().expect("a directory"));
+        let is_empty = || temporary.path().read_dir().expect("it exists").next().is_none();
+        let mut command = local.command(&["run", option, "--", "sleep", "600"]);
+        command.env("TMPDIR", temporary.path()).process_group(0);
+        let mut run = command.spawn().expect("kraft starts");
+        // The pauses of `eventually` would miss the moment.
+        while is_empty() {
+            assert!(run.try_wait().expect("it is ours").is_none(), "it has ended by itself");
+            std::thread::yield_now();
+        }
+        kill_process_group(Pid::from_child(&run), Signal::KILL).expect("it is ours");
+        run.wait().expect("it was killed");
+        eventually("the directory is deleted", || is_empty().then_some(()));
+    }
+}
+
+#[test]
 fn an_ephemeral_cluster_ends_when_its_input_closes() {
     let local = Local::empty();
     let arguments =
@@ -139,4 +159,13 @@ fn nodes_are_killed_by_their_role_and_restarted_in_turn() {
         "{message}"
     );
     assert!(message.contains("not in sync"), "{message}");
+}
+
+#[test]
+fn commands_wait_for_the_only_controller_while_it_restarts() {
+    let local = Local::up(&["--controllers", "1", "--brokers", "1", "--topic", "orders"]);
+    local.run(&["roll"]);
+    local.run(&["restart", "1"]);
+    assert_eq!(node_in(&local.run(&["kill", "--controller"])), 1);
+    local.run(&["roll"]);
 }

@@ -1,12 +1,15 @@
 //! The supervisor as a process of its own.
 
-use std::fs::OpenOptions;
-use std::io;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Write};
+use std::os::fd::{AsFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use kraft_admin::ids::random_id;
 use kraft_admin::report::{Context, Failure};
+use rustix::stdio::{dup2_stderr, dup2_stdout};
 
 use super::layout::Cluster;
 use super::readiness::{READY_LIMIT, wait_until_ready};
@@ -18,18 +21,6 @@ const POLL: Duration = Duration::from_millis(50);
 /// A node that was restarted so often will not start by itself.
 const ATTEMPTS: u32 = 3;
 
-/// How long a supervisor and its cluster run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Lifetime {
-    /// Until `kraft down`.
-    Unlimited,
-    /// Until the process that has started it ends.
-    Ephemeral {
-        /// Leave the directory.
-        keep: bool,
-    },
-}
-
 /// A supervisor that this process has started.
 #[derive(Debug)]
 pub struct Background {
@@ -40,10 +31,9 @@ pub struct Background {
 impl Background {
     /// Starts this binary as the supervisor. It begins a new session, so that it survives the
     /// terminal.
-    pub fn start(options: &Options, lifetime: Lifetime) -> Result<Background, Failure> {
+    pub fn start(options: &Options) -> Result<Background, Failure> {
         let failed = || "cannot start the supervisor".to_owned();
-        let path = log(&options.dir);
-        let log = OpenOptions::new().create(true).append(true).open(path).doing(failed)?;
+        let log = open_log(&options.dir).doing(failed)?;
         let errors = log.try_clone().doing(failed)?;
         let mut command = Command::new(&options.program);
         command.arg("supervise").arg("--dir").arg(&options.dir);
@@ -55,12 +45,41 @@ impl Background {
             command.arg("--ui-port").arg(port.to_string());
         }
         command.stdin(Stdio::null());
-        if let Lifetime::Ephemeral { keep } = lifetime {
-            command.arg("--ephemeral").stdin(Stdio::piped());
-            command.args(keep.then_some("--keep"));
-        }
         let supervisor = command.stdout(log).stderr(errors).spawn().doing(failed)?;
         Ok(Background { supervisor, dir: options.dir.clone() })
+    }
+
+    /// Starts the supervisor of a temporary directory that does not exist yet, so that there is no moment at which
+    /// nobody would delete it. It does so when this process ends, and runs no nodes before [`Background::begin`].
+    pub(crate) fn temporary(program: &Path, keep: bool) -> Result<Background, Failure> {
+        let failed = || "cannot start the supervisor".to_owned();
+        let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
+        let mut command = Command::new(program);
+        command.args(["supervise", "--ephemeral", "--early", "--dir"]).arg(&dir);
+        command.args(keep.then_some("--keep"));
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut supervisor = command.spawn().doing(failed)?;
+        // Until it has its own session, a signal to this group of processes would end it, too.
+        if let Some(mut output) = supervisor.stdout.take() {
+            output.read_exact(&mut [0]).doing(failed)?;
+        }
+        Ok(Background { supervisor, dir })
+    }
+
+    pub(crate) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Says that the temporary directory has its cluster.
+    pub(super) fn begin(&self) -> Result<(), Failure> {
+        let told = self.lifeline().and_then(|pipe| File::from(pipe).write_all(b"\n"));
+        told.doing(|| "the supervisor has ended before its cluster began".to_owned())
+    }
+
+    /// The temporary directory stays as long as some process has this descriptor.
+    pub(crate) fn lifeline(&self) -> io::Result<OwnedFd> {
+        let pipe = self.supervisor.stdin.as_ref().ok_or(io::ErrorKind::BrokenPipe)?;
+        pipe.as_fd().try_clone_to_owned()
     }
 
     /// Waits until all nodes are ready, or until one of them has failed several times.
@@ -109,6 +128,27 @@ impl Background {
         Err(Failure::new(format!("the cluster in '{}' did not end in order", self.dir.display()))
             .because(last_lines(&log(&self.dir)).join("\n")))
     }
+}
+
+/// The supervisor's side of a temporary directory, in its own session. Returns true when the directory has its cluster.
+/// If standard input closes before that, it deletes what there is.
+pub fn await_cluster(dir: &Path) -> Result<bool, Failure> {
+    // If the other process has ended, the input shows that, too.
+    let _ = io::stdout().write_all(b"\n");
+    if io::stdin().read_exact(&mut [0]).is_err() {
+        return match std::fs::remove_dir_all(dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+            removed => {
+                removed.map(|()| false).doing(|| format!("cannot delete '{}'", dir.display()))
+            }
+        };
+    }
+    let logged = open_log(dir).and_then(|log| Ok(dup2_stdout(&log).and(dup2_stderr(&log))?));
+    logged.map(|()| true).doing(|| "cannot open the supervisor's log".to_owned())
+}
+
+fn open_log(dir: &Path) -> io::Result<File> {
+    OpenOptions::new().create(true).append(true).open(log(dir))
 }
 
 fn not_ready(why: &str) -> Failure {

@@ -5,16 +5,15 @@
 //! ```
 //!
 //! When `kraft run` ends, even by SIGKILL, the pipe closes. Then the supervisor kills the nodes and
-//! deletes the directory.
+//! deletes the directory. It starts before the directory is made.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::ids::random_id;
 use kraft_admin::report::{Context, Failure};
 use tokio::sync::oneshot;
 
-use super::background::{Background, Lifetime};
+use super::background::Background;
 use super::create::{NewCluster, create};
 use super::layout::Cluster;
 use super::process;
@@ -38,18 +37,17 @@ impl Ephemeral {
         keep: bool,
     ) -> Result<Ephemeral, Failure> {
         loop {
-            let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
-            let program = program.to_owned();
-            let (dir_of_it, set) = (dir.clone(), Vec::new());
-            let options = Options { dir: dir_of_it, program, restart: true, set, page: None };
-            let started = create(&dir, new).and_then(|cluster| {
-                let supervisor = Background::start(&options, Lifetime::Ephemeral { keep })?;
-                Ok((cluster, supervisor))
-            });
-            let (cluster, mut supervisor) = started.inspect_err(|_| {
-                // The reason matters more than what is left in the directory, if it cannot be deleted.
-                drop(std::fs::remove_dir_all(&dir));
-            })?;
+            let mut supervisor = Background::temporary(program, keep)?;
+            let dir = supervisor.dir().to_owned();
+            let begun = create(&dir, new).and_then(|cluster| supervisor.begin().map(|()| cluster));
+            let cluster = match begun {
+                Ok(cluster) => cluster,
+                Err(failure) => {
+                    // The reason matters more than what is left in the directory, if it cannot be deleted.
+                    drop((supervisor.end(), std::fs::remove_dir_all(&dir)));
+                    return Err(failure);
+                }
+            };
             match supervisor.ready(&cluster).await {
                 Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor }),
                 // Another process has taken a port in between.

@@ -37,7 +37,7 @@ mod state;
 mod supervisor;
 mod taps;
 
-pub use background::{Background, Lifetime};
+pub use background::{Background, await_cluster};
 pub use clients::{NewClient, add_client};
 pub use clock::{advance, compact};
 pub use create::{NewCluster, create, has_settings, lock_directory};

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::os::fd::OwnedFd;
+use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Arc;
 
 use kraft_admin::report::{Context, Failure};
@@ -13,6 +14,13 @@ use tokio::sync::watch;
 use super::addresses::{Variables, move_to_this_machine};
 use super::log::Log;
 use crate::cluster::{Ports, ProcessId, Signal};
+
+/// What starts a node.
+pub struct Program {
+    pub path: PathBuf,
+    /// Each node holds it as its input, so that its directory is not deleted while it still writes there.
+    pub lifeline: OwnedFd,
+}
 
 pub struct Container {
     pub name: String,
@@ -71,7 +79,7 @@ impl Container {
     }
 
     /// Starts the node, unless the container's command waits for a script.
-    pub fn start(&mut self, program: &Path, free: &mut Ports) -> Result<(), Failure> {
+    pub fn start(&mut self, program: &Program, free: &mut Ports) -> Result<(), Failure> {
         self.is_started = true;
         if self.request["Cmd"].to_string().contains("while [ ! -f ") {
             // For Testcontainers for Node.js, whose command says so.
@@ -84,7 +92,7 @@ impl Container {
     /// `advertised`: the listeners of a start script.
     pub fn run(
         &mut self,
-        program: &Path,
+        program: &Program,
         free: &mut Ports,
         advertised: Option<String>,
     ) -> Result<(), Failure> {
@@ -104,14 +112,14 @@ impl Container {
         Ok(())
     }
 
-    fn spawn(&self, program: &Path, variables: &Variables) -> io::Result<ProcessId> {
+    fn spawn(&self, program: &Program, variables: &Variables) -> io::Result<ProcessId> {
         let (mut output, input) = io::pipe()?;
-        let mut command = Command::new(program);
+        let mut command = Command::new(&program.path);
         // The node ends with this process.
         let supervisor = std::process::id().to_string();
         command.args(["node", "--from-environment", "--supervisor", &supervisor]);
         command.env_clear().envs(variables);
-        command.stdin(Stdio::null()).stdout(input.try_clone()?).stderr(input);
+        command.stdin(program.lifeline.try_clone()?).stdout(input.try_clone()?).stderr(input);
         let mut child = command.spawn()?;
         // It holds the pipe open.
         drop(command);

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use kraft_admin::report::Failure;
 use serde_json::{Map, Value, json};
 
-use super::container::Container;
+use super::container::{Container, Program};
 use crate::cluster::Ports;
 
 /// The names of images whose containers a node can replace.
 const IMAGES: [&str; 5] = ["kafka", "kafka-native", "cp-kafka", "confluent-local", "kraft-kafka"];
 
 pub struct Engine {
-    pub program: PathBuf,
+    program: Program,
     dir: PathBuf,
     pub ports: Ports,
     containers: BTreeMap<String, Container>,
@@ -26,8 +26,8 @@ pub fn is_kafkas(image: &str) -> bool {
 }
 
 impl Engine {
-    pub fn new(program: &Path, dir: &Path) -> Engine {
-        let (program, dir) = (program.to_owned(), dir.to_owned());
+    pub fn new(program: Program, dir: &Path) -> Engine {
+        let dir = dir.to_owned();
         Engine { program, dir, ports: Ports::default(), containers: BTreeMap::new() }
     }
 
@@ -50,7 +50,7 @@ impl Engine {
     }
 
     /// A container with what it needs to start a node.
-    pub fn with_parts(&mut self, id: &str) -> Option<(&mut Container, &Path, &mut Ports)> {
+    pub fn with_parts(&mut self, id: &str) -> Option<(&mut Container, &Program, &mut Ports)> {
         Some((self.containers.get_mut(id)?, &self.program, &mut self.ports))
     }
 

@@ -19,16 +19,17 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use kraft_admin::ids::random_id;
 use kraft_admin::report::{Context, Failure};
 use kraft_base::http;
 use tokio::net::UnixListener;
 use tokio::net::unix::SocketAddr;
 use tokio::task::spawn_local;
 
+use self::container::Program;
 use self::engine::Engine;
+use crate::cluster::Background;
 
-/// Dropping it ends the nodes and deletes their data.
+/// Dropping it ends the nodes and deletes their data. If this process is killed, a supervisor deletes them.
 pub struct StandIn {
     dir: PathBuf,
     engine: Rc<RefCell<Engine>>,
@@ -37,8 +38,11 @@ pub struct StandIn {
 impl StandIn {
     /// Serves the API until the [`tokio::task::LocalSet`] of this task ends.
     pub fn start(program: &Path) -> Result<StandIn, Failure> {
-        let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
+        let supervisor = Background::temporary(program, false)?;
+        let dir = supervisor.dir().to_owned();
         let failed = || format!("cannot serve Docker's API in '{}'", dir.display());
+        let lifeline = supervisor.lifeline().doing(failed)?;
+        let program = Program { path: program.to_owned(), lifeline };
         std::fs::create_dir(&dir).doing(failed)?;
         let engine = Rc::new(RefCell::new(Engine::new(program, &dir)));
         let stand_in = StandIn { dir: dir.clone(), engine: Rc::clone(&engine) };
