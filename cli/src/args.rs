@@ -7,13 +7,12 @@ mod pages;
 use std::ffi::OsString;
 
 use clap::{FromArgMatches, Subcommand};
-use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_commands::{
     acls, balance, bench, brokers, check, clock, completion, configs, consume, control, down,
     faults, features, fixture, groups, health, log_dump, logs, partitions, produce, quorum, quotas,
     report, roll, run, scale, sim, status, storage, topics, trace, transactions, ui, up, users,
-    wait, watch,
+    version, wait, watch,
 };
 
 use crate::node::{self, NodeArgs};
@@ -82,7 +81,7 @@ pub enum Command {
     Sim(sim::SimArgs),
     Bench(bench::BenchArgs),
     Completion(completion::CompletionArgs),
-    /// Print the version
+    /// Print the version, the commit, and the newest format level
     Version,
 }
 
@@ -142,7 +141,7 @@ impl Command {
             Command::Sim(args) => sim::run(args),
             Command::Bench(args) => bench::run(args),
             Command::Completion(args) => completion::run(args, help::command()),
-            Command::Version => line(concat!("kraft ", env!("CARGO_PKG_VERSION"))),
+            Command::Version => version::run(env!("BUILT_COMMIT")),
         }
     }
 }

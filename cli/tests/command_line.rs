@@ -2,6 +2,8 @@
 
 use std::process::{Command, Output};
 
+use kraft_model::metadata::FormatLevel;
+
 fn kraft(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_kraft")).args(arguments).output().expect("kraft runs")
 }
@@ -28,4 +30,16 @@ fn the_checker_detects_a_second_vote_and_prints_the_steps() {
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "a mutation that is caught is a success: {output:?}");
     assert!(printed.contains("VIOLATED") && printed.contains("rule:"), "{printed}");
+}
+
+#[test]
+fn the_version_is_followed_by_the_commit_and_the_format_level() {
+    let printed = |word| String::from_utf8(kraft(&[word]).stdout).expect("text");
+    let (first, commit, level) = (printed("--version"), env!("BUILT_COMMIT"), FormatLevel::NEWEST);
+    assert_eq!(first, concat!("kraft ", env!("CARGO_PKG_VERSION"), "\n"));
+    assert_eq!(printed("version"), format!("{first}commit {commit}\nformat level {level}\n"));
+    if std::path::Path::new("../.git").exists() {
+        let head = Command::new("git").args(["rev-parse", "HEAD"]).output().expect("git runs");
+        assert!(head.stdout.starts_with(commit.as_bytes()), "{commit}: {head:?}");
+    }
 }

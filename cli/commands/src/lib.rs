@@ -47,6 +47,7 @@ mod trim;
 pub mod ui;
 pub mod up;
 pub mod users;
+pub mod version;
 pub mod wait;
 pub mod watch;
 mod whole;
