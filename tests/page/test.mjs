@@ -141,7 +141,7 @@ async function onlyLook() {
   try {
     const url = String(await once(ui.stdout, 'data')).split(' ')[0]
     const page = await open(url)
-    for (const [view, part] of [['live', '#matrix .lead'], ['topics/orders', '.messages > *'], ['topics/orders/configuration', '#topic table'], ['topics/orders/search', '#topic form']]) {
+    for (const [view, part] of [['live', '#matrix .lead'], ['topics/payments', '.messages > *'], ['topics/payments/configuration', '#topic table'], ['topics/payments/search', '#topic form']]) {
       await page.goto(`${url}/#${view}`)
       await page.locator(part).first().waitFor()
       const buttons = await page.getByRole('button').allTextContents()
