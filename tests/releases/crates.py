@@ -22,6 +22,8 @@ ROOT = HERE.parent.parent
 TARGET = ROOT / "target/releases/rustdoc"
 # Programs do not depend on these.
 TOOLS = {"kraft-tests", "kraft-fuzz", "kraft-simulation"}
+# The libraries of the command line that ARCHITECTURE.md calls internal.
+INTERNAL = {"kraft-admin", "kraft-commands", "kraft-local", "kraft-page", "kraft-tools", "kraft-verdict"}
 # They differ between builds, or no caller depends on them.
 IGNORED = {"id", "has_body", "is_const", "const", "value", "expr", "is_literal", "default_unstable"}
 
@@ -43,7 +45,7 @@ def documented(checkout: Path) -> dict[str, Json]:
         package["name"]: target["name"]
         for package in packages
         for target in package["targets"]
-        if "lib" in target["kind"] and package["name"] not in TOOLS
+        if "lib" in target["kind"] and package["name"] not in TOOLS | INTERNAL
     }
     chosen = [f"--package={name}" for name in libraries]
     # Checkouts share the dependencies. Cargo would also take the crates of one for those of the other.

@@ -1,7 +1,7 @@
 //! What a release has offered still works, and what it has stored still opens.
 //!
 //! Each release has a folder in `tests/releases`, which `record.sh` there has written with the release's own
-//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster ([`clusters`]).
+//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster and a fixture ([`clusters`]).
 
 mod clusters;
 mod offers;
@@ -23,6 +23,11 @@ fn stopped_clusters_open_whole() {
 #[test]
 fn killed_clusters_open_whole() {
     releases().iter().for_each(|release| clusters::open(&release.join("killed.tar.gz")));
+}
+
+#[test]
+fn fixtures_load_whole() {
+    assert!(releases().iter().filter(|release| clusters::fixture::load(release)).count() > 0);
 }
 
 #[test]

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
+use kraft_messages::StreamsGroupHeartbeatRequest;
+use kraft_messages::streams_group_heartbeat_request::{Subtopology, Topology};
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, transactional_batch};
@@ -43,6 +45,8 @@ pub struct Member {
     /// The generation of a classic group.
     epoch: i32,
     is_classic: bool,
+    #[serde(default)]
+    is_of_streams: bool,
 }
 
 fn text(text: &str) -> StrBytes {
@@ -155,7 +159,7 @@ impl Brokers {
             .with_assignments(vec![assignment]);
         self.call(3, &sync, |synced| synced.error_code);
         let (id, epoch) = (joined.member_id.to_string(), joined.generation_id);
-        Member { group: group.to_owned(), id, epoch, is_classic: true }
+        Member { group: group.to_owned(), id, epoch, is_classic: true, is_of_streams: false }
     }
 
     /// A member of the consumer protocol (KIP-848), with its assignment.
@@ -169,7 +173,27 @@ impl Brokers {
             .with_topic_partitions(Some(Vec::new()));
         let epoch = self.call(1, &join, |joined| joined.error_code).member_epoch;
         let id = CONSUMER_PROTOCOL_MEMBER.to_owned();
-        Member { group: group.to_owned(), id, epoch, is_classic: false }
+        Member { group: group.to_owned(), id, epoch, is_classic: false, is_of_streams: false }
+    }
+
+    /// A member of a streams group (KIP-1071), with its tasks.
+    pub fn join_streams(&self, group: &str) -> Member {
+        self.find_coordinator(0, group);
+        let reader = Subtopology::default()
+            .with_subtopology_id(text("0"))
+            .with_source_topics(vec![topic_name(TOPIC)]);
+        let join = StreamsGroupHeartbeatRequest::default()
+            .with_group_id(GroupId(text(group)))
+            .with_member_id(text(CONSUMER_PROTOCOL_MEMBER))
+            .with_process_id(Some(text("process")))
+            .with_rebalance_timeout_ms(SESSION_MS)
+            .with_topology(Some(Topology::default().with_subtopologies(vec![reader])))
+            .with_active_tasks(Some(Vec::new()))
+            .with_standby_tasks(Some(Vec::new()))
+            .with_warmup_tasks(Some(Vec::new()));
+        let epoch = self.call(0, &join, |joined| joined.error_code).member_epoch;
+        let id = CONSUMER_PROTOCOL_MEMBER.to_owned();
+        Member { group: group.to_owned(), id, epoch, is_classic: false, is_of_streams: true }
     }
 
     /// Succeeds only if the coordinator knows the member with this epoch.
@@ -178,6 +202,10 @@ impl Brokers {
         if member.is_classic {
             let request = HeartbeatRequest::default().with_group_id(group).with_member_id(id);
             self.call(3, &request.with_generation_id(member.epoch), |beat| beat.error_code);
+        } else if member.is_of_streams {
+            let request =
+                StreamsGroupHeartbeatRequest::default().with_group_id(group).with_member_id(id);
+            self.call(0, &request.with_member_epoch(member.epoch), |beat| beat.error_code);
         } else {
             let request =
                 ConsumerGroupHeartbeatRequest::default().with_group_id(group).with_member_id(id);

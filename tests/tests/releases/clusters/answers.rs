@@ -13,8 +13,8 @@ use crate::program::{run, words};
 pub type Answers = BTreeMap<String, Value>;
 
 /// The end of a log moves when its open transaction is aborted.
-const CHANGING: [&str; 7] =
-    ["leader", "leader_epoch", "isr", "offline", "coordinator", "end", "lag"];
+const CHANGING: [&str; 8] =
+    ["leader", "leader_epoch", "isr", "offline", "coordinator", "end", "lag", "size_bytes"];
 /// Whole records, in the same form by the options of the first release and of later ones.
 const PRINTED: &str =
     "--print-timestamp --print-partition --print-offset --print-headers --print-key";
@@ -37,11 +37,15 @@ pub fn assert_same(local: &Local, recorded: &Answers) {
 }
 
 fn answer(local: &Local, command: &str) -> Value {
+    if command.starts_with("kafka-") {
+        return run(local, command).into();
+    }
     if !command.starts_with("consume ") {
         return lasting(local.json(&words(command)));
     }
     let form = if run(local, "consume --help").contains("--format") { FORMATTED } else { PRINTED };
-    let records = run(local, &format!("{command} --from-beginning --exit-at-end {form}"));
+    let start = if command.contains("--offset") { "" } else { "--from-beginning" };
+    let records = run(local, &format!("{command} {start} --exit-at-end {form}"));
     // Partitions arrive in any order.
     let mut lines: Vec<&str> = records.lines().collect();
     lines.sort_unstable();

@@ -2,6 +2,8 @@
 
 mod answers;
 mod archive;
+pub mod fixture;
+mod level_8;
 mod story;
 
 use std::path::Path;
@@ -19,6 +21,7 @@ use crate::requests::Brokers;
 /// It is in the archive, beside the cluster's directory.
 const CONTENTS: &str = "contents.json";
 
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum End {
     Stopped,
     Killed,
@@ -27,7 +30,10 @@ pub enum End {
 /// Writes a cluster with everything that the program offers.
 pub fn record(offered: &Items, end: End, archive: &Path) {
     let local = Local::empty();
-    let contents = story::tell(&local, offered);
+    let contents = story::tell(&local, offered, end);
+    if contents.has_level_8 && end == End::Stopped {
+        fixture::record(&local, archive.parent().expect("the release's folder"));
+    }
     match end {
         End::Stopped => drop(run(&local, "down")),
         End::Killed => kill(&local),
@@ -82,6 +88,9 @@ pub fn open(archive: &Path) {
     }
     if contents.has_users {
         log_in(&local, &login_server);
+    }
+    if contents.has_level_8 {
+        level_8::continue_with(&local);
     }
     write_more(&local);
     let raise = run(&local, "features upgrade --dry-run");

@@ -5,6 +5,7 @@ use kraft_tests::local::Local;
 use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
+use super::{End, level_8};
 use crate::offers::Items;
 use crate::program::{files, has_extension, run, words, write};
 use crate::requests::{Brokers, Member};
@@ -35,16 +36,21 @@ pub struct Contents {
     pub open_producer_id: Option<i64>,
     pub members: Vec<Member>,
     pub has_users: bool,
+    #[serde(default)]
+    pub has_level_8: bool,
 }
 
-pub fn tell(local: &Local, offered: &Items) -> Contents {
+pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
     // The first release had no groups, transactions, compaction, users, ACLs and quotas.
     let has_groups = offered.contains("command groups");
     let settings = SETTINGS.iter().chain(SETTINGS_SINCE_GROUPS.iter().filter(|_| has_groups));
+    let has_level_8 = offered.contains("command fixture");
+    let settings = settings.chain(level_8::SETTINGS.iter().filter(|_| has_level_8));
     let settings: String = settings.map(|setting| format!(" --set {setting}")).collect();
     let no_page = if offered.contains("option up --no-ui") { "--no-ui" } else { "" };
     run(local, &format!("up --detach --port 0 --combined 3 {no_page} {settings}"));
-    let (brokers, mut contents) = (Brokers::of(local), Contents::default());
+    let (brokers, mut contents) =
+        (Brokers::of(local), Contents { has_level_8, ..Contents::default() });
     let mut questions = vec![
         "topics describe orders prices",
         "topics list",
@@ -57,6 +63,9 @@ pub fn tell(local: &Local, offered: &Items) -> Contents {
         add_user(local, "ann", "SCRAM-SHA-512", "read describe --topic orders");
     }
     write_topics(local, &brokers);
+    if has_level_8 {
+        level_8::make_hole(local);
+    }
     if has_groups {
         compact(local);
         contents.members = join_groups(local, &brokers);
@@ -74,6 +83,12 @@ pub fn tell(local: &Local, offered: &Items) -> Contents {
             "acls list",
             "quotas list",
         ]);
+    }
+    if has_level_8 {
+        contents.members.push(level_8::tell(local, &brokers));
+        // An orderly stop deletes the journal.
+        level_8::write_checkpoints(local, end == End::Killed);
+        questions.extend(level_8::QUESTIONS);
     }
     contents.producer_id = brokers.producer(None).id;
     wait_for_replicas(local);

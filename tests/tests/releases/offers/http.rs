@@ -37,6 +37,19 @@ const OF_PAGE: [(&str, bool); 21] = [
     ("POST /nodes/2/kill", false),
 ];
 
+/// Since 8d7d7986. A body follows its request.
+const OF_DAILY_WORK: [(&str, bool); 9] = [
+    ("GET /brokers", true),
+    ("GET /report", false),
+    ("GET /metrics", false),
+    (r#"POST /topics/orders/search {"value":"three"}"#, true),
+    (r#"POST /groups/readers/offsets {"topic":"orders","to":"earliest"}"#, false),
+    (r#"POST /topics/daily {"create":{"partitions":1,"replicas":1}}"#, false),
+    (r#"POST /topics/daily {"configure":{"key":"retention.ms","value":"1000"}}"#, false),
+    (r#"POST /topics/daily {"trim":{"before":"end"}}"#, false),
+    (r#"POST /topics/daily "delete""#, false),
+];
+
 /// `tests/containers/run.sh` starts containers, too.
 const OF_DOCKER: [&str; 13] = [
     "GET /_ping",
@@ -59,7 +72,10 @@ const BODY: &str = r#"{"key": "key", "value": "value", "Image": "apache/kafka"}"
 
 /// The status and the body of the response. A stream of events has no body here.
 fn exchange(mut stream: impl Read + Write, request: &str, token: &str) -> Option<(u16, String)> {
-    let body = if request.starts_with("POST") { BODY } else { "" };
+    let (request, body) = match request.match_indices(' ').nth(1) {
+        Some((end, _)) => request.split_at(end),
+        None => (request, if request.starts_with("POST") { BODY } else { "" }),
+    };
     let headers =
         format!("host: localhost\r\nx-kraft-token: {token}\r\ncontent-length: {}", body.len());
     stream.write_all(format!("{request} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes()).ok()?;
@@ -116,10 +132,18 @@ pub fn metrics(observer: &mut Observer, address: &str) {
 }
 
 pub fn page(observer: &mut Observer, address: &str) {
+    visit_page(observer, address, &OF_PAGE);
+}
+
+pub fn daily_work(observer: &mut Observer, address: &str) {
+    visit_page(observer, address, &OF_DAILY_WORK);
+}
+
+fn visit_page(observer: &mut Observer, address: &str, requests: &[(&str, bool)]) {
     let (_, document) = over_tcp(address, "GET /", "").unwrap_or_default();
     let token = document.split("name=\"kraft-token\" content=\"").nth(1).unwrap_or_default();
     let token = token.split('"').next().unwrap_or_default();
-    for (request, has_json) in OF_PAGE {
+    for &(request, has_json) in requests {
         visit(observer, &format!("page {request}"), has_json, || over_tcp(address, request, token));
     }
 }

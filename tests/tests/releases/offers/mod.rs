@@ -15,6 +15,7 @@ mod http;
 pub mod keys;
 pub mod kits;
 mod observer;
+mod operations;
 pub mod tour;
 pub mod variables;
 

@@ -9,6 +9,7 @@ use kraft_tests::eventually;
 use serde_json::Value;
 
 use super::observer::Observer;
+use super::operations::with_changing_cluster;
 use super::{Items, http};
 use crate::program::{append, files, has_extension, printed, words, write};
 use crate::requests::Brokers;
@@ -23,11 +24,12 @@ controller.listener.names=CONTROLLER
 controller.quorum.bootstrap.servers=127.0.0.1:19093
 ";
 
-/// They run until somebody ends them. The cluster of the tour runs the first two.
-const ENDLESS: [&str; 3] = ["node", "supervise", "ui"];
+/// They run until somebody ends them. The clusters of the tour run the first three.
+const ENDLESS: [&str; 4] = ["node", "supervise", "observe", "ui"];
 
 pub fn offered(wanted: &Items) -> Items {
-    let parts = [without_cluster, simulations, with_cluster, with_secure_cluster];
+    let parts =
+        [without_cluster, simulations, with_cluster, with_secure_cluster, with_changing_cluster];
     std::thread::scope(|scope| {
         let visit = |part: fn(&mut Observer)| {
             scope.spawn(move || {
@@ -66,6 +68,8 @@ fn without_cluster(observer: &mut Observer) {
         "storage random-uuid",
         &format!("storage format | --cluster-id {CLUSTER} --config node.properties --standalone"),
         "storage info | --config node.properties",
+        &format!("kafka-storage format -t {CLUSTER} -c node.properties -s --ignore-formatted"),
+        "kafka-storage info -c node.properties",
         "storage set-epoch | --config node.properties --epoch 5",
         "check --states 100 | quorum",
         "check --mutate majority-is-half | --report found.json",
@@ -169,14 +173,18 @@ fn topics(observer: &mut Observer) {
         observer.local.feed(&words("produce orders -p 0 -K : -H source=tour"), b"\xff:\xff\n");
     }
     observer.ask(&["consume | orders --from-beginning --exit-at-end"]);
-    for (kind, name) in [("topic", "orders"), ("broker", "4")] {
-        let step = format!("configs describe {kind} | {name} --all");
-        let configs = observer.run(&step).unwrap_or_default()["configs"].take();
-        let has_effect = |config: &&Value| config["without_effect"].is_null();
-        let configs = configs.as_array().into_iter().flatten().filter(has_effect);
-        let names = configs.filter_map(|config| config["name"].as_str());
-        observer.items.extend(names.map(|name| format!("config {kind} {name}")));
-    }
+    configs(observer, "topic", "orders");
+    configs(observer, "broker", "4");
+}
+
+/// The keys that have an effect.
+fn configs(observer: &mut Observer, kind: &str, name: &str) {
+    let step = format!("configs describe {kind} | {name} --all");
+    let configs = observer.run(&step).unwrap_or_default()["configs"].take();
+    let has_effect = |config: &&Value| config["without_effect"].is_null();
+    let configs = configs.as_array().into_iter().flatten().filter(has_effect);
+    let names = configs.filter_map(|config| config["name"].as_str());
+    observer.items.extend(names.map(|name| format!("config {kind} {name}")));
 }
 
 fn groups(observer: &mut Observer) {
@@ -193,6 +201,11 @@ fn groups(observer: &mut Observer) {
         "quotas set | consumer_byte_rate=1000000 --user ann",
     ]);
     observer.ask(&["quotas list"]);
+    if observer.run("consume --share workers | orders --from-beginning --exit-at-end").is_some() {
+        observer.ask(&["groups describe workers"]);
+        observer.run("configs alter group | workers --set share.delivery.count.limit=3");
+        configs(observer, "group", "workers");
+    }
     observer.run_all(&[
         "features describe",
         "features upgrade",

@@ -6,7 +6,7 @@ use super::Items;
 use crate::program::{printed, words, write};
 
 /// A variable, a value, and a command that prints something else with it. None of them starts a node.
-const READ: [(&str, &str, &str); 12] = [
+const READ: [(&str, &str, &str); 13] = [
     ("KRAFT_OUTPUT", "json", "check --list"),
     ("KRAFT_DIR", "elsewhere", "status"),
     ("KRAFT_CONFIG", "elsewhere", "node"),
@@ -18,6 +18,7 @@ const READ: [(&str, &str, &str); 12] = [
     // These stand for all keys.
     ("KRAFT_LOG_FLUSH", "never", "node --config node.properties"),
     ("KAFKA_LOG_FLUSH", "never", "node --from-environment --config node.properties"),
+    ("KAFKA_CFG_LOG_FLUSH", "never", "node --from-environment --config node.properties"),
     ("KAFKA_PROCESS_ROLES", "none", "node --from-environment --config node.properties"),
     ("CLUSTER_ID", "no-id", "node --from-environment --config node.properties"),
 ];
