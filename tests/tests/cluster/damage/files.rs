@@ -1,21 +1,10 @@
-//! The kinds of files, and what can happen to them.
+//! The files that belong to a whole log directory, and what can happen to them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum File {
-    FirstSegment,
-    MiddleSegment,
-    LastSegment,
-    OffsetIndex,
-    TimeIndex,
-    TxnIndex,
-    TxnChecksums,
-    Snapshot,
-    Epochs,
-    TopicId,
-    StartNote,
     HighWatermarks,
     RecoveryPoints,
     LogStarts,
@@ -23,16 +12,20 @@ pub enum File {
     Session,
     Offsets,
     Transactions,
-    LogDirectory,
     Disk,
 }
 
 use File::*;
 
-#[rustfmt::skip]
-pub const FILES: [File; 20] = [
-    FirstSegment, MiddleSegment, LastSegment, OffsetIndex, TimeIndex, TxnIndex, TxnChecksums, Snapshot, Epochs, TopicId,
-    StartNote, HighWatermarks, RecoveryPoints, LogStarts, OwnCheckpoint, Session, Offsets, Transactions, LogDirectory, Disk,
+pub const FILES: [File; 8] = [
+    HighWatermarks,
+    RecoveryPoints,
+    LogStarts,
+    OwnCheckpoint,
+    Session,
+    Offsets,
+    Transactions,
+    Disk,
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,36 +59,21 @@ pub fn copy(from: &Path, to: &Path) {
 impl File {
     pub fn damages(self) -> &'static [Damage] {
         match self {
-            StartNote => &[Damage::Removed],
-            LogDirectory => &[Damage::Removed, Damage::Older],
             Disk => &[Damage::Older],
             _ => &[Damage::Bit, Damage::Zeroed, Damage::Cut, Damage::Removed, Damage::Older],
         }
     }
 
     fn path(self, data: &Path) -> PathBuf {
-        let log = data.join("t-0");
-        let nth = |log: &Path, ending, number: usize| of_log(log, ending).swap_remove(number);
+        let first_segment = |log: &str| of_log(&data.join(log), ".log").swap_remove(0);
         match self {
-            FirstSegment => nth(&log, ".log", 0),
-            MiddleSegment => nth(&log, ".log", 1),
-            LastSegment => nth(&log, ".log", 2),
-            OffsetIndex => nth(&log, ".index", 1),
-            TimeIndex => nth(&log, ".timeindex", 1),
-            TxnIndex => nth(&log, ".txnindex", 1),
-            TxnChecksums => log.join("txnindex-checksums"),
-            Snapshot => nth(&log, ".snapshot", 1),
-            Epochs => log.join("leader-epoch-checkpoint"),
-            TopicId => log.join("partition.metadata"),
-            StartNote => nth(&log, ".start", 0),
             HighWatermarks => data.join("replication-offset-checkpoint"),
             RecoveryPoints => data.join("recovery-point-offset-checkpoint"),
             LogStarts => data.join("log-start-offset-checkpoint"),
             OwnCheckpoint => data.join(".kraft_checkpoint"),
             Session => data.join(".kraft_session"),
-            Offsets => nth(&data.join("__consumer_offsets-0"), ".log", 0),
-            Transactions => nth(&data.join("__transaction_state-0"), ".log", 0),
-            LogDirectory => log,
+            Offsets => first_segment("__consumer_offsets-0"),
+            Transactions => first_segment("__transaction_state-0"),
             Disk => data.to_owned(),
         }
     }
