@@ -57,7 +57,7 @@ const WRITERS: [Writer; 4] =
     [Writer::Plain, Writer::Idempotent, Writer::Committed, Writer::Aborted];
 
 /// These have cost records or stopped a partition, so every sample has them.
-const ALWAYS: [&str; 12] = [
+const ALWAYS: [&str; 13] = [
     "header.lastOffsetDelta.6.last-follower-down-plain-delete",
     "header.lastOffsetDelta.1.last-follower-down-plain-delete",
     "header.baseOffset.6.last-leader-down-idempotent-delete",
@@ -67,6 +67,7 @@ const ALWAYS: [&str; 12] = [
     "header.attributes.4.last-follower-running-aborted-delete",
     "header.producerId.20.last-follower-running-committed-delete",
     "header.producerEpoch.3.last-follower-running-idempotent-delete",
+    "segment.sealed.padded-leader-down-plain-delete",
     "partition.older-follower-killed-plain-compact",
     "segment.first.older-follower-killed-plain-compact",
     "broker.older-follower-killed-plain-compact",

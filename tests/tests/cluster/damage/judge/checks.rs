@@ -1,6 +1,7 @@
 //! What consumers get from a leader, and what the replicas have in their files.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use bytes::Bytes;
 use kraft_tests::Cluster;
@@ -15,7 +16,7 @@ use proto_kafka::records::RecordBatchDecoder;
 use super::cells::Policy;
 use super::leaders::{by_leader, led_by, no_error};
 use super::ledger::Entry;
-use super::run::{OTHERS, Run, Trial, Trials, VICTIM, call, find};
+use super::run::{OTHERS, Run, Trial, Trials, VICTIM, any, call, find};
 use super::segments;
 
 const LATEST: i64 = -1;
@@ -43,6 +44,24 @@ fn list_offsets(
             Ok(()) => found(trial, answer.offset),
             Err(why) => trial.waits(why),
         }
+    }
+}
+
+/// Retention may be late, but a confirmed deletion, at `deleted`, is never undone. `data` is the leader's directory.
+fn judge_start(trial: &mut Trial, start: i64, deleted: i64, data: &Path) {
+    let right = trial.ledger.start;
+    let detail = format!("the log starts at {start}, not at {right}");
+    // A repair may join two segments, and retention deletes only whole ones.
+    trial.keeps_expired =
+        start < right && !trial.log(data).join(format!("{right:020}.log")).exists();
+    if start > right {
+        trial.ends(Err(format!("acknowledged records are deleted: {detail}")));
+    } else if start < deleted.min(right) {
+        trial.ends(Err(format!("deleted records are back: {detail}")));
+    } else if start == right || trial.keeps_expired {
+        trial.ends(Ok(()));
+    } else {
+        trial.waits(format!("no retention: {detail}"));
     }
 }
 
@@ -189,34 +208,18 @@ impl Run {
         });
     }
 
-    /// Retention may be late, but a confirmed deletion, at `deleted`, is never undone.
     pub fn check_start(&mut self, broker: i32, deleted: i64) {
-        let found = |trial: &mut Trial, start: i64| {
-            let right = trial.ledger.start;
-            let detail = format!("the log starts at {start}, not at {right}");
-            if start > right {
-                trial.ends(Err(format!("acknowledged records are deleted: {detail}")));
-            } else if start < deleted.min(right) {
-                trial.ends(Err(format!("deleted records are back: {detail}")));
-            } else {
-                trial.awaits(
-                    (start == right).then_some(()).ok_or(format!("no retention: {detail}")),
-                );
-            }
-        };
-        self.step(
-            "the log's start",
-            |_| true,
-            |cluster, trials| {
-                list_offsets(
-                    cluster,
-                    broker,
-                    &mut led_by(cluster, trials, |_| broker),
-                    EARLIEST,
-                    found,
-                );
-            },
-        );
+        self.step("the log's start", any, |cluster, trials| {
+            let data = cluster.node(broker).data_dir();
+            let found = |trial: &mut Trial, start| judge_start(trial, start, deleted, &data);
+            list_offsets(
+                cluster,
+                broker,
+                &mut led_by(cluster, trials, |_| broker),
+                EARLIEST,
+                found,
+            );
+        });
     }
 
     pub fn check_search(&mut self, broker: i32, timestamp: i64) {
@@ -224,6 +227,7 @@ impl Run {
             Some(right) if right == offset => trial.ends(Ok(())),
             // A new leader may not know yet that the record is committed.
             _ if offset < 0 => trial.waits("nothing is found"),
+            _ if trial.keeps_expired && offset < trial.ledger.start => trial.ends(Ok(())),
             right => trial.ends(Err(format!("a wrong offset is found: {offset}, not {right:?}"))),
         };
         let is_known =
@@ -240,22 +244,14 @@ impl Run {
     }
 
     pub fn check_records(&mut self, broker: i32) {
-        self.step(
-            "a consumer reads",
-            |_| true,
-            |cluster, trials| {
-                read(cluster, broker, led_by(cluster, trials, |_| broker));
-            },
-        );
+        self.step("a consumer reads", any, |cluster, trials| {
+            read(cluster, broker, led_by(cluster, trials, |_| broker));
+        });
     }
 
     pub fn check_files(&mut self) {
-        self.step(
-            "the replicas are equal",
-            |_| true,
-            |cluster, trials| {
-                trials.iter_mut().for_each(|trial| trial.awaits(compare(cluster, trial)));
-            },
-        );
+        self.step("the replicas are equal", any, |cluster, trials| {
+            trials.iter_mut().for_each(|trial| trial.awaits(compare(cluster, trial)));
+        });
     }
 }

@@ -19,7 +19,7 @@ use proto_kafka::messages::metadata_response::MetadataResponsePartition;
 use proto_kafka::messages::*;
 use proto_kafka::protocol::StrBytes;
 
-use super::run::{BROKERS, OTHERS, Run, Trial, Trials, VICTIM, call, find};
+use super::run::{BROKERS, OTHERS, Run, Trial, Trials, VICTIM, any, call, find};
 
 const TOPIC_ALREADY_EXISTS: i16 = 36;
 const TOPIC_RESOURCE: i8 = 2;
@@ -130,20 +130,15 @@ impl Run {
                 .with_assignments(vec![assignment])
                 .with_configs(configs(trial).into_iter().map(config).collect())
         };
-        self.step(
-            "the topic is created",
-            |_| true,
-            |cluster, trials| {
-                let request =
-                    CreateTopicsRequest::default().with_topics(trials.iter().map(topic).collect());
-                for topic in call(cluster, VICTIM, 4, &request).into_iter().flat_map(|it| it.topics)
-                {
-                    let code =
-                        if topic.error_code == TOPIC_ALREADY_EXISTS { 0 } else { topic.error_code };
-                    find(trials, &topic.name).awaits(no_error(code));
-                }
-            },
-        );
+        self.step("the topic is created", any, |cluster, trials| {
+            let request =
+                CreateTopicsRequest::default().with_topics(trials.iter().map(topic).collect());
+            for topic in call(cluster, VICTIM, 4, &request).into_iter().flat_map(|it| it.topics) {
+                let code =
+                    if topic.error_code == TOPIC_ALREADY_EXISTS { 0 } else { topic.error_code };
+                find(trials, &topic.name).awaits(no_error(code));
+            }
+        });
     }
 
     pub fn configure(&mut self, wanted: impl Fn(&Trial) -> bool, key: &str, value: i64) {
@@ -166,29 +161,20 @@ impl Run {
     }
 
     pub fn make_leader(&mut self, leader: impl Fn(&Trial) -> i32) {
-        self.step(
-            "the leader changes",
-            |_| true,
-            |cluster, trials| {
-                led_by(cluster, trials, &leader).into_iter().for_each(|trial| trial.ends(Ok(())));
-            },
-        );
+        self.step("the leader changes", any, |cluster, trials| {
+            led_by(cluster, trials, &leader).into_iter().for_each(|trial| trial.ends(Ok(())));
+        });
     }
 
     /// According to the victim, which knows that it has left the ISRs when it serves again.
     pub fn wait_for_isr(&mut self, size: usize) {
-        self.step(
-            &format!("the ISR has {size} replicas"),
-            |_| true,
-            |cluster, trials| {
-                let partitions =
-                    describe(cluster, VICTIM, trials.iter().map(|it| it.name.as_str()));
-                for (name, MetadataResponsePartition { leader_id, isr_nodes, .. }) in partitions {
-                    let is_right = isr_nodes.len() == size && leader_id.0 >= 0;
-                    let why = || format!("it has not: leader {}, ISR {isr_nodes:?}", leader_id.0);
-                    find(trials, &name).awaits(is_right.then_some(()).ok_or_else(why));
-                }
-            },
-        );
+        self.step(&format!("the ISR has {size} replicas"), any, |cluster, trials| {
+            let partitions = describe(cluster, VICTIM, trials.iter().map(|it| it.name.as_str()));
+            for (name, MetadataResponsePartition { leader_id, isr_nodes, .. }) in partitions {
+                let is_right = isr_nodes.len() == size && leader_id.0 >= 0;
+                let why = || format!("it has not: leader {}, ISR {isr_nodes:?}", leader_id.0);
+                find(trials, &name).awaits(is_right.then_some(()).ok_or_else(why));
+            }
+        });
     }
 }

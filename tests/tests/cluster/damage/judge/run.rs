@@ -31,12 +31,14 @@ pub struct Trial {
     pub ledger: Ledger,
     /// An offset of the batch at each place.
     pub places: BTreeMap<Place, i64>,
-    /// The offset at which that begins.
+    /// The offset at which its second segment begins.
     pub second_segment: i64,
     /// The timestamp of its next records.
     pub time: i64,
     /// The last batch of each producer.
     pub sent: BTreeMap<i64, Sent>,
+    /// The leader has expired records in one segment with young ones.
+    pub keeps_expired: bool,
     /// The file or field to harm does not exist.
     pub is_spared: bool,
     /// The step, and what was wrong. Details follow a colon.
@@ -60,6 +62,7 @@ impl Trial {
             second_segment: 0,
             time: 0,
             sent: BTreeMap::new(),
+            keeps_expired: false,
             is_spared: false,
             failure: None,
             status: Status::Done,
@@ -92,6 +95,10 @@ impl Trial {
 
 /// The trials of an attempt, in the order of their names.
 pub type Trials<'a> = Vec<&'a mut Trial>;
+
+pub fn any(_: &Trial) -> bool {
+    true
+}
 
 pub fn find<'a>(trials: &'a mut Trials<'_>, topic: &str) -> &'a mut Trial {
     let at = trials.binary_search_by(|it| it.name.as_str().cmp(topic));
@@ -228,18 +235,13 @@ impl Run {
                 self.cluster.node_mut(id).start();
             }
         }
-        self.common_step(
-            "the brokers start",
-            |_| true,
-            |cluster, _| {
-                let serves = |id: i32| {
-                    wire::brokers(cluster.node(id).address())
-                        .is_ok_and(|it| it.contains(&BrokerId(id)))
-                };
-                let late = brokers.iter().find(|id| !serves(**id));
-                late.map_or(Ok(()), |id| Err(format!("broker {id} does not serve")))
-            },
-        );
+        self.common_step("the brokers start", any, |cluster, _| {
+            let serves = |id: i32| {
+                wire::brokers(cluster.node(id).address()).is_ok_and(|it| it.contains(&BrokerId(id)))
+            };
+            let late = brokers.iter().find(|id| !serves(**id));
+            late.map_or(Ok(()), |id| Err(format!("broker {id} does not serve")))
+        });
     }
 
     /// From its next start on.

@@ -18,7 +18,7 @@ use kraft_tests::wire;
 use super::cells::{Policy, Role, Scope, State, Writer};
 use super::harming::harm;
 use super::harms::{Change, Harm, Place};
-use super::run::{BROKERS, OTHERS, Run, Trial, VICTIM};
+use super::run::{BROKERS, OTHERS, Run, Trial, VICTIM, any};
 use super::writes::{Author, Key, PLAIN};
 use crate::damage::files::{copy, of_log};
 
@@ -29,10 +29,6 @@ pub const NEXT_SEGMENT: i64 = SEGMENT_MS + HOUR;
 
 /// DeleteRecords ends inside the first batch.
 const DELETED: i64 = 1;
-
-fn any(_: &Trial) -> bool {
-    true
-}
 
 fn expires(trial: &Trial) -> bool {
     trial.cell.policy == Policy::Delete

@@ -16,7 +16,7 @@ use proto_kafka::records::{
 
 use super::leaders::{by_leader, describe, no_error, text};
 use super::ledger::Entry;
-use super::run::{OTHERS, Run, Trial, Trials, call, find};
+use super::run::{OTHERS, Run, Trial, Trials, any, call, find};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 /// A wrong sequence number, a wrong epoch, an unknown producer, an invalid record: no client retries after these.
@@ -191,13 +191,9 @@ impl Run {
     }
 
     pub fn idempotent_author(&mut self) -> Author {
-        let id = self.common_step(
-            "a producer gets its id",
-            |_| true,
-            |cluster, _| {
-                wire::producer_id(cluster.node(OTHERS[0]).address()).map_err(|it| it.to_string())
-            },
-        );
+        let id = self.common_step("a producer gets its id", any, |cluster, _| {
+            wire::producer_id(cluster.node(OTHERS[0]).address()).map_err(|it| it.to_string())
+        });
         Author {
             producer: Producer { id: id.unwrap_or(0), epoch: 0, sequence: 0 },
             transaction: None,
