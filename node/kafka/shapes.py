@@ -26,7 +26,7 @@ LAST = 32767
 NEWER = ["ListOffsets", "OffsetCommit", "OffsetFetch", "WriteTxnMarkers", "DescribeLogDirs", "AddRaftVoter", "ShareFetch",
          "ShareAcknowledge", "DescribeShareGroupOffsets", "StreamsGroupHeartbeat", "StreamsGroupDescribe"]
 # They get a tagged field of kraft's own.
-EXTENDED = ["DescribeShareGroupOffsetsResponsePartition"]
+EXTENDED = ["DescribeShareGroupOffsetsResponsePartition", "DescribeLogDirsRequest", "DescribeLogDirsResponse"]
 TYPES = {"bool": "bool", "int8": "i8", "int16": "i16", "uint16": "u16", "int32": "i32", "int64": "i64", "uuid": "Uuid",
          "string": "StrBytes", "records": "Bytes"}
 ENTITIES = {"brokerId": "BrokerId", "groupId": "GroupId", "producerId": "ProducerId", "topicName": "TopicName"}

@@ -60,7 +60,7 @@ pub use admin::{
     ActiveProducer, AlterOp, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
     GroupDescription, GroupEpochs, GroupMember, ListedGroup, LogDir, LogSize, MemberEpoch,
     NewTopic, Outcomes, PartitionName, Reassignment, ShareOffset, Synonym, TransactionDescription,
-    UserDescription, VoterListener, is_unknown_topic,
+    Trouble, UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerConfig, Fetched, Start};

@@ -13,7 +13,7 @@ use kraft_local::target::Target;
 /// do not count.
 ///
 /// JSON: {healthy, brokers, brokers_alive, active_controller, partitions, size_bytes, problems:
-/// [{kind, what, next, partitions}], hints}.
+/// [{kind, what, next, partitions, offsets: [{partition, broker, first, last}]}], hints}.
 #[derive(Debug, clap::Args)]
 pub struct HealthArgs {
     #[command(flatten)]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use kraft_admin::block_on;
 use kraft_admin::output::{OutputArgs, duration, or_dash, table};
 use kraft_admin::report::Failure;
+use kraft_admin::visible::visible;
 use kraft_local::cluster::{Cluster, LastExit};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::Dir;
@@ -16,7 +17,7 @@ use kraft_storage::Depth;
 /// The active controller has a star.
 ///
 /// JSON: {cluster_id, bootstrap: [HOST:PORT], page, supervisor_pid, active_controller, partitions:
-/// {count, waiting: [TEXT]}, faults: [TEXT], nodes: [{id, roles: [ROLE], pid,
+/// {count, waiting: [TEXT], stuck: [TEXT]}, faults: [TEXT], nodes: [{id, roles: [ROLE], pid,
 /// state, network, uptime_ms, listeners: [LISTENER], restarts, last_exit: {at_ms, code, signal, log}}],
 /// verify}. 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
 /// 'network' is null, or says what 'kraft cut' and 'slow' have done.
@@ -85,14 +86,19 @@ fn status_text(status: &ClusterStatus) -> String {
     format!("{head}\n\n{table}{faults}{health}{verified}")
 }
 
-/// One line about the cluster as a whole.
+/// The state of the cluster as a whole.
 fn partitions_text(status: &ClusterStatus) -> Option<String> {
     status.supervisor_pid?;
     Some(match &status.partitions {
         _ if status.bootstrap.is_empty() => return None,
         None => "no broker responds at this moment".to_owned(),
+        Some(Partitions { waiting, stuck, .. }) if !stuck.is_empty() => {
+            let lines: String =
+                waiting.iter().chain(stuck).map(|it| format!("{}\n", visible(it))).collect();
+            lines + "'kraft health' has the remedies"
+        }
         Some(Partitions { count: 0, .. }) => "there are no topics yet".to_owned(),
-        Some(Partitions { count, waiting }) if waiting.is_empty() => {
+        Some(Partitions { count, waiting, .. }) if waiting.is_empty() => {
             format!("all {count} partitions are in sync")
         }
         Some(Partitions { waiting, .. }) => waiting.join("\n"),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use kraft_admin::health::Troubles;
 use kraft_admin::moment::now_ms;
 use kraft_admin::quorum;
 use kraft_admin::report::Failure;
@@ -49,6 +50,8 @@ pub struct Partitions {
     pub count: usize,
     /// The current problems, such as "3 partitions of 'orders' have no leader".
     pub waiting: Vec<String>,
+    /// What stops clients of partitions that may be in sync, as in `kraft health`.
+    pub stuck: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -110,12 +113,15 @@ impl ClusterStatus {
         };
         let client = Client::new(options);
         let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client));
+        let stuck = tokio::time::timeout(4 * patience, Troubles::glance(&client, patience));
         let controllers = cluster.controllers();
-        let (views, partitions) =
-            tokio::join!(quorum::views(&controllers, &cluster.access, patience), partitions);
+        let views = quorum::views(&controllers, &cluster.access, patience);
+        let (views, partitions, stuck) = tokio::join!(views, partitions, stuck);
         let newest = views.values().max_by_key(|view| (view.epoch, view.leader));
         self.active_controller = newest.and_then(|view| view.leader).map(|leader| leader.0);
-        self.partitions = partitions.ok().and_then(Result::ok);
+        let stuck =
+            stuck.ok().and_then(Result::ok).into_iter().flatten().map(|it| it.what).collect();
+        self.partitions = partitions.ok().and_then(Result::ok).map(|it| Partitions { stuck, ..it });
     }
 }
 
@@ -126,6 +132,7 @@ impl Partitions {
         Ok(Partitions {
             count: topics.iter().map(|topic| topic.partitions).sum(),
             waiting: waiting.iter().map(ToString::to_string).collect(),
+            stuck: Vec::new(),
         })
     }
 }

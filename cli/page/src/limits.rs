@@ -39,6 +39,9 @@ pub const STORY: usize = 100;
 /// The time between two looks at a calm cluster. A person does not notice a shorter one.
 pub const CALM: Duration = Duration::from_millis(250);
 
+/// The time between two questions about stuck clients. Each broker looks at all its logs for one.
+pub const STUCK_INTERVAL: Duration = Duration::from_secs(2);
+
 /// After a node has ended or changed, looks are this close at first. Later the pause is this part of
 /// the time since then, so that the page can say after how many milliseconds another node leads.
 pub const QUICK: Duration = Duration::from_millis(2);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_admin::health::Finding;
 use kraft_admin::quorum::{Quorum, Replica};
 use kraft_client::{ClusterMetadata, PartitionMetadata};
 use kraft_local::status::NodeStatus;
@@ -22,6 +23,8 @@ pub struct Picture {
     pub faults: Vec<String>,
     /// Why the brokers cannot be asked.
     pub problem: Option<String>,
+    /// What stops clients of partitions that may be in sync, as in `kraft health`.
+    pub stuck: Vec<Finding>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
@@ -56,6 +59,7 @@ pub struct Facts {
     pub metadata: Option<ClusterMetadata>,
     pub quorum: Controllers,
     pub problem: Option<String>,
+    pub stuck: Vec<Finding>,
 }
 
 /// The controllers, as one of them or a broker describes them.
@@ -76,6 +80,7 @@ pub struct Changes {
     controller: Option<i32>,
     faults: Vec<String>,
     problem: Option<String>,
+    stuck: Vec<Finding>,
 }
 
 impl From<NodeStatus> for Node {
@@ -135,6 +140,7 @@ impl Picture {
             controller: facts.quorum.active,
             faults: facts.faults.clone(),
             problem: facts.problem.clone(),
+            stuck: facts.stuck.clone(),
         }
     }
 
@@ -154,6 +160,7 @@ impl Picture {
             controller: self.controller,
             faults: self.faults.clone(),
             problem: self.problem.clone(),
+            stuck: self.stuck.clone(),
         })
     }
 }

@@ -4,12 +4,13 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use kraft_admin::health::Troubles;
 use kraft_admin::moment::now_ms;
 use kraft_admin::requests::quorum::QuorumAccess;
 
 use super::feed::Feed;
 use super::incidents::Incidents;
-use super::limits::{CALM, LOCAL_PATIENCE};
+use super::limits::{CALM, LOCAL_PATIENCE, PATIENCE, STUCK_INTERVAL};
 use super::picture::{Controllers, Facts, Node, Picture};
 use super::site::{Local, Site};
 
@@ -28,7 +29,7 @@ pub async fn watch(site: &Site, feed: &Feed, incidents: &Incidents) {
             view.processes(local).await;
         }
     };
-    tokio::join!(processes, view.metadata(site), view.quorum(site));
+    tokio::join!(processes, view.metadata(site), view.quorum(site), view.stuck(site));
 }
 
 impl View<'_> {
@@ -101,6 +102,20 @@ impl View<'_> {
                 Err(_) => {}
             }
             self.incidents.pause(began.elapsed()).await;
+        }
+    }
+
+    async fn stuck(&self, site: &Site) {
+        if site.bootstrap.is_empty() {
+            return;
+        }
+        let client = site.asking();
+        loop {
+            // If no broker can be asked, the metadata says so.
+            if let Ok(found) = Troubles::glance(&client, PATIENCE).await {
+                self.learn(|facts| &mut facts.stuck, found);
+            }
+            tokio::time::sleep(STUCK_INTERVAL).await;
         }
     }
 

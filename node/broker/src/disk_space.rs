@@ -96,6 +96,14 @@ impl DiskSpace {
         self.disks.iter().any(|disk| disk.refuses_producers.load(Relaxed))
     }
 
+    /// The directories that refuse producers, each with its `log.min.free.bytes`.
+    pub fn full_dirs(&self) -> impl Iterator<Item = (&Path, u64)> {
+        self.disks.iter().filter(|disk| disk.refuses_producers.load(Relaxed)).filter_map(|disk| {
+            let total = disk.seen().space?.total;
+            Some((disk.dir.as_path(), disk.configured.unwrap_or_else(|| default_minimum(total))))
+        })
+    }
+
     /// Whether a producer may append so many bytes in `dir`.
     pub fn admits_producer(&self, dir: &Path, bytes: usize) -> bool {
         self.disk(dir).is_none_or(|disk| disk.admits(&disk.refuses_producers, bytes))

@@ -9,3 +9,4 @@ pub mod lifecycle;
 pub mod replication;
 pub mod shard;
 pub mod space_reports;
+pub mod stalls;

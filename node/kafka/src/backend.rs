@@ -11,7 +11,7 @@ use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
-    ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
+    ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::shares::Shares;
@@ -239,6 +239,11 @@ pub trait Backend: Authorizer {
     ) -> LocalBoxFuture<'_, Result<(), VoterChangeError>>;
 
     fn log_dirs(&self) -> LocalBoxFuture<'_, Vec<LogDirInfo>>;
+
+    /// What stops this broker's clients.
+    fn troubles(&self) -> LocalBoxFuture<'_, Vec<Trouble>> {
+        Box::pin(async { Vec::new() })
+    }
 }
 
 /// Reads a partition on the thread that owns it.

@@ -161,14 +161,14 @@ structure!(WritableTxnMarkerPartitionResult {
 });
 
 api!(35, DescribeLogDirsRequest, DescribeLogDirsResponse, 1..=5, 2);
-structure!(DescribeLogDirsRequest {
+structure!(DescribeLogDirsRequest + extension {
     topics with_topics: Option<Vec<DescribableLogDirTopic>> = Some(Default::default()), 0..;
 });
 structure!(DescribableLogDirTopic {
     topic with_topic: TopicName = Default::default(), 0..;
     partitions with_partitions: Vec<i32> = Default::default(), 0..;
 });
-structure!(DescribeLogDirsResponse {
+structure!(DescribeLogDirsResponse + extension {
     throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
     error_code with_error_code: i16 = Default::default(), 3..;
     results with_results: Vec<DescribeLogDirsResult> = Default::default(), 0..;

@@ -92,8 +92,10 @@ macro_rules! api {
 
 #[rustfmt::skip]
 mod generated;
+mod troubles;
 
 pub use generated::*;
+pub use troubles::TroubleEntry;
 
 /// M2: a Produce request with this tagged field has batches of another cluster. Kafka's own tags count from 0.
 pub const VERBATIM_TAG: i32 = 10_001;

@@ -17,10 +17,10 @@ use std::time::Duration;
 use kraft_base::limits::METRICS_TRANSACTIONS;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::{Partitions, Unstable};
-use kraft_model::TopicPartition;
 use kraft_model::metadata::Image;
 use kraft_model::replica::ProducerEntry;
 use kraft_model::transaction::{Phase, TRANSACTIONS_TOPIC, TransactionState};
+use kraft_model::{Offset, TopicPartition};
 use tokio::sync::watch;
 
 use crate::monitoring::samples::{escaped, header};
@@ -99,7 +99,10 @@ impl HeldBack {
                 );
             }
             // The coordinators abort transactions within this time.
-            for stuck in seen.replace_stuck(now, unstable, self.max_timeout_ms + LONG_MS) {
+            let limit = self.max_timeout_ms + LONG_MS;
+            let newly_hanging = seen.replace_stuck(now, unstable, limit);
+            *self.partitions.metrics().stalls.hanging() = seen.hanging(limit);
+            for stuck in newly_hanging {
                 let name = self.name(stuck.at.partition);
                 tracing::warn!(
                     partition = name.map(|(topic, index)| format!("{topic}/{index}")),
@@ -176,6 +179,12 @@ impl Seen {
         due
     }
 
+    /// The last stable offsets that have not moved for `limit` milliseconds.
+    fn hanging(&self, limit: i64) -> BTreeMap<TopicPartition, Offset> {
+        let long = self.stuck.iter().filter(|(_, it)| self.now - it.since >= limit);
+        long.map(|(id, it)| (*id, it.at.last_stable)).collect()
+    }
+
     fn text(&self, name: impl Fn(TopicPartition) -> Option<(String, i32)>) -> String {
         let mut text =
             header(OPEN, "How long a transaction has been open, if it is more than 30 s");
@@ -199,8 +208,6 @@ impl Seen {
 
 #[cfg(test)]
 mod tests {
-    use kraft_model::Offset;
-
     use super::*;
 
     fn unstable(partition: i32, last_stable: i64) -> Unstable {

@@ -3,6 +3,8 @@
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use kraft_broker::shard;
+use kraft_broker::stalls::Stalls;
+use kraft_model::metadata::config::MIRROR_SOURCE;
 use kraft_model::metadata::{Image, Partition};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
@@ -28,10 +30,33 @@ pub fn register_cluster(registry: &mut Registry, image: &Image) {
             "Partitions of the cluster with a smaller ISR than their replication factor",
             count(|it| it.isr.len() + it.adding.len() < it.replicas.len()),
         ),
+        (
+            "partitions_loading",
+            "Partitions of the cluster that refuse producers until the load of their fixture ends",
+            loading(image),
+        ),
     ];
     for (name, help, value) in gauges {
         registry.register(name, help, ConstGauge::new(value as i64));
     }
+}
+
+/// M1
+fn loading(image: &Image) -> usize {
+    let mirrors = image.configs.iter().filter(|(_, keys)| keys.contains_key(MIRROR_SOURCE.name));
+    let topics = mirrors.filter_map(|((_, name), _)| image.topic_named(name));
+    topics.map(|topic| topic.partitions.len()).sum()
+}
+
+fn register_stalls(registry: &mut Registry, stalls: &Stalls) {
+    let help = "Partitions whose coordinator on this broker cannot read its records";
+    registry.register(
+        "partitions_unloadable",
+        help,
+        ConstGauge::new(stalls.unloadable().len() as i64),
+    );
+    let help = "Led partitions in which a transaction is open for longer than any timeout";
+    registry.register("partitions_hanging", help, ConstGauge::new(stalls.hanging().len() as i64));
 }
 
 /// Adds the present values of the shards' metrics.
@@ -62,6 +87,7 @@ pub fn register_partitions(registry: &mut Registry, partitions: &shard::Metrics)
         gauge.set(value.load(Ordering::Relaxed));
         registry.register(name, help, gauge);
     }
+    register_stalls(registry, &partitions.stalls);
     let counters: [(&str, &str, &AtomicU64); 21] = [
         (
             "share_records_delivered",

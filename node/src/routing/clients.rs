@@ -12,7 +12,7 @@ use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FetchedItem, FileRanges, ListOffset, ListedOffset, LogDirInfo,
-    ProduceItem, ProduceOrder, Produced, Question, Waits, Watch,
+    ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::shares::Shares;
@@ -319,6 +319,10 @@ impl Backend for BrokerBackend {
 
     fn log_dirs(&self) -> LocalBoxFuture<'_, Vec<LogDirInfo>> {
         Box::pin(self.sized_log_dirs())
+    }
+
+    fn troubles(&self) -> LocalBoxFuture<'_, Vec<Trouble>> {
+        Box::pin(self.partitions.troubles())
     }
 }
 

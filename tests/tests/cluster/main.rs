@@ -12,6 +12,7 @@ mod features;
 mod fixtures;
 mod full_disk;
 mod groups;
+mod health;
 mod joining;
 mod kafka_tools;
 mod kit;

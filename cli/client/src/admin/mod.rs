@@ -13,6 +13,7 @@ mod replicas;
 mod share_groups;
 mod topics;
 mod transactions;
+mod troubles;
 mod users;
 
 pub use cluster::VoterListener;
@@ -26,4 +27,5 @@ pub use replicas::{EligibleLeaders, Reassignment};
 pub use share_groups::ShareOffset;
 pub use topics::{NewTopic, is_unknown_topic};
 pub use transactions::{ActiveProducer, TransactionDescription};
+pub use troubles::Trouble;
 pub use users::UserDescription;

@@ -35,7 +35,17 @@ function change(changes) {
   $('heal').title = cluster.faults.join('\n')
   matrix.draw()
   drawTopics()
+  drawStuck()
   judge()
+}
+
+/** What `kraft health` says about stuck clients. Unchanged texts stay, so that a command can be selected. */
+function drawStuck() {
+  const shown = JSON.stringify(cluster.stuck)
+  if (shown === drawStuck.shown) return
+  drawStuck.shown = shown
+  $('stuck').hidden = !cluster.stuck.length
+  $('stuck').replaceChildren(...cluster.stuck.map(({ what, next }) => make('li', {}, make('b', {}, what), make('br', {}), `Next: ${next}`)))
 }
 
 /** The state of the cluster in a few words. */
@@ -46,6 +56,7 @@ function judge() {
   const down = Object.values(cluster.nodes).filter(isDown).length
   if (cluster.problem) showHealth('dead', cluster.problem)
   else if (leaderless) showHealth('dead', `${count(leaderless, 'partition')} without a leader`)
+  else if (cluster.stuck.length) showHealth('dead', `${count(cluster.stuck.length, 'problem')} for clients`)
   else if (late) showHealth('late', `${late} of ${count(all.length, 'partition')} wait for a replica`)
   else if (down) showHealth('late', `${count(down, 'node')} down`)
   else showHealth('', all.length ? 'all partitions are in sync' : 'all nodes run')

@@ -19,6 +19,7 @@ function apply(cluster, changes) {
   cluster.controller = changes.controller
   cluster.faults = changes.faults
   cluster.problem = changes.problem
+  cluster.stuck = changes.stuck
 }
 
 class Matrix {

@@ -3,6 +3,7 @@
 
 mod file_ranges;
 mod question;
+mod trouble;
 mod waits;
 mod watch;
 
@@ -19,6 +20,7 @@ use crate::limits::budget::{Budget, Taken};
 use crate::limits::memory::RequestMemory;
 pub use file_ranges::FileRanges;
 pub use question::{PartitionView, Question};
+pub use trouble::Trouble;
 pub use waits::{Arrival, Waits};
 pub use watch::Watch;
 

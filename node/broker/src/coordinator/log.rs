@@ -49,23 +49,28 @@ pub(super) async fn read<K: Kind>(
     let memory = Budget::for_large(CLIENT_FRAME);
     let fetch = async |from| fetch(&partitions, id, epoch, from, &memory).await;
     let start = async || partitions.list_offset(id, Some(epoch), ListOffset::Earliest).await;
-    read_by::<K>(id, from, fetch, start).await
+    let stall = |at| partitions.metrics().stalls.cannot_read(id, epoch, at);
+    read_by::<K, _>(id, from, fetch, start, stall).await
 }
 
-/// Repeats `fetch` until there are records. `start` returns the log's start.
-async fn read_by<K: Kind>(
+/// Repeats `fetch` until there are records. `start` returns the log's start. The result of `stall` is kept while
+/// reads fail.
+async fn read_by<K: Kind, Stall>(
     id: TopicPartition,
     mut from: Offset,
     fetch: impl AsyncFn(Offset) -> Result<FetchRead, ReadError>,
     start: impl AsyncFn() -> Result<ListedOffset, ErrorCode>,
+    stall: impl Fn(Offset) -> Stall,
 ) -> Option<Chunk<RecordOf<K::Service>>> {
+    let mut stalled = None;
     loop {
         let next = Instant::now() + READ_PACE;
         match fetch(from).await.and_then(|read| decode::<K>(from, read)) {
             Ok(chunk) if chunk.end > from => return Some(chunk),
-            Ok(_) => {}
+            Ok(_) => stalled = None,
             Err(ReadError::Fetch(code)) if is_deposed(code) => return None,
             Err(ReadError::Fetch(ErrorCode::OffsetOutOfRange)) => {
+                stalled = None;
                 from = start().await.map_or(from, |start| Offset(start.offset).max(from));
             }
             Err(error) => {
@@ -73,6 +78,7 @@ async fn read_by<K: Kind>(
                     topic = K::TOPIC, partition = id.partition, %error,
                     "a coordinator cannot read its partition and refuses requests; it tries again"
                 );
+                stalled.get_or_insert_with(|| stall(from));
                 tokio::time::sleep(RETRY).await;
             }
         }
@@ -224,7 +230,8 @@ mod tests {
                 reads.set(reads.get() + 1);
                 result.clone().map_err(ReadError::Fetch)
             };
-            let read = read_by::<Groups>(TopicPartition::default(), Offset(7), fetch, start);
+            let read =
+                read_by::<Groups, _>(TopicPartition::default(), Offset(7), fetch, start, drop);
             assert!(tokio::time::timeout(4 * READ_PACE, read).await.is_err());
             assert!((1..=5).contains(&reads.get()), "{} reads", reads.get());
         }

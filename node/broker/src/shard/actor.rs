@@ -89,6 +89,7 @@ impl Shard {
             Command::DeleteRecords(question) => self.delete_records(question),
             Command::Producer(question) => self.producer(question),
             Command::LogDirs(answer) => self.log_dirs(answer),
+            Command::Troubles(answer) => self.troubles(answer),
             Command::Unstable(answer) => self.unstable(answer),
             Command::HighWatermarks(wanted, answer) => self.high_watermarks(&wanted, answer),
             Command::ReplicaFetch(part) => self.replica_fetch(part),

@@ -18,7 +18,7 @@ use super::publish::ShardDelta;
 use super::shares::ShareCommand;
 use crate::replication::SessionPart;
 use kraft_base::partitions::{
-    ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question, Watch,
+    ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced, Question, Trouble, Watch,
 };
 use kraft_peer::{CleanPoint, FetchedPartition, Repair};
 use kraft_records::Records;
@@ -41,6 +41,7 @@ pub(crate) enum Command {
     /// A producer's state at the partition's leader.
     Producer(Asked<(Producer, Option<i32>), ProducerStanding>),
     LogDirs(oneshot::Sender<Vec<LogDirInfo>>),
+    Troubles(oneshot::Sender<Vec<Trouble>>),
     /// The partitions that this broker leads and where a transaction is open.
     Unstable(oneshot::Sender<Vec<Unstable>>),
     /// Report the high watermarks of those partitions that this broker leads.

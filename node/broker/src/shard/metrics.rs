@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use super::traffic::TopicTraffic;
 use crate::disk_space::DiskSpace;
+use crate::stalls::Stalls;
 
 /// Written by the shards and read by the metrics endpoint. Two values may be from different
 /// moments.
@@ -46,6 +47,7 @@ pub struct Metrics {
     /// Turns of the shards. An idle broker has few.
     pub turns: AtomicU64,
     pub space: DiskSpace,
+    pub stalls: Stalls,
     pub topics: TopicTraffic,
     /// Logs that were compacted, the bytes that this has removed, and attempts that have failed.
     pub compactions: AtomicU64,

@@ -63,6 +63,7 @@ mod timers;
 mod traffic;
 mod transactions;
 mod trim;
+mod troubles;
 mod turn;
 mod watches;
 mod watermarks;

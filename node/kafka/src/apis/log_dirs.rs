@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use kraft_base::partitions::LogDirInfo;
+use kraft_base::partitions::{LogDirInfo, Trouble};
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 use proto_kafka::messages::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
@@ -13,7 +13,7 @@ use super::wire::{NONE, PARTITION_BYTES, error_code, string, topic_name};
 use super::{Api, Call, Operation, Versions};
 use kraft_messages::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
-    DescribeLogDirsResult, DescribeLogDirsTopic,
+    DescribeLogDirsResult, DescribeLogDirsTopic, TroubleEntry,
 };
 
 /// Topics by name with the partitions that were asked for; `None`: all.
@@ -43,10 +43,39 @@ impl Api for DescribeLogDirsRequest {
             wanted
         });
         let dirs = call.log_dirs(granted).await;
+        let troubles = match self.extension {
+            Some((TroubleEntry::TAG, _)) => Some(call.troubles(granted).await),
+            _ => None,
+        };
         let cluster = call.cluster();
         let name_of = |id| cluster.name_of(granted, id);
         let results = dirs.iter().map(|dir| describe(name_of, dir, &wanted));
-        DescribeLogDirsResponse::default().with_results(results.collect())
+        let entries = |all: Vec<Trouble>| all.iter().filter_map(|it| entry(name_of, it)).collect();
+        let extension = troubles.map(entries).map(TroubleEntry::field);
+        DescribeLogDirsResponse { results: results.collect(), extension, ..Default::default() }
+    }
+}
+
+/// `None` if its topic was deleted.
+fn entry<'a>(
+    name_of: impl Fn(TopicId) -> Option<&'a str>,
+    trouble: &Trouble,
+) -> Option<TroubleEntry> {
+    let of = |kind, id: &TopicPartition, from| {
+        let name = string(name_of(id.topic)?);
+        Some(TroubleEntry { kind, name, partition: id.partition, from, to: -1 })
+    };
+    match trouble {
+        Trouble::Damaged { id, from, to } => {
+            Some(of(TroubleEntry::DAMAGED, id, from.0)?.with_to(to.0))
+        }
+        Trouble::Unloadable(id, at) => of(TroubleEntry::UNLOADABLE, id, at.0),
+        Trouble::Hanging(id, at) => of(TroubleEntry::HANGING, id, at.0),
+        Trouble::Loading(id) => of(TroubleEntry::LOADING, id, -1),
+        Trouble::Full { dir, minimum } => {
+            let (name, from) = (string(dir), i64::try_from(*minimum).unwrap_or(i64::MAX));
+            Some(TroubleEntry { kind: TroubleEntry::FULL, name, from, ..Default::default() })
+        }
     }
 }
 

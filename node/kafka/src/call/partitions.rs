@@ -6,7 +6,7 @@ use std::time::Duration;
 use kraft_base::limits::{LONGEST_WAIT, WAITING_ITEM_BYTES};
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
-    ProduceOrder, Produced, Waits, Watch,
+    ProduceOrder, Produced, Trouble, Waits, Watch,
 };
 use kraft_base::tap::Event;
 
@@ -202,5 +202,10 @@ impl Call {
     /// This broker's log directories with all its replicas.
     pub async fn log_dirs(&self, _: Granted<WholeCluster>) -> Vec<LogDirInfo> {
         self.context.backend.log_dirs().await
+    }
+
+    /// What stops this broker's clients.
+    pub async fn troubles(&self, _: Granted<WholeCluster>) -> Vec<Trouble> {
+        self.context.backend.troubles().await
     }
 }

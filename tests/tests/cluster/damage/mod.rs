@@ -3,6 +3,7 @@
 mod directory;
 mod files;
 mod judge;
+pub mod operator;
 mod replicas;
 mod scene;
 mod stories;

@@ -1,5 +1,8 @@
 //! What is wrong with a cluster, and the command that mends it.
 
+mod finding;
+mod stuck;
+
 use std::time::Duration;
 
 use kraft_client::Client;
@@ -10,9 +13,14 @@ use crate::placement::{Partition, Survey, named, plans, some, throttle};
 use crate::quorum::Quorum;
 use crate::report::{Context, Failure};
 use crate::requests::quorum::QuorumAccess;
+pub use finding::{Finding, Offsets};
+use finding::{MAKE_ROOM, finding};
+pub use stuck::Troubles;
 
 /// A broker that knows no active controller waits for one.
 const QUORUM_PATIENCE: Duration = Duration::from_secs(10);
+/// A broker that has just described its logs.
+const BROKER_PATIENCE: Duration = Duration::from_secs(5);
 /// A voter fetches at least twice a second.
 const SILENT_VOTER_MS: i64 = 5_000;
 /// Free space below a tenth of a disk is a hint, and a problem if it is also below this.
@@ -31,20 +39,11 @@ pub struct Health {
     pub hints: Vec<Finding>,
 }
 
-#[derive(Debug, Serialize)]
-pub struct Finding {
-    pub kind: &'static str,
-    pub what: String,
-    pub next: String,
-    pub partitions: Vec<String>,
-}
-
-fn finding(kind: &'static str, what: String, next: &str) -> Finding {
-    Finding { kind, what, next: next.to_owned(), partitions: Vec::new() }
-}
-
 pub async fn health(client: &Client) -> Result<Health, Failure> {
-    let survey = Survey::of(client).await?;
+    let mut survey = Survey::of(client).await?;
+    let mut troubles =
+        Troubles::of(client, survey.disks.dirs.keys().copied(), BROKER_PATIENCE).await;
+    survey.disks.silent.append(&mut troubles.silent);
     let quorum =
         tokio::time::timeout(QUORUM_PATIENCE, QuorumAccess::Broker(client.clone()).describe())
             .await;
@@ -66,7 +65,8 @@ pub async fn health(client: &Client) -> Result<Health, Failure> {
         health.check_quorum(&quorum);
     }
     health.check_brokers(&survey);
-    health.check_disks(&survey);
+    health.problems.extend(troubles.findings(client).await?);
+    health.check_disks(&survey, &troubles);
     health.check_partitions(&survey);
     health.healthy = health.problems.is_empty();
     health.check_placement(&survey, throttled.len());
@@ -121,7 +121,7 @@ impl Health {
         }
     }
 
-    fn check_disks(&mut self, survey: &Survey) {
+    fn check_disks(&mut self, survey: &Survey, troubles: &Troubles) {
         for (id, dir) in
             survey.disks.dirs.iter().flat_map(|(id, dirs)| dirs.iter().map(move |it| (id, it)))
         {
@@ -131,13 +131,14 @@ impl Health {
                     "replace the disk and restart the broker, or run 'kraft brokers drain {id}'"
                 );
                 self.problems.push(finding("disk-failed", format!("{name} has failed"), &next));
-            } else if let Some((free, total)) = dir.usable_bytes.zip(dir.total_bytes) {
+            } else if let Some((free, total)) = dir.usable_bytes.zip(dir.total_bytes)
+                && !troubles.is_full(*id, &dir.path)
+            {
                 let what = format!("{name} has {} of {} free", size(free), size(total));
-                let next = "enlarge it, delete records with 'kraft topics trim', or add a broker and run 'kraft balance'";
                 if free < survey.brokers[id].reserve.unwrap_or(0).max(FULL_BYTES.min(total / 10)) {
-                    self.problems.push(finding("disk-full", what, next));
+                    self.problems.push(finding("disk-full", what, MAKE_ROOM));
                 } else if free < total / 10 {
-                    self.hints.push(finding("disk-low", what, next));
+                    self.hints.push(finding("disk-low", what, MAKE_ROOM));
                 }
             }
         }

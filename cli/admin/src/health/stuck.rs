@@ -1,0 +1,258 @@
+//! What the brokers report about stuck clients, with the remedies. `kraft health`, `kraft status` and the live page show it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use kraft_client::{Client, ClusterMetadata, PartitionMetadata, PartitionName, Trouble};
+
+use super::finding::{Finding, MAKE_ROOM, Offsets, finding};
+use crate::output::{list, size};
+use crate::placement::{named, some};
+use crate::report::{Context, Failure};
+
+/// A text names so many places. JSON has all.
+const SHOWN: usize = 5;
+const MOVES_PATIENCE: Duration = Duration::from_millis(300);
+
+#[derive(Debug, Default)]
+pub struct Troubles {
+    /// Each with its broker.
+    reported: Vec<(i32, Trouble)>,
+    /// The brokers that have not responded, and why.
+    pub silent: BTreeMap<i32, String>,
+}
+
+/// The offsets of one replica at which clients stop.
+struct Place<'a> {
+    partition: &'a PartitionName,
+    broker: i32,
+    offsets: Range<i64>,
+}
+
+/// Who can give a damaged replica its records.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Source {
+    Nobody,
+    /// One of these brokers may, when it runs.
+    Down(Vec<i32>),
+    Running,
+}
+
+impl Troubles {
+    /// Asks these brokers at once.
+    pub async fn of(
+        client: &Client,
+        brokers: impl Iterator<Item = i32>,
+        patience: Duration,
+    ) -> Troubles {
+        let ask = async |id| (id, tokio::time::timeout(patience, client.troubles(id)).await);
+        let mut troubles = Troubles::default();
+        for (id, answer) in join_all(brokers.map(ask)).await {
+            match answer {
+                Ok(Ok(found)) => troubles.reported.extend(found.into_iter().map(|it| (id, it))),
+                Ok(Err(error)) => _ = troubles.silent.insert(id, error.to_string()),
+                Err(_) => _ = troubles.silent.insert(id, format!("no response in {patience:?}")),
+            }
+        }
+        troubles
+    }
+
+    /// The findings of all brokers that respond within `patience`.
+    pub async fn glance(client: &Client, patience: Duration) -> Result<Vec<Finding>, Failure> {
+        let listed =
+            client.refresh(Some(&[])).await.doing(|| "cannot list the brokers".to_owned())?;
+        Troubles::of(client, listed.brokers.into_keys(), patience).await.findings(client).await
+    }
+
+    pub(super) fn is_full(&self, broker: i32, path: &str) -> bool {
+        let is_it = |it: &Trouble| matches!(it, Trouble::Full { dir, .. } if dir == path);
+        self.reported.iter().any(|(id, it)| *id == broker && is_it(it))
+    }
+
+    pub(super) async fn findings(&self, client: &Client) -> Result<Vec<Finding>, Failure> {
+        if self.reported.is_empty() {
+            return Ok(Vec::new());
+        }
+        let failed = || "cannot describe the cluster's partitions".to_owned();
+        let metadata = client.metadata(None).await.doing(failed)?;
+        // These only add to a text, and need the active controller.
+        let moves = tokio::time::timeout(MOVES_PATIENCE, client.reassignments()).await;
+        let moving = moves.ok().and_then(Result::ok).unwrap_or_default().into_keys().collect();
+        Ok(self.explain(&metadata, &moving))
+    }
+
+    fn explain(
+        &self,
+        metadata: &ClusterMetadata,
+        moving: &BTreeSet<PartitionName>,
+    ) -> Vec<Finding> {
+        let (mut damaged, mut unloadable, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut loading, mut others) = (BTreeSet::new(), Vec::new());
+        for &(broker, ref trouble) in &self.reported {
+            let at =
+                |partition, at: i64| Place { partition, broker, offsets: at..at.saturating_add(1) };
+            match trouble {
+                Trouble::Damaged(partition, offsets) => {
+                    damaged.push(Place { partition, broker, offsets: offsets.clone() });
+                }
+                Trouble::Unloadable(partition, offset) => unloadable.push(at(partition, *offset)),
+                Trouble::Hanging(partition, offset) => hanging.push(at(partition, *offset)),
+                Trouble::Loading(partition) => _ = loading.insert(partition),
+                Trouble::Full { dir, minimum } => others.push(full(broker, dir, *minimum)),
+                _ => others.push(unknown(broker)),
+            }
+        }
+        let mut found = damage(&damaged, metadata, moving);
+        found.extend(coordinators(&unloadable).into_iter().chain(transactions(&hanging)));
+        found.extend(fixtures(&loading).into_iter().chain(others));
+        found.dedup();
+        found
+    }
+}
+
+fn at_places<'a>(
+    kind: &'static str,
+    state: &str,
+    places: impl IntoIterator<Item = &'a Place<'a>>,
+    next: &str,
+) -> Option<Finding> {
+    let mut places = Vec::from_iter(places);
+    places.sort_by_key(|it| (it.partition, it.offsets.start, it.broker));
+    let offsets = places.iter().map(|it| {
+        let (first, last) = (it.offsets.start, it.offsets.end.saturating_sub(1));
+        Offsets { partition: named(it.partition), broker: it.broker, first, last }
+    });
+    let offsets = Vec::from_iter(offsets);
+    let text = |Offsets { partition, broker, first, last }: &Offsets| match first == last {
+        true => format!("{partition} at offset {first} on broker {broker}"),
+        false => format!("{partition} at offsets {first} to {last} on broker {broker}"),
+    };
+    let mut shown = Vec::from_iter(offsets.iter().take(SHOWN).map(text)).join(", ");
+    if offsets.len() > SHOWN {
+        shown += &format!(" and {} more", offsets.len() - SHOWN);
+    }
+    let mut partitions = Vec::from_iter(offsets.iter().map(|it| it.partition.clone()));
+    partitions.dedup();
+    let found = finding(kind, format!("{state}: {shown}"), next);
+    (!offsets.is_empty()).then_some(Finding { partitions, offsets, ..found })
+}
+
+/// The topic for a command, if there is only one.
+fn topic<'a>(mut partitions: impl Iterator<Item = &'a PartitionName>) -> &'a str {
+    let first = partitions.next().map(|it| it.0.as_str());
+    first.filter(|first| partitions.all(|it| it.0 == *first)).unwrap_or("TOPIC")
+}
+
+/// D9: only a replica that is in sync is sure to have committed records.
+fn source(hole: &Place, alike: &[&Place], metadata: &ClusterMetadata) -> Source {
+    let (topic, index) = hole.partition;
+    let mut partitions = metadata.topics.get(topic).into_iter().flat_map(|it| &it.partitions);
+    let Some(PartitionMetadata { replicas, isr, .. }) = partitions.find(|it| it.index == *index)
+    else {
+        return Source::Running;
+    };
+    let overlaps =
+        |it: &Place| it.offsets.start < hole.offsets.end && hole.offsets.start < it.offsets.end;
+    let runs = |id: &i32| metadata.brokers.contains_key(id);
+    if isr.iter().any(|id| runs(id) && !alike.iter().any(|it| it.broker == *id && overlaps(it))) {
+        return Source::Running;
+    }
+    let down = Vec::from_iter(replicas.iter().copied().filter(|id| !runs(id)));
+    if down.is_empty() { Source::Nobody } else { Source::Down(down) }
+}
+
+fn damage(
+    holes: &[Place],
+    metadata: &ClusterMetadata,
+    moving: &BTreeSet<PartitionName>,
+) -> Vec<Finding> {
+    let mut of_partition: BTreeMap<_, Vec<&Place>> = BTreeMap::new();
+    holes.iter().for_each(|hole| of_partition.entry(hole.partition).or_default().push(hole));
+    let mut by_source: BTreeMap<Source, Vec<&Place>> = BTreeMap::new();
+    for hole in holes {
+        by_source
+            .entry(source(hole, &of_partition[hole.partition], metadata))
+            .or_default()
+            .push(hole);
+    }
+    let explain = |(source, holes): (Source, Vec<&Place>)| {
+        let stops = match holes.iter().any(|it| moving.contains(it.partition)) {
+            true => "consumers and moves stop",
+            false => "consumers stop",
+        };
+        let topic = topic(holes.iter().map(|it| it.partition));
+        let (kind, state, next) = match source {
+            Source::Nobody => (
+                "damaged-everywhere",
+                format!("{stops} at damaged records that no replica has"),
+                format!(
+                    "stop the broker and put the segment back from a backup, or give the records up: \
+                     kraft topics alter {topic} --set unclean.leader.election.enable=true, and delete that key afterwards"
+                ),
+            ),
+            Source::Down(mut brokers) => {
+                brokers.sort_unstable();
+                let state = format!("{stops} at damaged records that no running replica has");
+                ("damaged-waiting", state, format!("start the brokers that may have them: {}", list(&brokers)))
+            }
+            Source::Running => (
+                "damaged",
+                "records are damaged, and another replica has them".to_owned(),
+                "wait for the repair; if this stays, read the broker's log, and check its disk and free space".to_owned(),
+            ),
+        };
+        at_places(kind, &state, holes, &next)
+    };
+    by_source.into_iter().filter_map(explain).collect()
+}
+
+fn coordinators(places: &[Place]) -> Option<Finding> {
+    let state = "a coordinator cannot read its records, so its groups or transactions wait";
+    let next =
+        "mend the damage of that partition; if there is none, the broker's log has the reason";
+    at_places("coordinator-stuck", state, places, next)
+}
+
+fn transactions(places: &[Place]) -> Option<Finding> {
+    let state =
+        "read_committed consumers stop at a transaction that is open for longer than any timeout";
+    let next = match places {
+        [Place { partition, offsets, .. }] => {
+            format!(
+                "kraft transactions abort {} --start-offset {}",
+                named(partition),
+                offsets.start
+            )
+        }
+        _ => "kraft transactions abort TOPIC/PARTITION --start-offset OFFSET".to_owned(),
+    };
+    at_places("hanging-transaction", state, places, &next)
+}
+
+fn fixtures(partitions: &BTreeSet<&PartitionName>) -> Option<Finding> {
+    let all = || partitions.iter().copied();
+    let what = format!("producers are refused until the load of a fixture ends: {}", some(all()));
+    let next = format!(
+        "wait for the load; if it was interrupted, run 'kraft topics delete {}', and load the fixture again",
+        topic(all())
+    );
+    let found =
+        Finding { partitions: all().map(named).collect(), ..finding("loading", what, &next) };
+    (!partitions.is_empty()).then_some(found)
+}
+
+fn full(broker: i32, dir: &str, minimum: u64) -> Finding {
+    let what = format!(
+        "{dir} of broker {broker} refuses producers, because less than {} is free (log.min.free.bytes)",
+        size(minimum)
+    );
+    finding("disk-full", what, MAKE_ROOM)
+}
+
+fn unknown(broker: i32) -> Finding {
+    let what =
+        format!("broker {broker} reports a problem that this version of kraft does not know");
+    finding("unknown", what, "run 'kraft health' of the broker's version")
+}

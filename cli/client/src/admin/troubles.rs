@@ -1,0 +1,61 @@
+//! What stops a broker's clients although the metadata shows nothing wrong.
+
+use std::ops::Range;
+
+use kraft_messages::{DescribeLogDirsRequest, TroubleEntry};
+use proto_kafka::messages::ApiKey;
+
+use super::partitions::PartitionName;
+use crate::error::ClientError;
+use crate::routing::Client;
+
+/// The first version of DescribeLogDirs with tagged fields.
+const FLEXIBLE: i16 = 2;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Trouble {
+    /// The broker's replica lacks the records at these offsets.
+    Damaged(PartitionName, Range<i64>),
+    /// The partition's coordinator cannot read the records at this offset.
+    Unloadable(PartitionName, i64),
+    /// The transaction that begins at this offset is open for longer than any timeout.
+    Hanging(PartitionName, i64),
+    /// The partition refuses producers until the load of its fixture ends.
+    Loading(PartitionName),
+    /// A log directory refuses producers, because fewer than `minimum` bytes are free.
+    Full { dir: String, minimum: u64 },
+    /// One that a later release has added.
+    Unknown,
+}
+
+impl From<TroubleEntry> for Trouble {
+    fn from(TroubleEntry { kind, name, partition, from, to }: TroubleEntry) -> Trouble {
+        let name = name.to_string();
+        match kind {
+            TroubleEntry::DAMAGED => Trouble::Damaged((name, partition), from..to),
+            TroubleEntry::UNLOADABLE => Trouble::Unloadable((name, partition), from),
+            TroubleEntry::HANGING => Trouble::Hanging((name, partition), from),
+            TroubleEntry::LOADING => Trouble::Loading((name, partition)),
+            TroubleEntry::FULL => Trouble::Full { dir: name, minimum: from.unsigned_abs() },
+            _ => Trouble::Unknown,
+        }
+    }
+}
+
+impl Client {
+    /// Apache Kafka and earlier releases of kraft report none. Sent once.
+    pub async fn troubles(&self, broker: i32) -> Result<Vec<Trouble>, ClientError> {
+        let connection = self.broker(broker).await?;
+        if connection.version(ApiKey::DescribeLogDirs)? < FLEXIBLE {
+            return Ok(Vec::new());
+        }
+        let extension = Some((TroubleEntry::TAG, bytes::Bytes::new()));
+        let request = DescribeLogDirsRequest { topics: Some(Vec::new()), extension };
+        let response = connection.call(&request, self.options().request_timeout).await?;
+        ClientError::check(ApiKey::DescribeLogDirs, response.error_code, None)?;
+        let Some((TroubleEntry::TAG, content)) = response.extension else { return Ok(Vec::new()) };
+        let known = |entries: Vec<TroubleEntry>| entries.into_iter().map(Trouble::from).collect();
+        Ok(TroubleEntry::list(content).map_or_else(|_| vec![Trouble::Unknown], known))
+    }
+}

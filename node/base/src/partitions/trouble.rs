@@ -1,0 +1,17 @@
+//! What stops clients although the metadata shows nothing wrong.
+
+use kraft_model::{Offset, TopicPartition};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Trouble {
+    /// D9: this replica has a hole. `to` is exclusive.
+    Damaged { id: TopicPartition, from: Offset, to: Offset },
+    /// The partition's coordinator cannot read the records at this offset.
+    Unloadable(TopicPartition, Offset),
+    /// The transaction that begins at this offset is open for longer than any timeout.
+    Hanging(TopicPartition, Offset),
+    /// M1: the partition refuses producers until the load of its fixture ends.
+    Loading(TopicPartition),
+    /// A log directory refuses producers, because fewer than `minimum` bytes are free.
+    Full { dir: String, minimum: u64 },
+}

@@ -1,0 +1,51 @@
+//! What stops a broker's clients, for `kraft health`. A DescribeLogDirs request with [`TroubleEntry::TAG`] gets the list in
+//! the same tagged field of its response. Other brokers ignore the field, and other clients never get it.
+
+use bytes::{Bytes, BytesMut};
+use proto_kafka::error::Result;
+use proto_kafka::protocol::StrBytes;
+use proto_kafka::protocol::buf::{ByteBuf, ByteBufMut};
+
+use super::{Form, Structure, Wire};
+
+structure!(TroubleEntry {
+    kind with_kind: i16 = 0, 0..;
+    name with_name: StrBytes = Default::default(), 0..;
+    partition with_partition: i32 = -1, 0..;
+    from with_from: i64 = -1, 0..;
+    to with_to: i64 = -1, 0..;
+});
+
+/// A later release adds tagged fields, not versions.
+const FORM: Form = Form { version: 0, is_flexible: true };
+
+impl TroubleEntry {
+    /// Kafka's own tags count from 0.
+    pub const TAG: usize = 10_002;
+
+    /// This replica lacks the records from `from` to before `to`. `name` is the topic, also in the next three.
+    pub const DAMAGED: i16 = 1;
+    /// The partition's coordinator cannot read the records at `from`.
+    pub const UNLOADABLE: i16 = 2;
+    /// The transaction that begins at `from` is open for longer than any timeout.
+    pub const HANGING: i16 = 3;
+    /// The partition refuses producers until the load of its fixture ends.
+    pub const LOADING: i16 = 4;
+    /// The log directory `name` refuses producers, because fewer than `from` bytes are free.
+    pub const FULL: i16 = 5;
+
+    /// The tagged field with these entries.
+    pub fn field(entries: Vec<TroubleEntry>) -> (usize, Bytes) {
+        let mut bytes = BytesMut::new();
+        entries.put(&mut bytes, FORM);
+        (TroubleEntry::TAG, bytes.freeze())
+    }
+
+    /// The entries in the content of such a field.
+    ///
+    /// # Errors
+    /// If it is malformed.
+    pub fn list(mut content: Bytes) -> Result<Vec<TroubleEntry>> {
+        Wire::get(&mut content, FORM)
+    }
+}
