@@ -1,9 +1,11 @@
 //! One broker's files are damaged, and nothing is lost.
 
+mod deletions;
 mod directory;
 mod files;
 mod judge;
 pub mod operator;
+mod remedies;
 mod replicas;
 mod scene;
 mod stories;

@@ -25,7 +25,7 @@ fn segments(cluster: &Cluster, trial: &Trial) -> [Vec<std::path::PathBuf>; 3] {
 fn has_key(cluster: &Cluster, trial: &Trial, key: &str) -> bool {
     // A segment that is gone was just replaced.
     let has_it = |bytes: Vec<u8>| bytes.windows(key.len()).any(|it| it == key.as_bytes());
-    segments(cluster, trial).iter().flatten().any(|file| fs::read(file).map_or(true, has_it))
+    segments(cluster, trial).iter().flatten().any(|file| fs::read(file).ok().is_none_or(has_it))
 }
 
 impl Run {
