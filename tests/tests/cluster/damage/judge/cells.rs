@@ -67,7 +67,7 @@ const ALWAYS: [&str; 13] = [
     "header.attributes.4.last-follower-running-aborted-delete",
     "header.producerId.20.last-follower-running-committed-delete",
     "header.producerEpoch.3.last-follower-running-idempotent-delete",
-    "segment.sealed.padded-leader-down-plain-delete",
+    "segment.middle.padded-leader-down-plain-delete",
     "partition.older-follower-killed-plain-compact",
     "segment.first.older-follower-killed-plain-compact",
     "broker.older-follower-killed-plain-compact",

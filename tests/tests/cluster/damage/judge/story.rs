@@ -288,6 +288,8 @@ impl Story<'_> {
     }
 
     fn write_with_all_producers(&mut self) {
+        // The victim may have given way for a repair, and then served the last reads as a follower.
+        self.run.make_leader(|_| VICTIM);
         self.run.repeat_last_batch(&self.rare);
         self.run.repeat_last_batch(&self.regular);
         self.run.write(&self.rare, |it| it.cell.writer == Writer::Idempotent, &[Key::Unique]);
