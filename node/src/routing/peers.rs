@@ -53,7 +53,7 @@ fn replicate(
 ) -> Option<LinkEvent> {
     match event {
         LinkEvent::Received { peer, link, message: Message::ReplicaFetch(request), .. } => {
-            if let Some(answer) = replication.fetch(peer, request) {
+            if let Some(answer) = replication.fetch_on(Some(link), peer, request) {
                 // If the link's queue is full, the response is lost. The follower's next request
                 // gets another one.
                 let _ = links.reply(link, Message::ReplicaFetched(answer));

@@ -1,6 +1,6 @@
 //! Passes replication messages of other brokers from the links to the shards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
@@ -34,6 +34,8 @@ struct State {
     /// The links that are up: up to two with each broker.
     links: BTreeSet<(NodeId, LinkId)>,
     sequences: Sequences,
+    /// The link on which each session has begun.
+    begun_on: BTreeMap<SessionKey, Option<LinkId>>,
 }
 
 impl ReplicationRouter {
@@ -46,12 +48,28 @@ impl ReplicationRouter {
     /// new session.
     #[must_use = "the follower waits for the response"]
     pub fn fetch(&self, peer: NodeId, request: ReplicaFetch) -> Option<ReplicaFetched> {
+        self.fetch_on(None, peer, request)
+    }
+
+    /// As [`ReplicationRouter::fetch`], for a request on this link. A session ends if it changes its link: when a second one
+    /// comes up, the first request of the old session can arrive after that of the new one, and lack its newest partitions.
+    #[must_use = "the follower waits for the response"]
+    pub fn fetch_on(
+        &self,
+        link: Option<LinkId>,
+        peer: NodeId,
+        request: ReplicaFetch,
+    ) -> Option<ReplicaFetched> {
         let (fetcher, sequence) = (request.fetcher, request.sequence);
         let key = SessionKey { peer, fetcher };
         let count = self.shards.len();
         let parts = split(peer, request, count, |id| shard_of(id, count));
         let mut state = self.state();
         let mut is_known = state.sequences.advance(key, sequence, FETCHERS_PER_PEER);
+        if is_known && sequence == 0 {
+            state.begun_on.insert(key, link);
+        }
+        is_known &= state.begun_on.get(&key) == Some(&link);
         if is_known {
             self.activity.note(peer, Instant::now());
             for (shard, part) in self.shards.iter().zip(parts) {
@@ -65,6 +83,7 @@ impl ReplicationRouter {
         }
         // A shard that has missed a part of the session would never respond to it.
         state.sequences.end(key);
+        state.begun_on.remove(&key);
         let partitions = Vec::new();
         Some(ReplicaFetched { fetcher, sequence, unknown_session: true, partitions })
     }
@@ -133,6 +152,7 @@ impl ReplicationRouter {
     /// The sessions with `peer` end. If there is still a link, new ones begin.
     fn restart_sessions(&self, state: &mut State, peer: NodeId) {
         state.sequences.end_all_of(peer);
+        state.begun_on.retain(|key, _| key.peer != peer);
         let is_linked = state.links.iter().any(|(other, _)| *other == peer);
         let command = if is_linked { Command::LinkUp } else { Command::LinkDown };
         self.shards.iter().for_each(|shard| shard.deliver(command(peer)));
@@ -140,5 +160,32 @@ impl ReplicationRouter {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::BrokerEpoch;
+
+    use super::*;
+
+    #[test]
+    fn a_late_beginning_on_another_link_is_not_continued() {
+        let (shard, _commands) = ShardHandle::new();
+        let router = ReplicationRouter::new(vec![shard]);
+        let is_known = |link, sequence| {
+            let request = ReplicaFetch {
+                fetcher: 0,
+                sequence,
+                broker_epoch: BrokerEpoch(1),
+                max_wait_ms: 0,
+                max_bytes: 1,
+                partitions: Vec::new(),
+                forgotten: Vec::new(),
+            };
+            router.fetch_on(Some(LinkId(link)), NodeId(2), request).is_none()
+        };
+        assert_eq!([is_known(2, 0), is_known(1, 0), is_known(2, 1)], [true, true, false]);
+        assert_eq!([is_known(2, 0), is_known(2, 1)], [true, true]);
     }
 }
