@@ -158,8 +158,8 @@ fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_
         (error, values(&bytes).into_iter().map(|(offset, _)| offset).collect::<Vec<_>>())
     };
     assert_eq!(
-        [0, 1, 2].map(fetch),
-        [(0, vec![0]), (KAFKA_STORAGE_ERROR, vec![]), (0, vec![2, 3])]
+        [0, 1, 2, 3].map(fetch),
+        [(0, vec![0]), (KAFKA_STORAGE_ERROR, vec![]), (0, vec![2]), (0, vec![3])]
     );
     eventually("the operator is told", || {
         cluster.node(1).log().contains("no replica has these").then_some(())

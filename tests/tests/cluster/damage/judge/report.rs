@@ -31,6 +31,12 @@ impl Report {
         println!(
             "cluster {number} ({scope:?}, {state:?}): {failed} of {count} cells failed; chapters took {seconds:?} s"
         );
+        // A run of all cells is long, and may be interrupted.
+        for (name, (step, problem)) in
+            run.trials.iter().filter_map(|it| Some(&it.name).zip(it.failure.as_ref()))
+        {
+            println!("  {name}: {step}: {problem}");
+        }
         if let Some(first) = run.ends.first() {
             println!(
                 "  a process has ended by itself, {} times. The first: {first}",
