@@ -103,7 +103,7 @@ pub struct SegmentedLog {
     /// How far the log is compacted, and the cleaning that is under way.
     pub(super) clean_points: CleanPoints,
     pub(super) cleaning: Option<Grant>,
-    /// C14, C15: whether the format level has the files of these two.
+    /// C14, C15: whether the format level has the files of these two, and checksums in the names of notes.
     pub(super) may_note_cleanings: bool,
     pub(super) purge_point: PurgePoint,
     pub(super) imprints: Vec<Imprint>,

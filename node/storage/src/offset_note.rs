@@ -1,5 +1,7 @@
 //! Empty files whose names are offsets. A rename changes one at once, and needs no space.
 //!
+//! From format level 9 on, a checksum follows the offset: `<offset>.<crc32c>.start`. A wrong start would delete records everywhere.
+//!
 //! | name | offset |
 //! |---|---|
 //! | `<offset>.start` | D6: the log's start, from the moment at which it moves. The checkpoints follow seconds later, and a kill in between must not bring deleted records back |
@@ -22,30 +24,44 @@ pub(super) struct OffsetNote(&'static str);
 pub(super) const START: OffsetNote = OffsetNote(".start");
 pub(super) const PURGED: OffsetNote = OffsetNote(".purged");
 
+/// Whether this is the name of a note with a wrong checksum.
+pub(super) fn is_damaged(name: &str) -> bool {
+    [START, PURGED].into_iter().any(|note| name.ends_with(note.0) && note.parse(name).is_none())
+}
+
 impl OffsetNote {
-    fn name(self, offset: Offset) -> String {
-        format!("{:020}{}", offset.0, self.0)
+    fn name(self, offset: Offset, has_checksum: bool) -> String {
+        let digits = format!("{:020}", offset.0);
+        match has_checksum {
+            true => format!("{digits}.{:08x}{}", crc32c::crc32c(digits.as_bytes()), self.0),
+            false => digits + self.0,
+        }
     }
 
     /// The offset in the name of such a file.
     pub fn parse(self, name: &str) -> Option<Offset> {
-        let offset = Offset(name.strip_suffix(self.0)?.parse().ok()?);
-        (self.name(offset) == name).then_some(offset)
+        let offset = Offset(name.strip_suffix(self.0)?.split('.').next()?.parse().ok()?);
+        [true, false].into_iter().any(|it| self.name(offset, it) == name).then_some(offset)
     }
 
     /// Renames or creates the file. Without a new offset it is deleted.
-    fn change(self, dir: &Path, old: Option<Offset>, new: Option<Offset>) -> io::Result<()> {
-        let path = |offset| dir.join(self.name(offset));
-        let moved = match (old, new) {
-            (Some(old), Some(new)) => fs::rename(path(old), path(new)),
-            (Some(old), None) => fs::remove_file(path(old)),
-            (None, _) => Err(io::ErrorKind::NotFound.into()),
-        };
-        match (moved, new) {
-            (Err(error), _) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            (Err(_), Some(new)) => fs::create(path(new)).map(drop),
-            _ => Ok(()),
+    fn change(
+        self,
+        dir: &Path,
+        old: Option<Offset>,
+        new: Option<(Offset, bool)>,
+    ) -> io::Result<()> {
+        let path = |(offset, has_checksum)| dir.join(self.name(offset, has_checksum));
+        for old in old.into_iter().flat_map(|old| [(old, true), (old, false)]) {
+            let moved = match new {
+                Some(new) => fs::rename(path(old), path(new)),
+                None => fs::remove_file(path(old)),
+            };
+            if !moved.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+                return moved;
+            }
         }
+        new.map_or(Ok(()), |new| fs::create(path(new)).map(drop))
     }
 }
 
@@ -74,7 +90,8 @@ impl SegmentedLog {
 
     fn change_note(&mut self, note: OffsetNote, old: Option<Offset>, new: Option<Offset>) -> bool {
         self.names_changed |= old != new;
-        match self.home.place.within(|dir| note.change(dir, old, new)) {
+        let named = new.map(|offset| (offset, self.may_note_cleanings));
+        match self.home.place.within(|dir| note.change(dir, old, named)) {
             Ok(()) => return true,
             Err(error) if crate::is_disk_full(&error) && new.is_some() => {}
             Err(source) => {

@@ -124,7 +124,9 @@ pub(super) fn latest_snapshot(place: &LogPath, at: Offset) -> (Offset, Producers
     known.sort_unstable();
     for end in known.into_iter().rev() {
         let content = place.within(|dir| fs::read(dir.join(snapshot_name(end)))).ok();
-        if let Some(producers) = content.and_then(|content| decode(&content)) {
+        // The name has no checksum.
+        let fits = |producers: &Producers| !producers.entries().any(|entry| entry.end > end);
+        if let Some(producers) = content.and_then(|content| decode(&content)).filter(fits) {
             return (end, producers);
         }
     }

@@ -4,6 +4,7 @@
 mod damage;
 mod epochs;
 mod found;
+mod misnamed;
 mod names;
 mod resume;
 
@@ -49,7 +50,8 @@ impl SegmentedLog {
     pub(crate) fn load(self, state: OpenState) -> Result<(SegmentedLog, Recovery), StorageError> {
         let (dir, mut log) = (&self.dir(), self);
         let (names, mut state) = log.recover_names(state)?;
-        let Names { mut bases, damaged: set_aside, snapshots, has_aborted, .. } = names;
+        let Names { mut bases, damaged: set_aside, snapshots, has_aborted, indexed, .. } = names;
+        log.correct_names(&mut bases, &indexed).context("check the names of segments in", dir)?;
         log.start = state.log_start.max(log.start);
         if log.lacks_first_segment(&bases, state) {
             // With an empty one, the missing records are found like others that are missing in the middle.

@@ -24,6 +24,8 @@ const SEGMENT_NAME: usize = 24;
 pub(super) struct Names {
     /// The base offsets of the segments, in order.
     pub bases: Vec<Offset>,
+    /// The base offsets in the names of time indexes, in order.
+    pub indexed: Vec<Offset>,
     /// The offsets of incomplete restarts.
     begun: Vec<Offset>,
     /// New segments that have not replaced others yet.
@@ -137,6 +139,10 @@ impl SegmentedLog {
                 self.imprints.push(imprint);
             } else if let Some(base) = segment_base(name) {
                 names.bases.push(base);
+            } else if let Some(base) = name.strip_suffix(".timeindex") {
+                names.indexed.extend(base.parse().map(Offset));
+            } else if offset_note::is_damaged(name) {
+                self.garbage.push(path);
             } else if let Some(start) = name.strip_suffix(RESTARTING).and_then(segment_base) {
                 names.begun.push(start);
             } else if let Some(at) = producers::snapshot_offset(name) {

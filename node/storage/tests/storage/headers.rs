@@ -6,7 +6,7 @@ use kraft_model::{LeaderEpoch, Offset, ProducerId};
 use kraft_records::HEADER;
 use kraft_storage::{Hole, LogConfig, OpenState, PartitionLog};
 
-use crate::support::{Home, append, batch, change, from_producer, read_all, repair, small};
+use crate::support::{Home, append, bases, batch, change, from_producer, read_all, repair, small};
 
 const DAY: i64 = 86_400_000;
 /// The bit that is worth 35 years in `maxTimestamp`.
@@ -227,4 +227,29 @@ fn the_producers_of_a_hole_that_a_start_has_scanned_are_back_after_its_repair() 
     let (mut log, _) = home.crash();
     repair(&mut log, Offset::ZERO, Some(&healthy));
     assert_eq!(log.producers_at(log.end()), healthy.producers_at(log.end()));
+}
+
+#[test]
+fn a_segment_with_a_wrong_name_gets_its_name_back() {
+    for (segment, name) in [(0, 1), (1, 11), (1, 1_010), (2, 21), (2, 1_020)] {
+        let home = Home::new(small());
+        home.close(segments(&home, &[1, 2, 3]));
+        let files = home.files(".log");
+        std::fs::rename(&files[segment], home.path().join(format!("{name:020}.log"))).unwrap();
+        let log = reopened(&home, 30);
+        assert_eq!((bases(&log), home.files(".log")), (vec![0, 10, 20], files), "{name}");
+    }
+}
+
+#[test]
+fn a_changed_note_of_the_start_deletes_nothing() {
+    let home = Home::new(small());
+    let mut log = segments(&home, &[1, 2]);
+    log.allow_purge_points();
+    log.advance_start(Offset(1));
+    home.close(log);
+    assert_eq!(reopened(&home, 20).start(), Offset(1));
+    let note = home.files(".start").remove(0);
+    std::fs::rename(&note, note.to_string_lossy().replace("0001.", "0009.")).unwrap();
+    assert_eq!(reopened(&home, 20).start(), Offset::ZERO);
 }
