@@ -19,9 +19,8 @@ use super::{aborted_checksums, checkpoint};
 use crate::fs::{self, File};
 use crate::limits::FLUSH_SEGMENTS;
 
-/// The size of an active segment from which writing a producer snapshot at a stop is worth an
-/// fsync.
-const SNAPSHOT_WORTH: u64 = 4 << 20;
+/// The size of an active segment from which a producer snapshot at a stop costs less than checking its batches at the start.
+const SNAPSHOT_WORTH: u64 = 128 << 10;
 
 /// Flushes a log up to its end at the time when the job was created. Report success to the log's
 /// `flushed_up_to`. After a failure the state of the disk is unknown, since a second fsync may

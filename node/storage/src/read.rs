@@ -132,7 +132,7 @@ impl Search<'_> {
     }
 
     /// Whether the batch ends with the offset, and the file with the batch.
-    pub fn is_last_of_file(self) -> bool {
+    pub fn is_last_of_file(&self) -> bool {
         self.header().is_ok_and(|(position, header)| {
             (header.last_offset(), position + header.size as u64) == (self.offset, self.size)
         })

@@ -81,8 +81,9 @@ impl SegmentedLog {
         log.remove_void_snapshots(snapshots, state);
         outdated.into_iter().for_each(|imprint| log.note_outdated(imprint));
         log.fit_holes();
-        if log.has_hole_in(log.active.base, log.end()) {
-            // So that an operator can put the segment back without losing later records.
+        // A compacted segment must keep its size, and an operator may put a damaged one back.
+        if log.imprint_of(log.active.base).is_some() || log.has_hole_in(log.active.base, log.end())
+        {
             log.roll();
         }
         if has_aborted || recovery.with_markers.is_some() {

@@ -411,3 +411,18 @@ fn an_older_copy_of_a_compacted_segment_is_not_read_but_fetched_again() {
         assert_eq!(home.reopen(OpenState::default()).0.holes(), []);
     }
 }
+
+#[test]
+fn a_compacted_segment_that_was_the_last_at_a_stop_gets_no_more_records() {
+    let home = Home::new(small());
+    let (mut log, _) = purged(&home);
+    log.roll();
+    let flushed = log.flush_job().run().unwrap();
+    log.flushed_up_to(flushed);
+    clean(&mut log, ORDER);
+    home.close(log);
+    let (mut log, _) = home.reopen(OpenState::default());
+    put(&mut log, 1, &[("eve", Some("3"))]);
+    log.roll();
+    assert_eq!(table(&log).len(), 3);
+}
