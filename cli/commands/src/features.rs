@@ -5,7 +5,7 @@ use kraft_admin::report::Failure;
 use kraft_admin::requests::features::{self, Change, Row};
 use kraft_admin::{block_on, key_value};
 use kraft_local::target::Target;
-use kraft_model::metadata::FeatureUpdate;
+use kraft_model::metadata::{FeatureUpdate, FormatLevel};
 
 /// Show and change the levels of features; raise the format level after an upgrade
 ///
@@ -71,13 +71,25 @@ pub fn run(args: &FeaturesArgs) -> Result<(), Failure> {
     }
     let changes = block_on(async {
         if updates.is_empty() {
-            updates.push(features::newest_format(&client).await?);
+            let newest = features::newest_format(&client).await?;
+            hint_at_newer_level(&newest);
+            updates.push(newest);
         }
         features::update(&client, &updates, is_dry_run).await
     })?;
     args.output.answer(&changes, |changes| {
         changes.iter().map(|change| sentence(change, is_dry_run)).collect::<Vec<_>>().join("\n")
     })
+}
+
+fn hint_at_newer_level(FeatureUpdate { level, .. }: &FeatureUpdate) {
+    if FormatLevel(*level) < FormatLevel::NEWEST {
+        eprintln!(
+            "note: no broker offers more than level {level}, and this program knows level {}. \
+             Upgrade the nodes; those that cannot log in to each other say so in their logs.",
+            FormatLevel::NEWEST
+        );
+    }
 }
 
 fn sentence(Change { name, from, to }: &Change, is_dry_run: bool) -> String {

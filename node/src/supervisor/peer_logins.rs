@@ -44,7 +44,8 @@ pub fn passes(
     let to_brokers = load(Some(&config.inter_broker_listener));
     // The only voter may be the only node, which needs no login. Other nodes warn for themselves.
     let is_only_voter = config.roles.controller && config.voters.len().max(log.voters().len()) == 1;
-    for (listener, why) in faults.iter().filter(|_| !is_only_voter) {
+    let may_be_alone = is_only_voter && config.roles.broker;
+    for (listener, why) in faults.iter().filter(|_| !may_be_alone) {
         let needed = FormatLevel::PEER_LOGINS;
         warn!(%listener, %why, "nodes cannot log in to each other, which they must from format level {needed} on");
         if level.is_some_and(|level| level < needed) {

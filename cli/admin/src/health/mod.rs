@@ -150,7 +150,7 @@ impl Health {
             it.replicas.iter().any(|id| !it.isr.contains(id) && !it.adding.contains(id))
         };
         let unclean = "start their brokers; 'kraft partitions elect --unclean TOPIC' goes on without them, and can lose records";
-        let wait = "start the brokers that are down, then run 'kraft wait'";
+        let wait = "start the brokers that are down, then run 'kraft wait'; if all run, the log of the one that lags says why";
         let has_broker = |it: &Partition| it.replicas.iter().any(|&id| survey.is_alive(id));
         let lost =
             "start their brokers; if these are gone, so are the records: kraft topics delete TOPIC";

@@ -10,13 +10,16 @@ use super::harms::Harm;
 use super::run::Run;
 use crate::damage::files::copy;
 
+/// A cell, the number of its cluster, and what was wrong.
+type Failed = (Cell, usize, String);
+
 #[derive(Default)]
 pub struct Report {
     right: usize,
     /// How many cells of each family had nothing to harm.
     spared: BTreeMap<String, usize>,
     /// By step and problem: the cell, its cluster, and details.
-    failed: BTreeMap<(String, String), Vec<(Cell, usize, String)>>,
+    failed: BTreeMap<(String, String), Vec<Failed>>,
     /// Clusters in which a node has panicked.
     panicked: Vec<usize>,
 }
