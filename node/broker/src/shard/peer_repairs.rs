@@ -42,7 +42,10 @@ impl Shard {
                 self.step(id, Event::Overruled { leader: peer, objection })
             }
             Repair::Purged(point) => self.purged(peer, id, point),
-            Repair::Adopted(point) => self.note_adopted(peer, id, point),
+            Repair::Adopted(point) => {
+                self.repairs.note_cleaned(peer, id, point);
+                self.note_adopted(peer, id, point);
+            }
             Repair::Wanted { from, to } => self.supply(peer, id, from, to),
             Repair::Found { from, supply } => self.found_records(peer, id, from, supply),
         }
@@ -71,9 +74,8 @@ impl Shard {
                 }
             }
         });
-        // C14: the records may lack tombstones that the other replica had.
-        if let Some(point) = slot.map(|it| it.log.purge_point()).filter(|point| from < point.0) {
-            self.send_repair(peer, id, Repair::Purged(point));
+        if let Some(log) = slot.map(|it| it.log.purged()) {
+            self.introduce_supply(peer, id, from, log);
         }
         let (peers, handle) = (self.outside.peers.clone(), self.handle.clone());
         drop(kraft_platform::spawn_blocking(move || {

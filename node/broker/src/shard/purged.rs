@@ -7,9 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use kraft_model::cleaner::{PurgePoint, Purging};
+use kraft_model::cleaner::{PurgePoint, PurgedLog, Purging};
+use kraft_model::metadata::FormatLevel;
 use kraft_model::replica::FetchPosition;
-use kraft_model::{NodeId, Shipped, TopicPartition};
+use kraft_model::{NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::Repair;
 use tracing::warn;
 
@@ -47,6 +48,23 @@ impl Shard {
             self.send_repair(follower, id, Repair::Purged(point));
         }
         serves
+    }
+
+    /// Precedes the records for a repair. They may lack tombstones that the other replica had, or have keys that it has deleted.
+    pub(super) fn introduce_supply(
+        &mut self,
+        peer: NodeId,
+        id: TopicPartition,
+        from: Offset,
+        log: PurgedLog,
+    ) {
+        if from < log.purge_point.0 {
+            self.send_repair(peer, id, Repair::Purged(log.purge_point));
+        }
+        let cleaned = log.purge_point.max(PurgePoint(log.clean_point));
+        if from < cleaned.0 && self.image.format_level() >= FormatLevel::PEER_LOGINS {
+            self.send_repair(peer, id, Repair::Adopted(cleaned));
+        }
     }
 
     /// The purge point of the leader, or of a replica that sends records for a repair.

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use kraft_model::cleaner::PurgePoint;
 use kraft_model::metadata::Brokers;
 use kraft_model::replica::Event;
-use kraft_model::{NodeId, Offset, TopicPartition};
+use kraft_model::{NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::{Repair, Supply, verify};
 use kraft_records::Records;
 use kraft_storage::{Hole, explain};
@@ -61,6 +62,8 @@ struct Attempt {
     holes: VecDeque<Hole>,
     /// The replicas that may have the first hole's records. The last one is being asked.
     sources: Vec<NodeId>,
+    /// C14: how far the one that is being asked has cleaned its log.
+    cleaned: PurgePoint,
     patch: Vec<Records>,
     /// Every other replica has responded that it lacks the records that are not in `patch`.
     is_final: bool,
@@ -73,6 +76,15 @@ impl Repairs {
     /// Whether the log's repair has only begun, and other replicas may have its records. That takes some seconds at most.
     pub fn is_likely(&self, id: TopicPartition) -> bool {
         self.logs.get(&id).is_some_and(|it| it.is_likely && it.pause < PAUSES.1)
+    }
+
+    /// A replica says this before it sends records.
+    pub fn note_cleaned(&mut self, peer: NodeId, id: TopicPartition, point: PurgePoint) {
+        let attempt = self.attempt.as_mut();
+        if let Some(attempt) = attempt.filter(|it| it.id == id && it.sources.last() == Some(&peer))
+        {
+            attempt.cleaned = point;
+        }
     }
 
     pub fn next_due(&self) -> Option<Instant> {
@@ -144,6 +156,7 @@ impl Shard {
             offset,
             holes,
             sources,
+            cleaned: PurgePoint::default(),
             patch,
             is_final,
             accepts_loss,
@@ -170,6 +183,7 @@ impl Shard {
                     if is_there && self.send_repair(source, attempt.id, Repair::Wanted { from, to })
                     {
                         attempt.deadline = Some(self.now + PATIENCE);
+                        attempt.cleaned = PurgePoint::default();
                         self.repairs.attempt = Some(attempt);
                         return;
                     }
@@ -199,7 +213,14 @@ impl Shard {
         if !is_awaited || (attempt.id, hole.from) != (id, from) {
             return;
         }
+        // C14: an older copy has keys whose tombstones this log has removed. It is the last resort, as giving records up is.
+        let is_usable = self.slots.get(&id).is_some_and(|slot| {
+            let is_last = attempt.is_final && attempt.sources.len() == 1;
+            slot.log.purge_point().serves(Shipped, attempt.cleaned, from)
+                || is_last && slot.settings.unclean
+        });
         match supply {
+            Supply::Records(_) if !is_usable => _ = attempt.sources.pop(),
             Supply::Records(it) if (it.base..it.end).contains(&from) && verify(&it).is_ok() => {
                 hole.from = it.end;
                 if hole.from >= hole.to {

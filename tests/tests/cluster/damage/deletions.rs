@@ -1,15 +1,25 @@
 //! Damage deletes nothing, and neither an older copy nor a new one undoes a deletion.
 
 use std::fs;
+use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use kraft_tests::eventually;
 
 use super::files::copy;
-use super::operator::Operator;
+use super::operator::{IN_RECORDS, Operator};
 
 /// The byte of a batch whose lowest bit makes its largest timestamp 35 years earlier.
 const IN_MAX_TIMESTAMP: usize = 37;
+
+/// Settings with which compaction removes tombstones at once.
+const EAGER: &str =
+    "--set segment.ms=1 --set delete.retention.ms=0 --set min.cleanable.dirty.ratio=0";
+
+/// Whether the segment has the word "deleted". `None` if its file is gone.
+fn has_deleted(segment: &Path) -> Option<bool> {
+    fs::read(segment).ok().map(|bytes| bytes.windows(7).any(|it| it == b"deleted"))
+}
 
 #[test]
 fn a_trim_by_time_keeps_young_records_whose_timestamp_is_damaged_on_the_leader() {
@@ -38,13 +48,11 @@ fn a_broker_from_a_backup_does_not_bring_a_deleted_group_back() {
     kafka.while_down(2, || copy(&data, &backup));
     kafka.run("wait");
     kafka.run("groups delete deleted");
-    let eager = "--set segment.ms=1 --set delete.retention.ms=0 --set min.cleanable.dirty.ratio=0";
-    kafka.run(&format!("topics alter __consumer_offsets {eager}"));
+    kafka.run(&format!("topics alter __consumer_offsets {EAGER}"));
     eventually("compaction has removed the tombstones", || {
         commit("kept");
-        let has_it = |bytes: Vec<u8>| bytes.windows(7).any(|it| it == b"deleted");
         let mut segments = (2..=4).flat_map(|node| kafka.segments(node, "__consumer_offsets-0"));
-        segments.all(|it| fs::read(it).is_ok_and(|bytes| !has_it(bytes))).then_some(())
+        segments.all(|it| has_deleted(&it) == Some(false)).then_some(())
     });
     kafka.while_down(2, || {
         fs::remove_dir_all(&data).expect("it is ours");
@@ -56,6 +64,41 @@ fn a_broker_from_a_backup_does_not_bring_a_deleted_group_back() {
         Some(kafka.run("groups list")).filter(|it| it.contains("kept"))
     });
     assert!(!groups.contains("deleted"), "{groups}");
+}
+
+#[test]
+fn a_hole_is_not_filled_from_an_older_copy_with_deleted_keys() {
+    let kafka = Operator::up("--controllers 1 --brokers 2 --set log.cleaner.backoff.ms=100");
+    kafka.create("3,2", "-c cleanup.policy=compact -c min.insync.replicas=1");
+    let record = |key, value| format!(r#"{{"key": "{key}", "value": {value}}}"#);
+    kafka.write(1, &[record("kept", r#""value""#), record("deleted", r#""value""#)].join("\n"));
+    let (log, backup) = (kafka.data(2).join("t-0"), kafka.0.dir.path().join("backup"));
+    eventually("the follower has the records", || {
+        kafka.segments(2, "t-0").iter().any(|it| has_deleted(it) == Some(true)).then_some(())
+    });
+    copy(&log, &backup);
+    kafka.write(1, &record("deleted", "null"));
+    kafka.run(&format!("topics alter t {EAGER}"));
+    eventually("compaction has removed the tombstone", || {
+        kafka.write(1, &record("later", r#""value""#));
+        let mut segments = (2..=3).flat_map(|node| kafka.segments(node, "t-0"));
+        segments.all(|it| has_deleted(&it) == Some(false)).then_some(())
+    });
+    kafka.run("topics alter t --set cleanup.policy=delete");
+    kafka.while_down(2, || {
+        fs::remove_dir_all(&log).expect("it is ours");
+        fs::rename(&backup, &log).expect("it is ours");
+        eventually("the leader has a hole", || {
+            kafka.flip(3, "t-0", 0, IN_RECORDS);
+            kafka.offsets().is_none().then_some(())
+        });
+    });
+    let is_repaired = eventually("the leader has asked the follower", || {
+        let said = fs::read_to_string(kafka.data(3).with_file_name("node.log")).ok()?;
+        let is_repaired = said.contains("the log is repaired");
+        (is_repaired || said.contains("no replica has these")).then_some(is_repaired)
+    });
+    assert!(!is_repaired);
 }
 
 #[test]

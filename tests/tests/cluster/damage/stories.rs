@@ -178,7 +178,8 @@ fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_
     assert!(
         cluster.kraft(&allow).arg(cluster.bootstrap()).output().expect("it runs").status.success()
     );
-    eventually("consumers get past it", || (fetch(0) == (0, vec![0, 2, 3])).then_some(()));
+    eventually("consumers get past it", || fetch(0).1.starts_with(&[0, 2]).then_some(()));
+    assert_eq!(fetch(3), (0, vec![3]));
     assert_eq!(cluster.node(1).metric("kraft_log_records_given_up_total"), Some(1));
 }
 

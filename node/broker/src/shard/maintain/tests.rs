@@ -155,6 +155,7 @@ async fn a_round_of_retention_continues_where_its_time_slice_has_ended() {
         let view = View { partition, min_isr: 1, brokers, flush_before_ack: true };
         shard.step(id, Event::View(Box::new(view)));
     }
+    shard.maintenance.first_retention_at = shard.now;
     for checked in 1..=2 {
         shard.now = shard.maintenance.retention_at;
         shard.maintain();
