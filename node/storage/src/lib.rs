@@ -32,6 +32,7 @@ mod flush_limit;
 mod free_space;
 pub mod fs;
 mod hole;
+mod imprint;
 mod index;
 mod jobs;
 mod lease;
@@ -70,6 +71,7 @@ mod verified;
 mod verify;
 mod view;
 mod voters;
+mod window;
 
 pub use aborted::AbortedTransaction;
 pub use checkpoint::{Checkpoint, PartitionOffsets};

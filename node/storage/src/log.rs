@@ -22,11 +22,11 @@ use kraft_model::{EpochEnd, Offset};
 
 use super::aborted_checksums::AbortedIndex;
 use super::appended::Appended;
-use super::cleaner::Imprint;
 use super::error::StorageError;
 use super::files::{FileKind, OpenFiles};
 use super::flush_limit::FlushLimits;
 use super::hole::Hole;
+use super::imprint::Imprint;
 use super::lease::Grant;
 use super::limits::MANY_SEGMENTS;
 use super::log_path::LogPath;

@@ -5,20 +5,13 @@
 //! *torn tail*, and no flushed record is lost. Anything else was once a valid batch: *damage*.
 
 use std::io;
-use std::ops::Range;
 
 use kraft_model::Offset;
 
 use crate::fs::File;
 use crate::valid::ValidBatch;
-use crate::verify::OUT_OF_ORDER;
-use kraft_records::{BatchError, HEADER, LONGEST_MARKER_BATCH, RecordBatch};
-
-/// Bytes read at once. A larger batch is read whole.
-const CHUNK: usize = 1 << 20;
-
-/// The first read of a file is this small, because often one batch is wanted. Each further one is four times as large.
-const FIRST_CHUNK: usize = 1 << 12;
+use crate::window::{CHUNK, Window};
+use kraft_records::{BatchError, HEADER, RecordBatch};
 
 /// The size of a block, which a disk writes completely or not at all.
 const SECTOR: u64 = 512;
@@ -119,77 +112,7 @@ pub fn former_end(file: &File, position: u64, at_least: Offset) -> io::Result<Of
     Ok(end)
 }
 
-/// Reads a file in large pieces.
-pub(super) struct Window<'a> {
-    file: &'a File,
-    size: u64,
-    bytes: Vec<u8>,
-    start: u64,
-    chunk: usize,
-}
-
-impl<'a> Window<'a> {
-    pub fn new(file: &'a File, size: u64) -> Window<'a> {
-        Window { file, size, bytes: Vec::new(), start: 0, chunk: FIRST_CHUNK }
-    }
-
-    /// `count` bytes at `position`, or fewer at the file's end.
-    pub fn at(&mut self, position: u64, count: usize) -> io::Result<&[u8]> {
-        let left = self.size.saturating_sub(position) as usize;
-        let count = count.min(left);
-        let held = position >= self.start
-            && position + count as u64 <= self.start + self.bytes.len() as u64;
-        if !held {
-            self.bytes = self.file.read_at(position, count.max(self.chunk.min(left)))?;
-            // Behind a large batch, most of a chunk would be read again with the next one.
-            let is_large = count > CHUNK / 16;
-            self.chunk = if is_large { FIRST_CHUNK } else { (4 * self.chunk).min(CHUNK) };
-            self.start = position;
-        }
-        let from = (position - self.start) as usize;
-        Ok(&self.bytes[from..from + count])
-    }
-
-    /// What the header at `position` says.
-    pub fn header(&mut self, position: u64) -> io::Result<Result<RecordBatch, BatchError>> {
-        Ok(RecordBatch::read_header(self.at(position, LONGEST_MARKER_BATCH)?))
-    }
-
-    /// The batch at `position`, if it is valid, begins at `base`, and has at least this epoch.
-    pub fn batch(
-        &mut self,
-        position: u64,
-        base: Offset,
-        epoch: i32,
-    ) -> io::Result<Result<ValidBatch, BatchError>> {
-        let header = match self.header(position)? {
-            Ok(header) => header,
-            Err(error) => return Ok(Err(error)),
-        };
-        if header.base != base {
-            return Ok(Err(OUT_OF_ORDER));
-        }
-        if header.leader_epoch.0 < epoch {
-            return Ok(Err(BatchError::Malformed("the leader epoch goes back")));
-        }
-        if header.size as u64 > self.size - position {
-            return Ok(Err(BatchError::Short { have: (self.size - position) as usize }));
-        }
-        Ok(ValidBatch::read(self.at(position, header.size)?, base))
-    }
-
-    /// The batch at `position`, if it is valid and begins at one of these offsets.
-    pub fn valid_batch(
-        &mut self,
-        position: u64,
-        bases: Range<Offset>,
-    ) -> io::Result<Option<ValidBatch>> {
-        match RecordBatch::read_header(self.at(position, HEADER)?) {
-            Ok(it) if bases.contains(&it.base) => Ok(self.batch(position, it.base, i32::MIN)?.ok()),
-            _ => Ok(None),
-        }
-    }
-
+impl Window<'_> {
     /// Decides between an incomplete write and damage.
     fn judge(&mut self, position: u64, end: Offset, error: BatchError) -> io::Result<Verdict> {
         if self.has_hole(position)? {

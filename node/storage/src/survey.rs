@@ -8,10 +8,10 @@ use kraft_model::epochs::EpochCache;
 use kraft_records::BatchError;
 
 use crate::fs::File;
-use crate::scan::Window;
 use crate::segment::Segment;
 use crate::valid::ValidBatch;
 use crate::verify::WRONG_EPOCH;
+use crate::window::Window;
 
 /// Valid batches that follow each other.
 #[derive(Clone, PartialEq, Eq, Debug)]

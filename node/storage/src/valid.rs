@@ -5,15 +5,15 @@
 //! is known from elsewhere.
 
 use std::io;
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
 use kraft_model::{Bug, LeaderEpoch, Offset, Rules, Shipped};
-use kraft_records::{BatchError, RecordBatch, Records};
+use kraft_records::{BatchError, HEADER, RecordBatch, Records};
 
 use crate::fs::File;
-use crate::scan::Window;
 use crate::verify::{OUT_OF_ORDER, not_a_batch};
+use crate::window::Window;
 
 /// A batch whose checksum is right, and which begins where the one before it ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,6 +45,43 @@ impl Deref for ValidBatch {
 
     fn deref(&self) -> &RecordBatch {
         &self.0
+    }
+}
+
+impl Window<'_> {
+    /// The batch at `position`, if it is valid, begins at `base`, and has at least this epoch.
+    pub fn batch(
+        &mut self,
+        position: u64,
+        base: Offset,
+        epoch: i32,
+    ) -> io::Result<Result<ValidBatch, BatchError>> {
+        let header = match self.header(position)? {
+            Ok(header) => header,
+            Err(error) => return Ok(Err(error)),
+        };
+        if header.base != base {
+            return Ok(Err(OUT_OF_ORDER));
+        }
+        if header.leader_epoch.0 < epoch {
+            return Ok(Err(BatchError::Malformed("the leader epoch goes back")));
+        }
+        if header.size as u64 > self.size - position {
+            return Ok(Err(BatchError::Short { have: (self.size - position) as usize }));
+        }
+        Ok(ValidBatch::read(self.at(position, header.size)?, base))
+    }
+
+    /// The batch at `position`, if it is valid and begins at one of these offsets.
+    pub fn valid_batch(
+        &mut self,
+        position: u64,
+        bases: Range<Offset>,
+    ) -> io::Result<Option<ValidBatch>> {
+        match RecordBatch::read_header(self.at(position, HEADER)?) {
+            Ok(it) if bases.contains(&it.base) => Ok(self.batch(position, it.base, i32::MIN)?.ok()),
+            _ => Ok(None),
+        }
     }
 }
 

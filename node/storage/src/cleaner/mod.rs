@@ -22,7 +22,6 @@ mod points;
 mod staging;
 mod swap;
 
-pub(super) use imprints::Imprint;
 pub(super) use job::Group;
 pub use job::{CleanJob, Cleaned, CleaningOrder};
 pub(super) use output::Output;

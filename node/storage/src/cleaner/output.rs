@@ -6,11 +6,11 @@ use std::time::SystemTime;
 
 use kraft_model::{LeaderEpoch, Offset};
 
-use super::Imprint;
 use crate::aborted::Aborted;
 use crate::aborted_checksums::Checksum;
 use crate::files::FileKind;
 use crate::fs::{self, File};
+use crate::imprint::Imprint;
 use crate::index::Entry;
 use crate::limits::{CLEANER_LEAVES, CLEANER_READ};
 use crate::read::not_a_batch;

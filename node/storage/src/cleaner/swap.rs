@@ -7,7 +7,6 @@ use std::time::Instant;
 use kraft_model::Offset;
 use kraft_model::cleaner::{Dirt, PurgePoint, is_cleanable};
 
-use super::Imprint;
 use super::batches::Pace;
 use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
 use super::points;
@@ -15,6 +14,7 @@ use super::staging::Swap;
 use crate::error::StorageError;
 use crate::files::FileKind;
 use crate::fs;
+use crate::imprint::Imprint;
 use crate::lease::Lease;
 use crate::log::SegmentedLog;
 use crate::log_path::LogPath;

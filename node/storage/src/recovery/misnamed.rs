@@ -7,8 +7,8 @@ use kraft_model::Offset;
 use crate::files::FileKind;
 use crate::fs;
 use crate::log::SegmentedLog;
-use crate::scan::Window;
 use crate::segment::Segment;
+use crate::window::Window;
 
 impl SegmentedLog {
     /// Gives segments their names back. Only those are read that have no time index of the same name: `indexed` has the others.

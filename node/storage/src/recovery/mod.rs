@@ -14,10 +14,10 @@ use std::sync::Arc;
 
 use kraft_model::Offset;
 
-use crate::cleaner::Imprint;
 use crate::error::{Context, StorageError, is_damage};
 use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
+use crate::imprint::Imprint;
 use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
 use crate::scan::{ScanStart, Verdict, former_end, scan_below};

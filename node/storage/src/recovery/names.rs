@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use kraft_model::Offset;
 use kraft_model::cleaner::PurgePoint;
 
-use crate::cleaner::{Imprint, REPLACED, Swap, is_unfinished};
+use crate::cleaner::{REPLACED, Swap, is_unfinished};
 use crate::error::{Context, StorageError};
 use crate::hole::Hole;
+use crate::imprint::Imprint;
 use crate::log::SegmentedLog;
 use crate::truncate::{RESTARTING, restart_path};
 use crate::truncation_notes::TruncationNote;

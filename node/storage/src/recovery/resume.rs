@@ -11,8 +11,9 @@ use crate::files::FileKind;
 use crate::fs::File;
 use crate::log::SegmentedLog;
 use crate::producers::{latest_snapshot, remove_snapshots_at};
-use crate::scan::{Scan, Verdict, Window};
+use crate::scan::{Scan, Verdict};
 use crate::segment::{ActiveSegment, Segment};
+use crate::window::Window;
 
 impl Opening<'_> {
     /// The latest resume point, and the number of its segment.

@@ -8,11 +8,11 @@ use std::time::Duration;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{Offset, TopicId};
 
-use crate::cleaner::Imprint;
 use crate::error::{Context, StorageError};
 use crate::files::{FileKind, REPORTED};
 use crate::fs;
 use crate::hole::Hole;
+use crate::imprint::Imprint;
 use crate::log::SegmentedLog;
 use crate::segment::{ActiveSegment, LogFiles, MaxTimestamp, Segment};
 use crate::survey::{Epochs, Survey, between};

@@ -15,9 +15,11 @@
 mod check;
 mod derived;
 mod holes;
+mod job;
 mod replace;
 mod rewrite;
 mod writer;
 
 pub use check::{CheckJob, Checked, Findings, Flaw};
-pub use rewrite::{RepairJob, Repaired};
+pub use job::RepairJob;
+pub use rewrite::Repaired;

@@ -5,7 +5,8 @@ use std::io;
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
 
-use super::rewrite::{Change, RepairJob, Repaired};
+use super::RepairJob;
+use super::rewrite::{Change, Repaired};
 use crate::error::StorageError;
 use crate::files::FileKind;
 use crate::hole::Hole;

@@ -9,11 +9,11 @@ use std::time::SystemTime;
 
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
-use kraft_records::{RecordBatch, Records};
+use kraft_records::RecordBatch;
 
+use super::RepairJob;
 use super::writer::Writer;
 use crate::aborted::AbortedRanges;
-use crate::aborted_checksums::Checksum;
 use crate::cleaner::{Group, Output, Staging};
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
@@ -22,38 +22,12 @@ use crate::hole::Hole;
 use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
 use crate::room::room;
-use crate::segment::{LogFiles, Segment};
+use crate::segment::Segment;
 use crate::survey::{Epochs, Run, Survey};
 use crate::valid::Batches;
 
 /// A valid beginning of this size stays a segment of its own, and is not copied.
 const LARGE_FRONT: u64 = 64 << 20;
-
-/// Prepares a new segment, on a thread that may wait for the disk.
-pub struct RepairJob {
-    pub(super) log: LogFiles,
-    pub(super) lease: Lease,
-    pub(super) segment: Segment,
-    /// Records below the log's start need no repair.
-    pub(super) start: Offset,
-    /// The holes that already have their files.
-    pub(super) bridged: Vec<Hole>,
-    pub(super) epochs: EpochCache,
-    pub(super) interval_bytes: u32,
-    /// That of the segment's index of aborted transactions.
-    pub(super) aborted: Option<Checksum>,
-    /// C15: the segment's own batches count only if nothing better will come.
-    pub(super) is_outdated: bool,
-    pub(super) imprint: Option<u64>,
-    /// Nothing is damaged. The segment is divided at the log's start, so that its deleted beginning can go.
-    pub(super) divides_at_start: bool,
-    /// Committed records of other replicas, in order.
-    pub patch: Vec<Records>,
-    /// Records that are still missing are given up: they leave a gap, as compacted ones do.
-    pub accepts_loss: bool,
-    /// Batches of which only the leader epoch is wrong get that of the log. For records that no other replica has.
-    pub corrects_epochs: bool,
-}
 
 /// The result of a [`RepairJob`], for [`PartitionLog::repaired`](crate::PartitionLog::repaired).
 pub struct Repaired {

@@ -68,7 +68,12 @@ fn a_broker_from_a_backup_does_not_bring_a_deleted_group_back() {
 
 #[test]
 fn a_hole_is_not_filled_from_an_older_copy_with_deleted_keys() {
-    let kafka = Operator::up("--controllers 1 --brokers 2 --set log.cleaner.backoff.ms=100");
+    let settings = "--set log.cleaner.backoff.ms=100 --set log.scrub.interval.ms=100";
+    let kafka = Operator::up(&format!("--controllers 1 --brokers 2 {settings}"));
+    let has_said = |words| {
+        let said = fs::read_to_string(kafka.data(3).with_file_name("node.log"));
+        said.is_ok_and(|it| it.contains(words))
+    };
     kafka.create("3,2", "-c cleanup.policy=compact -c min.insync.replicas=1");
     let record = |key, value| format!(r#"{{"key": "{key}", "value": {value}}}"#);
     kafka.write(1, &[record("kept", r#""value""#), record("deleted", r#""value""#)].join("\n"));
@@ -84,21 +89,18 @@ fn a_hole_is_not_filled_from_an_older_copy_with_deleted_keys() {
         let mut segments = (2..=3).flat_map(|node| kafka.segments(node, "t-0"));
         segments.all(|it| has_deleted(&it) == Some(false)).then_some(())
     });
+    // No later cleaning writes the first segment again.
     kafka.run("topics alter t --set cleanup.policy=delete");
     kafka.while_down(2, || {
         fs::remove_dir_all(&log).expect("it is ours");
         fs::rename(&backup, &log).expect("it is ours");
-        eventually("the leader has a hole", || {
-            kafka.flip(3, "t-0", 0, IN_RECORDS);
-            kafka.offsets().is_none().then_some(())
-        });
+        kafka.flip(3, "t-0", 0, IN_RECORDS);
+        eventually("the leader has a hole", || has_said("records are damaged").then_some(()));
     });
-    let is_repaired = eventually("the leader has asked the follower", || {
-        let said = fs::read_to_string(kafka.data(3).with_file_name("node.log")).ok()?;
-        let is_repaired = said.contains("the log is repaired");
-        (is_repaired || said.contains("no replica has these")).then_some(is_repaired)
+    eventually("the leader has asked the follower", || {
+        (has_said("the log is repaired") || has_said("no replica has these")).then_some(())
     });
-    assert!(!is_repaired);
+    assert!(!has_said("the log is repaired"));
 }
 
 #[test]
