@@ -139,10 +139,12 @@ async function largeCluster(page, url) {
     const replicas = [at % 30, (at + 1) % 30, (at + 2) % 30]
     return [`topic-${Math.floor(at / 12)}/${at % 12}`, { leader: replicas[0], replicas, isr: replicas.slice(0, at === 11_999 ? 2 : 3) }]
   }))
-  const body = `event: change\ndata: ${JSON.stringify({ nodes, partitions, faults: [] })}\n\n`
+  const stuck = [{ what: 'topic-7/0: consumers stop at offset 12', next: 'start broker 3' }]
+  const body = `event: change\ndata: ${JSON.stringify({ nodes, partitions, faults: [], stuck })}\n\n`
   await page.route('**/events', (route) => route.fulfill({ contentType: 'text/event-stream', body }))
   await page.goto(url)
   await page.getByText('of 1,000 topics').waitFor()
+  await page.getByRole('alert').getByText('Next: start broker 3').waitFor()
   assert.equal(await page.locator('#matrix .topic a').first().textContent(), 'topic-999')
   assert.ok(await page.locator('*').count() < 10_000)
   assert.ok(await page.locator('#cluster').evaluate((it) => it.scrollWidth <= it.clientWidth), 'all brokers are in view')

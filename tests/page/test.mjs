@@ -27,7 +27,7 @@ const brokerOf = async (page, name) => Number((await page.locator(leaderOf(name)
 async function open(url) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 760 }, colorScheme: 'light' })
   page.setDefaultTimeout(20_000)
-  page.on('pageerror', (error) => errors.push(error.message))
+  page.on('pageerror', (error) => errors.push(error.stack))
   page.on('console', (message) => message.type() === 'error' && errors.push(message.text()))
   await page.goto(url)
   return page
