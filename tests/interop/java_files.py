@@ -187,7 +187,9 @@ def check_commands():
     given = arguments("OLD", "ssl.truststore.location=old.jks")
     assert b"orders" in javas(given)
     refused = subprocess.run([KRAFT, "topics", "list", *given], capture_output=True, text=True, timeout=60, check=False)
-    assert refused.returncode == 1 and "version 1" in refused.stderr and "-extfile" in refused.stderr, refused
+    assert refused.returncode == 1 and "subjectAltName" in refused.stderr, refused
+    any_name = arguments("OLD", "ssl.truststore.location=old.jks", "ssl.endpoint.identification.algorithm=")
+    assert b"orders" in run(KRAFT, "topics", "list", *any_name)
 
 
 def main():

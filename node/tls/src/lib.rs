@@ -22,6 +22,7 @@ mod store;
 mod stream;
 mod trust;
 mod verify;
+mod version_1;
 
 pub use certificate::{Facts, Fingerprint, facts, fingerprint};
 pub use client::{Client, check_own_certificate};

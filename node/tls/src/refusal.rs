@@ -20,8 +20,7 @@ fn explanation(error: &Error) -> Option<String> {
         Error::InvalidCertificate(cause) => cause,
         Error::AlertReceived(AlertDescription::CertificateUnknown) => {
             return Some(format!(
-                "{error}: the other side refuses the certificate in ssl.keystore.location, and its log says why. \
-                 If that has X.509 version 1, {REISSUE}"
+                "{error}: the other side refuses the certificate in ssl.keystore.location, and its log says why"
             ));
         }
         _ => return None,
@@ -42,8 +41,8 @@ fn explanation(error: &Error) -> Option<String> {
             return Some(format!("{INVALID}: {ALGORITHMS}"));
         }
         Cause::BadSignature => {
-            "an authority of the same name has another key, or a key of RSA has less than 2048 bits; check \
-             ssl.truststore.location"
+            "an authority of the same name has another key, a key of RSA has less than 2048 bits, or the signature \
+             has SHA-1; check ssl.truststore.location"
         }
         Cause::InvalidPurpose | Cause::InvalidPurposeContext { .. } => {
             "issue it again with serverAuth for a broker, or clientAuth for a client, in its extendedKeyUsage"
@@ -60,10 +59,9 @@ const ALGORITHMS: &str = "kraft cannot verify its kind of signature, such as SHA
 /// The causes for which rustls passes on the error of its verifier.
 fn of_verifier(error: &webpki::Error) -> Option<String> {
     let (cause, remedy) = match error {
-        webpki::Error::UnsupportedCertVersion => (
-            "it or an intermediate authority has X.509 version 1 or 2, which kraft cannot verify",
-            REISSUE,
-        ),
+        webpki::Error::UnsupportedCertVersion => {
+            ("it has X.509 version 2, or an intermediate authority has version 1 or 2", REISSUE)
+        }
         webpki::Error::CaUsedAsEndEntity => (
             "it is marked as an authority (CaUsedAsEndEntity), as self-signed ones are",
             "add the certificate itself to ssl.truststore.location",

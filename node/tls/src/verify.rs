@@ -22,6 +22,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use crate::certificate::{Facts, Fingerprint, facts, fingerprint};
 use crate::store::pem_certificates;
 use crate::trust;
+use crate::version_1::Version1;
 
 /// The contents of a certificate, if it is valid now and one of these authorities has issued it. Both are in PEM.
 ///
@@ -137,19 +138,23 @@ impl ServerCertVerifier for OfServers {
     ) -> Result<ServerCertVerified, Error> {
         match &self.trusted {
             Trusted::Store { known, authorities, any_name } => {
-                let certificate = ParsedCertificate::try_from(end_entity)?;
-                if !known.has_valid(end_entity, now, Role::Server) {
-                    verify_server_cert_signed_by_trust_anchor(
-                        &certificate,
+                let old = Version1::of(end_entity);
+                match &old {
+                    _ if known.has_valid(end_entity, now, Role::Server) => {}
+                    Some(old) => old.check(&known.0, &self.algorithms, now)?,
+                    None => verify_server_cert_signed_by_trust_anchor(
+                        &ParsedCertificate::try_from(end_entity)?,
                         authorities,
                         intermediates,
                         now,
                         self.algorithms.all,
-                    )?;
+                    )?,
                 }
-                if !(*any_name || self.reads_common_name && has_only_common_name(end_entity, name))
-                {
-                    verify_server_name(&certificate, name)?;
+                match old {
+                    _ if *any_name => {}
+                    _ if self.reads_common_name && has_only_common_name(end_entity, name) => {}
+                    Some(_) => return Err(CertificateError::NotValidForName.into()),
+                    None => verify_server_name(&ParsedCertificate::try_from(end_entity)?, name)?,
                 }
             }
             Trusted::Pinned(hash) => {
@@ -168,7 +173,10 @@ impl ServerCertVerifier for OfServers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        match Version1::of(certificate) {
+            Some(old) => old.verify_tls12_signature(message, signature, &self.algorithms),
+            None => verify_tls12_signature(message, certificate, signature, &self.algorithms),
+        }
     }
 
     fn verify_tls13_signature(
@@ -177,7 +185,10 @@ impl ServerCertVerifier for OfServers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        match Version1::of(certificate) {
+            Some(old) => old.verify_tls13_signature(message, signature, &self.algorithms),
+            None => verify_tls13_signature(message, certificate, signature, &self.algorithms),
+        }
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -190,6 +201,7 @@ impl ServerCertVerifier for OfServers {
 pub struct OfClients {
     known: Known,
     inner: Arc<dyn ClientCertVerifier>,
+    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl OfClients {
@@ -197,7 +209,8 @@ impl OfClients {
         known: Vec<CertificateDer<'static>>,
         inner: Arc<dyn ClientCertVerifier>,
     ) -> OfClients {
-        OfClients { known: Known(known), inner }
+        let algorithms = trust::ring().signature_verification_algorithms;
+        OfClients { known: Known(known), inner, algorithms }
     }
 }
 
@@ -220,10 +233,12 @@ impl ClientCertVerifier for OfClients {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match self.known.has_valid(end_entity, now, Role::Client) {
-            true => Ok(ClientCertVerified::assertion()),
-            false => self.inner.verify_client_cert(end_entity, intermediates, now),
+        match Version1::of(end_entity) {
+            _ if self.known.has_valid(end_entity, now, Role::Client) => {}
+            Some(old) => old.check(&self.known.0, &self.algorithms, now)?,
+            None => return self.inner.verify_client_cert(end_entity, intermediates, now),
         }
+        Ok(ClientCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -232,7 +247,10 @@ impl ClientCertVerifier for OfClients {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.inner.verify_tls12_signature(message, certificate, signature)
+        match Version1::of(certificate) {
+            Some(old) => old.verify_tls12_signature(message, signature, &self.algorithms),
+            None => verify_tls12_signature(message, certificate, signature, &self.algorithms),
+        }
     }
 
     fn verify_tls13_signature(
@@ -241,7 +259,10 @@ impl ClientCertVerifier for OfClients {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.inner.verify_tls13_signature(message, certificate, signature)
+        match Version1::of(certificate) {
+            Some(old) => old.verify_tls13_signature(message, signature, &self.algorithms),
+            None => verify_tls13_signature(message, certificate, signature, &self.algorithms),
+        }
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

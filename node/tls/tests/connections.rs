@@ -355,15 +355,35 @@ fn a_jks_store_is_refused_wherever_it_is_damaged() {
     }
 }
 
+const ANY_NAME: (&str, &str) = ("ssl.endpoint.identification.algorithm", "");
+
 #[tokio::test]
-async fn a_certificate_of_version_1_is_shown_but_not_accepted() {
+async fn a_certificate_of_version_1_is_accepted_from_a_trusted_authority() {
     for version in ["TLSv1.2", "TLSv1.3"] {
-        let side = |key| stored_side(key, &[("ssl.enabled.protocols", version)]);
-        for (server, client) in [("version-1.pem", "key.jks"), ("key.jks", "version-1.pem")] {
-            let (server, client) = (Server::new(side(server)), Client::new(side(client)));
-            let error = talk(server, client).await.expect_err("it cannot be verified").to_string();
-            assert!(error.contains("X.509 version 1") && error.contains("-extfile"), "{error}");
-        }
+        let side = || stored_side("version-1.pem", &[("ssl.enabled.protocols", version), ANY_NAME]);
+        let seen = talk(Server::new(side()), Client::new(side())).await.expect("a connection");
+        assert_eq!(facts(&seen[0]).expect("a certificate").subject, "CN=localhost");
+    }
+    let side = || stored_side("version-1.pem", &[]);
+    let error = talk(Server::new(side()), Client::new(side())).await.expect_err("it has no name");
+    assert!(error.to_string().contains("subjectAltName"), "{error}");
+    let of_node = side().of_node(&[b"node"]);
+    kraft_tls::check_own_certificate(&of_node, "localhost").expect("nodes read the CN");
+    kraft_tls::check_own_certificate(&of_node, "elsewhere").expect_err("the CN is another");
+}
+
+#[tokio::test]
+async fn a_certificate_of_version_1_is_refused_if_it_is_forged_or_has_expired() {
+    for (file, expected) in [
+        ("version-1-forged.pem", "same name has another key"),
+        ("version-1-foreign.pem", "no trusted authority"),
+        ("version-1-expired.pem", "renew it"),
+    ] {
+        let (wrong, right) = (stored_side(file, &[ANY_NAME]), stored_side("key.jks", &[ANY_NAME]));
+        let error = talk(Server::new(wrong.clone()), Client::new(right.clone())).await;
+        let error = error.expect_err("the client refuses it").to_string();
+        assert!(error.contains(expected), "{file}: {error}");
+        talk(Server::new(right), Client::new(wrong)).await.expect_err("the server refuses it");
     }
 }
 

@@ -21,4 +21,12 @@ keytool -importcert -storetype JKS -keystore trust.jks -storepass geändert -nop
 # Without extensions the certificate has version 1.
 openssl req "${new[@]}" -subj /CN=localhost -keyout old.key | "${sign[@]}" -out old.pem
 cat old.key old.pem > version-1.pem
-cp key.jks trust.jks version-1.pem "$here"
+openssl req "${new[@]}" -subj /CN=localhost -keyout old.key | "${sign[@]}" -days -1 -out old.pem
+cat old.key old.pem > version-1-expired.pem
+# Of other authorities. The first has the name of the trusted one.
+for other in forged=authority foreign=stranger; do
+  openssl req -x509 "${new[@]}" -days 36500 -subj "/CN=${other#*=}" -keyout ca.key -out ca.pem
+  openssl req "${new[@]}" -subj /CN=localhost -keyout old.key | "${sign[@]}" -out old.pem
+  cat old.key old.pem > "version-1-${other%=*}.pem"
+done
+cp key.jks trust.jks version-1*.pem "$here"
