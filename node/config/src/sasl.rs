@@ -8,7 +8,7 @@ use kraft_base::secure::sasl::{SaslSettings, Tokens};
 use kraft_model::Secret;
 use kraft_model::access::{AccessPolicy, Principal};
 use kraft_model::metadata::config::elements;
-use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_model::metadata::{Endpoint, ScramMechanism, SecurityProtocol};
 use kraft_sasl::oauth::{self, TokenRules, unsigned};
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE};
 
@@ -98,10 +98,14 @@ fn login_by(reader: &mut Reader, listener: &str, mechanism: Mechanism) -> Option
     };
     if mechanism == Mechanism::OAuthBearer {
         let has_keys = of_tokens(reader, listener, KEYS).is_some();
-        return modules
-            .into_iter()
-            .find(|it| !has_keys && unsigned::is_named(it))
-            .map(OwnLogin::Unsigned);
+        let unsigned = modules.iter().find(|it| !has_keys && unsigned::is_named(it));
+        // Nodes ask no identity provider for a token. They show each other that they have the secret for one.
+        let by_secret = |jaas: &Jaas| {
+            let (user, password) = (jaas.text("clientId")?, jaas.option("clientSecret")?);
+            let mechanism = Mechanism::Scram(ScramMechanism::Sha256);
+            Some(OwnLogin::Given { mechanism, user: user.to_owned(), password: password.clone() })
+        };
+        return unsigned.cloned().map(OwnLogin::Unsigned).or(modules.iter().find_map(by_secret));
     }
     modules.sort_by_key(|jaas| jaas.module != mechanism.module());
     modules.iter().find_map(|jaas| {

@@ -76,13 +76,16 @@ async fn send<S: Stream>(
 pub(super) struct Users {
     settings: SaslSettings,
     own_of_scram: Option<((String, ScramMechanism), Arc<ScramCredential>)>,
+    /// The mechanism of this node's login, if the listener does not have it for others.
+    only_own: Option<Mechanism>,
 }
 
 impl Users {
     pub fn new(mut settings: SaslSettings, own: Option<&OwnLogin>) -> Users {
-        let mut own_of_scram = None;
+        let (mut own_of_scram, mut only_own) = (None, None);
         if let Some(OwnLogin::Given { mechanism, user, password }) = own {
-            settings.mechanisms.push(*mechanism);
+            only_own = Some(*mechanism).filter(|it| !settings.mechanisms.contains(it));
+            settings.mechanisms.extend(only_own);
             settings.plain_users.insert(0, (user.clone(), password.clone()));
             if let Mechanism::Scram(kind) = *mechanism {
                 let salt = Uuid::new_v4().into_bytes().to_vec();
@@ -91,7 +94,7 @@ impl Users {
                 own_of_scram = Some(((user.clone(), kind), Arc::new(credential)));
             }
         }
-        Users { settings, own_of_scram }
+        Users { settings, own_of_scram, only_own }
     }
 
     /// Answers a login that has begun with `first`. Returns its user, or why it has failed, which only the log may show.
@@ -107,6 +110,9 @@ impl Users {
                 "a node wants a mechanism that is not in sasl.enabled.mechanisms".to_owned()
             ));
         };
+        if self.only_own == Some(*mechanism) {
+            image.users = Default::default();
+        }
         if let Some((name, credential)) = self.own_of_scram.clone()
             && !image.users.contains_key(&name)
         {

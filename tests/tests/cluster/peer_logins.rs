@@ -211,6 +211,30 @@ fn with_tokens_a_node_without_secrets_gets_nothing() {
 }
 
 #[test]
+fn with_signed_tokens_nodes_log_in_by_the_secret_for_their_provider() {
+    let mut scene = Scene::format("SASL_PLAINTEXT", Some("OAUTHBEARER"));
+    let keys = scene.cluster.dir.path().join("keys.json");
+    let x = "A".repeat(64);
+    let key = serde_json::json!({"keys": [{"kty": "EC", "crv": "P-384", "x": x, "y": x}]});
+    std::fs::write(&keys, key.to_string()).expect("the directory is writable");
+    let signed = |secret: &str| {
+        let entry = format!(r#"{TOKEN} clientId="brokers" clientSecret="{secret}";"#);
+        format!(
+            "sasl.oauthbearer.jwks.endpoint.url=file:{}\n\
+             listener.name.plaintext.oauthbearer.sasl.jaas.config={entry}\n\
+             listener.name.controller.oauthbearer.sasl.jaas.config={entry}\n",
+            keys.display()
+        )
+    };
+    (1..=3).for_each(|id| scene.configure(id, &signed("marked-secret")));
+    scene.replicate();
+    // With the first super user of PLAIN, which nodes take otherwise, it would get in.
+    let guess = scene.of_node("ann", "node") + &signed("guess");
+    let broker = scene.cluster.node(2).address();
+    scene.assert_stranger_is_refused(&guess, (2, broker), "refuses the login");
+}
+
+#[test]
 fn with_required_certificates_a_node_without_secrets_gets_nothing() {
     Scene::format("SSL", None).assert_only_nodes_are_peers();
 }

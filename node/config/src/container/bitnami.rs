@@ -73,15 +73,38 @@ pub(super) fn add_security(settings: &mut Settings) -> Vec<SeedUser> {
     let (of_controllers, of_clients): (Vec<_>, Vec<_>) =
         with_logins.into_iter().partition(is_of_controllers);
     let seeded = if of_clients.is_empty() { Vec::new() } else { add_users(settings, &of_clients) };
+    if !of_controllers.is_empty() {
+        // Files give all their nodes the same variables.
+        for name in ["KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD"] {
+            settings.variable(name);
+        }
+    }
     let name =
         settings.variable("KAFKA_CONTROLLER_USER").unwrap_or_else(|| "controller_user".to_owned());
-    if let Some(password) = settings.variable("KAFKA_CONTROLLER_PASSWORD") {
-        let user = (name, password);
-        for listener in &of_controllers {
+    let password = settings.variable("KAFKA_CONTROLLER_PASSWORD");
+    for listener in &of_controllers {
+        let default = || default_password(settings, listener, "KAFKA_CONTROLLER_PASSWORD");
+        if let Some(password) = password.clone().or_else(default) {
+            let user = (name.clone(), password);
             add_own_login(settings, listener, "sasl.mechanism.controller.protocol", &user);
         }
     }
     seeded
+}
+
+/// The image's password for nodes, with a warning. `None` if the nodes have a JAAS entry, or the file is for another image.
+fn default_password(settings: &mut Settings, listener: &str, variable: &str) -> Option<String> {
+    let own = format!("listener.name.{}.", listener.to_ascii_lowercase());
+    let is_entry = |key: &String| key.starts_with(&own) && key.ends_with("jaas.config");
+    let is_bitnami = settings.environment.iter().any(|(name, _)| name.starts_with("KAFKA_CFG_"));
+    if !is_bitnami || settings.has(JAAS_FILE) || settings.given.keys().any(is_entry) {
+        return None;
+    }
+    let message = format!(
+        "nodes log in at {listener} with Bitnami's well-known password, so everyone can join the cluster: set {variable}"
+    );
+    settings.warn("listener.security.protocol.map", message);
+    Some("bitnami".to_owned())
 }
 
 /// Adds the JAAS entry with which nodes log in at `listener`, by the mechanism in `key`.
@@ -150,7 +173,7 @@ fn add_certificates(settings: &mut Settings, dir: &Path, listeners: &[String]) {
     }
 }
 
-/// The image has users with well-known passwords by default. kraft has only those that a file names.
+/// The image has clients with well-known passwords by default. kraft has only those that a file names.
 fn add_users(settings: &mut Settings, listeners: &[String]) -> Vec<SeedUser> {
     settings.add(MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
     let mechanisms: Vec<_> =
@@ -172,22 +195,25 @@ fn add_users(settings: &mut Settings, listeners: &[String]) -> Vec<SeedUser> {
     }
     let of_brokers =
         settings.text("inter.broker.listener.name").unwrap_or_else(|| "INTERNAL".to_owned());
+    let is_between_brokers = listeners.iter().any(|it| it.eq_ignore_ascii_case(&of_brokers));
+    let own = brokers.first().cloned().filter(|_| is_between_brokers).or_else(|| {
+        is_between_brokers.then(|| user_of_brokers(settings, &of_brokers, &clients)).flatten()
+    });
     let has_plain = mechanisms.iter().any(|name| name == "PLAIN") && !settings.has(JAAS_FILE);
     for listener in listeners.iter().filter(|_| has_plain) {
-        let brokers = brokers.iter().filter(|_| listener.eq_ignore_ascii_case(&of_brokers));
+        let is_of_brokers = listener.eq_ignore_ascii_case(&of_brokers);
+        let brokers = brokers.iter().filter(|_| is_of_brokers);
         let option = |(name, password): &(String, String)| {
             format!(" {}={}", quoted(&format!("user_{name}")), quoted(password))
         };
-        let own = brokers.clone().take(1).map(login_options);
+        let own = own.iter().filter(|_| is_of_brokers).map(login_options);
         let options: String = clients.iter().chain(brokers).map(option).chain(own).collect();
         let key = format!("listener.name.{}.plain.sasl.jaas.config", listener.to_ascii_lowercase());
         settings.add_of("KAFKA_CLIENT_USERS", &key, format!("{PLAIN_MODULE} required{options};"));
     }
     const BETWEEN_BROKERS: &str = "sasl.mechanism.inter.broker.protocol";
     let between_brokers = settings.text(BETWEEN_BROKERS).unwrap_or_default();
-    if let Some(user) = brokers.first()
-        && listeners.iter().any(|listener| listener.eq_ignore_ascii_case(&of_brokers))
-    {
+    if let Some(user) = &own {
         add_own_login(settings, &of_brokers, BETWEEN_BROKERS, user);
     }
     let mut seeded: Vec<SeedUser> = Vec::new();
@@ -203,6 +229,21 @@ fn add_users(settings: &mut Settings, listeners: &[String]) -> Vec<SeedUser> {
         }
     }
     seeded
+}
+
+/// The login of brokers without `KAFKA_INTER_BROKER_PASSWORD`: that of a client who may do everything, or the image's.
+fn user_of_brokers(
+    settings: &mut Settings,
+    listener: &str,
+    clients: &[(String, String)],
+) -> Option<(String, String)> {
+    let is_open = settings.text("authorizer.class.name").is_none_or(|it| it.is_empty());
+    let super_users = settings.text("super.users").unwrap_or_default();
+    let is_super = |name| super_users.split(';').any(|it| it.trim() == format!("User:{name}"));
+    clients.iter().find(|(name, _)| is_open || is_super(name)).cloned().or_else(|| {
+        let password = default_password(settings, listener, "KAFKA_INTER_BROKER_PASSWORD")?;
+        Some(("user".to_owned(), password))
+    })
 }
 
 /// Names and passwords from two lists. A password alone belongs to `user`.

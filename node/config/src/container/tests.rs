@@ -288,6 +288,38 @@ fn nodes_log_in_with_the_users_in_bitnamis_variables() {
 }
 
 #[test]
+fn without_bitnamis_variables_nodes_take_a_clients_login_or_warn_of_the_default() {
+    let logins = |more: &[(&str, &str)]| {
+        let base = [
+            ("KAFKA_CFG_NODE_ID", "4"),
+            ("KAFKA_CFG_PROCESS_ROLES", "broker"),
+            ("KAFKA_CFG_CONTROLLER_QUORUM_VOTERS", "1@one:9093"),
+            ("KAFKA_CFG_LISTENERS", "INTERNAL://:9092"),
+            (
+                "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP",
+                "INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            ),
+            ("KAFKA_CFG_SASL_ENABLED_MECHANISMS", "SCRAM-SHA-512"),
+            ("KAFKA_CLIENT_USERS", "ann"),
+            ("KAFKA_CLIENT_PASSWORDS", "tulip"),
+        ];
+        let (config, warnings) = started(&[&base, more].concat()).expect("valid");
+        ["INTERNAL", "CONTROLLER"].map(|listener| {
+            let login = &config.peer_listeners[listener].login;
+            let Some(Ok(crate::OwnLogin::Given { user, .. })) = login else {
+                panic!("{listener}: {login:?}");
+            };
+            let warning = format!("at {listener} with Bitnami's well-known password");
+            (user.clone(), warnings.iter().any(|it| it.message.contains(&warning)))
+        })
+    };
+    assert_eq!(logins(&[]), [("ann".to_owned(), false), ("controller_user".to_owned(), true)]);
+    let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let with_acls = logins(&[("KAFKA_CFG_AUTHORIZER_CLASS_NAME", class)]);
+    assert_eq!(with_acls[0], ("user".to_owned(), true));
+}
+
+#[test]
 fn an_empty_variable_turns_the_check_of_host_names_off() {
     let settings = |more: &[(&str, &str)]| {
         let base =
