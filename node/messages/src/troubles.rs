@@ -27,7 +27,7 @@ impl TroubleEntry {
     pub const DAMAGED: i16 = 1;
     /// The partition's coordinator cannot read the records at `from`.
     pub const UNLOADABLE: i16 = 2;
-    /// The transaction that begins at `from` is open for longer than any timeout.
+    /// The transaction that begins at `from` hangs: no coordinator ends it.
     pub const HANGING: i16 = 3;
     /// The partition refuses producers until the load of its fixture ends.
     pub const LOADING: i16 = 4;

@@ -7,13 +7,15 @@
 //! ```
 //!
 //! A partition's leader does not know the transactional id, and the coordinator may be another broker. So each reports
-//! what it knows. The leader also asks the coordinators whether the partition has lost a commit marker (T34).
+//! what it knows. The leader also asks the coordinators whether the partition has lost a commit marker (T34), and whether
+//! any of them will end the transaction (T19).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use kraft_base::limits::METRICS_TRANSACTIONS;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::{Partitions, Unstable};
@@ -30,6 +32,9 @@ const LOOK: Duration = Duration::from_secs(10);
 
 /// Most transactions take less than a second. By default they are aborted after a minute.
 const LONG_MS: i64 = 30_000;
+
+/// The most transactions that one look asks about. Each question goes to all coordinators.
+const QUESTIONS: usize = 32;
 
 /// Looks for such transactions as long as the broker runs.
 pub struct HeldBack {
@@ -63,6 +68,8 @@ struct Stuck {
     at: Unstable,
     /// The first look that found this last stable offset.
     since: i64,
+    /// No coordinator will end the transaction, or it is open for longer than any timeout.
+    hangs: bool,
 }
 
 impl HeldBack {
@@ -82,9 +89,14 @@ impl HeldBack {
             if self.images.borrow().topic_named(TRANSACTIONS_TOPIC).is_none() {
                 continue;
             }
-            let unstable = self.partitions.unstable().await;
+            let mut unstable = self.partitions.unstable().await;
             let unmoved = self.seen().unmoved(&unstable);
             self.transactions.repeat_lost_commits(&unmoved).await;
+            let abandoned = self.abandoned(&unmoved).await;
+            if !abandoned.is_empty() {
+                // A transaction that has ended meanwhile has no coordinator either.
+                unstable = self.partitions.unstable().await;
+            }
             let now = self.partitions.faults().advanced(self.partitions.clock().now()).ms;
             // While a coordinator loads, its transactions are missing until the next look.
             let known = self.transactions.committed().await.unwrap_or_default();
@@ -100,18 +112,29 @@ impl HeldBack {
             }
             // The coordinators abort transactions within this time.
             let limit = self.max_timeout_ms + LONG_MS;
-            let newly_hanging = seen.replace_stuck(now, unstable, limit);
-            *self.partitions.metrics().stalls.hanging() = seen.hanging(limit);
+            let newly_hanging = seen.replace_stuck(now, unstable, limit, &abandoned);
+            *self.partitions.metrics().stalls.hanging() = seen.hanging();
             for stuck in newly_hanging {
                 let name = self.name(stuck.at.partition);
                 tracing::warn!(
                     partition = name.map(|(topic, index)| format!("{topic}/{index}")),
                     offset = %stuck.at.last_stable, producer = stuck.at.producer.map(|it| it.id.0),
-                    "a transaction is open for longer than any timeout; 'kraft transactions find-hanging' shows \
-                     whether it has to be aborted by hand"
+                    "a transaction hangs: no coordinator ends it; 'kraft health' has the command that aborts it"
                 );
             }
         }
+    }
+
+    /// The partitions whose open transaction no coordinator will end.
+    async fn abandoned(
+        &self,
+        open: &[(TopicPartition, ProducerEntry)],
+    ) -> BTreeSet<TopicPartition> {
+        let new = Vec::from_iter(open.iter().filter(|(id, _)| !self.seen().stuck[id].hangs));
+        let answers = new.into_iter().take(QUESTIONS).map(async |(id, producer)| {
+            self.transactions.check_abandoned(*id, producer.id).await.ok().map(|()| *id)
+        });
+        join_all(answers).await.into_iter().flatten().collect()
     }
 
     /// The metrics in OpenMetrics' text format.
@@ -162,27 +185,35 @@ impl Seen {
         self.open.iter().filter(is_new).cloned().collect()
     }
 
-    /// Returns the partitions whose last stable offset has not moved for `limit` milliseconds now, and had for fewer at
-    /// the last look.
-    fn replace_stuck(&mut self, now: i64, unstable: Vec<Unstable>, limit: i64) -> Vec<Stuck> {
-        let last_look = self.now;
-        let stuck = unstable.into_iter().map(|at| {
-            let before = self.stuck.get(&at.partition);
-            let same = before.filter(|before| before.at.last_stable == at.last_stable);
-            (at.partition, Stuck { at, since: same.map_or(now, |same| same.since) })
-        });
-        let stuck: BTreeMap<_, _> = stuck.collect();
-        let due =
-            stuck.values().filter(|it| now - it.since >= limit && last_look - it.since < limit);
-        let due = due.copied().collect();
-        (self.stuck, self.now) = (stuck, now);
+    /// Returns the transactions that hang now, and did not at the last look: their last stable offset has not moved
+    /// since then, and they are `abandoned` or have stood for `limit` milliseconds.
+    fn replace_stuck(
+        &mut self,
+        now: i64,
+        unstable: Vec<Unstable>,
+        limit: i64,
+        abandoned: &BTreeSet<TopicPartition>,
+    ) -> Vec<Stuck> {
+        let before = std::mem::take(&mut self.stuck);
+        let mut due = Vec::new();
+        for at in unstable {
+            let mut stuck = Stuck { at, since: now, hangs: false };
+            let same = before.get(&at.partition).filter(|it| it.at.last_stable == at.last_stable);
+            if let Some(&Stuck { since, hangs: has_hung, .. }) = same {
+                let hangs = has_hung || now - since >= limit || abandoned.contains(&at.partition);
+                stuck = Stuck { at, since, hangs };
+                due.extend((hangs && !has_hung).then_some(stuck));
+            }
+            self.stuck.insert(at.partition, stuck);
+        }
+        self.now = now;
         due
     }
 
-    /// The last stable offsets that have not moved for `limit` milliseconds.
-    fn hanging(&self, limit: i64) -> BTreeMap<TopicPartition, Offset> {
-        let long = self.stuck.iter().filter(|(_, it)| self.now - it.since >= limit);
-        long.map(|(id, it)| (*id, it.at.last_stable)).collect()
+    /// The last stable offsets behind hanging transactions.
+    fn hanging(&self) -> BTreeMap<TopicPartition, Offset> {
+        let hanging = self.stuck.iter().filter(|(_, it)| it.hangs);
+        hanging.map(|(id, it)| (*id, it.at.last_stable)).collect()
     }
 
     fn text(&self, name: impl Fn(TopicPartition) -> Option<(String, i32)>) -> String {
@@ -228,7 +259,7 @@ mod tests {
         let (mut seen, first, second) = (Seen::default(), open("a\"b", 0), open("a\"b", 70_000));
         assert_eq!(seen.replace_open(vec![first.clone()]), std::slice::from_ref(&first));
         assert_eq!(seen.replace_open(vec![first]), []);
-        seen.replace_stuck(50_000, Vec::new(), 60_000);
+        seen.replace_stuck(50_000, Vec::new(), 60_000, &BTreeSet::new());
         let text = seen.text(|_| None);
         assert!(
             text.contains("\nkraft_transaction_open_seconds{transactional_id=\"a\\\"b\"} 50\n"),
@@ -238,9 +269,18 @@ mod tests {
     }
 
     #[test]
+    fn a_transaction_without_a_coordinator_hangs_unless_it_has_just_ended() {
+        let (mut seen, before) = (Seen::default(), vec![unstable(0, 5), unstable(1, 5)]);
+        let both = before.iter().map(|it| it.partition).collect();
+        seen.replace_stuck(10_000, before, 60_000, &BTreeSet::new());
+        seen.replace_stuck(20_000, vec![unstable(0, 5), unstable(1, 9)], 60_000, &both);
+        assert_eq!(Vec::from_iter(seen.hanging().into_values()), [Offset(5)]);
+    }
+
+    #[test]
     fn an_offset_counts_as_stuck_only_while_it_does_not_move() {
         let mut seen = Seen::default();
-        let mut look = |now, unstable| seen.replace_stuck(now, unstable, 60_000).len();
+        let mut look = |now, all| seen.replace_stuck(now, all, 60_000, &BTreeSet::new()).len();
         assert_eq!(look(10_000, vec![unstable(0, 5), unstable(1, 5)]), 0);
         assert_eq!(look(40_000, vec![unstable(0, 5), unstable(1, 6)]), 0);
         assert_eq!(look(70_000, vec![unstable(0, 5), unstable(1, 7)]), 1);

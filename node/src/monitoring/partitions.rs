@@ -55,7 +55,7 @@ fn register_stalls(registry: &mut Registry, stalls: &Stalls) {
         help,
         ConstGauge::new(stalls.unloadable().len() as i64),
     );
-    let help = "Led partitions in which a transaction is open for longer than any timeout";
+    let help = "Led partitions with a transaction that no coordinator ends";
     registry.register("partitions_hanging", help, ConstGauge::new(stalls.hanging().len() as i64));
 }
 

@@ -166,10 +166,6 @@ fn a_hanging_transaction_is_reported_with_the_command_that_aborts_it() {
     kafka.run("topics delete __transaction_state");
     let find = FindCoordinatorRequest::default().with_key_type(1).with_key("other".into());
     connection.call(3, &find).expect("this creates the topic again");
-    eventually("the leader has seen the transaction for longer than any timeout", || {
-        kafka.run("clock advance 1h");
-        (!kafka.attempt("health").status.success()).then_some(())
-    });
     let found = problem(&kafka, "hanging-transaction", "kraft_partitions_hanging");
     assert_eq!(command(&found), "transactions abort t/0 --start-offset 0");
     kafka.run(command(&found));

@@ -100,7 +100,10 @@ impl Troubles {
                 Trouble::Unloadable(partition, offset) => unloadable.push(at(partition, *offset)),
                 Trouble::Hanging(partition, offset) => hanging.push(at(partition, *offset)),
                 Trouble::Loading(partition) => _ = loading.insert(partition),
-                Trouble::Full { dir, minimum } => others.push(full(broker, dir, *minimum)),
+                Trouble::Full { dir, minimum } => {
+                    let is_damaged = |it: &(i32, Trouble)| matches!(it, (id, Trouble::Damaged(..)) if *id == broker);
+                    others.push(full(broker, dir, *minimum, self.reported.iter().any(is_damaged)));
+                }
                 _ => others.push(unknown(broker)),
             }
         }
@@ -216,8 +219,7 @@ fn coordinators(places: &[Place]) -> Option<Finding> {
 }
 
 fn transactions(places: &[Place]) -> Option<Finding> {
-    let state =
-        "read_committed consumers stop at a transaction that is open for longer than any timeout";
+    let state = "read_committed consumers stop at a transaction that no coordinator ends";
     let next = match places {
         [Place { partition, offsets, .. }] => {
             format!(
@@ -243,12 +245,13 @@ fn fixtures(partitions: &BTreeSet<&PartitionName>) -> Option<Finding> {
     (!partitions.is_empty()).then_some(found)
 }
 
-fn full(broker: i32, dir: &str, minimum: u64) -> Finding {
+fn full(broker: i32, dir: &str, minimum: u64, has_damage: bool) -> Finding {
     let what = format!(
         "{dir} of broker {broker} refuses producers, because less than {} is free (log.min.free.bytes)",
         size(minimum)
     );
-    finding("disk-full", what, MAKE_ROOM)
+    let of_damage = "; a trim frees a segment with damaged records only if it deletes them, too";
+    finding("disk-full", what, &format!("{MAKE_ROOM}{}", if has_damage { of_damage } else { "" }))
 }
 
 fn unknown(broker: i32) -> Finding {

@@ -19,7 +19,7 @@ pub enum Trouble {
     Damaged(PartitionName, Range<i64>),
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(PartitionName, i64),
-    /// The transaction that begins at this offset is open for longer than any timeout.
+    /// The transaction that begins at this offset hangs: no coordinator ends it.
     Hanging(PartitionName, i64),
     /// The partition refuses producers until the load of its fixture ends.
     Loading(PartitionName),

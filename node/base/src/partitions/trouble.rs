@@ -8,7 +8,7 @@ pub enum Trouble {
     Damaged { id: TopicPartition, from: Offset, to: Offset },
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(TopicPartition, Offset),
-    /// The transaction that begins at this offset is open for longer than any timeout.
+    /// The transaction that begins at this offset hangs: no coordinator ends it.
     Hanging(TopicPartition, Offset),
     /// M1: the partition refuses producers until the load of its fixture ends.
     Loading(TopicPartition),

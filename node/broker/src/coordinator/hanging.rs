@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use kraft_model::replica::{Marker, Origin, ProducerEntry};
 use kraft_model::transaction::{Producer, Request, Response, hanging};
-use kraft_model::{ErrorCode, TopicPartition};
+use kraft_model::{ErrorCode, ProducerId, TopicPartition};
 use tokio::time::timeout;
 
 use super::brokers::QUESTION_TIME;
@@ -28,11 +28,23 @@ impl TransactionCoordinators {
         marker: Marker,
     ) -> Result<(), ErrorCode> {
         let since = self.brokers.partitions.producer(partition, producer, None).await?.end;
-        let topic = self.topic_name(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let request =
-            Request::WillEnd { producer: producer.id, partition: (topic, partition.partition) };
-        hanging::check_abandoned(self.ask_all(request).await)?;
+        self.check_abandoned(partition, producer.id).await?;
         self.brokers.write_one(partition, producer, marker, Origin::Repair { since }).await
+    }
+
+    /// T19: succeeds if no coordinator will send a marker of this producer to the partition.
+    ///
+    /// # Errors
+    ///
+    /// As [`TransactionCoordinators::write_marker`].
+    pub async fn check_abandoned(
+        &self,
+        partition: TopicPartition,
+        producer: ProducerId,
+    ) -> Result<(), ErrorCode> {
+        let topic = self.topic_name(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let request = Request::WillEnd { producer, partition: (topic, partition.partition) };
+        hanging::check_abandoned(self.ask_all(request).await)
     }
 
     /// T34: commits those of these open transactions whose commit is complete for their coordinator. After a
