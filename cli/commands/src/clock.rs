@@ -92,7 +92,7 @@ pub(crate) async fn compact(
     if done.iter().any(|it| it.clean < it.end) {
         notice(
             "warning: some records are not compacted: they are within min.compaction.lag.ms, behind an open transaction \
-                or not replicated, or the cleaner is off",
+                or not replicated, or the cleaner is off or has failed, as on a full disk ('kraft logs' has the reason)",
         );
     }
     let row =

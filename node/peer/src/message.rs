@@ -114,9 +114,10 @@ impl Message {
             | Message::HighWatermarksFound { .. }
             | Message::Transaction { .. }
             | Message::TransactionAnswer { .. } => FormatLevel::GROUPS,
-            Message::Repair { repair: Repair::Purged(_) | Repair::Adopted(_), .. } => {
-                FormatLevel::PEER_LOGINS
-            }
+            Message::Repair {
+                repair: Repair::Purged(_) | Repair::Adopted(_) | Repair::Cleaned(_),
+                ..
+            } => FormatLevel::PEER_LOGINS,
             Message::Repair { .. } => FormatLevel::REPAIRS,
             Message::Controller { request, .. } => request.level(),
             Message::ControllerReply { response, .. } => response.level(),
@@ -202,9 +203,12 @@ pub enum Repair<B> {
         from: Offset,
         supply: Supply<B>,
     },
-    /// C14: the sender's purge point. A follower responds to its leader with its own.
+    /// C14: the sender's purge point.
     Purged(PurgePoint),
+    /// A follower's own purge point, in response to its leader's.
     Adopted(PurgePoint),
+    /// Precedes [`Repair::Found`]: the sender has compacted its log below this point.
+    Cleaned(PurgePoint),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -230,6 +234,7 @@ impl<B> Repair<B> {
             Repair::Overruled(objection) => Repair::Overruled(objection),
             Repair::Purged(point) => Repair::Purged(point),
             Repair::Adopted(point) => Repair::Adopted(point),
+            Repair::Cleaned(point) => Repair::Cleaned(point),
             Repair::Wanted { from, to } => Repair::Wanted { from, to },
             Repair::Found { from, supply } => {
                 let supply = match supply {

@@ -165,6 +165,8 @@ pub(crate) struct CheckedLog {
     pub id: TopicPartition,
     /// The log's number. The partition may have another log now.
     pub log: u64,
+    /// The version of its segments.
+    pub version: u64,
     pub from: Offset,
     /// A failed read was its reason.
     pub is_urgent: bool,

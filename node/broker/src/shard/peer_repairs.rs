@@ -42,10 +42,8 @@ impl Shard {
                 self.step(id, Event::Overruled { leader: peer, objection })
             }
             Repair::Purged(point) => self.purged(peer, id, point),
-            Repair::Adopted(point) => {
-                self.repairs.note_cleaned(peer, id, point);
-                self.note_adopted(peer, id, point);
-            }
+            Repair::Adopted(point) => self.note_adopted(peer, id, point),
+            Repair::Cleaned(point) => self.repairs.note_cleaned(peer, id, point),
             Repair::Wanted { from, to } => self.supply(peer, id, from, to),
             Repair::Found { from, supply } => self.found_records(peer, id, from, supply),
         }

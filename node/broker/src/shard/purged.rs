@@ -63,7 +63,7 @@ impl Shard {
         }
         let cleaned = log.purge_point.max(PurgePoint(log.clean_point));
         if from < cleaned.0 && self.image.format_level() >= FormatLevel::PEER_LOGINS {
-            self.send_repair(peer, id, Repair::Adopted(cleaned));
+            self.send_repair(peer, id, Repair::Cleaned(cleaned));
         }
     }
 

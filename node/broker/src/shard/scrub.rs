@@ -129,12 +129,13 @@ impl Shard {
     fn run_check(&mut self, id: TopicPartition, from: Offset, job: CheckJob) {
         let log = self.slots.get(&id).map_or(0, |slot| slot.log.number());
         let (handle, is_urgent) = (self.handle.clone(), job.bytes_per_second.is_none());
-        let (bytes, began) = (job.size(), self.now);
+        let (bytes, version, began) = (job.size(), job.version(), self.now);
         let run = move || {
             let result = job.run();
             handle.deliver(Command::Checked(CheckedLog {
                 id,
                 log,
+                version,
                 from,
                 is_urgent,
                 bytes,
@@ -152,7 +153,7 @@ impl Shard {
     }
 
     pub(super) fn checked(&mut self, checked: CheckedLog) {
-        let CheckedLog { id, log, from, is_urgent, bytes, began, result } = checked;
+        let CheckedLog { id, log, version, from, is_urgent, bytes, began, result } = checked;
         add(&self.metrics.bytes_scrubbed, bytes as usize);
         let slot = self.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
         let had_holes = slot.as_ref().is_some_and(|slot| slot.log.has_holes());
@@ -163,6 +164,7 @@ impl Shard {
                 findings.has_rebuilt_aborted |= is_urgent && slot.log.restore_aborted(from);
                 Some(findings)
             }
+            Err(_) if version != slot.log.version() => None,
             Err(error) => {
                 warn!(error = explain(&error), "a log cannot be checked for damage");
                 None

@@ -69,6 +69,11 @@ impl PartitionLog {
         self.log.checked(checked)
     }
 
+    /// Changes whenever segments are cut or replaced, which voids the result of a check.
+    pub fn version(&self) -> u64 {
+        self.log.version
+    }
+
     /// Rebuilds the wrong indexes of aborted transactions from `offset` on. Returns whether there were any.
     pub fn restore_aborted(&mut self, offset: Offset) -> bool {
         let first = self.log.segment_base(offset);

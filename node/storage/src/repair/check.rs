@@ -83,6 +83,11 @@ impl CheckJob {
         self.segment.end
     }
 
+    /// As [`crate::PartitionLog::version`] was when the job was made.
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
     /// The bytes of the segment.
     pub fn size(&self) -> u64 {
         self.segment.size

@@ -342,6 +342,7 @@ fn messages() -> Vec<(String, Message)> {
         ("repair-overruled", repair(Repair::Overruled(objection))),
         ("repair-purged", repair(Repair::Purged(kraft_model::cleaner::PurgePoint(from)))),
         ("repair-adopted", repair(Repair::Adopted(kraft_model::cleaner::PurgePoint(from)))),
+        ("repair-cleaned", repair(Repair::Cleaned(kraft_model::cleaner::PurgePoint(from)))),
         ("repair-wanted", repair(Repair::Wanted { from, to: Offset(9) })),
         ("repair-found", repair(Repair::Found { from, supply: Supply::Records(records) })),
         ("controller", Message::Controller { id: 6, request: heartbeat }),
