@@ -364,6 +364,8 @@ bugs! {
     StandInIsTrusted = "stand-in-is-trusted",
     /// D3: a leader that resigns drops the uncommitted records of its epoch.
     ResignedKeepsTail = "resigned-keeps-tail",
+    /// D3: a follower flushes its log before it asks to lead.
+    SuccessorUnflushed = "successor-unflushed",
     /// D10: a start takes a log's end only from a batch whose checksum is right.
     UncheckedEnd = "unchecked-end",
     /// D10: retention takes a segment's age only from batches whose checksums are right.

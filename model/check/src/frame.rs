@@ -75,3 +75,9 @@ pub(crate) fn properties<M: Model>(
 pub(crate) fn rule_of<M: Model>(invariants: &[Invariant<M>], property: &str) -> &'static str {
     invariants.iter().find(|(name, ..)| *name == property).map_or("", |(.., rule)| rule)
 }
+
+/// The end of a model's bounds: nothing for the newest format level, which a new release changes.
+pub(crate) fn old_level(level: kraft_model::metadata::FormatLevel) -> String {
+    let is_newest = level == kraft_model::metadata::FormatLevel::NEWEST;
+    if is_newest { String::new() } else { format!(", format level {level}") }
+}

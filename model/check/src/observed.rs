@@ -5,7 +5,7 @@ use kraft_model::inline::InlineVec;
 use kraft_model::invariant::replica::{self as invariant, ReplicaLog};
 use kraft_model::metadata::IsrProposal;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
-use kraft_model::replica::{Effect, Event, FetchOutcome};
+use kraft_model::replica::{Effect, Event, FetchOutcome, Objection, Timer};
 use kraft_model::{ErrorCode, Offset};
 
 use crate::shared::Shared;
@@ -81,6 +81,29 @@ pub fn fetch_outcome(effects: &[Effect]) -> Option<&FetchOutcome<Offset>> {
         Effect::FetchResponse { outcome, .. } => Some(outcome),
         _ => None,
     })
+}
+
+/// D3: the objection among the effects of a follower's step.
+pub fn objection(effects: &[Effect]) -> Option<Objection> {
+    effects.iter().find_map(|effect| match effect {
+        Effect::Object { objection, .. } => Some(*objection),
+        _ => None,
+    })
+}
+
+/// D3: whether the leader's step has overruled an objection.
+pub fn overrules(effects: &[Effect]) -> bool {
+    effects.iter().any(|effect| matches!(effect, Effect::Overrule { .. }))
+}
+
+/// D3: whether the follower flushes its log before it objects. The models do that at once.
+pub fn flushes_first(effects: &[Effect]) -> bool {
+    effects.contains(&Effect::Flush) && pauses(effects)
+}
+
+/// Whether the follower waits before its next fetch. The models end that pause at once.
+pub fn pauses(effects: &[Effect]) -> bool {
+    effects.contains(&Effect::SetTimer(Timer::FetchRetry))
 }
 
 /// A leader receives the controller's response to its proposal.

@@ -80,6 +80,31 @@ const MODELS: [&str; 35] = [
     "streams-topics",
 ];
 
+/// Small models of several replicas. A format level that gives the replica a new event or effect must reach them.
+const OF_SEVERAL_REPLICAS: [&str; 6] = [
+    "replica-successor",
+    "replica-objection",
+    "replica-transaction",
+    "damage-producer",
+    "damage-failover",
+    "damage-deletion",
+];
+
+/// What these lack, and where it is checked.
+const OF_OTHER_MODELS: [(&str, &str); 11] = [
+    ("Event::RequestExpired", "replica-alone"),
+    ("Event::FetchFailed", "replica-alone"),
+    ("Event::FollowerSilent", "replica-shrinks"),
+    ("Event::Flushed", "replica-flush"),
+    ("Event::ProducersChecked", "replica-alone"),
+    ("Event::ReplicaRemoved", "replica-alone"),
+    ("Event::Announced", "replica-alone"),
+    ("Event::Mirrors", "mirror"),
+    ("Effect::Reject", "replica-alone, below format level 4"),
+    ("Timer::Lag", "replica-alone"),
+    ("Timer::Report", "replica-alone"),
+];
+
 /// The first steps of each model are enough.
 const STEPS: usize = 5_000;
 
@@ -124,12 +149,21 @@ fn missing() -> Vec<String> {
 #[test]
 fn each_variant_of_events_and_effects_occurs_in_some_model() {
     kraft_model::variants::observe(note);
-    let limits = SearchLimits { states: STEPS, ..SearchLimits::default() };
     let models = models();
-    for name in MODELS {
-        let model = models.iter().find(|model| model.name == name).expect(name);
-        (model.explore)(&limits);
-    }
+    let explore = |name: &str, limits: &SearchLimits| {
+        (models.iter().find(|model| model.name == name).expect(name).explore)(limits);
+    };
+    OF_SEVERAL_REPLICAS.iter().for_each(|name| explore(name, &SearchLimits::default()));
+    let lacking = missing();
+    let lacking = lacking.iter().filter_map(|it| it.strip_prefix("replica::event::"));
+    assert_eq!(
+        Vec::from_iter(lacking),
+        OF_OTHER_MODELS.map(|(variant, _)| variant),
+        "the models of several replicas must follow the replica: extend 'replica', 'cluster' and tla/Replication.tla"
+    );
+
+    let limits = SearchLimits { states: STEPS, ..SearchLimits::default() };
+    MODELS.iter().for_each(|name| explore(name, &limits));
     let missing = missing();
     assert!(
         missing.is_empty(),

@@ -5,7 +5,7 @@ use crate::{BrokerEpoch, Bug, NodeId, Rules, TopicId, TopicPartition};
 use super::config::{self, MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use super::partition::{Brokers, LogEnd, Policy};
 use super::record::Endpoint;
-use super::{Broker, FormatLevel, Image, Partition, ResourceKind, Topic, View};
+use super::{Broker, Image, Partition, ResourceKind, Topic, View};
 
 impl Image {
     pub fn topic(&self, id: TopicId) -> Option<&Topic> {
@@ -120,10 +120,6 @@ impl Brokers for Image {
     }
 
     fn log_end(&self, _: TopicPartition, _: NodeId) -> LogEnd {
-        if self.format_level() < FormatLevel::REPAIRS {
-            LogEnd::Unreported
-        } else {
-            LogEnd::Awaited
-        }
+        LogEnd::before_report(self.format_level())
     }
 }

@@ -68,6 +68,7 @@ impl<R: Rules> Replica<R> {
             }
         }
         self.health.is_reporting = false;
+        self.health.resigned = self.health.resigned.filter(|_| self.resigned_for().is_some());
         if !self.is_leader() {
             let Partition { replicas, leader, leader_epoch, isr, .. } = self.view.partition;
             let isr = if keeps_membership { isr.intersect(&[self.me]) } else { Nodes::new() };

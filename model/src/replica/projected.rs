@@ -1,7 +1,7 @@
 //! A replica's state in the variables of the TLA+ specification, so that the two can be compared.
 
 use crate::metadata::IsrProposal;
-use crate::{BrokerEpoch, NodeId, Offset, PartitionEpoch, Rules};
+use crate::{BrokerEpoch, EpochEnd, NodeId, Offset, PartitionEpoch, Rules};
 
 use super::Replica;
 use super::progress::Lag;
@@ -19,6 +19,8 @@ pub struct LeaderState {
     pub proposal: (&'static str, Option<IsrProposal>),
     /// The ends of the batches whose producers wait for acks=all.
     pub waiting: Vec<Offset>,
+    /// D3: its log at its election, if nothing shows that this was complete, and whether it was eligible.
+    pub unproven: Option<(EpochEnd, bool)>,
 }
 
 /// The state of one follower at its leader.
@@ -48,7 +50,18 @@ impl<R: Rules> Replica<R> {
             brokers: self.view.brokers.to_vec(),
             proposal,
             waiting: leader.waiting.commit.ends().collect(),
+            unproven: leader.unproven.map(|it| (it.last, it.was_eligible)),
         })
+    }
+
+    /// D3: whether a leader's log has agreed with this one since the process began.
+    pub fn is_confirmed(&self) -> bool {
+        self.health.is_confirmed
+    }
+
+    /// D3: the follower for which this replica has resigned in the present leader epoch.
+    pub fn successor(&self) -> Option<(NodeId, BrokerEpoch)> {
+        self.resigned_for()
     }
 
     /// The state of `node` at the leader. If it has not fetched in this epoch, its entry means

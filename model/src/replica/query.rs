@@ -1,10 +1,10 @@
 //! The state of a replica that the shell can read.
 
-use crate::metadata::Partition;
+use crate::metadata::{FormatLevel, Partition};
 use crate::{Bug, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::{FetchState, Follower, Role};
-use super::{DataLog, FetchPosition, Producers, Replica, View};
+use super::{DataLog, Event, FetchPosition, Producers, Replica, View};
 
 /// The range that a consumer may read (F2): from `log_start` up to `high_watermark`, exclusively.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -200,6 +200,12 @@ impl<R: Rules> Replica<R> {
         !self.health.may_report
             || self.rules.injects(Bug::ConfirmDeletionAtOnce)
             || electable.all(|it| it.fetched && it.has_start)
+    }
+
+    /// The event that gives this replica the rules of a format level, if it lacks some. It precedes each view, in the
+    /// broker and in the models.
+    pub fn upgrade_to<B>(&self, level: FormatLevel) -> Option<Event<B>> {
+        (level >= FormatLevel::REPAIRS && !self.may_report()).then_some(Event::MayReport)
     }
 
     /// Whether the cluster's format level has reports and repairs.

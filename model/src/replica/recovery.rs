@@ -106,6 +106,11 @@ impl<R: Rules> Replica<R> {
             let epoch = if is_known { kept.epoch } else { log.last_epoch() };
             return self.on_diverging(log, EpochEnd { epoch, ..kept }, fx);
         }
+        // As the successor it is the only eligible replica, so a power failure must not take these records.
+        if log.flushed() < kept.end.min(log.end()) && !self.rules.injects(Bug::SuccessorUnflushed) {
+            fx.push(Effect::Flush);
+            return self.pause(fx);
+        }
         // D6: the records that the leader has deleted must not return.
         if start > log.start() && start <= log.end() {
             self.high_watermark = self.high_watermark.max(start);

@@ -166,6 +166,7 @@ impl Controllers {
                     let action = if target.is_some() { "Reassign" } else { "Cancel" };
                     Cause { action, broker: None, target }
                 }
+                Request::ReportLogs(request) => simple("Report", Some(request.broker)),
                 Request::AlterConfigs { .. } => simple("SetMinIsr", None),
                 _ => simple("Other", None),
             },

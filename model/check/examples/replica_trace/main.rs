@@ -361,10 +361,18 @@ impl History {
             | Event::MayReport
             | Event::Mirrors(_)
             | Event::Timeout(Timer::Report) => vec![("event", Value::Text("ProducersChecked"))],
-            Event::Damaged(_)
-            | Event::Repaired
-            | Event::Objection { .. }
-            | Event::Overruled { .. } => {
+            Event::Objection { follower, broker_epoch, objection } => vec![
+                ("event", Value::Text("Objection")),
+                ("from", Value::Int(self.id(*follower))),
+                ("epoch", broker_epoch.0.into()),
+                ("objection", self.objection(Some(objection))),
+            ],
+            Event::Overruled { leader, objection } => vec![
+                ("event", Value::Text("Overruled")),
+                ("from", Value::Int(self.id(*leader))),
+                ("objection", self.objection(Some(objection))),
+            ],
+            Event::Damaged(_) | Event::Repaired => {
                 return Err("a log is damaged, which ReplicaTrace.tla does not support".into());
             }
             Event::StartMoved(_) => {
@@ -401,6 +409,11 @@ impl History {
             }
         }
         fields.push(("acked", Value::set(acked.into_iter().map(Value::Int))));
+        let objects = effects.iter().find_map(|effect| match effect {
+            Effect::Object { objection, .. } => Some(objection),
+            _ => None,
+        });
+        fields.push(("objects", self.objection(objects)));
         fields.push(("asks", Value::sequence(asks)));
         Ok(fields)
     }

@@ -2,9 +2,9 @@
 
 use kraft_check::Value;
 use kraft_model::metadata::IsrProposal;
-use kraft_model::replica::{FetchOutcome, FetchPosition, Replica};
+use kraft_model::replica::{FetchOutcome, FetchPosition, Objection, Replica};
 use kraft_model::trace::{BatchSummary, LogState};
-use kraft_model::{Offset, Shipped};
+use kraft_model::{EpochEnd, Offset, Shipped};
 
 use super::{History, sorted};
 
@@ -47,14 +47,28 @@ impl History {
         }
     }
 
+    fn part(&self, EpochEnd { epoch, end }: EpochEnd) -> Value {
+        Value::record([("epoch", i64::from(epoch).into()), ("end", self.at(end))])
+    }
+
+    pub fn objection(&self, objection: Option<&Objection>) -> Value {
+        let Some(Objection { leader_epoch, at, log_start }) = objection else {
+            return Value::kind("none");
+        };
+        Value::record([
+            ("kind", Value::Text(if log_start.is_some() { "longer" } else { "committed" })),
+            ("leaderEpoch", i64::from(leader_epoch.0).into()),
+            ("at", self.at(*at)),
+        ])
+    }
+
     fn refusal<B>(&self, outcome: &FetchOutcome<B>) -> Value {
         match outcome {
             FetchOutcome::Diverging(end) => {
-                let parting = Value::record([
-                    ("epoch", i64::from(end.epoch).into()),
-                    ("end", self.at(end.end)),
-                ]);
-                Value::record([("kind", Value::Text("diverging")), ("parting", parting)])
+                Value::record([("kind", Value::Text("diverging")), ("parting", self.part(*end))])
+            }
+            FetchOutcome::Shorter(it) => {
+                Value::record([("kind", Value::Text("shorter")), ("kept", self.part(it.kept))])
             }
             FetchOutcome::OutOfRange { end, .. } => {
                 Value::record([("kind", Value::Text("out-of-range")), ("end", self.at(*end))])
@@ -97,6 +111,8 @@ impl History {
             ("leader", Value::Int(machine.leader().map_or(0, |it| self.id(it)))),
             ("leaderEpoch", epoch(machine.leader_epoch().0)),
             ("partitionEpoch", epoch(leader_state.map_or(-1, |_| partition.partition_epoch.0))),
+            ("confirmed", machine.is_confirmed().into()),
+            ("hasResigned", machine.successor().is_some().into()),
             ("isr", isr),
             ("progress", Value::sequence(progress)),
             ("proposal", proposal),

@@ -91,6 +91,10 @@ pub enum Action {
     Restart {
         broker: u8,
     },
+    /// The controller gets the replica's report: the end of its log, or its resignation.
+    Report {
+        broker: u8,
+    },
 }
 
 impl ClusterModel {
@@ -172,6 +176,9 @@ impl ClusterModel {
             {
                 all.push(Action::RegisterOrHeartbeat { broker: index, to: Receiver::Deposed });
             }
+        }
+        if broker.log_report().is_some() && !broker.is_reporting {
+            all.push(Action::Report { broker: index });
         }
         if left.fences > 0 && self.is_unfenced(state, index) {
             all.push(Action::ExpireSession { broker: index });

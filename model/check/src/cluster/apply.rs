@@ -1,7 +1,9 @@
 //! The initial state, and the effects of each action.
 
 use crate::shared::Shared;
-use kraft_model::metadata::{Controller, ControllerDefaults, Event, Image, NewTopic, Request};
+use kraft_model::metadata::{
+    Controller, ControllerDefaults, Event, Image, NewTopic, Notice, Request,
+};
 use kraft_model::replica;
 use kraft_model::{Epoch, NodeId};
 
@@ -22,7 +24,10 @@ impl ClusterModel {
         };
         let controller = |index: i32| {
             let me = NodeId(100 + index);
-            Shared::new(Controller::with_rules(me, CLUSTER, defaults, self.rules))
+            let mut controller = Controller::with_rules(me, CLUSTER, defaults, self.rules);
+            let release = Notice::Linked { node: me, newest: self.level };
+            controller.step(Event::Notice(release), &mut Vec::new());
+            Shared::new(controller)
         };
         let empty = Shared::new(Published::new(Image::default()));
         let mut state = State {
@@ -56,6 +61,7 @@ impl ClusterModel {
             true => self.run_immediate_steps(&mut state),
             false => self.run_until_idle(&mut state),
         }
+        assert_eq!(state.quorum.newest().format_level(), self.level);
         state.left = self.left;
         state
     }
@@ -121,6 +127,7 @@ impl ClusterModel {
             Action::Kill { broker } => self.kill(state, at(broker)),
             Action::Crash { broker, kept } => self.crash(state, at(broker), kept),
             Action::Restart { broker } => self.start(state, at(broker)),
+            Action::Report { broker } => self.report(state, at(broker)),
         }
     }
 }

@@ -16,12 +16,13 @@ impl Checked for ClusterModel {
         let Budget { resends, kills, failovers, reassignments, configs, repeats, .. } = self.left;
         let (min_isr, replicas) = (self.min_isr, self.replicas.len());
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
+        let level = crate::frame::old_level(self.level);
         format!(
             "{BROKERS} brokers, 2 controllers, 1 partition on {replicas}, min.insync.replicas \
              {min_isr}, {appends} records, {failovers} controller failovers, {fences} sessions run \
              out, {silences} silent followers, {clean_stops} clean stops, {kills} kills, \
              {lossy_stops} power failures, {reassignments} reassignments, {configs} changes of \
-             min.insync.replicas, {repeats} repeated requests, {resends} resends{fresh}"
+             min.insync.replicas, {repeats} repeated requests, {resends} resends{fresh}{level}"
         )
     }
 

@@ -1,11 +1,13 @@
 //! The configurations of the model, and their bounds.
 
+use kraft_model::metadata::FormatLevel;
+
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 use super::{
-    ACKNOWLEDGED, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER, MOVED, REPEATED,
-    SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
+    ACKNOWLEDGED, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER, LONGEST_LOG,
+    MOVED, REPEATED, SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
 };
 
 /// One configuration of the model.
@@ -13,6 +15,8 @@ use super::{
 pub struct ClusterModel {
     pub name: &'static str,
     pub rules: Mutated,
+    /// The newest format level of all nodes, at which the cluster begins.
+    pub level: FormatLevel,
     pub min_isr: i32,
     /// Whether no broker has replayed the creation of the partition at the start.
     pub is_fresh: bool,
@@ -51,6 +55,7 @@ pub(super) const ONE_RECORD: Budget = Budget {
 const NO_FAULTS: ClusterModel = ClusterModel {
     name: "cluster",
     rules: Mutated(None),
+    level: FormatLevel::NEWEST,
     min_isr: 2,
     is_fresh: false,
     replicas: &[0, 1, 2],
@@ -181,6 +186,15 @@ pub const PRODUCER: ClusterModel = ClusterModel {
     ..NO_FAULTS
 };
 
+/// Both replicas lose power while the controller fails over, which forgets their reports (D2). No record exists that could be lost.
+const OUTAGE: ClusterModel = ClusterModel {
+    name: "cluster-outage",
+    replicas: &[0, 1],
+    left: Budget { lossy_stops: 2, failovers: 1, ..NO_RECORD },
+    witnesses: &[LONGEST_LOG],
+    ..NO_FAULTS
+};
+
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
     vec![
@@ -196,6 +210,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(CRASHES, Tier::Quick),
         configuration!(FRESH, Tier::Quick),
+        configuration!(OUTAGE, Tier::Full),
         configuration!(FAILOVER, Tier::Full),
         configuration!(RESTARTS, Tier::Deep),
     ]

@@ -96,6 +96,7 @@ fn sentence(model: &ClusterModel, state: &State, action: Action) -> String {
             format!("broker {broker} loses power; {kept} unflushed records survive")
         }
         Action::Restart { broker } => format!("broker {broker} starts"),
+        Action::Report { broker } => format!("broker {broker} reports its log to the controller"),
     }
 }
 

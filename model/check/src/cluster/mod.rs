@@ -23,7 +23,9 @@
 //! * *Most requests to a deposed controller* that does not know it yet. It gets requests only until
 //!   it appends its first record; afterwards its responses would wait for a commit that never
 //!   comes. Until then it can refuse a request, or answer from old metadata.
-//! * *Late fetches*: a fetch and its response are one step. `replica-in-flight` has late ones.
+//! * *Late fetches*: a fetch, its response and an objection are one step. `replica-in-flight` has late ones.
+//! * *Late reports*: the controller gets a replica's report about its log at once, and at any time.
+//! * *Older copies of disks*: the `damage` models have them.
 //! * *Retry timers*: a refused or lost request is sent again at once.
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
 
@@ -54,7 +56,7 @@ use crate::observed::{has_each_record_once, logs_agree};
 use crate::replica::{ACKNOWLEDGED, AGREE, COMPLETE, HIGH_WATERMARK, ONCE, SAME};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::metadata::{Effect, Event, Response};
-use kraft_model::{BrokerEpoch, ErrorCode};
+use kraft_model::{BrokerEpoch, ErrorCode, NodeId};
 
 use quorum::{OPERATOR, alter_request};
 use state::{AlterMessage, BROKERS, Broker, LifecycleRequest, node};
@@ -204,6 +206,14 @@ pub(super) const STALE_BROKER: Witness =
 pub(super) const ELR_KEPT: Witness =
     ("a replica outside the ISR keeps its place in the ELR", |_, state| {
         !state.partition().elr.is_empty()
+    });
+
+pub(super) const LONGEST_LOG: Witness =
+    ("a leader is elected after both have reported", |_, state| {
+        let is_active =
+            |id: &NodeId| state.quorum.newest().broker(*id).is_some_and(|it| !it.fenced);
+        let partition = state.partition();
+        partition.recovering && partition.replicas.iter().all(is_active)
     });
 
 pub(super) const REPEATED: Witness =

@@ -8,8 +8,8 @@ use crate::memo::Memo;
 use crate::shared::Shared;
 use kraft_model::broker::{Effect, Effects, Event, PreviousEpoch, Timer};
 use kraft_model::metadata::{
-    BrokerRegistration, Endpoint, METADATA_VERSION, METADATA_VERSION_FEATURE, Request, Response,
-    SecurityProtocol,
+    BrokerRegistration, Endpoint, FORMAT_FEATURE, FormatLevel, Inventory, METADATA_VERSION,
+    METADATA_VERSION_FEATURE, Request, Response, SecurityProtocol,
 };
 use kraft_model::replica;
 use kraft_model::replica::small_log::SmallLog;
@@ -44,6 +44,7 @@ impl Broker {
             replica: None,
             disk: None,
             checkpoint: Offset::ZERO,
+            is_reporting: false,
         }
     }
 
@@ -158,10 +159,10 @@ impl ClusterModel {
         {
             self.step_lifecycle(state, index, Event::Timeout(timer));
         }
-        let Broker { run, lifecycle_request, previous_epoch, .. } = *state.brokers[index];
+        let Broker { run, lifecycle_request, .. } = *state.brokers[index];
         let (request, registers) = match lifecycle_request {
             Some(LifecycleRequest::Register(run)) => {
-                (Request::RegisterBroker(registration(index, run, previous_epoch)), true)
+                (self.register(&state.brokers[index], index, run), true)
             }
             Some(LifecycleRequest::Heartbeat(heartbeat)) => (Request::Heartbeat(heartbeat), false),
             Some(LifecycleRequest::AwaitingCommit { .. }) | None => return,
@@ -171,6 +172,15 @@ impl ClusterModel {
             broker.lifecycle_request = Some(LifecycleRequest::AwaitingCommit { id, registers })
         });
         self.request(state, to, id, request);
+    }
+
+    /// D1: with the logs that the broker has found, if the cluster's level has such a request.
+    fn register(&self, broker: &Broker, index: usize, run: u8) -> Request {
+        let registration = registration(index, run, broker.previous_epoch, self.level);
+        let logs = Inventory::new(broker.disk.map(|_| ID), broker.replayed.end);
+        let request = Request::RegisterWithLogs(registration.clone(), logs);
+        let is_known = request.level() <= broker.replayed.format_level();
+        if is_known { request } else { Request::RegisterBroker(registration) }
     }
 
     /// The response of the controller.
@@ -212,6 +222,12 @@ impl ClusterModel {
                 Some(view) => {
                     if state.brokers[index].replica.is_none() {
                         state.brokers[index].change(|broker| self.create_replica(broker, index));
+                    }
+                    let replica = state.brokers[index].replica.as_ref();
+                    if let Some(upgrade) =
+                        replica.and_then(|it| it.upgrade_to(image.format_level()))
+                    {
+                        self.step(state, index, upgrade);
                     }
                     self.step(state, index, replica::Event::View(Box::new(*view)));
                 }
@@ -338,7 +354,12 @@ pub(super) fn next_image(state: &State, index: usize) -> Option<&Shared<Publishe
     state.quorum.published.iter().find(|image| image.end > replayed)
 }
 
-fn registration(index: usize, run: u8, previous_epoch: BrokerEpoch) -> BrokerRegistration {
+fn registration(
+    index: usize,
+    run: u8,
+    previous_epoch: BrokerEpoch,
+    level: FormatLevel,
+) -> BrokerRegistration {
     let endpoint = Endpoint {
         listener: String::new(),
         host: String::new(),
@@ -350,7 +371,10 @@ fn registration(index: usize, run: u8, previous_epoch: BrokerEpoch) -> BrokerReg
         broker: node(index),
         incarnation: Incarnation(u128::from(run)),
         endpoints: vec![endpoint],
-        features: vec![(METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION)],
+        features: vec![
+            (METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION),
+            (FORMAT_FEATURE.to_owned(), 1, level.0),
+        ],
         rack: None,
         directories: vec![DirectoryId(index as u128 + 1)],
         previous_epoch,

@@ -212,6 +212,8 @@ impl ClusterModel {
         let from = (id & 7) as usize;
         if id & ALTER != 0 {
             self.alteration_decided(state, from, id, response);
+        } else if id & REPORT != 0 {
+            state.brokers[from].change(|broker| broker.is_reporting = false);
         } else if id & CALL != 0
             && let Some(LifecycleRequest::AwaitingCommit { id: awaited, registers }) =
                 state.brokers[from].lifecycle_request
@@ -226,10 +228,15 @@ const ALTER: RequestId = 8;
 const CALL: RequestId = 16;
 /// The response to a request with this id is ignored.
 pub(super) const OPERATOR: RequestId = 32;
+const REPORT: RequestId = 64;
 
 /// The id of an AlterPartition from this run of the broker.
 pub(super) fn alter_id(broker: usize, run: u8) -> RequestId {
     broker as u64 | ALTER | u64::from(run) << 8
+}
+
+pub(super) fn report_id(broker: usize) -> RequestId {
+    broker as u64 | REPORT
 }
 
 pub(super) fn call_id(broker: usize, run: u8) -> RequestId {

@@ -4,16 +4,18 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use crate::memo::Memo;
-use crate::observed::{alter_response, fetch_outcome};
+use crate::observed::{alter_response, fetch_outcome, flushes_first, objection, overrules, pauses};
 use crate::shared::Shared;
 use kraft_model::LeaderEpoch;
 use kraft_model::invariant::replica::leaders_high_watermark_never_falls;
-use kraft_model::metadata::{RequestId, Response};
-use kraft_model::replica::small_log::SmallBatch;
-use kraft_model::replica::{Acks, Effect, Effects, Event, Fetch, FetchOutcome, Fetched, Origin};
+use kraft_model::metadata::{ReportLogs, Request, RequestId, Response};
+use kraft_model::replica::small_log::{SmallBatch, SmallLog};
+use kraft_model::replica::{
+    Acks, Effect, Effects, Event, Fetch, FetchOutcome, Fetched, Origin, Timer,
+};
 
 use super::config::ClusterModel;
-use super::quorum::{OPERATOR, Receiver, alter_id, alter_request};
+use super::quorum::{OPERATOR, Receiver, alter_id, alter_request, report_id};
 use super::state::{AlterMessage, Broker, LateCopy, State, node};
 
 thread_local! {
@@ -56,7 +58,27 @@ impl ClusterModel {
             return;
         }
         let outcome = outcome.map(&mut |from| log.read(*from));
-        self.step(state, index, Event::Fetched { leader, answer: Fetched { position, outcome } });
+        let answer = Fetched { position, outcome };
+        let effects = self.step(state, index, Event::Fetched { leader, answer });
+        if flushes_first(&effects) {
+            state.brokers[index].change(|broker| broker.disk.as_mut().map(SmallLog::flush));
+        }
+        if pauses(&effects) {
+            self.step(state, index, Event::Timeout(Timer::FetchRetry));
+        }
+        let Some(objection) = objection(&effects) else { return };
+        let event = Event::Objection { follower: node(index), broker_epoch, objection };
+        if overrules(&self.step(state, at, event)) {
+            self.step(state, index, Event::Overruled { leader, objection });
+        }
+    }
+
+    pub(super) fn report(&self, state: &mut State, index: usize) {
+        let broker = &state.brokers[index];
+        let reports = Vec::from_iter(broker.log_report());
+        let request = ReportLogs { broker: node(index), epoch: broker.registration, reports };
+        state.brokers[index].change(|broker| broker.is_reporting = true);
+        self.request(state, Receiver::Active, report_id(index), Request::ReportLogs(request));
     }
 
     pub(super) fn find_silent(&self, state: &mut State, leader: usize, follower: usize) {
@@ -172,6 +194,10 @@ impl ClusterModel {
         for effect in effects.iter() {
             if let Effect::Reject { why: invariant, .. } | Effect::Violation(invariant) = effect {
                 history.violation = Some(invariant);
+            } else if let Effect::Object { objection, .. } = effect
+                && objection.log_start.is_none()
+            {
+                history.violation = Some("a leader lacks records that its follower has committed");
             }
         }
         effects

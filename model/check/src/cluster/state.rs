@@ -9,7 +9,7 @@ use crate::shared::Shared;
 use kraft_model::invariant::replica::ReplicaLog;
 use kraft_model::log::Log;
 use kraft_model::metadata::{
-    BrokerHeartbeat, Controller, Image, IsrProposal, Partition, Record, RequestId,
+    BrokerHeartbeat, Controller, Image, IsrProposal, LogReport, Partition, Record, RequestId,
 };
 use kraft_model::replica::small_log::{SmallLog, SmallRecord};
 use kraft_model::replica::{Replica, View};
@@ -120,6 +120,8 @@ pub struct Broker {
     pub disk: Option<SmallLog>,
     /// The checkpointed high watermark at the start of the process.
     pub checkpoint: Offset,
+    /// The response to its report waits for a commit. A second report would add nothing.
+    pub is_reporting: bool,
 }
 
 /// How a broker went down.
@@ -249,6 +251,10 @@ impl Broker {
 
     pub fn leads(&self) -> bool {
         self.replica.as_ref().is_some_and(Replica::is_leader)
+    }
+
+    pub fn log_report(&self) -> Option<LogReport> {
+        self.replica.as_ref()?.log_report(self.disk.as_ref()?)
     }
 
     /// The number of records that a power failure can remove.

@@ -30,6 +30,12 @@ pub enum Action {
     Forget(usize),
     /// The broker starts, registers, and is unfenced.
     Start(usize),
+    /// The idempotent producer sends its last record again.
+    Resend(usize),
+    /// A running broker finds that its first record, which is committed, is damaged.
+    Spoil(usize),
+    /// Another replica sends that record.
+    Repair(usize),
 }
 
 /// The ways in which a stopped broker loses its log.
@@ -51,7 +57,10 @@ const INTACT: Restart =
 impl State {
     pub fn list_actions(&self, model: &DamageModel, actions: &mut Vec<Action>) {
         let left = self.left;
-        for (index, Broker { stopped, replica, log }) in self.brokers.iter().enumerate() {
+        let may_resend = left.resends > 0 && left.appends < model.left.appends;
+        let can_repair =
+            |it: &Broker| it.stopped.is_none() && !it.has_hole && it.replica.high_watermark().0 > 0;
+        for (index, Broker { stopped, replica, log, has_hole }) in self.brokers.iter().enumerate() {
             if stopped.is_some() {
                 actions.push(Action::Start(index));
                 let harms = model.harms.iter().filter(|_| left.harms > 0 && log.end().0 > 0);
@@ -70,6 +79,9 @@ impl State {
                 (Action::Report(index), replica.log_report(log).is_some()),
                 (Action::Delete(index), may_delete && left.deletions > 0),
                 (Action::Stop(index), left.stops > 0),
+                (Action::Resend(index), replica.is_leader() && may_resend),
+                (Action::Spoil(index), left.holes > 0 && replica.high_watermark().0 > 0),
+                (Action::Repair(index), *has_hole && self.brokers.iter().any(can_repair)),
             ];
             actions.extend(possible.into_iter().filter(|it| it.1).map(|it| it.0));
         }
@@ -79,11 +91,22 @@ impl State {
         match action {
             Action::Append(leader) => {
                 self.left.appends -= 1;
-                let (batch, acks) = (SmallBatch::new(self.left.appends, None), Acks::None);
-                self.step(
-                    leader,
-                    Event::Append { request: 0, batch, acks, origin: Origin::Client },
-                );
+                self.history.sequence = self.history.sequence.map(|it| it + 1);
+                self.produce(leader);
+            }
+            Action::Resend(leader) => {
+                self.left.resends -= 1;
+                self.produce(leader);
+            }
+            Action::Spoil(index) => {
+                self.left.holes -= 1;
+                self.brokers[index].has_hole = true;
+                self.step(index, Event::Damaged(true));
+            }
+            Action::Repair(index) => {
+                self.brokers[index].has_hole = false;
+                self.step(index, Event::Repaired);
+                self.step(index, Event::Damaged(false));
             }
             Action::Replay(index) => self.replay(index),
             Action::Fetch(follower) => self.fetch(follower),
@@ -97,9 +120,9 @@ impl State {
             Action::Delete(index) => self.delete(index),
             Action::Stop(index) => {
                 self.left.stops -= 1;
-                let Broker { replica, log, .. } = &self.brokers[index];
-                let broker = Broker::new(index, self.rules, *log, replica.high_watermark());
-                self.brokers[index] = Broker { stopped: Some(INTACT), ..broker };
+                let Broker { ref replica, log, has_hole, .. } = self.brokers[index];
+                let broker = Broker::new(index, self.rules, log, replica.high_watermark());
+                self.brokers[index] = Broker { stopped: Some(INTACT), has_hole, ..broker };
                 self.controller.fence(index);
             }
             Action::Harm(index, harm) => self.harm(index, harm),
@@ -112,9 +135,19 @@ impl State {
                 let Some(restart) = self.brokers[index].stopped.take() else { return };
                 self.controller.register(index, restart);
                 self.controller.unfence(index);
+                self.step(index, Event::Damaged(self.brokers[index].has_hole));
                 self.replay(index);
             }
         }
+    }
+
+    /// Sends the last record. Only the idempotent producer waits for a response.
+    fn produce(&mut self, leader: usize) {
+        let (value, produced) =
+            (self.left.appends, self.history.sequence.map(|next| (1, next - 1)));
+        let acks = if produced.is_some() { Acks::All } else { Acks::None };
+        let (request, batch) = (value.into(), SmallBatch::new(value, produced));
+        self.step(leader, Event::Append { request, batch, acks, origin: Origin::Client });
     }
 
     fn fetch(&mut self, follower: usize) {
@@ -127,6 +160,9 @@ impl State {
         let fetch = Fetch { follower: node(follower), broker_epoch, position };
         let effects = self.step(leader, Event::Fetch(fetch));
         let Some(outcome) = fetch_outcome(&effects) else { return };
+        if self.brokers[leader].has_hole && position.offset == Offset::ZERO {
+            return;
+        }
         let outcome = outcome.map(&mut |from| self.brokers[leader].log.read(*from));
         let before = self.brokers[follower].clone();
         let answer = Fetched { position, outcome };
@@ -171,6 +207,7 @@ impl State {
             Finding::Lacks { .. } if is_elected => {
                 self.history.stand_in = Some(self.controller.partition.leader_epoch);
             }
+            Finding::Damaged => self.history.has_given_way |= is_elected,
             _ => self.history.has_compared_logs |= is_elected,
         }
     }

@@ -12,7 +12,7 @@ pub(super) const LOSS: DamageModel = DamageModel {
     rules: Mutated(None),
     min_isr: 1,
     leader_epochs: 3,
-    left: Budget { appends: 1, stops: 3, harms: 1, deletions: 0 },
+    left: Budget { appends: 1, stops: 3, harms: 1, deletions: 0, resends: 0, holes: 0 },
     harms: &[Harm::Lost, Harm::Vanished],
     prelude: &[],
     witnesses: &[("the longest log is elected", |_, it| it.history.has_compared_logs)],
@@ -51,7 +51,7 @@ const FAILOVER: DamageModel = DamageModel {
 const DELETION: DamageModel = DamageModel {
     name: "damage-deletion",
     leader_epochs: 5,
-    left: Budget { appends: 2, stops: 3, harms: 1, deletions: 1 },
+    left: Budget { appends: 2, stops: 3, harms: 1, deletions: 1, ..LOSS.left },
     prelude: &[
         Action::Append(0),
         Action::Append(0),
@@ -94,7 +94,7 @@ const STAND_IN: DamageModel = DamageModel {
 const TAILS: DamageModel = DamageModel {
     name: "damage-tails",
     leader_epochs: 8,
-    left: Budget { appends: 3, stops: 5, harms: 0, deletions: 0 },
+    left: Budget { appends: 3, stops: 5, harms: 0, deletions: 0, ..LOSS.left },
     prelude: &[
         Action::Stop(2),
         Action::Append(0),
@@ -114,7 +114,7 @@ const TAILS: DamageModel = DamageModel {
 const SOUND: DamageModel = DamageModel {
     name: "damage-none",
     leader_epochs: 5,
-    left: Budget { appends: 2, stops: 3, harms: 0, deletions: 1 },
+    left: Budget { appends: 2, stops: 3, harms: 0, deletions: 1, ..LOSS.left },
     harms: &[],
     ..ROLLBACK
 };
@@ -124,9 +124,21 @@ pub(super) const STARTS: DamageModel = DamageModel {
     name: "damage-starts",
     min_isr: 2,
     leader_epochs: 2,
-    left: Budget { appends: 1, stops: 2, harms: 0, deletions: 1 },
+    left: Budget { appends: 1, stops: 2, harms: 0, deletions: 1, ..LOSS.left },
     harms: &[],
     witnesses: &[("a deletion is confirmed", |_, it| it.history.confirmed_start.0 > 0)],
+    ..LOSS
+};
+
+/// An idempotent producer sends its record again, while a leader with a damaged record gives way and a log is lost.
+pub(super) const PRODUCER: DamageModel = DamageModel {
+    name: "damage-producer",
+    min_isr: 2,
+    left: Budget { appends: 1, stops: 1, harms: 1, deletions: 0, resends: 1, holes: 1 },
+    harms: &[Harm::Lost],
+    witnesses: &[("a record is sent again after a damaged leader gave way", |_, it| {
+        it.history.has_given_way && it.left.resends == 0 && it.left.harms == 0
+    })],
     ..LOSS
 };
 
@@ -140,6 +152,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(STAND_IN, Tier::Quick),
         configuration!(TAILS, Tier::Quick),
         configuration!(STARTS, Tier::Quick),
+        configuration!(PRODUCER, Tier::Quick),
         configuration!(SOUND, Tier::Full),
     ]
 }

@@ -20,10 +20,14 @@ impl Checked for DamageModel {
 
     fn bounds(&self) -> String {
         let DamageModel { min_isr, leader_epochs, .. } = self;
-        let Budget { appends, stops, harms, deletions } = self.left;
+        let Budget { appends, stops, harms, deletions, resends, holes } = self.left;
+        let more = match resends + holes {
+            0 => String::new(),
+            _ => format!(", {resends} resends, {holes} damaged records"),
+        };
         format!(
             "{BROKERS} brokers, 2 partitions, min.insync.replicas {min_isr}, {appends} records, {leader_epochs} leader \
-             epochs, {stops} stops, {harms} lost logs, {deletions} deletions"
+             epochs, {stops} stops, {harms} lost logs, {deletions} deletions{more}"
         )
     }
 
@@ -50,7 +54,7 @@ impl Checked for DamageModel {
     }
 }
 
-fn broker(Broker { stopped, replica, log }: &Broker) -> String {
+fn broker(Broker { stopped, replica, log, has_hole }: &Broker) -> String {
     let role = match (stopped, replica.is_leader(), replica.is_follower()) {
         (Some(_), ..) => "down",
         (_, true, _) => "leader",
@@ -60,10 +64,11 @@ fn broker(Broker { stopped, replica, log }: &Broker) -> String {
     let records: Vec<_> =
         log.records().iter().map(|it| format!("{}@{}", it.value, it.epoch)).collect();
     format!(
-        "{role} hw {} start {} log [{}]",
+        "{role} hw {} start {} log [{}]{}",
         replica.high_watermark(),
         log.start(),
-        records.join(" ")
+        records.join(" "),
+        if *has_hole { " with a hole" } else { "" }
     )
 }
 
@@ -90,5 +95,10 @@ fn sentence(action: Action) -> String {
         }
         Action::Forget(index) => format!("broker {index} loses its high watermark"),
         Action::Start(index) => format!("broker {index} starts and registers"),
+        Action::Resend(index) => {
+            format!("the producer sends its last record again to broker {index}")
+        }
+        Action::Spoil(index) => format!("the first record of broker {index} is damaged"),
+        Action::Repair(index) => format!("another replica repairs the log of broker {index}"),
     }
 }

@@ -5,6 +5,7 @@ use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
 
 use crate::frame::Invariant;
+use crate::observed::has_each_record_once;
 
 use super::DamageModel;
 use super::state::{Broker, State};
@@ -15,6 +16,8 @@ pub const TRUNCATED: &str =
 pub const OTHER: &str = "a partition whose logs are complete keeps an electable replica";
 pub const CHOSEN: &str = "no replica deletes records that no leader has deleted";
 pub const CONFIRMED: &str = "no electable replica has records whose deletion was confirmed";
+pub const ONCE: &str =
+    "an idempotent producer's record is stored once, at the offset that it was told";
 
 /// Every invariant with its rule.
 pub const INVARIANTS: &[Invariant<DamageModel>] = &[
@@ -50,6 +53,14 @@ pub const INVARIANTS: &[Invariant<DamageModel>] = &[
         CONFIRMED,
         |_, state| candidates(state).all(|it| it.log.start() >= state.history.confirmed_start),
         "D6: the members of ISR and ELR have a start before it is confirmed, and before they join",
+    ),
+    (
+        ONCE,
+        |_, state| {
+            !state.history.has_false_receipt
+                && state.brokers.iter().all(|it| has_each_record_once(&it.log))
+        },
+        "I1, I3: each leader has the producer's state from its log, also after a repair or a loss",
     ),
 ];
 

@@ -2,8 +2,8 @@
 
 use kraft_model::Bug;
 
-use super::config::{LOSS, ROLLBACK, STARTS};
-use super::invariants::{CHOSEN, CONFIRMED, KEPT, OTHER, TRUNCATED};
+use super::config::{LOSS, PRODUCER, ROLLBACK, STARTS};
+use super::invariants::{CHOSEN, CONFIRMED, KEPT, ONCE, OTHER, TRUNCATED};
 use crate::negative_control::{by_bug, invariants_of, negative_controls};
 
 negative_controls! {
@@ -16,4 +16,5 @@ negative_controls! {
     retention_on_a_follower_is_detected: CHOSEN => by_bug(Bug::FollowerDeletes, STARTS),
     a_deletion_that_can_be_undone_is_detected:
         CONFIRMED => by_bug(Bug::ConfirmDeletionAtOnce, STARTS),
+    a_record_that_is_stored_twice_is_detected: ONCE => by_bug(Bug::SkipSequenceCheck, PRODUCER),
 }

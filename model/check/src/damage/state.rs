@@ -4,9 +4,10 @@ use std::hash::{Hash, Hasher};
 
 use kraft_model::inline::InlineVec;
 use kraft_model::log::Log;
+use kraft_model::metadata::FormatLevel;
 use kraft_model::metadata::partition::Restart;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
-use kraft_model::replica::{Effects, Event, Producers, Replica};
+use kraft_model::replica::{DataLog, Effect, Effects, Event, Replica};
 use kraft_model::{LeaderEpoch, Offset, TopicPartition};
 
 use super::DamageModel;
@@ -28,11 +29,13 @@ pub struct Broker {
     pub stopped: Option<Restart>,
     pub replica: Replica<Mutated>,
     pub log: SmallLog,
+    /// Its first record cannot be read until another replica has sent it (D9).
+    pub has_hole: bool,
 }
 
 impl Hash for Broker {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.stopped, self.log).hash(state);
+        (self.stopped, self.log, self.has_hole).hash(state);
         self.replica.hash_variable_state(state);
     }
 }
@@ -44,6 +47,9 @@ pub struct Budget {
     pub stops: u8,
     pub harms: u8,
     pub deletions: u8,
+    /// The producer is idempotent if it can send a record again.
+    pub resends: u8,
+    pub holes: u8,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -62,15 +68,23 @@ pub struct History {
     pub has_compared_logs: bool,
     /// The last leader epoch that began because a leader has resigned.
     pub stand_in: Option<LeaderEpoch>,
+    /// The sequence number of the idempotent producer's next record. Other producers have none.
+    pub sequence: Option<u8>,
+    /// A leader has acknowledged a record that is not committed at that offset.
+    pub has_false_receipt: bool,
+    /// A leader with a hole has left the ISR.
+    pub has_given_way: bool,
 }
 
 impl Broker {
     /// A new process with this log.
     pub fn new(index: usize, rules: Mutated, mut log: SmallLog, high_watermark: Offset) -> Broker {
-        let (id, producers) = (TopicPartition::default(), Producers::default());
+        let (id, producers) = (TopicPartition::default(), log.producers_at(log.end()));
         let mut replica = Replica::new(rules, id, node(index), high_watermark, producers);
-        replica.step(&mut log, Event::MayReport, &mut Effects::new());
-        Broker { stopped: None, replica, log }
+        if let Some(upgrade) = replica.upgrade_to(FormatLevel::NEWEST) {
+            replica.step(&mut log, upgrade, &mut Effects::new());
+        }
+        Broker { stopped: None, replica, log, has_hole: false }
     }
 }
 
@@ -78,7 +92,8 @@ impl State {
     pub fn initial(model: &DamageModel) -> State {
         let (rules, left) = (model.rules, model.left);
         let broker = |index| Broker::new(index, rules, SmallLog::default(), Offset::ZERO);
-        let (controller, history) = (Controller::new(rules, model.min_isr), History::default());
+        let history = History { sequence: (left.resends > 0).then_some(0), ..History::default() };
+        let controller = Controller::new(rules, model.min_isr);
         let mut state =
             State { brokers: std::array::from_fn(broker), controller, history, left, rules };
         (0..BROKERS).for_each(|index| state.replay(index));
@@ -94,10 +109,19 @@ impl State {
         let (Broker { replica, log, .. }, mut effects) = (&mut self.brokers[index], Effects::new());
         replica.step(log, event, &mut effects);
         replica.forget_irrelevant_state(false);
+        // No power fails here.
+        log.flush();
         let history = &mut self.history;
         if replica.is_leader() {
             let offsets = (history.committed.len() as i64..replica.high_watermark().0).map(Offset);
             offsets.map_while(|offset| log.at(offset)).for_each(|it| history.committed.push(it));
+        }
+        for effect in &effects {
+            if let Effect::ProduceResponse { request, result: Ok(appended) } = effect {
+                let record = history.committed.get(appended.base.0 as usize);
+                history.has_false_receipt |= history.sequence.is_some()
+                    && record.is_none_or(|it| u64::from(it.value) != *request);
+            }
         }
         if replica.is_start_replicated() {
             history.confirmed_start = history.confirmed_start.max(log.start());

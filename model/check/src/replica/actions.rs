@@ -1,90 +1,11 @@
-//! The actions of the model, and which of them are possible in a state.
+//! Which actions are possible in a state.
 
 use kraft_model::log::Log;
 
+use super::action::Action;
 use super::config::ReplicaModel;
-use super::state::{AlterMessage, BROKERS, Broker, Controller, FetchMessage, State, Stop, node};
-
-/// An event in the modelled cluster. Brokers are indices.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Action {
-    /// A client sends the next record with acks=all to a broker that leads, or believes it does.
-    Append {
-        leader: u8,
-    },
-    /// The producer sends its last record again.
-    Resend {
-        leader: u8,
-    },
-    /// A coordinator sends a record that it has decided on in the previous leader epoch.
-    AppendLate {
-        leader: u8,
-    },
-    /// The broker replays the latest metadata.
-    Replay {
-        broker: u8,
-    },
-    /// A fetch and its response, as one step.
-    Fetch {
-        follower: u8,
-        leader: u8,
-    },
-    /// The leader handles a fetch.
-    AnswerFetch {
-        follower: u8,
-        leader: u8,
-    },
-    /// The follower receives the response.
-    ReceiveFetchResponse {
-        follower: u8,
-        leader: u8,
-    },
-    /// The response is lost, or a request whose response is no longer needed.
-    LoseFetch {
-        follower: u8,
-        leader: u8,
-    },
-    /// The controller handles an AlterPartition.
-    Decide {
-        leader: u8,
-    },
-    ReceiveAlterResponse {
-        leader: u8,
-    },
-    /// The response is lost, or a request whose response is no longer needed.
-    LoseAlter {
-        leader: u8,
-    },
-    /// A leader repeats a refused proposal.
-    RetryAlter {
-        leader: u8,
-    },
-    /// A leader notices that a follower has stopped fetching.
-    FindSilent {
-        leader: u8,
-        follower: u8,
-    },
-    Flush {
-        broker: u8,
-    },
-    Fence {
-        broker: u8,
-    },
-    Unfence {
-        broker: u8,
-    },
-    Stop {
-        broker: u8,
-    },
-    /// The broker loses power. The first `kept` unflushed records are on disk nevertheless.
-    Crash {
-        broker: u8,
-        kept: u8,
-    },
-    Restart {
-        broker: u8,
-    },
-}
+use super::controller::{BROKERS, Controller, Stop, node};
+use super::state::{AlterMessage, Broker, FetchMessage, State};
 
 impl ReplicaModel {
     pub(super) fn list_actions(&self, state: &State, all: &mut Vec<Action>) {
@@ -149,6 +70,9 @@ impl ReplicaModel {
         if reacts_to(broker, &state.controller) {
             all.push(Action::Replay { broker: index });
         }
+        if broker.replica.log_report(&broker.log).is_some() {
+            all.push(Action::Report { broker: index });
+        }
         if self.flush && unflushed(broker) > 0 {
             all.push(Action::Flush { broker: index });
         }
@@ -171,7 +95,13 @@ impl ReplicaModel {
                     all.push(Action::LoseFetch { follower, leader });
                 }
             }
-            Some(FetchMessage::Response(_)) => {
+            Some(FetchMessage::Objection(..)) => {
+                if state.brokers[usize::from(leader)].is_up() {
+                    all.push(Action::AnswerFetch { follower, leader });
+                }
+                all.push(Action::LoseFetch { follower, leader });
+            }
+            Some(FetchMessage::Response(_) | FetchMessage::Overruled(_)) => {
                 all.push(Action::ReceiveFetchResponse { follower, leader });
                 all.push(Action::LoseFetch { follower, leader });
             }
@@ -197,22 +127,25 @@ impl ReplicaModel {
 
     /// Excludes actions that would begin a leader epoch beyond the bound.
     fn stays_within_epochs(&self, state: &State, action: Action) -> bool {
-        if !matches!(action, Action::Fence { .. } | Action::Unfence { .. } | Action::Restart { .. })
-        {
-            return true;
-        }
-        let mut controller = *state.controller;
+        let stays = |change: &dyn Fn(&mut Controller)| {
+            let mut controller = *state.controller;
+            change(&mut controller);
+            controller.partition.leader_epoch <= self.max_leader_epoch
+        };
         match action {
-            Action::Fence { broker } => controller.fence(usize::from(broker), self.rules),
-            Action::Unfence { broker } => controller.unfence(usize::from(broker), self.rules),
+            Action::Fence { broker } => stays(&|it| it.fence(usize::from(broker), self.rules)),
+            Action::Unfence { broker } => stays(&|it| it.unfence(usize::from(broker), self.rules)),
             Action::Restart { broker } => {
                 let index = usize::from(broker);
                 let stop = state.brokers[index].stop.unwrap_or(Stop::Clean);
-                controller.register(index, stop, self.rules);
+                stays(&|it| it.register(index, stop, self.rules))
             }
-            _ => {}
+            Action::Report { broker } => {
+                let index = usize::from(broker);
+                stays(&|it| self.report(it, index, &state.brokers[index]))
+            }
+            _ => true,
         }
-        controller.partition.leader_epoch <= self.max_leader_epoch
     }
 }
 

@@ -6,17 +6,18 @@ use std::rc::Rc;
 use kraft_model::invariant::replica::leaders_high_watermark_never_falls;
 use kraft_model::log::{Extent, Log};
 use kraft_model::replica::small_log::{SmallBatch, SmallKind};
-use kraft_model::replica::{Acks, Effects, Event, Fetch, FetchOutcome, Fetched, Origin, Timer};
-use kraft_model::transaction::TransactionVersion;
-use kraft_model::{LeaderEpoch, Offset};
-
-use super::actions::Action;
-use super::config::ReplicaModel;
-use super::state::{
-    AlterMessage, BROKERS, Broker, Controller, FetchMessage, History, State, Stop, node,
+use kraft_model::replica::{
+    Acks, Effects, Event, Fetch, FetchOutcome, Fetched, Objection, Origin, Timer,
 };
+use kraft_model::transaction::TransactionVersion;
+use kraft_model::{BrokerEpoch, LeaderEpoch, Offset};
+
+use super::action::Action;
+use super::config::ReplicaModel;
+use super::controller::{BROKERS, Controller, Stop, node};
+use super::state::{AlterMessage, Broker, FetchMessage, History, State};
 use crate::memo::Memo;
-use crate::observed::{alter_response, fetch_outcome};
+use crate::observed::{alter_response, fetch_outcome, flushes_first, objection, overrules, pauses};
 use crate::shared::Shared;
 
 /// The input of a replica's step.
@@ -36,7 +37,7 @@ impl ReplicaModel {
         let rules = self.rules;
         let mut state = State {
             brokers: std::array::from_fn(|index| Shared::new(Broker::new(index, rules))),
-            controller: Shared::new(Controller::new()),
+            controller: Shared::new(Controller::new(self.level)),
             fetches: Default::default(),
             alters: Default::default(),
             history: History::default(),
@@ -46,6 +47,10 @@ impl ReplicaModel {
             (0..BROKERS).for_each(|index| self.replay(&mut state, index));
         }
         self.send_waiting_requests(&mut state);
+        for action in self.prelude {
+            self.act(&mut state, *action);
+            self.send_waiting_requests(&mut state);
+        }
         state
     }
 
@@ -101,6 +106,16 @@ impl ReplicaModel {
                 self.go_down(state, usize::from(broker), Stop::Lossy);
             }
             Action::Restart { broker } => self.restart(state, usize::from(broker)),
+            Action::Report { broker } => {
+                let (index, State { brokers, controller, .. }) = (usize::from(broker), state);
+                controller.change(|it| self.report(it, index, &brokers[index]));
+            }
+        }
+    }
+
+    pub(super) fn report(&self, controller: &mut Controller, index: usize, broker: &Broker) {
+        if let Some(report) = broker.replica.log_report(&broker.log) {
+            controller.report(index, report, self.rules);
         }
     }
 
@@ -153,21 +168,65 @@ impl ReplicaModel {
     }
 
     fn replay(&self, state: &mut State, index: usize) {
+        if let Some(upgrade) = state.brokers[index].replica.upgrade_to(self.level) {
+            self.step(state, index, upgrade);
+        }
         let metadata = Input::Metadata(state.controller.clone(), self.flush);
         self.step_input(state, index, metadata);
     }
 
-    /// A fetch and its response, as one step.
+    /// A fetch, its response, and an objection with its own response, as one step.
     fn fetch(&self, state: &mut State, follower: usize, leader: usize) {
         let Some((_, fetch)) = self.wanted(state, follower) else { return };
-        if let Some(answer) = self.answer(state, &fetch, leader) {
-            self.step(state, follower, Event::Fetched { leader: node(leader), answer });
+        let Some(answer) = self.answer(state, &fetch, leader) else { return };
+        if let Some(objection) = self.receive(state, follower, leader, answer)
+            && self.object(state, (follower, fetch.broker_epoch), leader, objection)
+        {
+            self.step(state, follower, Event::Overruled { leader: node(leader), objection });
         }
     }
 
+    /// The follower gets a response. Returns its objection, if it has one.
+    fn receive(
+        &self,
+        state: &mut State,
+        follower: usize,
+        leader: usize,
+        answer: Fetched<SmallBatch>,
+    ) -> Option<Objection> {
+        let effects = self.step(state, follower, Event::Fetched { leader: node(leader), answer });
+        if flushes_first(&effects) {
+            state.brokers[follower].change(|broker| broker.log.flush());
+        }
+        if pauses(&effects) {
+            self.step(state, follower, Event::Timeout(Timer::FetchRetry));
+        }
+        objection(&effects)
+    }
+
+    /// The leader gets an objection. Returns whether it overrules the follower.
+    fn object(
+        &self,
+        state: &mut State,
+        (follower, broker_epoch): (usize, BrokerEpoch),
+        leader: usize,
+        objection: Objection,
+    ) -> bool {
+        let event = Event::Objection { follower: node(follower), broker_epoch, objection };
+        overrules(&self.step(state, leader, event))
+    }
+
     fn serve(&self, state: &mut State, follower: usize, leader: usize) {
-        let Some(&FetchMessage::Request(fetch)) = state.fetches[follower][leader].as_deref() else {
-            return;
+        let fetch = match state.fetches[follower][leader].as_deref() {
+            Some(&FetchMessage::Request(fetch)) => fetch,
+            Some(&FetchMessage::Objection(epoch, objection)) => {
+                let is_overruled = self.object(state, (follower, epoch), leader, objection);
+                let response =
+                    is_overruled.then(|| Shared::new(FetchMessage::Overruled(objection)));
+                state.fetches[follower][leader] = response;
+                return;
+            }
+            _ => return,
         };
         if let Some(answer) = self.answer(state, &fetch, leader) {
             state.fetches[follower][leader] = Some(Shared::new(FetchMessage::Response(answer)));
@@ -194,9 +253,17 @@ impl ReplicaModel {
 
     fn take(&self, state: &mut State, follower: usize, leader: usize) {
         let exchange = state.fetches[follower][leader].take();
-        if let Some(FetchMessage::Response(answer)) = exchange.as_deref() {
-            let answer = answer.clone();
-            self.step(state, follower, Event::Fetched { leader: node(leader), answer });
+        match exchange.as_deref() {
+            Some(FetchMessage::Response(answer)) => {
+                let epoch = state.controller.broker_epoch(follower);
+                let objection = self.receive(state, follower, leader, answer.clone());
+                let next = objection.map(|it| Shared::new(FetchMessage::Objection(epoch, it)));
+                state.fetches[follower][leader] = next;
+            }
+            Some(&FetchMessage::Overruled(objection)) => {
+                self.step(state, follower, Event::Overruled { leader: node(leader), objection });
+            }
+            _ => {}
         }
     }
 

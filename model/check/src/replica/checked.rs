@@ -2,7 +2,8 @@
 
 use crate::Checked;
 
-use super::state::{BROKERS, Budget, MIN_ISR, State};
+use super::controller::{BROKERS, MIN_ISR};
+use super::state::{Budget, State};
 use super::{Action, ReplicaModel, describe};
 
 impl Checked for ReplicaModel {
@@ -21,11 +22,12 @@ impl Checked for ReplicaModel {
             count => format!(", {count} late appends of a coordinator"),
         };
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
+        let level = crate::frame::old_level(self.level);
         format!(
             "{BROKERS} brokers, 1 partition, min.insync.replicas {MIN_ISR}, {appends} records, \
              {leader_epochs} leader epochs, {fences} fencings, {silences} silent followers, \
              {clean_stops} stops that lose nothing, {lossy_stops} power failures, {resends} resends, \
-             fetches {fetches}, acknowledged from the {flush}{late}{fresh}"
+             fetches {fetches}, acknowledged from the {flush}{late}{fresh}{level}"
         )
     }
 

@@ -2,14 +2,17 @@
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::LeaderEpoch;
+use kraft_model::metadata::FormatLevel;
 
 use super::state::Budget;
+use super::{Action, COMPARES, RESIGNS, Witness};
 
 /// One configuration of the model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaModel {
     pub name: &'static str,
     pub rules: Mutated,
+    pub level: FormatLevel,
     /// Acknowledge records only when they are flushed.
     pub flush: bool,
     /// Whether the records are a transaction: one of its producer, and then the marker.
@@ -22,12 +25,17 @@ pub struct ReplicaModel {
     pub left: Budget,
     /// Whether a deposed leader can send an AlterPartition before it replays the change.
     pub expects_stale_leader: bool,
+    /// These actions come before all others.
+    pub prelude: &'static [Action],
+    /// The conditions that some state must meet, in place of the usual ones about failovers and the ISR.
+    pub witnesses: &'static [Witness],
 }
 
 /// Two records, three leader epochs, and no faults.
 const NO_FAULTS: ReplicaModel = ReplicaModel {
     name: "replica",
     rules: Mutated(None),
+    level: FormatLevel::NEWEST,
     flush: false,
     is_transaction: false,
     fetches_in_flight: false,
@@ -43,6 +51,8 @@ const NO_FAULTS: ReplicaModel = ReplicaModel {
         late_appends: 0,
     },
     expects_stale_leader: true,
+    prelude: &[],
+    witnesses: &[],
 };
 
 /// One fencing and one power failure. Records are acknowledged from the page cache.
@@ -118,6 +128,59 @@ pub const TRANSACTION: ReplicaModel = ReplicaModel {
     ..NO_FAULTS
 };
 
+/// Late fetches and objections after a power failure, when a leader may not trust its log (D3).
+const LATE_OBJECTION: ReplicaModel = ReplicaModel {
+    name: "replica-objection",
+    fetches_in_flight: true,
+    max_leader_epoch: LeaderEpoch(2),
+    left: Budget { appends: 1, lossy_stops: 1, ..NO_FAULTS.left },
+    witnesses: &[RESIGNS],
+    ..NO_FAULTS
+};
+
+/// A restarted leader from the ELR has resigned for its predecessor, which has an uncommitted record. That one is then the only
+/// eligible replica, and the others are fenced. One power failure must still lose nothing.
+const SUCCESSOR: ReplicaModel = ReplicaModel {
+    name: "replica-successor",
+    max_leader_epoch: LeaderEpoch(4),
+    left: Budget { fences: 3, clean_stops: 1, lossy_stops: 1, ..NO_FAULTS.left },
+    prelude: &[
+        Action::Fence { broker: 2 },
+        Action::Replay { broker: 0 },
+        Action::Append { leader: 0 },
+        Action::Fetch { follower: 1, leader: 0 },
+        Action::Fetch { follower: 1, leader: 0 },
+        Action::Append { leader: 0 },
+        Action::Stop { broker: 1 },
+        Action::Restart { broker: 1 },
+        Action::Unfence { broker: 1 },
+        Action::Fence { broker: 0 },
+        Action::Unfence { broker: 0 },
+        Action::Replay { broker: 0 },
+        Action::Replay { broker: 1 },
+        Action::Fetch { follower: 0, leader: 1 },
+        Action::Fetch { follower: 0, leader: 1 },
+        Action::Report { broker: 1 },
+        Action::Fence { broker: 1 },
+    ],
+    witnesses: &[RESIGNS],
+    ..NO_FAULTS
+};
+
+/// All brokers lose power, so no replica is eligible. The longest log has every acknowledged record (D2).
+const OUTAGE: ReplicaModel = ReplicaModel {
+    name: "replica-outage",
+    flush: true,
+    max_leader_epoch: LeaderEpoch(4),
+    left: Budget { appends: 1, lossy_stops: 3, ..NO_FAULTS.left },
+    witnesses: &[COMPARES, RESIGNS],
+    ..NO_FAULTS
+};
+
+/// A cluster of an earlier release, until its level is raised: it has no reports and no objections.
+const OLD_LEVEL: ReplicaModel =
+    ReplicaModel { name: "replica-level-3", level: FormatLevel::FEATURES, ..FRESH };
+
 /// All faults at once.
 pub const FAULTS: ReplicaModel = ReplicaModel {
     name: "replica-faults",
@@ -135,9 +198,13 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(RESTARTS, Tier::Quick),
         configuration!(SHRINKS, Tier::Quick),
         configuration!(PAGE_CACHE, Tier::Quick),
+        configuration!(LATE_OBJECTION, Tier::Quick),
+        configuration!(SUCCESSOR, Tier::Quick),
+        configuration!(OLD_LEVEL, Tier::Quick),
+        configuration!(OUTAGE, Tier::Full),
         configuration!(FLUSHED, Tier::Full),
         configuration!(RESTARTS_FLUSHED, Tier::Full),
-        configuration!(STOPS, Tier::Full),
+        configuration!(STOPS, Tier::Deep),
         configuration!(STOPS_FLUSHED, Tier::Deep),
         configuration!(FAULTS, Tier::Deep),
     ];
@@ -179,11 +246,10 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(DuplicateAboveHighWatermark, PRODUCER),
         mutation!(StableBeforeCommit, TRANSACTION),
         mutation!(StableIsInclusive, TRANSACTION),
-        // A follower that has truncated its log has another last epoch, so the check for divergence
-        // is enough.
-        mutation!(SkipLeaderEpoch, Survives, IN_FLIGHT),
+        mutation!(SkipLeaderEpoch, IN_FLIGHT),
         mutation!(AppendInLaterEpoch, COORDINATOR),
         mutation!(IgnoreDivergence, small(2, 2, 1)),
+        mutation!(SuccessorUnflushed, SUCCESSOR),
         mutation!(ElectAnyReplica, small(3, 1, 2)),
     ]
 }

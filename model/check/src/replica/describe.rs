@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 
-use super::state::{BROKERS, State};
+use super::controller::BROKERS;
+use super::state::State;
 use super::{
     ACKNOWLEDGED, ACTIVE, AGREE, Action, COMPLETE, FOLLOW, HIGH_WATERMARK, ONCE, SAME, STABLE,
     TIMELY,
@@ -41,7 +42,7 @@ fn sentence(action: Action) -> String {
             format!("broker {follower} fetches from broker {leader}")
         }
         Action::AnswerFetch { follower, leader } => {
-            format!("broker {leader} handles the fetch of broker {follower}")
+            format!("broker {leader} handles the fetch or objection of broker {follower}")
         }
         Action::ReceiveFetchResponse { follower, leader } => {
             format!("broker {follower} receives the response of broker {leader}")
@@ -70,6 +71,7 @@ fn sentence(action: Action) -> String {
             format!("broker {broker} loses power; {kept} unflushed records survive")
         }
         Action::Restart { broker } => format!("broker {broker} starts and registers"),
+        Action::Report { broker } => format!("broker {broker} reports its log to the controller"),
     }
 }
 

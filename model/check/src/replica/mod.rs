@@ -10,20 +10,24 @@
 //! * *Empty fetch responses* are not sent. The leader keeps the fetch, as if it were parked.
 //! * *Lag timers*: a follower that is behind can be reported as silent at any time.
 //! * *Other metadata of followers*: a follower reads only the leader and its epoch.
+//! * *Late reports*: the controller gets a replica's report about its log at once. The replica may have old metadata, and
+//!   repeats the report at any time.
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
 
+mod action;
 mod actions;
 mod alone;
 mod apply;
 mod checked;
 mod config;
+mod controller;
 mod describe;
 #[cfg(test)]
 mod negative_controls;
 mod projection;
 mod state;
 
-pub use actions::Action;
+pub use action::Action;
 pub use config::{
     FAULTS, FLUSHED, FRESH, IN_FLIGHT, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS,
     TRANSACTION, configurations, mutations,
@@ -41,7 +45,8 @@ use kraft_model::replica::DataLog;
 use kraft_model::replica::small_log::SmallLog;
 use kraft_model::{ErrorCode, LeaderEpoch};
 
-use state::{AlterMessage, BROKERS, Broker, node};
+use controller::{BROKERS, node};
+use state::{AlterMessage, Broker};
 
 model!(ReplicaModel {
     initial: Self::initial,
@@ -129,6 +134,10 @@ impl ReplicaModel {
         let mut all = vec![Property::sometimes("a record is acknowledged", |_, state: &State| {
             state.history.observed.acknowledged.iter().any(Option::is_some)
         })];
+        if !self.witnesses.is_empty() {
+            let own = self.witnesses.iter().map(|&(name, holds)| Property::sometimes(name, holds));
+            return all.into_iter().chain(own).collect();
+        }
         all.push(Property::sometimes("a later leader acknowledges", |_, state: &State| {
             state.history.observed.has_record_of_later_leader()
         }));
@@ -147,6 +156,17 @@ impl ReplicaModel {
         all
     }
 }
+
+/// A condition that some state must meet.
+pub type Witness = (&'static str, fn(&ReplicaModel, &State) -> bool);
+
+const RESIGNS: Witness = ("a leader resigns for a longer log", |_, state| {
+    state.brokers.iter().any(|broker| broker.replica.successor().is_some())
+});
+
+const COMPARES: Witness = ("two replicas without a leader have reported their logs", |_, state| {
+    (0..BROKERS).filter_map(|index| state.controller.reported_end(index)).count() >= 2
+});
 
 fn is_fenced(alteration: &AlterMessage) -> bool {
     match alteration {

@@ -101,7 +101,7 @@ fn a_check_of_offsets_alone_misses_a_replaced_record() {
 fn a_fingerprint_without_the_fenced_brokers_hides_a_loss() {
     let without_fencing = |state: &State| {
         let mut state = state.clone();
-        let unfence = |it: &mut super::state::Registration| it.fenced = false;
+        let unfence = |it: &mut super::controller::Registration| it.fenced = false;
         state.controller.change(|it| it.registrations.iter_mut().for_each(unfence));
         state
     };

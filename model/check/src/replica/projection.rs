@@ -4,10 +4,12 @@
 //! |---|---|---|
 //! | `partition` | the controller's partition, and min.insync.replicas | the order of ISR and ELR: it has no effect |
 //! | `registration` | epoch, fenced | |
+//! | `ends` | the reported logs | their epochs, which are the present ones |
 //! | `broker[b].process` | how the broker stopped | |
 //! | `.log`, `.flushed`, `.hw` | the same | producer state, a function of the log (I1) |
 //! | `.view` | the replica's metadata | the ELR, which brokers do not use; for a broker that does not lead, everything except leader and leader epoch |
 //! | `.progress` | the leader's state of each follower | end and epoch of a follower that has not fetched in this leader epoch |
+//! | `.confirmed`, `.unproven`, `.resigned` | the same | |
 //! | `.proposal` | the open ISR proposal | |
 //! | `.waiting` | the waiting records | the request's id, which follows from the record |
 //! | `fetches`, `alters` | the messages in flight | everything in a refusal except the error |
@@ -20,13 +22,15 @@
 use crate::count::Projected;
 use crate::value::Value;
 use kraft_model::log::Log;
+use kraft_model::metadata::partition::LogEnd;
 use kraft_model::metadata::{IsrProposal, Partition};
 use kraft_model::replica::small_log::SmallRecord;
-use kraft_model::replica::{FetchOutcome, FetchPosition};
+use kraft_model::replica::{FetchOutcome, FetchPosition, Objection};
 use kraft_model::{BrokerEpoch, EpochEnd, ErrorCode, NodeId, Offset};
 
 use super::config::ReplicaModel;
-use super::state::{AlterMessage, BROKERS, Broker, FetchMessage, MIN_ISR, State, Stop, node};
+use super::controller::{BROKERS, MIN_ISR, Stop, node};
+use super::state::{AlterMessage, Broker, FetchMessage, State};
 
 impl Projected for ReplicaModel {
     fn project(&self, state: &State) -> Vec<(&'static str, Value)> {
@@ -39,6 +43,7 @@ impl Projected for ReplicaModel {
             ("acknowledged", Value::function(acknowledged)),
             ("alters", Value::sequence(state.alters.iter().map(|it| alter(it.as_deref())))),
             ("broker", Value::sequence((0..BROKERS).map(|index| broker(&state.brokers[index])))),
+            ("ends", Value::sequence((0..BROKERS).map(|index| reported(state, index)))),
             ("fetches", Value::sequence(state.fetches.iter().map(pairs))),
             ("left", left(state)),
             ("partition", partition(&state.controller.partition)),
@@ -97,6 +102,25 @@ fn registration(state: &State) -> Value {
     Value::sequence(all.map(|it| registered(i64::from(it.epoch), it.fenced)))
 }
 
+fn reported(state: &State, index: usize) -> Value {
+    match state.controller.reported_end(index) {
+        Some(LogEnd::Known(end)) => epoch_end(end),
+        _ => Value::record([("epoch", (-1).into()), ("end", (-1).into())]),
+    }
+}
+
+fn epoch_end(EpochEnd { epoch, end }: EpochEnd) -> Value {
+    Value::record([("epoch", i64::from(epoch).into()), ("end", end.0.into())])
+}
+
+fn objection(objection: &Objection) -> Value {
+    Value::record([
+        ("kind", if objection.log_start.is_some() { "longer" } else { "committed" }.into()),
+        ("leaderEpoch", i64::from(objection.leader_epoch.0).into()),
+        ("at", objection.at.0.into()),
+    ])
+}
+
 fn records(records: &[SmallRecord]) -> Value {
     Value::sequence(records.iter().map(|record| {
         let (epoch, value) = (i64::from(record.epoch), i64::from(record.value));
@@ -118,7 +142,17 @@ fn broker(broker: &Broker) -> Value {
         Some(proposal) => Value::record([("kind", kind.into()), ("asked", altered(&proposal))]),
         None => Value::kind(kind),
     };
+    let unproven = leader_state.as_ref().and_then(|it| it.unproven).map(|(last, eligible)| {
+        let kind = if eligible { "eligible" } else { "stand-in" };
+        Value::record([("kind", kind.into()), ("last", epoch_end(last))])
+    });
+    let resigned = replica.successor().map(|(holder, epoch)| {
+        Value::record([("kind", "lacks".into()), ("holder", id(holder)), ("epoch", epoch.0.into())])
+    });
     Value::record([
+        ("confirmed", replica.is_confirmed().into()),
+        ("unproven", unproven.unwrap_or(Value::kind("none"))),
+        ("resigned", resigned.unwrap_or(Value::kind("none"))),
         ("process", process.into()),
         ("log", records(broker.log.records())),
         ("flushed", broker.log.flushed().0.into()),
@@ -212,6 +246,14 @@ fn fetch(exchange: &Option<crate::shared::Shared<FetchMessage>>) -> Value {
             ("position", position(&answer.position)),
             ("outcome", outcome(&answer.outcome)),
         ]),
+        Some(FetchMessage::Objection(epoch, it)) => Value::record([
+            ("kind", "objected".into()),
+            ("epoch", epoch.0.into()),
+            ("objection", objection(it)),
+        ]),
+        Some(FetchMessage::Overruled(it)) => {
+            Value::record([("kind", "overruled".into()), ("objection", objection(it))])
+        }
     }
 }
 
@@ -222,13 +264,15 @@ fn outcome(outcome: &FetchOutcome<kraft_model::replica::small_log::SmallBatch>) 
             ("hw", high_watermark.0.into()),
             ("records", records(&batch.records)),
         ]),
-        FetchOutcome::Diverging(EpochEnd { epoch, end }) => {
-            let end = Value::record([("epoch", i64::from(*epoch).into()), ("end", end.0.into())]);
-            Value::record([("kind", "diverging".into()), ("parting", end)])
+        FetchOutcome::Diverging(end) => {
+            Value::record([("kind", "diverging".into()), ("parting", epoch_end(*end))])
+        }
+        FetchOutcome::Shorter(leader) => {
+            Value::record([("kind", "shorter".into()), ("kept", epoch_end(leader.kept))])
         }
         FetchOutcome::OutOfRange { end, .. } => {
             Value::record([("kind", "out-of-range".into()), ("end", end.0.into())])
         }
-        FetchOutcome::Refused(_) | FetchOutcome::Shorter(_) => Value::kind("refused"),
+        FetchOutcome::Refused(_) => Value::kind("refused"),
     }
 }

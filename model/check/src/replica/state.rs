@@ -5,21 +5,16 @@ use std::hash::{Hash, Hasher};
 
 use kraft_model::invariant::replica::ReplicaLog;
 use kraft_model::log::Log;
-use kraft_model::metadata::partition::{Brokers, Cause, Election, Policy, alter, change, refusal};
-use kraft_model::metadata::{IsrProposal, Partition};
+use kraft_model::metadata::IsrProposal;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
-use kraft_model::replica::{DataLog, Fetch, Fetched, Replica, View, initial_high_watermark};
-use kraft_model::{BrokerEpoch, Bug, ErrorCode, NodeId, Offset, Rules, TopicPartition};
+use kraft_model::replica::{DataLog, Fetch, Fetched, Objection, Replica, initial_high_watermark};
+use kraft_model::{BrokerEpoch, ErrorCode, Offset, TopicPartition};
 
+use super::controller::{BROKERS, Controller, Stop, node};
 use crate::Mutated;
 use crate::observed::Observed;
 
 use crate::shared::{Digest, Shared};
-
-pub const BROKERS: usize = 3;
-
-/// `min.insync.replicas` of the topic.
-pub const MIN_ISR: i32 = 2;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct State {
@@ -64,20 +59,13 @@ impl Hash for Broker {
     }
 }
 
-/// How a broker went down.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Stop {
-    /// An orderly stop, or a kill while the machine stays up. All written records survive, and the
-    /// next registration reports this.
-    Clean,
-    /// A power failure. Unflushed records can be lost.
-    Lossy,
-}
-
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum FetchMessage {
     Request(Fetch),
     Response(Fetched<SmallBatch>),
+    /// D3: with the follower's broker epoch. Its next fetch follows on the same connection.
+    Objection(BrokerEpoch, Objection),
+    Overruled(Objection),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -115,136 +103,6 @@ impl Hash for Budget {
             *self;
         let all = [appends, resends, fences, silences, clean_stops, lossy_stops, late_appends, 0];
         state.write_u64(u64::from_le_bytes(all));
-    }
-}
-
-/// The controller of one partition. Its decisions are committed at once: the quorum has its own
-/// model.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Controller {
-    pub partition: Partition,
-    pub registrations: [Registration; BROKERS],
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Registration {
-    pub epoch: u8,
-    pub fenced: bool,
-}
-
-pub fn node(index: usize) -> NodeId {
-    NodeId(index as i32)
-}
-
-impl Brokers for Controller {
-    fn is_active(&self, broker: NodeId) -> bool {
-        self.registration(broker).is_some_and(|it| !it.fenced)
-    }
-
-    fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
-        self.registration(broker).map(|it| BrokerEpoch(i64::from(it.epoch)))
-    }
-}
-
-impl Controller {
-    /// All three replicas are in the ISR, and the first one leads.
-    pub fn new() -> Controller {
-        let all = (0..BROKERS).map(node);
-        let partition = Partition {
-            replicas: all.clone().collect(),
-            isr: all.collect(),
-            leader: Some(node(0)),
-            ..Partition::default()
-        };
-        let registration = Registration { epoch: 0, fenced: false };
-        Controller { partition, registrations: [registration; BROKERS] }
-    }
-
-    fn registration(&self, broker: NodeId) -> Option<&Registration> {
-        self.registrations.get(usize::try_from(broker.0).ok()?)
-    }
-
-    pub fn broker_epoch(&self, broker: usize) -> BrokerEpoch {
-        BrokerEpoch(i64::from(self.registrations[broker].epoch))
-    }
-
-    /// Changes the partition with the functions of the real controller (P4 to P6).
-    pub fn apply(&mut self, cause: Cause, rules: Mutated) {
-        let policy = Policy { min_isr: MIN_ISR, unclean: false };
-        let id = TopicPartition::default();
-        if let Some(record) = change(id, &self.partition, cause, policy, self, rules) {
-            self.partition.apply(&record);
-        }
-    }
-
-    /// B4: the partition changes before the registration.
-    pub fn fence(&mut self, broker: usize, rules: Mutated) {
-        self.apply(Cause::Left(node(broker)), rules);
-        self.registrations[broker].fenced = true;
-    }
-
-    /// B4: the registration changes first. Then a leader is elected if there is none.
-    pub fn unfence(&mut self, broker: usize, rules: Mutated) {
-        self.registrations[broker].fenced = false;
-        if self.partition.leader.is_none() {
-            self.apply(Cause::Elect(Election::Online), rules);
-        }
-    }
-
-    /// B1: a new process registers, and is fenced at first.
-    pub fn register(&mut self, broker: usize, stop: Stop, rules: Mutated) {
-        let cause = match stop {
-            Stop::Clean => Cause::Left(node(broker)),
-            Stop::Lossy => Cause::LostTail(node(broker)),
-        };
-        self.apply(cause, rules);
-        let epoch = self.registrations[broker].epoch + 1;
-        self.registrations[broker] = Registration { epoch, fenced: true };
-    }
-
-    /// Handles an AlterPartition (P3), and changes the partition if it is granted (P4).
-    pub fn alter(
-        &mut self,
-        sender: usize,
-        sender_epoch: BrokerEpoch,
-        proposal: &IsrProposal,
-        rules: Mutated,
-    ) -> Result<(), ErrorCode> {
-        let granted = if sender_epoch == self.broker_epoch(sender) {
-            alter(&self.partition, node(sender), proposal, self, rules)
-        } else {
-            Err(ErrorCode::StaleBrokerEpoch)
-        };
-        match granted {
-            Ok(cause) => self.apply(cause, rules),
-            Err(ErrorCode::IneligibleReplica) if !rules.injects(Bug::RefuseWithoutTrace) => {
-                self.partition.apply(&refusal(TopicPartition::default()));
-            }
-            Err(_) => {}
-        }
-        granted.map(|_| ())
-    }
-
-    /// The present metadata, as a replica sees it.
-    pub fn view(&self, flush_before_ack: bool) -> View {
-        View {
-            partition: self.partition,
-            min_isr: MIN_ISR,
-            brokers: self.brokers().collect(),
-            flush_before_ack,
-        }
-    }
-
-    /// Whether [`Controller::view`] equals `view`.
-    pub fn is_known_as(&self, view: &View) -> bool {
-        view.partition == self.partition && view.brokers.iter().copied().eq(self.brokers())
-    }
-
-    fn brokers(&self) -> impl Iterator<Item = (NodeId, BrokerEpoch, bool)> + '_ {
-        let broker = |index: usize| {
-            (node(index), self.broker_epoch(index), !self.registrations[index].fenced)
-        };
-        (0..BROKERS).map(broker)
     }
 }
 

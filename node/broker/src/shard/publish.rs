@@ -103,11 +103,11 @@ impl Shard {
         if self.image.format_level() >= FormatLevel::PEER_LOGINS {
             slot.log.allow_purge_points();
         }
-        if self.image.format_level() >= FormatLevel::REPAIRS && !slot.replica.may_report() {
+        if let Some(upgrade) = slot.replica.upgrade_to(self.image.format_level()) {
             slot.log.allow_repairs();
             let holes = slot.log.holes();
             add(&self.metrics.damage_found, holes.len());
-            self.step(id, Event::MayReport);
+            self.step(id, upgrade);
             if !holes.is_empty() {
                 // An operator may have put the segment back.
                 holes.iter().for_each(|hole| self.scrub.suspect(id, hole.from..hole.to));

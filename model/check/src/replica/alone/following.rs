@@ -141,6 +141,10 @@ impl Reaction<'_> {
             let epoch = if kept.epoch < 0 { i32::MAX } else { kept.epoch };
             return self.diverge(EpochEnd { epoch, ..kept });
         }
+        if self.log.flushed() < kept.end.min(self.log.end()) {
+            self.pauses = true;
+            return;
+        }
         if (self.log.start()..=self.log.end()).contains(&start) {
             self.log.advance_start(start);
             self.committed = self.committed.max(start);
