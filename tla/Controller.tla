@@ -1,8 +1,8 @@
 ------------------------------ MODULE Controller ------------------------------
 (* The controller, its brokers and one partition: rules B1 to B5, K1, K2, P3  *)
-(* to P8. The metadata log has a committed prefix. A failover may lose        *)
-(* uncommitted entries, and the next controller continues from the remaining  *)
-(* log.                                                                       *)
+(* to P8, D2 and D3. The metadata log has a committed prefix. A failover may  *)
+(* lose uncommitted entries, and the next controller continues from the       *)
+(* remaining log.                                                             *)
 (*                                                                            *)
 (*   controller --append--> log --commit--> replay --> brokers                *)
 (*       ^                                                |                   *)
@@ -32,7 +32,7 @@ VARIABLES
     committed,  \* length of the committed prefix
     seen,       \* by broker: the index up to which it has replayed the metadata
     process,    \* by broker: its process; see NewProcess
-    alters,     \* by broker: its open AlterPartition request (L3)
+    alters,     \* by broker: its open AlterPartition request (L3), or its resignation (D3)
     late,       \* duplicate requests and refusals that are still in flight
     shutdownAt, \* by broker: end of the log when its controlled shutdown began, or 0
     complete,   \* the brokers that hold every acknowledged record
@@ -81,7 +81,7 @@ Acts(b) ==
 
 View(b) == log[seen[b]]
 
-LeadsIn(b) == Acts(b) /\ View(b).partition.leader = b
+LeadsIn(b) == Acts(b) /\ View(b).partition.leader = b /\ alters[b].kind # "resigned"
 
 (* f fetches from l in l's leader epoch.                                      *)
 FollowsIn(f, l) ==
@@ -294,6 +294,52 @@ Balance ==
        /\ Write(Change(p, Elect("preferred"), Active(Latest)), Latest.registration)
        /\ UNCHANGED <<committed, seen, process, alters, shutdownAt, complete, late>>
 
+(* D2: the partition if the replicas have reported, and b's log is longest.   *)
+WithLongest(b) ==
+    LET ends == [r \in Brokers |-> [epoch |-> 0, end |-> IF r = b THEN 1 ELSE 0]]
+    IN ChangeWith(Latest.partition, Elect("online"), Active(Latest), ends)
+
+(* Replication.tla has the logs. Here the longest one is complete if that of  *)
+(* any active replica is. A replica reports once it knows that nobody leads.  *)
+Elects(b) ==
+    /\ Latest.partition.leader = None /\ WithLongest(b).leader = b
+    /\ Write(WithLongest(b), Latest.registration)
+    /\ UNCHANGED <<committed, seen, process, alters, shutdownAt, complete, left, late>>
+
+MayElectLongest(b) ==
+    LET up == Range(Latest.partition.replicas) \cap Active(Latest)
+    IN /\ Latest.partition.leader = None /\ WithLongest(b).leader = b
+       /\ \A r \in up : Acts(r) /\ View(r).partition.leaderEpoch = Latest.partition.leaderEpoch
+       /\ b \in complete \/ up \cap complete = {} \/ ~Holds("elect-first-log")
+
+ElectLongest(b) == MayElectLongest(b) /\ Elects(b)
+
+(* D3: a leader resigns for a follower outside the ISR whose log continues    *)
+(* its own. It acknowledges nothing from now on.                              *)
+Resign(l, f) ==
+    LET p == View(l).partition
+    IN /\ Spend("elections")
+       /\ LeadsIn(l) /\ alters[l] = NoAlter /\ FollowsIn(f, l)
+       /\ f \in (Range(p.replicas) \ p.isr) \cap Active(View(l))
+       /\ View(l).registration[f].incarnation = process[f].incarnation
+       /\ l \in complete => f \in complete \/ ~Holds("diverged-log-leads")
+       /\ alters' = [alters EXCEPT ![l] =
+            [kind |-> "resigned", leaderEpoch |-> p.leaderEpoch,
+             holder |-> f, epoch |-> View(l).registration[f].epoch]]
+       /\ UNCHANGED <<log, committed, seen, process, shutdownAt, complete, late>>
+
+HandsOver(l, x) ==
+    /\ Latest.partition.leader = l
+    /\ Write(Succeeded(Latest.partition, l, x, Active(Latest), EpochsIn(Latest)),
+             Latest.registration)
+    /\ UNCHANGED <<committed, seen, process, alters, shutdownAt, complete, left, late>>
+
+MayHandOver(l) ==
+    /\ alters[l].kind = "resigned" /\ IsAccepted(l)
+    /\ alters[l].leaderEpoch = Latest.partition.leaderEpoch
+
+HandOver(l) == MayHandOver(l) /\ HandsOver(l, alters[l])
+
 (****************************** the metadata log *****************************)
 
 Commit ==
@@ -314,14 +360,16 @@ FailOver ==
     /\ UNCHANGED <<committed, seen, process, alters, complete>>
 
 (* A broker replays committed entries. L3: a new partition epoch closes the   *)
-(* leader's proposal. A broker that is no longer a replica deletes its log.   *)
+(* leader's proposal, and a new leader epoch its resignation. A broker that   *)
+(* is no longer a replica deletes its log.                                    *)
 ReplayTo(b, upTo) ==
     LET before == View(b).partition
         after  == log[upTo].partition
+        stands == IF alters[b].kind = "resigned" THEN before.leaderEpoch = after.leaderEpoch
+                  ELSE before.partitionEpoch = after.partitionEpoch
     IN /\ process[b].up /\ seen[b] < upTo /\ upTo <= committed
        /\ seen' = [seen EXCEPT ![b] = upTo]
-       /\ alters' = IF before.partitionEpoch = after.partitionEpoch THEN alters
-                    ELSE [alters EXCEPT ![b] = NoAlter]
+       /\ alters' = IF stands THEN alters ELSE [alters EXCEPT ![b] = NoAlter]
        /\ complete' = IF b \in Range(after.replicas) THEN complete ELSE complete \ {b}
        /\ UNCHANGED <<log, committed, process, shutdownAt, left, late>>
 
@@ -402,13 +450,16 @@ Exit(b) ==
     /\ process' = [process EXCEPT ![b].up = FALSE, ![b].clean = TRUE]
     /\ UNCHANGED <<log, committed, seen, alters, shutdownAt, complete, left, late>>
 
+(* A cfg file replaces this by FALSE for log.flush=before-ack.                *)
+AcknowledgesUnflushed == TRUE
+
 (* A power failure may lose unflushed records. `clean` stays FALSE until the  *)
 (* next clean stop.                                                           *)
 Crash(b) ==
     /\ Spend("crashes")
     /\ process[b].up
     /\ process' = [process EXCEPT ![b].up = FALSE, ![b].clean = FALSE]
-    /\ complete' \in {complete, complete \ {b}}
+    /\ complete' \in {complete, IF AcknowledgesUnflushed THEN complete \ {b} ELSE complete}
     /\ UNCHANGED <<log, committed, seen, alters, shutdownAt, late>>
 
 Start(b) ==
@@ -446,10 +497,11 @@ Next ==
         \/ Register(b) \/ Unregister(b) \/ Unfence(b) \/ Fence(b)
         \/ BeginShutdown(b, FALSE) \/ FinishShutdown(b)
         \/ Decide(b) \/ Refuse(b) \/ Replay(b) \/ Acknowledge(b)
-        \/ Repeat(b) \/ TakeGrant(b)
+        \/ Repeat(b) \/ TakeGrant(b) \/ ElectLongest(b) \/ HandOver(b)
         \/ WantStop(b) \/ Exit(b) \/ Crash(b) \/ Start(b)
         \/ \E other \in Brokers :
-            AskToJoin(b, other) \/ AskToLeave(b, other) \/ CatchUp(other, b) \/ FenceTwo(b, other)
+            \/ AskToJoin(b, other) \/ AskToLeave(b, other) \/ CatchUp(other, b)
+            \/ FenceTwo(b, other) \/ Resign(b, other)
 
 Spec == Init /\ [][Next]_vars
 
@@ -516,6 +568,8 @@ Fairness ==
         /\ []<>~MayExit(b) \/ []<><<Exit(b)>>_vars
         /\ []<>process[b].up \/ []<><<Start(b)>>_vars
         /\ []<>~MayDecide(b) \/ []<><<Decide(b)>>_vars
+        /\ []<>~MayElectLongest(b) \/ []<><<ElectLongest(b)>>_vars
+        /\ []<>~MayHandOver(b) \/ []<><<HandOver(b)>>_vars
         /\ []<>~MayRefuse(b) \/ []<><<Refuse(b)>>_vars
         /\ <>[]~MayAskToJoin(b) \/ []<><<\E f \in Brokers : AskToJoin(b, f)>>_vars
         /\ []<>~MayCatchUp(b) \/ []<><<\E l \in Brokers : CatchUp(b, l)>>_vars
@@ -559,14 +613,15 @@ CommittedStands ==
        /\ SubSeq(log', 1, committed) = SubSeq(log, 1, committed)]_vars
 
 (* P6, except for brokers that may have lost records: those that registered   *)
-(* again or were unregistered.                                                *)
+(* again or were unregistered. A successor from outside the ISR ends the ELR. *)
 ElrIsKept ==
     [][Len(log') > Len(log) =>
         LET was == Latest
             is  == log'[Len(log')]
             lossy == {b \in Brokers :
                         was.registration[b].incarnation # is.registration[b].incarnation}
-        IN ElrKept(was.partition, is.partition, lossy)]_log
+            succeeds == is.partition.recovering /\ is.partition.leader \notin was.partition.isr
+        IN succeeds \/ ElrKept(was.partition, is.partition, lossy)]_log
 
 (* P7: a reassignment completes only with enough members in the ISR.          *)
 ReassignmentsKeepMinIsr ==

@@ -8,6 +8,8 @@ CONSTANTS Fences, Stops, Crashes, Shrinks, Reassigns, Cancels, Elections, FailOv
 TwoOfThree == <<1, 2>>
 AllThree == <<1, 2, 3>>
 
+Never == FALSE
+
 EveryReplica == Range(InitialReplicas)
 FirstTwo == {1, 2}
 

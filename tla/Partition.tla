@@ -1,7 +1,7 @@
 ------------------------------ MODULE Partition ------------------------------
 (* The controller's metadata for one partition, and how each event changes    *)
-(* it: rules P2 to P7. The operators are pure; Replication and Controller     *)
-(* hold the state.                                                            *)
+(* it: rules P2 to P7, D2 and D3. The operators are pure; Replication and     *)
+(* Controller hold the state.                                                 *)
 (*                                                                            *)
 (*   cause -> Entered -> Finished -> WithElr -> Elected -> Remembered -> Merged *)
 (*            (event)   (P7)        (P6)       (P5)       (P6)         (P2)    *)
@@ -76,6 +76,10 @@ LostLog(b) == [kind |-> "lost-log", broker |-> b]
 (* kind is "online", "preferred" or "unclean" (P5).                           *)
 Elect(kind) == [kind |-> "elect", election |-> kind]
 
+(* D3: the leader has ended its epoch, because `successor` has more records.  *)
+(* If that one is gone, the leader succeeds itself.                           *)
+Resigned(successor) == [kind |-> "resigned", successor |-> successor]
+
 Reassigned(target) == [kind |-> "reassigned", target |-> target]
 
 Cancelled == [kind |-> "cancelled"]
@@ -103,7 +107,7 @@ Entered(p, c) ==
       [] c.kind \in {"left", "lost-tail"} -> [p EXCEPT !.isr = @ \ {c.broker}]
       [] c.kind = "lost-log" ->
             [p EXCEPT !.isr = @ \ {c.broker}, !.lastKnown = @ \ {c.broker}]
-      [] c.kind = "elect" -> p
+      [] c.kind \in {"elect", "resigned"} -> p
       [] c.kind = "reassigned" -> EnterTarget(p, c.target)
       [] c.kind = "cancelled" ->
             [p EXCEPT !.replicas = Without(@, p.adding), !.isr = @ \ p.adding,
@@ -162,12 +166,31 @@ CleanLeader(p, alive, r) ==
 UncleanLeader(p, r) ==
     [p EXCEPT !.leader = r, !.isr = {r}, !.elr = {}, !.recovering = TRUE]
 
-Elected(p, alive, election) ==
+(* D2: the last epoch and the end of a log, as its replica has reported them. *)
+Unreported == [epoch |-> -1, end |-> -1]
+
+IsLonger(a, b) == a.epoch > b.epoch \/ (a.epoch = b.epoch /\ a.end > b.end)
+
+(* D2: the leader if no replica is eligible. Two or more replicas that are    *)
+(* alive compare their logs, once all of them have reported: if one of them   *)
+(* could be elected anyway, or if they are all the replicas.                  *)
+BestOther(p, alive, election, ends) ==
+    LET up      == Range(p.replicas) \cap alive
+        last    == LastKnownLeader(p, alive)
+        usual   == IF last # None \/ election # "unclean" THEN last
+                   ELSE First(p.replicas, LAMBDA r : r \in up)
+        best(r) == /\ r \in up
+                   /\ Holds("elect-first-log") => \A o \in up : ~IsLonger(ends[o], ends[r])
+    IN IF Cardinality(up) < 2 THEN usual
+       ELSE IF usual = None /\ up # Range(p.replicas) THEN None
+       ELSE IF \E r \in up : ends[r] = Unreported THEN None
+       ELSE First(p.replicas, best)
+
+Elected(p, alive, election, ends) ==
     LET may(r)    == Electable(p, alive, r)
         preferred == IF p.replicas = <<>> THEN None ELSE p.replicas[1]
         first     == First(p.replicas, may)
-        lastKnown == LastKnownLeader(p, alive)
-        anybody   == First(p.replicas, LAMBDA r : r \in alive)
+        other     == BestOther(p, alive, election, ends)
     IN ClearedElr(
        CASE /\ election = "preferred"
             /\ may(preferred) \/ (~Holds("preferred-from-anywhere") /\ preferred \in alive) ->
@@ -175,8 +198,7 @@ Elected(p, alive, election) ==
          [] OTHER ->
             IF may(p.leader) THEN CleanLeader(p, alive, p.leader)
             ELSE IF first # None THEN CleanLeader(p, alive, first)
-            ELSE IF lastKnown # None THEN UncleanLeader(p, lastKnown)
-            ELSE IF election = "unclean" /\ anybody # None THEN UncleanLeader(p, anybody)
+            ELSE IF other # None THEN UncleanLeader(p, other)
             ELSE [p EXCEPT !.leader = None])
 
 (* P6: the last leader is stored when the ISR becomes empty, and cleared when *)
@@ -190,25 +212,37 @@ Remembered(before, p, c) ==
     ELSE p
 
 (* P2: the partition epoch counts changes. The leader epoch grows when the    *)
-(* leader changes, or when a replica is removed, to fence that replica's      *)
-(* fetches.                                                                   *)
-Merged(before, p) ==
+(* leader changes or has resigned, or when a replica is removed, to fence     *)
+(* that replica's fetches.                                                    *)
+Merged(before, p, c) ==
     LET named == \/ before.leader # p.leader
+                 \/ c.kind = "resigned"
                  \/ ~(Range(before.replicas) \subseteq Range(p.replicas))
                  \/ ~(before.isr \subseteq p.isr) /\ ~Holds("bump-on-shrink")
-    IN IF p = before THEN before
+    IN IF p = before /\ ~named THEN before
        ELSE [p EXCEPT !.partitionEpoch = @ + 1,
                       !.leaderEpoch = IF named THEN @ + 1 ELSE @]
 
 (* The partition after event `c`. `active` is the set of brokers that are     *)
-(* registered and neither fenced nor stopping (B5).                           *)
-Change(p, c, active) ==
+(* registered and neither fenced nor stopping (B5). `ends` has their reports. *)
+ChangeWith(p, c, active, ends) ==
     LET alive    == active \ Leaves(c)
         election == IF c.kind = "elect" /\ c.election # "online" THEN c.election
                     ELSE IF Unclean THEN "unclean" ELSE "online"
-        entered  == Finished(Entered(p, c))
-        elected  == Elected(WithElr(p, entered, Lossy(c), c.kind = "elect"), alive, election)
-    IN Merged(p, Remembered(p, elected, c))
+        entered  == WithElr(p, Finished(Entered(p, c)), Lossy(c), c.kind = "elect")
+        elected  == IF c.kind = "resigned" /\ c.successor # p.leader
+                    THEN ClearedElr(UncleanLeader(entered, c.successor))
+                    ELSE Elected(entered, alive, election, ends)
+    IN Merged(p, Remembered(p, elected, c), c)
+
+(* Only the handling of a report reads the reports. Replicas repeat them.     *)
+Change(p, c, active) == ChangeWith(p, c, active, [r \in active |-> Unreported])
+
+(* D3: the partition after leader l has reported that it lacks the records of *)
+(* x.holder, which had the broker epoch x.epoch.                              *)
+Succeeded(p, l, x, active, epochOf) ==
+    LET there == x.holder \in Range(p.replicas) \cap active /\ epochOf[x.holder] = x.epoch
+    IN Change(p, Resigned(IF there THEN x.holder ELSE l), active)
 
 (* P6: if min.insync.replicas falls to the size of the ISR, the leader may    *)
 (* commit records that the ELR lacks, so the ELR is cleared. Otherwise the    *)

@@ -28,7 +28,7 @@ TraceInit ==
     /\ partition = TraceImages[1].partition
     /\ registration = TraceImages[1].registration
     /\ broker = [b \in Brokers |-> [Fresh(<<>>, 0, 0) EXCEPT !.process = "stopped"]]
-    /\ fetches = <<>> /\ alters = <<>> /\ acknowledged = <<>> /\ left = <<>>
+    /\ ends = <<>> /\ fetches = <<>> /\ alters = <<>> /\ acknowledged = <<>> /\ left = <<>>
     /\ shown = <<>>
     /\ line = 1
     /\ asked = [b \in Brokers |-> <<>>]
@@ -91,6 +91,7 @@ AnswerFits(l, outcome) ==
     /\ l.answer.kind = outcome.kind
     /\ outcome.kind = "records" => l.answer.hw = outcome.hw
     /\ outcome.kind = "diverging" => l.answer.parting = outcome.parting
+    /\ outcome.kind = "shorter" => l.answer.kept = outcome.kept
     /\ outcome.kind = "out-of-range" => l.answer.end = outcome.end
 
 (* L4. The machine decides whether a follower has reached the leader's log    *)
@@ -105,7 +106,7 @@ Fetched(b, s, l) ==
 Answer(b, s, l) ==
     LET current == /\ Fetching(b, s) /\ s.view.leader = l.from
                    /\ Position(s) = l.position
-    IN IF current THEN {ApplyResponse(s, l.answer), s} ELSE {s}
+    IN IF current /\ ~FlushesFirst(s, l.answer) THEN {ApplyResponse(s, l.answer), s} ELSE {s}
 
 Altering(b, s, l) == {Learned(b, s, l)}
 
@@ -124,6 +125,8 @@ Results(b, s, l) ==
       [] l.event = "RequestExpired" -> Expired(s, l)
       [] l.event = "Fetch" -> Fetched(b, s, l)
       [] l.event = "Fetched" -> Answer(b, s, l)
+      [] l.event = "Objection" -> {Objected(b, s, l.from, l.epoch, l.objection)}
+      [] l.event = "Overruled" -> {Overruled(b, s, l.from, l.objection)}
       [] l.event = "Altered" -> Altering(b, s, l)
       [] l.event = "Silent" -> Over(b, s, l)
       [] l.event = "AlterRetry" -> Retried(b, s)
@@ -137,6 +140,7 @@ FitsLine(s, a) ==
     /\ FlushBeforeAck => s.flushed = a.flushed
     /\ s.view.leader = a.leader /\ s.view.leaderEpoch = a.leaderEpoch
     /\ s.view.isr = a.isr /\ s.view.partitionEpoch = a.partitionEpoch
+    /\ s.confirmed = a.confirmed /\ (s.resigned # Nothing) = a.hasResigned
     /\ s.progress = a.progress /\ s.proposal = a.proposal /\ s.waiting = a.waiting
 
 (* L2, I5: a waiting request is acknowledged exactly when its record is       *)
@@ -149,6 +153,10 @@ AsksFit(b, s, l) ==
         /\ Fetching(b, s) /\ l.asks[i].leader = s.view.leader
         /\ l.asks[i].position = Position(s)
 
+(* D3: only a response causes an objection.                                   *)
+ObjectsFit(s, l) ==
+    l.objects = Nothing \/ (l.event = "Fetched" /\ l.objects = ObjectionTo(s, l.answer))
+
 (* Each received message was sent.                                            *)
 WasSent(b, l) ==
     CASE l.event = "Fetch" ->
@@ -157,7 +165,7 @@ WasSent(b, l) ==
       [] l.event = "Fetched" ->
             LET lead == broker[l.from]
                 at   == l.position
-            IN lead.view.leader = l.from /\ lead.view.leaderEpoch = at.leaderEpoch =>
+            IN Leads(l.from, lead) /\ lead.view.leaderEpoch = at.leaderEpoch =>
                 /\ l.answer.kind = "records" =>
                     /\ l.answer.hw <= lead.hw
                     /\ LET upTo == at.offset + Len(l.answer.records)
@@ -182,7 +190,7 @@ TraceStep ==
     IN /\ WasSent(b, l)
        /\ \E next \in Results(b, s, l) :
             /\ FitsLine(Released(next), l.after)
-            /\ l.event # "Began" => AcksFit(next, l) /\ AsksFit(b, next, l)
+            /\ l.event # "Began" => AcksFit(next, l) /\ AsksFit(b, next, l) /\ ObjectsFit(s, l)
             /\ broker' = [broker EXCEPT ![b] = Released(next)]
             /\ shown' = Showing(shown, next)
        /\ asked' = IF l.event = "Began" THEN [asked EXCEPT ![b] = <<>>]
@@ -198,7 +206,7 @@ TraceNext ==
     /\ line <= Len(TraceLines)
     /\ IF Line.event = "Committed" THEN Committed ELSE TraceStep
     /\ line' = line + 1
-    /\ UNCHANGED <<fetches, alters, acknowledged, left>>
+    /\ UNCHANGED <<ends, fetches, alters, acknowledged, left>>
 
 (* There is one successor for each line, or none.                             *)
 Place == line

@@ -1,6 +1,7 @@
 ----------------------------- MODULE Replication -----------------------------
 (* One partition on its brokers, with changing leaders, ISRs and processes:   *)
-(* rules L1 to L6, P3, and the parts of B1 and B4 that affect a partition.    *)
+(* rules L1 to L6, P3, D2, D3, and the parts of B1 and B4 that affect a       *)
+(* partition, at the newest format level.                                     *)
 (*                                                                            *)
 (*   clients --Produce-> leader <--Fetch-- followers                          *)
 (*                         |  ^                                               *)
@@ -24,6 +25,7 @@ CONSTANTS
 VARIABLES
     partition,      \* the controller's metadata for the partition
     registration,   \* by broker: its broker epoch, and whether it is fenced
+    ends,           \* by broker: the log that it has reported in this leader epoch
     broker,         \* by broker: its process, log and view; see Fresh
     fetches,        \* by follower and leader: the fetch or response in flight
     alters,         \* by leader: the AlterPartition request or response in flight
@@ -31,7 +33,7 @@ VARIABLES
     shown,          \* by offset: the first record that a consumer read there
     left            \* the part of Budget that is not spent
 
-vars == <<partition, registration, broker, fetches, alters, acknowledged, shown, left>>
+vars == <<partition, registration, ends, broker, fetches, alters, acknowledged, shown, left>>
 
 Brokers == Range(Replicas)
 
@@ -52,10 +54,15 @@ InitialProgress == [b \in Brokers |-> NoProgress]
 
 NoProposal == [kind |-> "none"]
 
-(* The state of a process at its start; hw comes from the checkpoint.         *)
+Nothing == [kind |-> "none"]
+
+(* The state of a process at its start; hw comes from the checkpoint. Until a *)
+(* leader's log has agreed with this one (`confirmed`), only the disk says    *)
+(* that it is complete. For `unproven` and `resigned` see Lead and Objected.  *)
 Fresh(log, flushed, hw) ==
     [process |-> "up", log |-> log, flushed |-> flushed, hw |-> hw, view |-> NoView,
-     progress |-> InitialProgress, proposal |-> NoProposal, waiting |-> {}]
+     progress |-> InitialProgress, proposal |-> NoProposal, waiting |-> {},
+     confirmed |-> FALSE, unproven |-> Nothing, resigned |-> Nothing]
 
 End(s) == Len(s.log)
 
@@ -67,7 +74,12 @@ EndOfEpoch(log, epoch) ==
         last == IF upTo = {} THEN 0 ELSE CHOOSE i \in upTo : \A j \in upTo : j <= i
     IN [epoch |-> IF last = 0 THEN epoch ELSE log[last].epoch, end |-> last]
 
-Leads(b, s) == s.view.leader = b
+(* The first `end` records, as the epoch of the last one and their number.    *)
+Below(log, end) == [epoch |-> IF end = 0 THEN -1 ELSE log[end].epoch, end |-> end]
+
+Leads(b, s) == s.view.leader = b /\ s.resigned = Nothing
+
+HasRole(s) == s.view.leader # None /\ s.resigned = Nothing
 
 Follows(b, s) == s.view.leader \notin {None, b}
 
@@ -114,8 +126,8 @@ OwnEnd(s) == IF FlushBeforeAck THEN s.flushed ELSE End(s)
 (* every member has fetched in this epoch, or while the ISR is too small.     *)
 Settled(b, s) ==
     LET held(f) == IF s.progress[f].fetched THEN s.progress[f].end ELSE s.hw
-        ends    == {OwnEnd(s)} \cup {held(f) : f \in MaximalIsr(b, s) \ {b}}
-        lowest  == CHOOSE e \in ends : \A other \in ends : e <= other
+        all     == {OwnEnd(s)} \cup {held(f) : f \in MaximalIsr(b, s) \ {b}}
+        lowest  == CHOOSE e \in all : \A other \in all : e <= other
     IN IF ~Enough(s) /\ Holds("hw-under-min-isr") THEN s
        ELSE [s EXCEPT !.hw = Larger(@, lowest)]
 
@@ -145,11 +157,14 @@ IsrSettled(b, s, before) ==
 Forgotten(s) == IF Holds("keep-follower-state") THEN InitialProgress ELSE s.progress
 
 (* L5: the broker leads a new epoch. Pending requests of its last epoch keep  *)
-(* waiting.                                                                   *)
+(* waiting. D3: its log is unproven unless it was eligible and confirmed.     *)
 Lead(b, s, view) ==
-    Settled(b, Proposed(b,
+    LET kind     == IF view.recovering THEN "stand-in" ELSE "eligible"
+        unproven == IF kind = "eligible" /\ s.confirmed THEN Nothing
+                    ELSE [kind |-> kind, last |-> Below(s.log, End(s))]
+    IN Settled(b, Proposed(b,
         [s EXCEPT !.view = view, !.hw = Smaller(@, End(s)), !.proposal = NoProposal,
-                  !.progress = Forgotten(s)]))
+                  !.progress = Forgotten(s), !.unproven = unproven, !.resigned = Nothing]))
 
 (****************************** the follower (L4) ****************************)
 
@@ -161,7 +176,7 @@ Truncated(s, to) ==
 (* Pending requests fail with NOT_LEADER_OR_FOLLOWER.                         *)
 Rest(s, view) ==
     [s EXCEPT !.view = view, !.proposal = NoProposal, !.waiting = {},
-              !.progress = Forgotten(s)]
+              !.progress = Forgotten(s), !.unproven = Nothing, !.resigned = Nothing]
 
 (* The follower's first fetch finds where its log diverges from the leader's. *)
 Follow(s, view) ==
@@ -213,11 +228,24 @@ Observed(b, s, f, epoch, position, over) ==
         next == [s EXCEPT !.progress[f] = now]
     IN IF [was EXCEPT !.over = over] = now THEN next ELSE Settled(b, Proposed(b, next))
 
+(* D3: a leader with an unproven log, which has committed nothing in its      *)
+(* epoch, does not truncate a longer log of a follower outside the ISR.       *)
+Doubts(s, f, position) ==
+    /\ s.unproven # Nothing /\ s.hw <= s.unproven.last.end
+    /\ f \notin s.view.isr
+    /\ IsLonger([epoch |-> position.lastEpoch, end |-> position.offset], s.unproven.last)
+    /\ position.lastEpoch < s.view.leaderEpoch /\ position.offset > s.hw
+
+(* The records that a successor must have too.                                *)
+Kept(s) == IF s.unproven.kind = "eligible" THEN s.unproven.last ELSE Below(s.log, s.hw)
+
 (* The leader handles a fetch: the result is its next state and its response. *)
 (* A valid fetch returns the updated high watermark.                          *)
 ServedAs(b, s, f, epoch, position, over) ==
     IF Refused(b, s, f, epoch, position)
         THEN [next |-> s, outcome |-> [kind |-> "refused"]]
+    ELSE IF (Diverges(s.log, position) \/ position.offset > End(s)) /\ Doubts(s, f, position)
+        THEN [next |-> s, outcome |-> [kind |-> "shorter", kept |-> Kept(s)]]
     ELSE IF Diverges(s.log, position)
         THEN [next |-> s, outcome |-> [kind |-> "diverging",
                                        parting |-> EndOfEpoch(s.log, position.lastEpoch)]]
@@ -230,23 +258,70 @@ ServedAs(b, s, f, epoch, position, over) ==
 
 Served(b, s, f, epoch, position) == ServedAs(b, s, f, epoch, position, StaysOver(s, f, position))
 
-(* The follower applies a response. A diverging response has no high          *)
-(* watermark. If this log lacks the epoch that the leader returned, the next  *)
-(* response truncates it further (KIP-279).                                   *)
+(* D3: whether the follower has the records that a shorter leader must keep.  *)
+Continues(s, kept) ==
+    LET own == EndOfEpoch(s.log, kept.epoch)
+    IN \/ s.hw >= kept.end
+       \/ own.epoch = kept.epoch /\ own.end >= kept.end
+       \/ ~Holds("diverged-log-leads")
+
+(* The end of the follower's log that a response asks for. If this log lacks  *)
+(* the epoch that the leader returned, the next response asks for less        *)
+(* (KIP-279).                                                                 *)
+CutAt(s, outcome) ==
+    LET common(part) == Smaller(part.end, EndOfEpoch(s.log, part.epoch).end)
+    IN CASE outcome.kind = "diverging" -> common(outcome.parting)
+         [] outcome.kind = "out-of-range" -> outcome.end
+         [] outcome.kind = "shorter" /\ ~Continues(s, outcome.kept) -> common(outcome.kept)
+         [] OTHER -> End(s)
+
+(* D3: the follower objects instead of truncating committed records, and asks *)
+(* to lead if its log continues that of a leader with doubts. It would then   *)
+(* be the only eligible replica, so it flushes first, and fetches again.      *)
+FlushesFirst(s, outcome) ==
+    /\ outcome.kind = "shorter" /\ Continues(s, outcome.kept)
+    /\ s.flushed < Smaller(outcome.kept.end, End(s)) /\ Holds("successor-unflushed")
+
+ObjectionTo(s, outcome) ==
+    LET objection(kind, at) == [kind |-> kind, leaderEpoch |-> s.view.leaderEpoch, at |-> at]
+    IN IF FlushesFirst(s, outcome) THEN Nothing
+       ELSE IF outcome.kind = "shorter" /\ Continues(s, outcome.kept)
+           THEN objection("longer", outcome.kept.end)
+       ELSE IF CutAt(s, outcome) < s.hw THEN objection("committed", CutAt(s, outcome))
+       ELSE Nothing
+
+(* The follower applies a response. Only one with records has a high          *)
+(* watermark.                                                                 *)
 ApplyResponse(s, outcome) ==
-    CASE outcome.kind = "records" ->
-            LET log == s.log \o outcome.records
-            IN [s EXCEPT !.log = log, !.hw = Larger(@, Smaller(outcome.hw, Len(log)))]
-      [] outcome.kind = "diverging" ->
-            LET own == EndOfEpoch(s.log, outcome.parting.epoch).end
-            IN Truncated(s, Smaller(outcome.parting.end, own))
-      [] outcome.kind = "out-of-range" -> Truncated(s, outcome.end)
-      [] outcome.kind = "refused" -> s
+    IF outcome.kind = "records"
+    THEN LET log == s.log \o outcome.records
+         IN [s EXCEPT !.log = log, !.hw = Larger(@, Smaller(outcome.hw, Len(log))),
+                      !.confirmed = TRUE]
+    ELSE IF FlushesFirst(s, outcome) THEN [s EXCEPT !.flushed = End(s)]
+    ELSE IF ObjectionTo(s, outcome) = Nothing THEN Truncated(s, CutAt(s, outcome)) ELSE s
+
+(* D3: the leader gets objection o of follower f. It stays if it has          *)
+(* committed other records there. Otherwise it resigns, and drops the         *)
+(* uncommitted records of its epoch.                                          *)
+Heeds(b, s, o) == o # Nothing /\ Leads(b, s) /\ o.leaderEpoch = s.view.leaderEpoch
+
+Overrules(b, s, o) == Heeds(b, s, o) /\ o.kind = "committed" /\ s.hw > o.at
+
+Objected(b, s, f, epoch, o) ==
+    LET idle == Rest(s, [NoView EXCEPT !.leader = b, !.leaderEpoch = s.view.leaderEpoch])
+    IN IF Heeds(b, s, o) /\ s.hw <= o.at /\ s.view.brokers[f] = [epoch |-> epoch, fenced |-> FALSE]
+       THEN [Truncated(idle, Larger(EpochStart(s), s.hw))
+                EXCEPT !.resigned = [kind |-> "lacks", holder |-> f, epoch |-> epoch]]
+       ELSE s
+
+Overruled(f, s, l, o) ==
+    IF Follows(f, s) /\ s.view.leader = l /\ s.view.leaderEpoch = o.leaderEpoch
+    THEN [s EXCEPT !.hw = Smaller(@, o.at)] ELSE s
 
 (* The leader sends a response only if it has records, a higher high          *)
 (* watermark or a truncation point.                                           *)
 IsWorthSending(outcome, knownHw) ==
-    \/ outcome.kind \in {"diverging", "out-of-range"}
+    \/ outcome.kind \in {"diverging", "out-of-range", "shorter"}
     \/ outcome.kind = "records" /\ (outcome.records # <<>> \/ outcome.hw > knownHw)
 
 (************************ the common end of every step ***********************)
@@ -266,7 +341,7 @@ Acknowledging(acks, s) ==
 (* Consumers immediately read all records below the high watermark of any     *)
 (* leader or follower.                                                        *)
 Showing(records, s) ==
-    IF s.view.leader = None \/ s.hw <= Len(records) THEN records
+    IF ~HasRole(s) \/ s.hw <= Len(records) THEN records
     ELSE records \o SubSeq(s.log, Len(records) + 1, s.hw)
 
 (* A broker sends its pending proposal or fetch whenever it has no such       *)
@@ -333,16 +408,19 @@ Replay(b) ==
        /\ LocalStep(b, Replayed(b, s, view))
        /\ UNCHANGED left
 
-(* L4: a fetch and its response as one step.                                  *)
+(* L4, D3: a fetch, its response and an objection as one step.                *)
 Fetch(f, l) ==
     LET served == Served(l, broker[l], f, registration[f].epoch, Position(broker[f]))
         news   == IsWorthSending(served.outcome, broker[f].hw)
-        taken  == IF news THEN ApplyResponse(broker[f], served.outcome) ELSE broker[f]
+        o      == ObjectionTo(broker[f], served.outcome)
+        taken  == IF Overrules(l, served.next, o) THEN Overruled(f, broker[f], l, o)
+                  ELSE IF news THEN ApplyResponse(broker[f], served.outcome) ELSE broker[f]
+        leader == Objected(l, served.next, f, registration[f].epoch, o)
     IN /\ ~FetchesInFlight
        /\ IsUp(f) /\ IsUp(l)
        /\ Fetching(f, broker[f]) /\ broker[f].view.leader = l
        /\ UNCHANGED <<partition, registration, fetches, left>>
-       /\ broker' = [broker EXCEPT ![f] = taken, ![l] = Released(served.next)]
+       /\ broker' = [broker EXCEPT ![f] = taken, ![l] = Released(leader)]
        /\ acknowledged' = Acknowledging(acknowledged, served.next)
        /\ shown' = Showing(Showing(shown, served.next), taken)
        /\ alters' = Sending(alters)
@@ -368,17 +446,36 @@ Take(f, l) ==
     LET x       == fetches[f][l]
         current == Wanted(f, l, x.position)
         follows == Follows(f, broker[f])
-        next    == IF follows /\ (current \/ ~Holds("stale-fetch-response"))
-                   THEN ApplyResponse(broker[f], x.outcome) ELSE broker[f]
+        uses    == follows /\ (current \/ ~Holds("stale-fetch-response"))
+        o       == IF uses THEN ObjectionTo(broker[f], x.outcome) ELSE Nothing
+        sent    == IF o = Nothing THEN NoFetch
+                   ELSE [kind |-> "objected", epoch |-> registration[f].epoch, objection |-> o]
     IN /\ x.kind = "answered"
        /\ UNCHANGED <<partition, registration, left>>
-       /\ Step(f, next, alters, [fetches EXCEPT ![f][l] = NoFetch])
+       /\ Step(f, IF uses THEN ApplyResponse(broker[f], x.outcome) ELSE broker[f],
+               alters, [fetches EXCEPT ![f][l] = sent])
 
-(* A response or an outdated fetch is lost. (A current fetch would be resent  *)
-(* at once.)                                                                  *)
+(* D3: an objection and its response use the connection of the fetches.       *)
+Hear(f, l) ==
+    LET x      == fetches[f][l]
+        answer == IF Overrules(l, broker[l], x.objection)
+                  THEN [kind |-> "overruled", objection |-> x.objection] ELSE NoFetch
+    IN /\ x.kind = "objected" /\ IsUp(l)
+       /\ UNCHANGED <<partition, registration, left>>
+       /\ Step(l, Objected(l, broker[l], f, x.epoch, x.objection),
+               alters, [fetches EXCEPT ![f][l] = answer])
+
+GiveUp(f, l) ==
+    /\ fetches[f][l].kind = "overruled"
+    /\ UNCHANGED <<partition, registration, left>>
+    /\ Step(f, Overruled(f, broker[f], l, fetches[f][l].objection),
+            alters, [fetches EXCEPT ![f][l] = NoFetch])
+
+(* Any message is lost, except a current fetch, which would be resent at      *)
+(* once.                                                                      *)
 LoseFetch(f, l) ==
     LET x == fetches[f][l]
-    IN /\ x.kind = "answered" \/ (x.kind = "asked" /\ ~Wanted(f, l, x.position))
+    IN /\ x # NoFetch /\ (x.kind = "asked" => ~Wanted(f, l, x.position))
        /\ UNCHANGED <<partition, registration, left>>
        /\ Step(f, broker[f], alters, [fetches EXCEPT ![f][l] = NoFetch])
 
@@ -482,6 +579,35 @@ Unfence(b) ==
     /\ UNCHANGED left
     /\ OnlyController
 
+(* Reports count until the leader epoch or their broker's epoch changes.      *)
+Current(reports) ==
+    [b \in Brokers |->
+        IF /\ partition'.leaderEpoch = partition.leaderEpoch
+           /\ registration'[b].epoch = registration[b].epoch
+        THEN reports[b] ELSE Unreported]
+
+(* D2: a replica without a leader reports its log. D3: a leader reports that  *)
+(* it has resigned. The controller gets either at once.                       *)
+HasReport(b) ==
+    /\ IsUp(b) /\ ~HasRole(broker[b])
+    /\ broker[b].view.leaderEpoch = partition.leaderEpoch
+
+Reports(b) ==
+    IF broker[b].resigned # Nothing THEN ends
+    ELSE [ends EXCEPT ![b] = Below(broker[b].log, End(broker[b]))]
+
+AfterReport(b) ==
+    IF broker[b].resigned # Nothing
+    THEN Succeeded(partition, b, broker[b].resigned, Active, RegisteredEpochs)
+    ELSE ChangeWith(partition, Elect("online"), Active, Reports(b))
+
+Report(b) ==
+    /\ HasReport(b)
+    /\ partition' = AfterReport(b)
+    /\ UNCHANGED <<registration, left>>
+    /\ ends' = Current(Reports(b))
+    /\ OnlyController
+
 (* The process ends and its connections close. An AlterPartition request in   *)
 (* flight may still arrive.                                                   *)
 GoDown(b, how, kept, flushed) ==
@@ -524,8 +650,9 @@ Restart(b) ==
 Init ==
     /\ partition = NewPartition(Replicas, Brokers)
     /\ registration = [b \in Brokers |-> [epoch |-> 0, fenced |-> FALSE]]
+    /\ ends = [b \in Brokers |-> Unreported]
     /\ broker = [b \in Brokers |->
-                    [Fresh(<<>>, 0, 0) EXCEPT !.view = ViewFor(b, partition, registration)]]
+                    Replayed(b, Fresh(<<>>, 0, 0), ViewFor(b, partition, registration))]
     /\ alters = [b \in Brokers |-> NoAlter]
     /\ fetches = [f \in Brokers |-> [l \in Brokers |->
                     IF FetchesInFlight /\ f # l /\ l = Replicas[1]
@@ -536,14 +663,16 @@ Init ==
     /\ shown = <<>>
     /\ left = Budget
 
-Next ==
-    \E b \in Brokers :
-        \/ Produce(b) \/ Replay(b) \/ Flush(b)
-        \/ Decide(b) \/ Learn(b) \/ LoseAlter(b) \/ RetryAlter(b)
-        \/ Fence(b) \/ Unfence(b) \/ Stop(b) \/ Crash(b) \/ Restart(b)
-        \/ \E other \in Brokers :
-            \/ Silent(b, other) \/ Fetch(b, other)
-            \/ Serve(b, other) \/ Take(b, other) \/ LoseFetch(b, other)
+OtherStep(b) ==
+    \/ Produce(b) \/ Replay(b) \/ Flush(b)
+    \/ Decide(b) \/ Learn(b) \/ LoseAlter(b) \/ RetryAlter(b)
+    \/ Fence(b) \/ Unfence(b) \/ Stop(b) \/ Crash(b) \/ Restart(b)
+    \/ \E other \in Brokers :
+        \/ Silent(b, other) \/ Fetch(b, other)
+        \/ Serve(b, other) \/ Take(b, other) \/ LoseFetch(b, other)
+        \/ Hear(b, other) \/ GiveUp(b, other)
+
+Next == \E b \in Brokers : Report(b) \/ (OtherStep(b) /\ ends' = Current(ends))
 
 Spec == Init /\ [][Next]_vars
 
@@ -575,12 +704,19 @@ MayFetch(f) ==
           /\ \/ served.next # broker[l]
              \/ /\ IsWorthSending(served.outcome, broker[f].hw)
                 /\ ApplyResponse(broker[f], served.outcome) # broker[f]
+             \/ LET o == ObjectionTo(broker[f], served.outcome)
+                IN Objected(l, broker[l], f, registration[f].epoch, o) # broker[l]
+
+MayReport(b) ==
+    /\ HasReport(b) /\ AfterReport(b).leaderEpoch <= MaxLeaderEpoch
+    /\ AfterReport(b) # partition \/ Reports(b) # ends
 
 Fairness ==
     \A b \in Brokers :
         /\ []<>~MayReplay(b) \/ []<><<Replay(b)>>_vars
         /\ []<>~MayUnfence(b) \/ []<><<Unfence(b)>>_vars
         /\ []<>~MayRestart(b) \/ []<><<Restart(b)>>_vars
+        /\ []<>~MayReport(b) \/ []<><<Report(b)>>_vars
         /\ []<>~MayFetch(b) \/ []<><<\E l \in Brokers : Fetch(b, l)>>_vars
         /\ []<>(alters[b].kind # "asked") \/ []<><<Decide(b)>>_vars
         /\ <>[](alters[b].kind # "answered") \/ []<><<Learn(b)>>_vars
@@ -618,7 +754,7 @@ AcknowledgedIsElectable ==
 ShownIsElectable ==
     \A b \in Candidates, i \in DOMAIN shown : HoldsRecord(b, i - 1, shown[i])
 
-Visible(b) == IF broker[b].view.leader = None THEN 0 ELSE broker[b].hw
+Visible(b) == IF HasRole(broker[b]) THEN broker[b].hw ELSE 0
 
 (* F2: all consumers read the same record at an offset.                       *)
 ConsumersAgree ==

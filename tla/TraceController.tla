@@ -62,6 +62,11 @@ Rejected(b) ==
        /\ alters' = [alters EXCEPT ![b] = NoAlter]
        /\ UNCHANGED <<log, committed, seen, process, shutdownAt, complete, left, late>>
 
+(* D2, D3: a report of b has made `next` the leader.                          *)
+Reported(b, next) ==
+    \/ Elects(next)
+    \/ HandsOver(b, [holder |-> next, epoch |-> Latest.registration[next].epoch])
+
 TraceNext ==
     \/ Is("Start") /\ Began(Line.broker, Line.clean)
     \/ Is("Gone") /\ Gone(Line.broker)
@@ -77,6 +82,7 @@ TraceNext ==
     \/ Is("Reject") /\ Rejected(Line.broker)
     \/ Is("Reassign") /\ Reassign(Line.target) /\ Wrote
     \/ Is("Cancel") /\ Cancel /\ Wrote
+    \/ Is("Report") /\ Reported(Line.broker, Line.image.partition.leader) /\ Wrote
     \/ Is("Balance") /\ Balance /\ Wrote
     \/ Is("SetMinIsr") /\ SetMinIsr(Line.image.partition.minIsr) /\ Wrote
     \/ Is("Commit") /\ Commit

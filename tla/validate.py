@@ -45,7 +45,7 @@ SHOWN_BY = {
     "Unfence": ["Unfence"], "Fence": ["Fence"], "WantStop": ["WantStop"], "BeginShutdown": ["BeginShutdown"],
     "FinishShutdown": ["FinishShutdown", "Exit"], "Ask": ["AskToJoin", "AskToLeave"], "Decide": ["Decide"],
     "Reject": ["Refuse"], "Reassign": ["Reassign"], "Cancel": ["Cancel"], "Balance": ["Balance"], "SetMinIsr": ["SetMinIsr"],
-    "Commit": ["Commit"], "FailOver": ["FailOver"], "Replay": ["Replay"],
+    "Commit": ["Commit"], "FailOver": ["FailOver"], "Replay": ["Replay"], "Report": ["ElectLongest", "HandOver"],
 }
 
 
