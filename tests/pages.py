@@ -34,7 +34,7 @@ NOT_RUN = {
     "target/debug/kraft-simulation --seeds *": "a step of .ci/run",
     "kraft sim *": "minutes; tests/tests/releases/sim.rs runs it with fewer clusters",
     "tests/releases/*": "builds a release; .ci/long does it",
-    "tests/interop/*": "steps of .ci/run",
+    "tests/interop/*": "steps of .ci/run and .ci/long",
     "docs/security.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
     "docs/upgrading.md#upgrade-each-node": "two releases; tests/releases/upgrade.py runs these commands",
     "docs/security.md#tls-for-clients": "tests/interop/secure.py does the same",

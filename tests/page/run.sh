@@ -7,10 +7,8 @@ export KRAFT=${KRAFT:-$root/target/debug/kraft}
 export MODULES=$root/target/page
 
 if ! CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v google-chrome)}; then
-  [ "$(id -u)" = 0 ] || { echo "install chromium, or set CHROMIUM"; exit 1; }
-  apt-get update -qq
-  apt-get install -qq -y --no-install-recommends chromium fonts-inter > "$root/target/chromium.txt"
-  CHROMIUM=$(command -v chromium)
+  echo "install chromium (and fonts-inter for a picture), or set CHROMIUM"
+  exit 1
 fi
 export CHROMIUM
 [ -d "$MODULES/node_modules/playwright-core" ] ||

@@ -273,7 +273,8 @@ impl Cluster {
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "a trace does not replay: {text}\n{error}");
         if let Some(keep) = std::env::var_os("KRAFT_TEST_KEEP_TRACES") {
-            self.keep_traces(Path::new(&keep));
+            let test = std::thread::current().name().unwrap_or_default().replace("::", "-");
+            self.keep_traces(&Path::new(&keep).join(test));
         }
         serde_json::from_str(&text).expect("a report")
     }
