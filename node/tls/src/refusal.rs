@@ -31,8 +31,11 @@ fn explanation(error: &Error) -> Option<String> {
             "no trusted authority has issued it; add its authority to ssl.truststore.location"
         }
         Cause::NotValidForName | Cause::NotValidForNameContext { .. } => {
-            "the host must be in its subjectAltName, and its CN does not count; connect by one of its names, or \
+            "the host must be in its subjectAltName, and a CN counts only between nodes; connect by one of its names, or \
              issue it again with this one"
+        }
+        Cause::BadEncoding => {
+            "it is malformed, or its issuer in ssl.truststore.location lacks basicConstraints=CA:TRUE"
         }
         Cause::Expired | Cause::ExpiredContext { .. } => "renew it, or correct the clock",
         Cause::NotValidYet | Cause::NotValidYetContext { .. } => "compare the clocks",

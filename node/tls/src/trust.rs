@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::CertificateDer;
 use rustls::{CipherSuite, RootCertStore, SupportedProtocolVersion, version};
+use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 use crate::settings::{Invalid, Settings};
 
@@ -44,10 +45,25 @@ pub fn versions(settings: &Settings) -> Vec<&'static SupportedProtocolVersion> {
     tls13.into_iter().chain(settings.versions.tls12.then_some(&version::TLS12)).collect()
 }
 
+/// Whether a certificate of a truststore vouches for others, by Java's rule. A client's own one does not.
+pub fn may_issue(certificate: &X509Certificate<'_>) -> bool {
+    let may_sign =
+        certificate.key_usage().is_ok_and(|it| it.is_none_or(|it| it.value.key_cert_sign()));
+    certificate.version() != X509Version::V3 || certificate.is_ca() && may_sign
+}
+
 pub fn roots(trusted: Vec<CertificateDer<'static>>) -> Result<Arc<RootCertStore>, String> {
     let mut roots = RootCertStore::empty();
-    let (added, _) = roots.add_parsable_certificates(trusted);
-    if added == 0 {
+    for certificate in trusted {
+        let issues = X509Certificate::from_der(&certificate).is_ok_and(|(_, it)| may_issue(&it));
+        if roots.add(certificate).is_ok()
+            && let Some(anchor) = roots.roots.last_mut().filter(|_| !issues)
+        {
+            // Its name stays, because clients choose their certificates by the names that a server sends.
+            anchor.subject_public_key_info = Vec::new().into();
+        }
+    }
+    if roots.is_empty() {
         return Err("none of the certificates can be used".to_owned());
     }
     Ok(Arc::new(roots))

@@ -10,6 +10,8 @@ use rustls::{CertificateError, DigitallySignedStruct, Error};
 use webpki::RawPublicKeyEntity;
 use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
+use crate::trust::may_issue;
+
 pub struct Version1<'a>(X509Certificate<'a>);
 
 impl<'a> Version1<'a> {
@@ -20,7 +22,7 @@ impl<'a> Version1<'a> {
         (rest.is_empty() && is_plain).then_some(Version1(parsed))
     }
 
-    /// Checks that it is valid now, and that a certificate of the truststore has signed it. One with name constraints does
+    /// Checks that it is valid now, and that an authority in the truststore has signed it. One with name constraints does
     /// not count, and neither does an intermediate authority that only the other side knows.
     pub fn check(
         &self,
@@ -38,6 +40,7 @@ impl<'a> Version1<'a> {
             truststore.iter().filter_map(|it| Some(X509Certificate::from_der(it).ok()?.1));
         let issuers = trusted.filter(|it| {
             it.subject().as_raw() == self.0.issuer().as_raw()
+                && may_issue(it)
                 && matches!(it.name_constraints(), Ok(None))
         });
         let (signed, signature) = (self.0.tbs_certificate.as_ref(), &self.0.signature_value.data);

@@ -387,6 +387,17 @@ async fn a_certificate_of_version_1_is_refused_if_it_is_forged_or_has_expired() 
     }
 }
 
+#[tokio::test]
+async fn a_clients_own_certificate_in_the_truststore_vouches_for_no_other() {
+    let trusted = stored("client.pem");
+    let server = || Server::new(stored_side("key.jks", &[("ssl.truststore.location", &trusted)]));
+    let client = |file| Client::new(stored_side(file, &[]));
+    talk(server(), client("client.pem")).await.expect("it is trusted itself");
+    for file in ["of-client-1.pem", "of-client-3.pem"] {
+        talk(server(), client(file)).await.expect_err(file);
+    }
+}
+
 #[test]
 fn a_key_is_refused_with_the_certificate_of_another() {
     let files = Files::new();

@@ -75,7 +75,12 @@ pub(super) fn add_security(settings: &mut Settings) -> Vec<SeedUser> {
     let seeded = if of_clients.is_empty() { Vec::new() } else { add_users(settings, &of_clients) };
     if !of_controllers.is_empty() {
         // Files give all their nodes the same variables.
-        for name in ["KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD"] {
+        for name in [
+            "KAFKA_INTER_BROKER_USER",
+            "KAFKA_INTER_BROKER_PASSWORD",
+            "KAFKA_CLIENT_USERS",
+            "KAFKA_CLIENT_PASSWORDS",
+        ] {
             settings.variable(name);
         }
     }

@@ -29,4 +29,10 @@ for other in forged=authority foreign=stranger; do
   openssl req "${new[@]}" -subj /CN=localhost -keyout old.key | "${sign[@]}" -out old.pem
   cat old.key old.pem > "version-1-${other%=*}.pem"
 done
-cp key.jks trust.jks version-1*.pem "$here"
+# A client's own certificate, and two that it has signed.
+openssl req -x509 "${new[@]}" -days 36500 -subj /CN=client -addext basicConstraints=CA:FALSE -keyout ca.key -out ca.pem
+cat ca.key ca.pem > client.pem
+openssl req "${new[@]}" -subj /CN=localhost -keyout old.key -out old.csr
+{ cat old.key && "${sign[@]}" -in old.csr; } > of-client-1.pem
+{ cat old.key && "${sign[@]}" -in old.csr -extfile <(echo subjectAltName=DNS:localhost); } > of-client-3.pem
+cp key.jks trust.jks version-1*.pem ./*client*.pem "$here"
