@@ -308,7 +308,9 @@ impl SegmentedLog {
     /// Writes to the active segment. If that fails, the incomplete part is removed.
     fn write(&mut self, pieces: &mut [IoSlice<'_>], position: u64) -> bool {
         let is_new = self.active.size == 0;
-        let written = self.home.create(FileKind::Log, self.active.base).and_then(|file| {
+        let reclaimed = if is_new { self.reclaim_directory() } else { Ok(()) };
+        let file = reclaimed.and_then(|()| self.home.create(FileKind::Log, self.active.base));
+        let written = file.and_then(|file| {
             let append = || file.write_all_vectored_at(pieces, position);
             self.verified.keep_during(&file, self.active.base, append).inspect_err(|_| {
                 // Only the position counts. If the file stays longer, the next start truncates it.

@@ -91,7 +91,8 @@ impl SegmentedLog {
     fn change_note(&mut self, note: OffsetNote, old: Option<Offset>, new: Option<Offset>) -> bool {
         self.names_changed |= old != new;
         let named = new.map(|offset| (offset, self.may_note_cleanings));
-        match self.home.place.within(|dir| note.change(dir, old, named)) {
+        let reclaimed = if new > old { self.reclaim_directory() } else { Ok(()) };
+        match reclaimed.and_then(|()| self.home.place.within(|dir| note.change(dir, old, named))) {
             Ok(()) => return true,
             Err(error) if crate::is_disk_full(&error) && new.is_some() => {}
             Err(source) => {

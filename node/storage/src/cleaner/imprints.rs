@@ -50,6 +50,25 @@ impl SegmentedLog {
         Ok(outdated)
     }
 
+    /// Precedes a new segment and a higher purge point, with which a start would take the earlier segments for current.
+    /// Someone may have removed the directory, or put an older copy in its place. Then it gets its imprints back.
+    pub(crate) fn reclaim_directory(&self) -> io::Result<()> {
+        if !self.may_repair {
+            return Ok(());
+        }
+        let newest = self.imprints.iter().max_by_key(|imprint| imprint.number);
+        self.home.place.within(|dir| {
+            if fs::exists(newest.map_or(dir.to_owned(), |imprint| dir.join(imprint.name())))? {
+                return Ok(());
+            }
+            self.home.suspicion.note(self.start);
+            if !fs::is_dir(dir) {
+                fs::create_dir(dir)?;
+            }
+            self.imprints.iter().try_for_each(|it| fs::create(dir.join(it.name())).map(drop))
+        })
+    }
+
     /// The segments with offsets of this imprint count as holes until they are fetched again.
     pub(crate) fn note_outdated(&mut self, imprint: Imprint) {
         let segments = self.segments().filter(|it| imprint.overlaps(&(it.base..it.end)));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use kraft_model::cleaner::CleaningPolicy;
+use kraft_model::cleaner::{CleaningPolicy, PurgePoint};
 use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
 use kraft_model::{EpochEnd, Offset, ProducerId};
@@ -410,6 +410,41 @@ fn an_older_copy_of_a_compacted_segment_is_not_read_but_fetched_again() {
         home.close(log);
         assert_eq!(home.reopen(OpenState::default()).0.holes(), []);
     }
+}
+
+#[test]
+fn an_older_directory_that_the_running_log_has_written_to_is_not_believed() {
+    let writes: [fn(&mut PartitionLog); 2] = [
+        |log| log.set_purge_point(PurgePoint(log.end())),
+        |log| {
+            log.roll();
+            put(log, 1, &[("eve", Some("3"))]);
+        },
+    ];
+    for write in writes {
+        let home = Home::new(small());
+        let (mut log, older) = purged(&home);
+        let first = home.files(".log").remove(0);
+        std::fs::remove_dir_all(home.path()).unwrap();
+        std::fs::create_dir(home.path()).unwrap();
+        std::fs::write(first, older).unwrap();
+        write(&mut log);
+        assert!(log.failure().is_none());
+        drop(log);
+        let (log, _) = home.reopen(OpenState::default());
+        assert_eq!(log.holes().first().map(|hole| hole.from), Some(Offset::ZERO));
+    }
+}
+
+#[test]
+fn a_log_whose_directory_was_removed_begins_its_next_segment() {
+    let home = Home::new(small());
+    let (mut log, _) = purged(&home);
+    std::fs::remove_dir_all(home.path()).unwrap();
+    log.roll();
+    put(&mut log, 1, &[("eve", Some("3"))]);
+    assert!(log.failure().is_none(), "{:?}", log.failure());
+    assert_eq!(log.take_suspicion(), Some(Offset::ZERO));
 }
 
 #[test]
