@@ -73,7 +73,7 @@ pub(super) fn add_security(settings: &mut Settings) -> Vec<SeedUser> {
     let (of_controllers, of_clients): (Vec<_>, Vec<_>) =
         with_logins.into_iter().partition(is_of_controllers);
     let seeded = if of_clients.is_empty() { Vec::new() } else { add_users(settings, &of_clients) };
-    if !of_controllers.is_empty() {
+    if of_clients.is_empty() && !of_controllers.is_empty() {
         // Files give all their nodes the same variables.
         for name in [
             "KAFKA_INTER_BROKER_USER",
