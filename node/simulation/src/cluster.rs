@@ -22,12 +22,12 @@ use kraft_node::actor::witness;
 
 use crate::disk::State;
 use crate::faults::{Fault, Faults};
-use crate::judge::Judge;
+use crate::judge::{EXCUSE, Judge};
 use crate::network::Network;
 use crate::node::Node;
 use crate::process::Process;
 use crate::setup::Setup;
-use crate::shape::{MORE_NODES, Shape, UPGRADE, VOTERS, address};
+use crate::shape::{MORE_NODES, Shape, UPGRADE, VOTERS, address, orders_dir};
 use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
 use headers::CHANGED_HEADERS;
@@ -324,5 +324,12 @@ fn run_here(setup: &Setup) -> (Counts, Result<(), Failure>) {
     let mut cluster = Cluster::new(setup);
     let result = cluster.run_for(Duration::from_secs(1));
     let result = result.and_then(|()| cluster.suffer(setup)).and_then(|()| cluster.finish(setup));
-    (cluster.count(), result)
+    // Only some runs have it.
+    let _ = std::fs::remove_dir_all(orders_dir());
+    let mut counts = cluster.count();
+    if result.as_ref().is_err_and(|failure| failure.0.starts_with(EXCUSE)) {
+        counts.insert("excused rollbacks", 1);
+        return (counts, Ok(()));
+    }
+    (counts, result)
 }

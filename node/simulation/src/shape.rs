@@ -62,6 +62,8 @@ pub struct Shape {
     pub has_balancer: bool,
     /// Each broker has two log directories.
     pub has_two_dirs: bool,
+    /// The nodes follow orders as those of a local cluster do, and one client skips time.
+    pub skips_time: bool,
     /// A shard handles one piece of work of each kind in a turn. The clock does not move within a turn, so longer time
     /// slices never end.
     has_short_slices: bool,
@@ -106,6 +108,7 @@ impl Shape {
             has_bad_disk: setup.seed.is_multiple_of(2),
             has_balancer: setup.seed % 5 == 2 && setup.has("balancer"),
             has_two_dirs: setup.seed.is_multiple_of(3),
+            skips_time: setup.seed % 7 == 3 && setup.has("skipped time"),
             has_short_slices: setup.seed % 8 == 7,
             limits,
             own_limits,
@@ -161,6 +164,7 @@ impl Shape {
         if self.has_short_slices {
             config.time_slice = Duration::ZERO;
         }
+        config.faults = self.skips_time.then(orders_dir);
         if self.is_upgraded {
             config.newest_level = self.previous_level;
         }
@@ -185,6 +189,11 @@ impl Shape {
     pub fn nodes(&self) -> u8 {
         *self.controllers.end().max(self.brokers.end())
     }
+}
+
+/// Where nodes read the orders of a local cluster. It is on the real disk, because no simulated computer owns it.
+pub fn orders_dir() -> PathBuf {
+    std::env::temp_dir().join(format!("kraft-simulation-{}", std::process::id()))
 }
 
 pub fn address(host: u8) -> IpAddr {
@@ -249,6 +258,9 @@ fn times(random: &mut Rng, fetch_timeout: Duration, longest_lag: Duration) -> Ve
         line("group.initial.rebalance.delay.ms", random.u64(0..2_000)),
         line("group.consumer.session.timeout.ms", random.u64(2_000..9_000)),
         line("group.consumer.heartbeat.interval.ms", random.u64(100..1_000)),
+        line("group.streams.session.timeout.ms", session + 1_000),
+        line("group.streams.heartbeat.interval.ms", fetch / 3),
+        line("group.streams.num.standby.replicas", 1),
         line("group.share.session.timeout.ms", 3_000),
         line("group.share.record.lock.duration.ms", fetch),
         line("group.share.partition.max.record.locks", 100),

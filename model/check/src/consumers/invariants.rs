@@ -5,6 +5,7 @@ use crate::frame::{self, Invariant};
 
 use super::config::{ConsumerModel, Witness};
 use super::state::{Broken, State};
+use kraft_model::group::streams::Task;
 use kraft_model::group::{ConsumerGroup, MemberPhase, Partitions};
 
 /// Something that holds in a state or does not. The model's configuration decides nothing but how
@@ -88,11 +89,13 @@ fn has_one_owner(_: &ConsumerModel, state: &State) -> bool {
     })
 }
 
-/// Whether no partition belongs to two members, or belongs to one while another has to give it up.
+/// Whether no partition belongs to two members, or belongs to one while another has to give it up. The standby tasks of a
+/// streams group may.
 pub fn is_granted_once(group: &ConsumerGroup) -> bool {
     let mut granted = Partitions::new();
-    let mut members = group.members();
-    members.all(|(_, it)| it.current.partitions().into_iter().all(|own| granted.insert(own)))
+    let is_standby = |own| group.application().is_some() && Task::is_standby(own);
+    let mut owned = group.members().flat_map(|(_, it)| it.current.partitions());
+    owned.all(|own| is_standby(own) || granted.insert(own))
 }
 
 pub fn are_epochs_in_order(group: &ConsumerGroup) -> bool {

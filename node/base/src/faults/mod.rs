@@ -42,6 +42,9 @@ pub use members::Presence;
 pub use orders::{Answer, FaultyApi, Orders};
 pub use stream::{Caller, Faulty};
 
+/// A simulated process gets no signals, and reads the orders at this interval.
+const SIMULATED_SIGNAL: Duration = Duration::from_millis(50);
+
 /// The other end of a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum End {
@@ -85,7 +88,8 @@ impl Faults {
     pub fn follow(me: NodeId, dir: &Path) -> io::Result<Faults> {
         // Before the first look, so that no order is missed. Without a listener this signal has no
         // effect on a process.
-        let mut changes = signal(SignalKind::window_change())?;
+        let has_signals = !kraft_platform::is_replaced();
+        let mut changes = has_signals.then(|| signal(SignalKind::window_change())).transpose()?;
         let shared = Arc::new(Shared {
             me: me.0,
             dir: dir.to_owned(),
@@ -98,7 +102,13 @@ impl Faults {
         shared.look();
         let followed = Arc::clone(&shared);
         actix_rt::spawn(async move {
-            while changes.recv().await.is_some() {
+            loop {
+                match &mut changes {
+                    Some(changes) => {
+                        let Some(()) = changes.recv().await else { return };
+                    }
+                    None => tokio::time::sleep(SIMULATED_SIGNAL).await,
+                }
                 followed.look();
             }
         });

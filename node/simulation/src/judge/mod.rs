@@ -16,6 +16,7 @@ mod moment;
 mod quorum;
 mod readers;
 mod replicas;
+mod rollback;
 mod turns;
 mod verdict;
 mod voters;
@@ -48,6 +49,7 @@ pub use durable::{Found, FoundLog};
 pub use groups::{COPIERS, READERS};
 pub use layout::Layout;
 pub use moment::Moment;
+pub use rollback::EXCUSE;
 
 pub struct Judge {
     /// The longest time for which a leader of the quorum leads without a majority.
@@ -69,6 +71,7 @@ struct State {
     replicas: Replicas,
     groups: Groups,
     expiry: expiry::Expiry,
+    holders: rollback::Holders,
     readers: Readers,
     turns: Turns,
     /// Returns the bytes that the clients of each broker have reserved.
@@ -147,7 +150,9 @@ impl Judge {
 
     /// Whether this broker may be electable without having all committed records.
     pub fn rolled_back(&self, node: NodeId, is_behind: bool) {
-        self.state.borrow_mut().data.rolled_back = is_behind.then_some(node);
+        let state = &mut *self.state.borrow_mut();
+        state.data.rolled_back = is_behind.then_some(node);
+        state.holders = rollback::Holders::of(&state.metadata.image);
     }
 
     /// The last segment of a log on this broker has lost records.

@@ -53,6 +53,11 @@ impl Replicas {
         self.fetched.retain(|((of, _), _), _| *of != node);
     }
 
+    /// Whether the present process of a leader has had a fetch from this follower.
+    pub fn has_fetched(&self, place: Place, follower: NodeId) -> bool {
+        self.fetched.contains_key(&(place, follower))
+    }
+
     /// Before a step. Returns the proposal that is accepted in it.
     pub fn handles(
         &mut self,

@@ -12,7 +12,7 @@ use kraft_records::Records;
 use kraft_storage::{MetadataLog, PartitionLog};
 
 use super::verdict::Verdict;
-use super::{Judge, Moment, State, expiry, voters};
+use super::{Judge, Moment, State, expiry, rollback, voters};
 
 impl Judge {
     fn judge_step(&self, judge: impl FnOnce(&mut State) -> Verdict) {
@@ -117,6 +117,7 @@ impl Witness for Judge {
                 state.turns.after_step(place, log.end());
             }
             state.durable.note(&state.metadata, place, replica, log);
+            rollback::judge(state, place, replica, log)?;
             state.data.judge(&state.metadata, place, replica, log)
         });
     }

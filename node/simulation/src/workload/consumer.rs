@@ -43,8 +43,17 @@ pub async fn read_all(
     client: &Client,
     topic: &str,
 ) -> Result<BTreeMap<(i32, i64), Value>, ClientError> {
+    read_partitions(client, topic, &[]).await
+}
+
+/// These partitions, or else those that the client knows of.
+pub async fn read_partitions(
+    client: &Client,
+    topic: &str,
+    partitions: &[i32],
+) -> Result<BTreeMap<(i32, i64), Value>, ClientError> {
     let mut log = BTreeMap::new();
-    read(client, topic, |fetched| {
+    read(client, topic, partitions, |fetched| {
         for_each_record(fetched, |offset, value| {
             log.insert((fetched.partition, offset), value);
         });
@@ -59,7 +68,7 @@ pub async fn last_values(
     topic: &str,
 ) -> Result<BTreeMap<Vec<u8>, Value>, ClientError> {
     let mut last = BTreeMap::new();
-    read(client, topic, |fetched| {
+    read(client, topic, &[], |fetched| {
         for batch in &fetched.batches {
             let read = batch.for_each_record(&mut Vec::new(), |record| {
                 let key = record.key.unwrap_or_default().to_vec();
@@ -78,7 +87,7 @@ pub async fn last_values(
 /// The time of each record.
 pub async fn times(client: &Client, topic: &str) -> Result<BTreeMap<(i32, i64), i64>, ClientError> {
     let mut times = BTreeMap::new();
-    read(client, topic, |fetched| {
+    read(client, topic, &[], |fetched| {
         for batch in &fetched.batches {
             let read = batch.for_each_record(&mut Vec::new(), |record| {
                 times.insert((fetched.partition, record.offset.0), record.timestamp_ms);
@@ -93,10 +102,11 @@ pub async fn times(client: &Client, topic: &str) -> Result<BTreeMap<(i32, i64), 
 async fn read(
     client: &Client,
     topic: &str,
+    partitions: &[i32],
     mut take: impl FnMut(&Fetched),
 ) -> Result<(), ClientError> {
     let config = ConsumerConfig::default();
-    let mut consumer = Consumer::open(client, topic, &[], Start::Earliest, config).await?;
+    let mut consumer = Consumer::open(client, topic, partitions, Start::Earliest, config).await?;
     let mut ends = consumer.end_offsets().await?;
     while !consumer.has_reached(&ends) {
         match consumer.next_before(Instant::now() + Duration::from_secs(2)).await? {

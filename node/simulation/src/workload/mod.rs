@@ -6,6 +6,7 @@ pub mod consumer;
 mod crowded_topic;
 mod disconnects;
 mod features;
+mod fixture;
 mod flood;
 mod generated;
 mod groups;
@@ -17,6 +18,7 @@ mod queue;
 mod recreated_topic;
 mod restarted_producer;
 mod shortened_topic;
+mod skipped_time;
 pub mod transactional;
 mod transactions;
 mod voters;
@@ -33,7 +35,7 @@ use tokio::time::sleep;
 use crate::history::History;
 use crate::judge::Judge;
 use crate::setup::Setup;
-use crate::shape::Shape;
+use crate::shape::{Shape, orders_dir};
 
 pub const TOPIC: &str = "orders";
 pub const PARTITIONS: i32 = 3;
@@ -42,7 +44,7 @@ pub const PARTITIONS: i32 = 3;
 pub const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub const CLIENTS: [&str; 15] = [
+pub const CLIENTS: [&str; 17] = [
     "balancer",
     "recreated topic",
     "compacted topic",
@@ -58,6 +60,8 @@ pub const CLIENTS: [&str; 15] = [
     "transactions",
     "abandoned transactions",
     "share group",
+    "fixture",
+    "skipped time",
 ];
 
 /// The state that the clients share with the judge.
@@ -206,6 +210,14 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     }
     if shape.is_upgraded {
         start(&shared, features::run(client("upgrader"), Rc::clone(&shared)));
+    }
+    if is_chosen("fixture") {
+        start(&shared, fixture::run(client("loader"), Rc::clone(&shared)));
+    }
+    if shape.skips_time {
+        let skips =
+            skipped_time::run(client("skipper"), orders_dir(), shape.nodes(), Rc::clone(&shared));
+        start(&shared, skips);
     }
     let has_group = is_chosen("groups");
     if has_group {

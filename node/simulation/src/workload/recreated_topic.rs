@@ -52,7 +52,14 @@ async fn live_once(client: &Client, history: &mut History, shared: &Workload) {
         // Its records are deleted, and its offsets go on.
         sleep(Duration::from_millis(fastrand::u64(0..3_000))).await;
     } else {
-        history.judge(&retry(async || consumer::read_all(client, TOPIC).await).await);
+        // A broker that is behind may not know of the last partitions.
+        let judge = Rc::clone(&shared.borrow().judge);
+        let all = Vec::from_iter((0..).take_while(|at| judge.partition(TOPIC, *at).is_some()));
+        let read = async || {
+            client.refresh_topic(TOPIC).await?;
+            consumer::read_partitions(client, TOPIC, &all).await
+        };
+        history.judge(&retry(read).await);
     }
     delete(client, shared).await;
 }

@@ -425,8 +425,9 @@ fn an_older_directory_that_the_running_log_has_written_to_is_not_believed() {
         let home = Home::new(small());
         let (mut log, older) = purged(&home);
         let first = home.files(".log").remove(0);
-        std::fs::remove_dir_all(home.path()).unwrap();
-        std::fs::create_dir(home.path()).unwrap();
+        for file in home.files("").iter().filter(|it| !it.ends_with("partition.metadata")) {
+            std::fs::remove_file(file).unwrap();
+        }
         std::fs::write(first, older).unwrap();
         write(&mut log);
         assert!(log.failure().is_none());

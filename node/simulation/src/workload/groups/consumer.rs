@@ -1,25 +1,28 @@
-//! A member that speaks the consumer protocol (KIP-848). It behaves as the clients of the models.
+//! A member that speaks the consumer protocol (KIP-848), or that of streams groups. It behaves as the clients of the models.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kraft_check::consumers::membership::{HeartbeatAnswer, Membership, Sent};
-use kraft_client::{Client, ClientError, Connection};
+use kraft_client::frame::{decode_response, encode_request};
+use kraft_client::{Client, ClientError};
 use kraft_model::ErrorCode;
+use kraft_platform::Connection;
 use proto_kafka::messages::consumer_group_heartbeat_request::TopicPartitions;
 use proto_kafka::messages::{
-    ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, FindCoordinatorRequest,
-    GroupId, TopicName,
+    ApiKey, ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId, TopicName,
 };
-use proto_kafka::protocol::StrBytes;
+use proto_kafka::protocol::{Request, StrBytes};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::reading::Reading;
-use super::{GROUP, judge, reads};
+use super::{GROUP, judge, reads, streams};
 use crate::workload::{TOPIC, Workload};
 
 /// The time in which a member has to give partitions up, in milliseconds. Some callbacks take longer.
-const REBALANCE_TIMEOUT: i32 = 2_000;
+pub const REBALANCE_TIMEOUT: i32 = 2_000;
 const LONGEST_CALLBACK: u64 = 3_000;
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Between the attempts after a failed heartbeat.
@@ -29,12 +32,36 @@ const LEAVE: i32 = -1;
 /// A static member stops, and its next process takes its place.
 const PAUSE: i32 = -2;
 
+pub enum Kind {
+    /// A static member has a name.
+    Consumer {
+        instance: Option<StrBytes>,
+    },
+    Streams {
+        process: StrBytes,
+    },
+}
+
+/// Partitions. Only a member of a streams group has standbys.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Assigned {
+    pub active: BTreeSet<i32>,
+    pub standby: BTreeSet<i32>,
+}
+
+/// The response to a heartbeat of either protocol.
+pub struct Beat {
+    pub error_code: i16,
+    pub epoch: i32,
+    pub interval_ms: i32,
+    pub assigned: Option<Assigned>,
+}
+
 struct Member {
     client: Client,
     id: StrBytes,
-    /// The name of a static member.
-    instance: Option<StrBytes>,
-    state: Membership<BTreeSet<i32>>,
+    kind: Kind,
+    state: Membership<Assigned>,
     topic: Uuid,
     coordinator: Option<Connection>,
     next_heartbeat: Instant,
@@ -44,7 +71,7 @@ struct Member {
 /// Joins, works for a while, and leaves or dies.
 pub async fn live(
     client: &Client,
-    instance: Option<String>,
+    kind: Kind,
     time: Duration,
     shared: &Workload,
 ) -> Result<(), ClientError> {
@@ -52,7 +79,7 @@ pub async fn live(
     let mut member = Member {
         client: client.clone(),
         id: StrBytes::from_string(format!("member-{}", fastrand::u64(..))),
-        instance: instance.map(StrBytes::from_string),
+        kind,
         state: Membership::default(),
         topic: Uuid::nil(),
         coordinator: None,
@@ -63,7 +90,7 @@ pub async fn live(
     judge(shared).stops_reading(&member.id);
     if worked.is_ok() && fastrand::bool() {
         // If this fails, the session ends later.
-        let _ = member.leave().await;
+        member.leave().await;
     }
     worked
 }
@@ -80,12 +107,12 @@ impl Member {
                 self.begin_callback();
                 self.next_heartbeat = Instant::now();
             }
-            reading.keep(&self.state.owns);
-            reads(shared, (&self.id, self.state.epoch), self.state.owns.clone());
+            reading.keep(&self.state.owns.active);
+            reads(shared, (&self.id, self.state.epoch), self.state.owns.active.clone());
             if Instant::now() >= self.next_heartbeat {
                 self.beat().await?;
-                reading.keep(&self.state.owns);
-                reads(shared, (&self.id, self.state.epoch), self.state.owns.clone());
+                reading.keep(&self.state.owns.active);
+                reads(shared, (&self.id, self.state.epoch), self.state.owns.active.clone());
             }
             reading.proceed(&self.client, shared).await?;
             if fastrand::u8(..4) == 0 {
@@ -103,73 +130,87 @@ impl Member {
 
     /// Sends a heartbeat. Errors are final.
     async fn beat(&mut self) -> Result<(), ClientError> {
-        let Sent { epoch, owned, is_full } = self.state.next();
+        let sent = self.state.next();
         self.state.sent();
-        let topics = is_full.then(|| vec![TopicName(StrBytes::from_static_str(TOPIC))]);
-        let owned = owned.map(|partitions| match partitions.is_empty() {
-            true => Vec::new(),
-            false => {
-                let partitions = partitions.into_iter().collect();
-                vec![
-                    TopicPartitions::default()
-                        .with_topic_id(self.topic)
-                        .with_partitions(partitions),
-                ]
-            }
-        });
-        let request = self
-            .heartbeat(epoch)
-            .with_rebalance_timeout_ms(if is_full { REBALANCE_TIMEOUT } else { -1 })
-            .with_subscribed_topic_names(topics)
-            .with_topic_partitions(owned);
         self.next_heartbeat = Instant::now() + RETRY;
-        match self.send(&request).await {
-            Ok(response) => self.receive(response),
-            Err(_) => {
+        match self.exchange(sent).await {
+            Some(beat) => self.receive(beat),
+            None => {
                 // It is unknown whether the request has arrived.
-                self.coordinator = None;
                 self.state.fail();
                 Ok(())
             }
         }
     }
 
-    fn heartbeat(&self, epoch: i32) -> ConsumerGroupHeartbeatRequest {
-        ConsumerGroupHeartbeatRequest::default()
+    async fn exchange(&mut self, sent: Sent<Assigned>) -> Option<Beat> {
+        let instance = match &self.kind {
+            Kind::Consumer { instance } => instance.clone(),
+            Kind::Streams { process } => {
+                let request = streams::heartbeat(&self.id, process, sent);
+                return self.send(&request).await.map(streams::read);
+            }
+        };
+        let topics = sent.is_full.then(|| vec![TopicName(StrBytes::from_static_str(TOPIC))]);
+        let owned = sent.owned.map(|Assigned { active, .. }| {
+            let listed = TopicPartitions::default()
+                .with_topic_id(self.topic)
+                .with_partitions(active.into_iter().collect());
+            Vec::from_iter(Some(listed).filter(|it| !it.partitions.is_empty()))
+        });
+        let request = ConsumerGroupHeartbeatRequest::default()
             .with_group_id(GroupId(StrBytes::from_static_str(GROUP)))
             .with_member_id(self.id.clone())
-            .with_instance_id(self.instance.clone())
-            .with_member_epoch(epoch)
+            .with_instance_id(instance)
+            .with_member_epoch(sent.epoch)
+            .with_rebalance_timeout_ms(if sent.is_full { REBALANCE_TIMEOUT } else { -1 })
+            .with_subscribed_topic_names(topics)
+            .with_topic_partitions(owned);
+        let response = self.send(&request).await?;
+        let assigned = response.assignment.map(|assignment| {
+            let topics = assignment.topic_partitions;
+            self.topic = topics.first().map_or(self.topic, |topic| topic.topic_id);
+            let active = topics.into_iter().flat_map(|topic| topic.partitions).collect();
+            Assigned { active, ..Assigned::default() }
+        });
+        Some(Beat {
+            error_code: response.error_code,
+            epoch: response.member_epoch,
+            interval_ms: response.heartbeat_interval_ms,
+            assigned,
+        })
     }
 
-    async fn send(
-        &mut self,
-        request: &ConsumerGroupHeartbeatRequest,
-    ) -> Result<ConsumerGroupHeartbeatResponse, ClientError> {
-        let open = match self.coordinator.take().filter(Connection::is_open) {
+    /// kraft's client does not know the heartbeat of streams groups, so a member has a plain connection.
+    async fn send<R: Request>(&mut self, request: &R) -> Option<R::Response> {
+        let mut open = match self.coordinator.take() {
             Some(open) => open,
             None => self.connect().await?,
         };
-        self.coordinator.insert(open).call(request, PATIENCE).await
+        let version = R::VERSIONS.max;
+        let frame = encode_request(request, version, 0, &self.id).expect("a heartbeat is valid");
+        let exchange = async {
+            open.write_all(&frame).await?;
+            let mut response = vec![0; open.read_u32().await? as usize];
+            open.read_exact(&mut response).await.map(|_| response)
+        };
+        let response = timeout(PATIENCE, exchange).await.ok()?.ok()?;
+        self.coordinator = Some(open);
+        Some(decode_response::<R>(response.into(), version).expect("a response is valid"))
     }
 
-    async fn connect(&self) -> Result<Connection, ClientError> {
+    async fn connect(&self) -> Option<Connection> {
         let keys = vec![StrBytes::from_static_str(GROUP)];
         let request = FindCoordinatorRequest::default().with_coordinator_keys(keys);
-        let found = self.client.any().await?.call(&request, PATIENCE).await?;
-        let Some(found) = found.coordinators.first() else {
-            return Err(ClientError::Incomplete {
-                api: ApiKey::FindCoordinator,
-                what: "the coordinator".to_owned(),
-            });
-        };
-        ClientError::check(ApiKey::FindCoordinator, found.error_code, None)?;
+        let found = self.client.any().await.ok()?.call(&request, PATIENCE).await.ok()?;
+        let found = found.coordinators.first().filter(|it| it.error_code == 0)?;
         let address = format!("{}:{}", found.host, found.port);
-        Connection::open(&address, self.client.options()).await
+        timeout(PATIENCE, kraft_platform::connect_to(&address)).await.ok()?.ok()
     }
 
-    fn receive(&mut self, response: ConsumerGroupHeartbeatResponse) -> Result<(), ClientError> {
-        match ErrorCode::from_code(response.error_code) {
+    fn receive(&mut self, beat: Beat) -> Result<(), ClientError> {
+        let Beat { error_code, epoch, interval_ms, assigned } = beat;
+        match ErrorCode::from_code(error_code) {
             None => {}
             Some(ErrorCode::UnknownMemberId | ErrorCode::FencedMemberEpoch) => {
                 self.state.receive(HeartbeatAnswer::Lost, true);
@@ -182,8 +223,7 @@ impl Member {
                 | ErrorCode::GroupIdNotFound
                 | ErrorCode::InconsistentGroupProtocol,
             ) => {
-                let code = response.error_code;
-                return ClientError::check(ApiKey::ConsumerGroupHeartbeat, code, None);
+                return ClientError::check(ApiKey::ConsumerGroupHeartbeat, error_code, None);
             }
             Some(_) => {
                 self.coordinator = None;
@@ -191,29 +231,24 @@ impl Member {
                 return Ok(());
             }
         }
-        let assigned = response.assignment.map(|assignment| {
-            let topics = assignment.topic_partitions;
-            self.topic = topics.first().map_or(self.topic, |topic| topic.topic_id);
-            topics.into_iter().flat_map(|topic| topic.partitions).collect()
-        });
         let was_idle = self.state.adopts.is_none();
-        self.state.receive(HeartbeatAnswer::Beat { epoch: response.member_epoch, assigned }, true);
+        self.state.receive(HeartbeatAnswer::Beat { epoch, assigned }, true);
         if was_idle {
             self.begin_callback();
         }
         // A callback may have ended in the meantime.
         if self.state.next().owned.is_none() {
-            let interval = u64::from(response.heartbeat_interval_ms.unsigned_abs());
+            let interval = u64::from(interval_ms.unsigned_abs());
             self.next_heartbeat = Instant::now() + Duration::from_millis(interval);
         }
         Ok(())
     }
 
-    async fn leave(mut self) -> Result<(), ClientError> {
-        let epoch = if self.instance.is_some() { PAUSE } else { LEAVE };
+    async fn leave(mut self) {
+        let is_static = matches!(self.kind, Kind::Consumer { instance: Some(_) });
+        let epoch = if is_static { PAUSE } else { LEAVE };
         if self.state.epoch > 0 {
-            self.send(&self.heartbeat(epoch)).await?;
+            self.exchange(Sent { epoch, owned: None, is_full: false }).await;
         }
-        Ok(())
     }
 }

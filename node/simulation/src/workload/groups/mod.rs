@@ -1,11 +1,12 @@
 //! A consumer group: its members process records and commit how far they are.
 //!
 //! In some runs all members speak the same protocol, in others each process chooses one, so that the group
-//! changes its own again and again.
+//! changes its own again and again. In yet others it is a streams group.
 
 mod classic;
 mod consumer;
 mod reading;
+mod streams;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -17,6 +18,7 @@ use tokio::time::sleep;
 
 use super::{Ends, TOPIC, Workload, retry};
 use crate::judge::{Judge, Reader};
+use consumer::Kind;
 
 const GROUP: &str = crate::judge::READERS;
 const MEMBERS: u8 = 3;
@@ -26,13 +28,16 @@ enum Protocol {
     Classic,
     /// KIP-848.
     Consumer,
+    /// KIP-1071.
+    Streams,
 }
 
 /// Starts the members, and a client that watches their offsets.
 pub fn start(client: &Client, shared: &Workload) {
-    let protocols = match fastrand::u8(..3) {
+    let protocols = match fastrand::u8(..4) {
         0 => vec![Protocol::Classic],
         1 => vec![Protocol::Consumer],
+        2 => vec![Protocol::Streams],
         _ => vec![Protocol::Classic, Protocol::Consumer],
     };
     tracing::info!(?protocols, "the group speaks");
@@ -50,7 +55,14 @@ async fn run(client: Client, protocols: Vec<Protocol>, instance: Option<String>,
         let time = Duration::from_millis(fastrand::u64(0..10_000));
         let ended = match protocols[fastrand::usize(..protocols.len())] {
             Protocol::Classic => classic::live(&client, time, &shared).await,
-            Protocol::Consumer => consumer::live(&client, instance.clone(), time, &shared).await,
+            Protocol::Consumer => {
+                let kind = Kind::Consumer { instance: instance.clone().map(Into::into) };
+                consumer::live(&client, kind, time, &shared).await
+            }
+            Protocol::Streams => {
+                let kind = Kind::Streams { process: fastrand::u8(..2).to_string().into() };
+                consumer::live(&client, kind, time, &shared).await
+            }
         };
         if let Err(error) = ended {
             refuse(&shared, &error);
