@@ -1,6 +1,6 @@
 //! Judges what one check of the balancer has changed.
 
-use kraft_model::metadata::{Image, MoveReason, Partition, effective_min_isr};
+use kraft_model::metadata::{Image, Partition, effective_min_isr};
 use kraft_model::{NodeId, TopicPartition};
 
 use super::config::BalancerModel;
@@ -41,20 +41,25 @@ fn judge_change(
         return Some(ORDERED);
     }
     // Otherwise it has cancelled a move.
-    let reason = state.image().auto_moves().get(&id)?.reason;
+    state.image().auto_moves().get(&id)?;
     let (added, removed) =
         (new.target().without(&old.target()), old.target().without(&new.target()));
     // The balancer cannot know of a disk that has filled since its report.
     let fits = |it: &NodeId| {
         !state.dead.contains_key(it) && state.load(*it) <= model.capacities[it.0 as usize]
     };
-    let refills =
-        matches!(reason, MoveReason::New(_)) && added.iter().any(|it| state.drained.contains(it));
-    let is_overdue = |it: &NodeId| state.dead.get(it) >= Some(&PATIENCE);
+    // A late report may still say so of a broker that has got room since.
+    let may_be_full = |it: &NodeId| {
+        let load = before.partitions().filter(|(_, all)| all.replicas.contains(it)).count();
+        load as i64 > state.capacities[it] || state.capacities[it] < model.capacities[it.0 as usize]
+    };
+    let is_needed = removed.iter().any(|it| state.dead.contains_key(it) || may_be_full(it));
+    let refills = !is_needed && added.iter().any(|it| state.drained.contains(it));
+    let is_early = |it: &NodeId| state.dead.get(it).is_some_and(|checks| *checks < PATIENCE);
     let verdicts = [
         (state.pause == 0 && !refills, ORDERED),
         (state.is_on && !is_outage(before, state), OUTAGE),
-        (!matches!(reason, MoveReason::Dead(_)) || removed.iter().all(is_overdue), WAITS),
+        (!removed.iter().any(is_early), WAITS),
         (added.iter().all(fits), FITS),
     ];
     verdicts.into_iter().find_map(|(holds, invariant)| (!holds).then_some(invariant))
