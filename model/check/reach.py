@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Lists the branches of the machines that no state of the quick models reaches.
+"""Lists the branches of the machines that no state of the models reaches: the quick ones, and the smaller ones of the full tier.
 
 A branch is each outcome of a condition (`if`, `while`, `let else`, a guard, an operand of `&&` and `||`), each arm of a
 `match`, and each early return by `?`. A question for a named bug (`injects`) is none.
@@ -30,6 +30,7 @@ from machines import ROOT, SOURCE
 TARGET = ROOT / "target/reach"
 LISTS = ROOT / "model/check/results/unreached"
 LEAST_PERCENT = 95
+MOST_SECONDS = 35
 
 # Where a piece of code begins and ends, in bytes of its file.
 Span = tuple[int, int]
@@ -125,6 +126,11 @@ def instrumented() -> pathlib.Path:
     return machines.build(ROOT, TARGET, "-Zprofile-rustflags", *options, RUSTC_BOOTSTRAP="1")
 
 
+def smaller_full_models() -> list[str]:
+    rows = (line.strip("| ").split(" | ") for line in machines.PAGE.read_text().splitlines())
+    return [row[0].strip("`") for row in rows if row[1:2] == ["full"] and float(row[4]) < MOST_SECONDS]
+
+
 def explore(program: pathlib.Path, patterns: list[str], profiles: pathlib.Path, jobs: int) -> bool:
     """Leaves a profile of each model. Returns whether all hold."""
     def run(*arguments: str, profile: str) -> subprocess.CompletedProcess[str]:
@@ -196,7 +202,8 @@ def main() -> None:
     for profile in profiles.glob("*.profraw"):
         if not asked.keep or profile.stat().st_mtime < program.stat().st_mtime:
             profile.unlink()
-    faults = [] if explore(program, asked.models, profiles, asked.jobs) else ["a model does not hold"]
+    models = ["*", *smaller_full_models()] if asked.models == ["*"] else asked.models
+    faults = [] if explore(program, models, profiles, asked.jobs) else ["a model does not hold"]
     branches = measured(program, profiles, files)
 
     missing = [it for it in branches if not it.is_reached and it.name not in listed]
@@ -208,7 +215,7 @@ def main() -> None:
     if is_all:
         faults += sorted(faults_of_all(branches, listed))
     if asked.record:
-        machines.write_section("Branches that the quick models reach", "`reach.py --record` writes this table; "
+        machines.write_section("Branches that the models reach", "`reach.py --record` writes this table; "
                                "[unreached](unreached) has the reasons.\n\n" + table(branches, listed))
     sys.exit("\n".join(faults) or None)
 

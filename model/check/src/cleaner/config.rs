@@ -193,7 +193,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(ABORTS, Tier::Quick),
         configuration!(LEADERS, Tier::Quick),
         configuration!(OLDER, Tier::Quick),
-        configuration!(BACKUP, Tier::Quick),
+        configuration!(BACKUP, Tier::Full),
         configuration!(BACKUP_ABORTS, Tier::Quick),
         configuration!(TIMES, Tier::Quick),
         configuration!(ANY_LEADERS, Tier::Full),

@@ -199,13 +199,13 @@ const OUTAGE: ClusterModel = ClusterModel {
 pub fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(CLUSTER, Tier::Quick),
-        configuration!(REASSIGN, Tier::Quick),
-        configuration!(RESTART, Tier::Quick),
-        configuration!(PRODUCER, Tier::Quick),
-        configuration!(KILLS, Tier::Quick),
+        configuration!(REASSIGN, Tier::Full),
+        configuration!(RESTART, Tier::Full),
+        configuration!(PRODUCER, Tier::Full),
+        configuration!(KILLS, Tier::Full),
         configuration!(UNFINISHED, Tier::Quick),
         configuration!(CANCEL, Tier::Quick),
-        configuration!(REPEATS, Tier::Quick),
+        configuration!(REPEATS, Tier::Full),
         configuration!(MIN_ISR, Tier::Quick),
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(CRASHES, Tier::Quick),

@@ -262,7 +262,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(REASSIGN, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(FRESH, Tier::Quick),
-        configuration!(TOPICS, Tier::Quick),
+        configuration!(TOPICS, Tier::Full),
         configuration!(LIVENESS, Tier::Quick),
         configuration!(ELR_WIDE, Tier::Full),
         configuration!(REASSIGN_WIDE, Tier::Full),

@@ -146,7 +146,7 @@ pub(super) const PRODUCER: DamageModel = DamageModel {
 pub fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(LOSS, Tier::Quick),
-        configuration!(ROLLBACK, Tier::Quick),
+        configuration!(ROLLBACK, Tier::Full),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(DELETION, Tier::Quick),
         configuration!(STAND_IN, Tier::Quick),

@@ -232,7 +232,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(FAILOVER), Tier::Quick),
         configuration!(QuorumModel::<3>::new(ELECTIONS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(EVERY_ANSWER), Tier::Quick),
-        configuration!(QuorumModel::<3>::new(LOSSY), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(LOSSY), Tier::Full),
         configuration!(QuorumModel::<3>::new(WIPED), Tier::Quick),
         configuration!(QuorumModel::<3>::new(STRANGERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(LIES), Tier::Quick),
@@ -250,7 +250,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(SNAPSHOT_FULL), Tier::Full),
         configuration!(QuorumModel::<5>::new(FOUR_AND_ONE), Tier::Full),
         configuration!(QuorumModel::<5>::new(TWO_OBSERVERS), Tier::Full),
-        configuration!(QuorumModel::<4>::new(RECONFIG_FULL), Tier::Full),
+        configuration!(QuorumModel::<4>::new(RECONFIG_FULL), Tier::Deep),
     ];
     all.extend(super::alone::configurations());
     all

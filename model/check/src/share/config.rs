@@ -166,7 +166,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(SESSIONS, Tier::Quick),
         configuration!(LOSSES, Tier::Quick),
         configuration!(TRANSACTIONS, Tier::Quick),
-        configuration!(FAILOVER, Tier::Quick),
+        configuration!(FAILOVER, Tier::Full),
         configuration!(LATEST, Tier::Quick),
         configuration!(NEW, Tier::Quick),
         configuration!(UNCLEAN, Tier::Quick),
