@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
 """Judges a random sample of mechanical mutants by the models alone: by no unit test, and by no count of states.
 
-cargo-mutants lists the mutants. All of the sample are compiled into one program, in which a variable chooses one of them, so
+cargo-mutants lists the mutants. Each part of the machines has its own sample. All samples are compiled into one program, in which a variable chooses one of them, so
 that there is one build and not one for each. Functions that return `impl Trait` cannot have two bodies, and are left out.
 
 A survivor is listed in a file of model/check/results/survivors, as it is printed here, below a comment with the reason. If
 the reason begins with "Invisible:", no client and no log can see the change, and the mutant does not count. The exit code is
-1 if a survivor has no reason, or if less than 85% are found.
+1 if a survivor has no reason, or if less than 85% of a sample are found.
 """
 
 import argparse
 import collections
+import functools
 import hashlib
 import json
 import os
@@ -33,9 +34,26 @@ TREE = TARGET / "tree"
 LISTS = ROOT / "model/check/results/survivors"
 VERSION = "27.1.0"
 LEAST_PERCENT = 85
-SAMPLE = 200
-FILES = ["group/*", "transaction/*", "cleaner/*"]
-MODELS = ("group", "consumers", "migration", "transactions", "cleaner")
+TITLE = "Mechanical mutants"
+HEAD = "| part | seed | mutants | invisible | found | % | by an invariant | by a condition never met | by an assertion | endless step |"
+
+
+class Part(NamedTuple):
+    files: list[str]
+    # The families of quick models that judge it.
+    models: tuple[str, ...]
+    sample: int
+
+
+# A survivor costs the time of all models that run its function, so the parts with large models have small samples.
+PARTS = {
+    "coordinators": Part(["group/*", "transaction/*", "cleaner/*"],
+                         ("group", "consumers", "migration", "transactions", "cleaner", "share", "streams"), 200),
+    "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), 60),
+    "raft": Part(["raft/*"], ("quorum",), 60),
+    "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions-pair"), 60),
+    "share": Part(["share/*"], ("share",), 40),
+}
 
 # Without a mutant, the program prints those whose functions run. Only models that run one can find it.
 SWITCH = """
@@ -172,58 +190,75 @@ def finder(program: pathlib.Path, mutant: Mutant, runs: list[Run]) -> str | None
     return None
 
 
-def summary(results: dict[Mutant, str | None], invisible: int, seed: int) -> str:
+def row(part: str, results: dict[Mutant, str | None], reasons: dict[str, str], seed: int) -> tuple[str, list[str]]:
+    """The row of a part in the page of results, and what is wrong."""
     kinds = collections.Counter(said.partition(":")[0] for said in results.values() if said)
-    found, visible = kinds.total(), len(results) - invisible
-    return (f"Of {len(results)} mutants (seed {seed}), {invisible} are listed as invisible to clients and logs. The models find "
-            f"{found} of the others, **{100 * found / max(visible, 1):.0f}%**: {kinds['violated']} by an invariant, "
-            f"{kinds['never met']} because something never happens that must be possible, {kinds['panic']} by an assertion, "
-            f"and {kinds['endless']} because a step does not end.")
+    survivors = sorted(mutant.name for mutant, said in results.items() if not said)
+    invisible = sum(reasons.get(name, "").startswith("Invisible:") for name in survivors)
+    percent = 100 * kinds.total() // max(len(results) - invisible, 1)
+    ways = [kinds[way] for way in ("violated", "never met", "panic", "endless")]
+    cells = [part, seed, len(results), invisible, kinds.total(), f"**{percent}**", *ways]
+    faults = [f"{name}\n    survives: add an invariant, or list it in {LISTS.relative_to(ROOT)}"
+              for name in survivors if name not in reasons]
+    faults += [f"less than {LEAST_PERCENT}% of {part} are found"] * (percent < LEAST_PERCENT)
+    for name in sorted(mutant.name for mutant, said in results.items() if said and mutant.name in reasons):
+        print(f"found, so remove it from its list: {name}", file=sys.stderr)
+    return f"| {' | '.join(map(str, cells))} |", faults
+
+
+def record(rows: dict[str, str]) -> None:
+    """Keeps the rows of the other parts."""
+    section = machines.PAGE.read_text().partition(f"## {TITLE}\n")[2].partition("\n## ")[0]
+    rows = {line.split()[1]: line for line in section.splitlines() if line.startswith("| ")} | rows
+    machines.write_section(TITLE, "\n".join([
+        "`mutants.py --record` writes this table; [survivors](survivors) has the reasons. Invisible mutants do not count.\n",
+        HEAD, "|" + " --- |" * 10, *(rows[part] for part in PARTS if part in rows)]))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--files", nargs="+", type=machines.file_pattern, default=FILES,
-                        help=f"in model/src; default: {' '.join(FILES)}")
-    parser.add_argument("--sample", type=machines.positive, default=SAMPLE, help=f"how many mutants; default: {SAMPLE}")
-    parser.add_argument("--seed", type=int, default=1, help="chooses the sample")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), help="default: all")
+    parser.add_argument("--files", nargs="+", type=machines.file_pattern, default=["*"], help="only these, in model/src")
+    parser.add_argument("--sample", type=machines.positive, help="how many mutants of each part")
+    parser.add_argument("--seed", type=int, default=1, help="chooses the samples")
     parser.add_argument("--jobs", type=machines.positive, default=os.cpu_count(), help="mutants at once")
     parser.add_argument("--record", action="store_true", help="write the result into model/check/results/proof.md")
     asked = parser.parse_args()
-    files, reasons = machines.files(asked.files), machines.reasons(LISTS)
-    if asked.record and (files != machines.files(FILES) or asked.sample < SAMPLE):
-        parser.error(f"--record needs the default files, and a sample of at least {SAMPLE}")
-    if unjudged := [name for name in files if not machines.matches(name, [*FILES, "coordinator/*"])]:
-        parser.error(f"{unjudged[0]} cannot be judged: only the models of groups, transactions and the cleaner run")
+    if asked.record and (asked.files != ["*"] or asked.sample):
+        parser.error("--record needs whole parts, and their own samples")
+    files_of = {part: [it for it in machines.files(PARTS[part].files) if machines.matches(it, asked.files)]
+                for part in asked.parts}
+    files, reasons = sorted(it for own in files_of.values() for it in own), machines.reasons(LISTS)
 
     shuffled = sorted(mutants(files), key=lambda it: hashlib.sha256(f"{asked.seed} {it.name}".encode()).digest())
+
+    def first(candidates: list[Mutant], factor: int) -> dict[str, list[Mutant]]:
+        return {part: [it for it in candidates if it.file in own][:factor * (asked.sample or PARTS[part].sample)]
+                for part, own in files_of.items()}
+
     copy_source()
     # Between a third and a half of the mutants do not compile.
-    sample = compiling(shuffled[:3 * asked.sample], files)[:asked.sample]
-    if not sample:
+    viable = compiling([it for own in first(shuffled, 3).values() for it in own], files)
+    samples = {part: own for part, own in first(viable, 1).items() if own}
+    if not samples:
         sys.exit("no mutant of the sample compiles: choose more files, or a larger --sample")
-    plant(sample, files)
+    plant([it for own in samples.values() for it in own], files)
     program = machines.build(TREE, TARGET, RUSTFLAGS="--cap-lints=allow")
 
-    models = [it for it in subprocess.check_output([program, "--list"], text=True).split() if it.startswith(MODELS)]
-    with ThreadPoolExecutor(asked.jobs) as pool:
-        runs = sorted(pool.map(lambda model: unchanged(program, model), models), key=lambda run: run.verdict.seconds)
-        results = dict(zip(sample, pool.map(lambda mutant: finder(program, mutant, runs), sample), strict=True))
-
-    survivors = sorted(mutant.name for mutant, said in results.items() if not said)
-    invisible = sum(reasons.get(name, "").startswith("Invisible:") for name in survivors)
-    unexplained = [name for name in survivors if name not in reasons]
-    for name in sorted(mutant.name for mutant, said in results.items() if said and mutant.name in reasons):
-        print(f"found, so remove it from its list: {name}", file=sys.stderr)
-    text = summary(results, invisible, asked.seed)
-    print(*unexplained, text, sep="\n")
-    if asked.record:
-        machines.write_section("Mechanical mutants", f"{text} `mutants.py --record` writes this; [survivors](survivors) "
-                               "has the reasons.")
-    if 100 * (len(sample) - len(survivors)) < LEAST_PERCENT * (len(sample) - invisible):
-        sys.exit(f"less than {LEAST_PERCENT}% are found: add invariants that notice the survivors")
-    if unexplained:
-        sys.exit(f"{len(unexplained)} survivors have no reason: add an invariant, or list them in {LISTS.relative_to(ROOT)}")
+    quick, faults = subprocess.check_output([program, "--list"], text=True).split(), []
+    baseline = functools.cache(functools.partial(unchanged, program))
+    print(HEAD)
+    for part, sample in samples.items():
+        with ThreadPoolExecutor(asked.jobs) as pool:
+            runs = pool.map(baseline, [it for it in quick if it.startswith(PARTS[part].models)])
+            find = functools.partial(finder, program, runs=sorted(runs, key=lambda run: run.verdict.seconds))
+            results = dict(zip(sample, pool.map(find, sample), strict=True))
+        text, wrong = row(part, results, reasons, asked.seed)
+        print(text, flush=True)
+        faults += wrong
+        if asked.record:
+            record({part: text})
+    sys.exit("\n".join(faults) or None)
 
 
 if __name__ == "__main__":
