@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Judges a random sample of mechanical mutants by the models alone: by no unit test, and by no count of states.
 
-cargo-mutants lists the mutants. Each part of the machines has its own sample. All samples are compiled into one program, in which a variable chooses one of them, so
-that there is one build and not one for each. Functions that return `impl Trait` cannot have two bodies, and are left out.
+cargo-mutants lists the mutants. Each part of the machines has its own sample. All samples are compiled into one program,
+in which a variable chooses one of them, so that there is one build and not one for each. Functions that return
+`impl Trait` cannot have two bodies, and are left out.
 
 A survivor is listed in a file of model/check/results/survivors, as it is printed here, below a comment with the reason. If
 the reason begins with "Invisible:", no client and no log can see the change, and the mutant does not count. The exit code is

@@ -1,6 +1,5 @@
 //! A member that speaks the consumer protocol (KIP-848), or that of streams groups. It behaves as the clients of the models.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kraft_check::consumers::membership::{HeartbeatAnswer, Membership, Sent};
@@ -17,12 +16,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use uuid::Uuid;
 
+use super::heartbeat::{Assigned, Beat, REBALANCE_TIMEOUT};
 use super::reading::Reading;
 use super::{GROUP, judge, reads, streams};
 use crate::workload::{TOPIC, Workload};
 
-/// The time in which a member has to give partitions up, in milliseconds. Some callbacks take longer.
-pub const REBALANCE_TIMEOUT: i32 = 2_000;
 const LONGEST_CALLBACK: u64 = 3_000;
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Between the attempts after a failed heartbeat.
@@ -40,21 +38,6 @@ pub enum Kind {
     Streams {
         process: StrBytes,
     },
-}
-
-/// Partitions. Only a member of a streams group has standbys.
-#[derive(Clone, PartialEq, Eq, Default)]
-pub struct Assigned {
-    pub active: BTreeSet<i32>,
-    pub standby: BTreeSet<i32>,
-}
-
-/// The response to a heartbeat of either protocol.
-pub struct Beat {
-    pub error_code: i16,
-    pub epoch: i32,
-    pub interval_ms: i32,
-    pub assigned: Option<Assigned>,
 }
 
 struct Member {

@@ -5,6 +5,7 @@
 
 mod classic;
 mod consumer;
+mod heartbeat;
 mod reading;
 mod streams;
 

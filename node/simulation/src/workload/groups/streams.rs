@@ -9,7 +9,7 @@ use proto_kafka::messages::{GroupId, TopicName};
 use proto_kafka::protocol::StrBytes;
 
 use super::GROUP;
-use super::consumer::{Assigned, Beat, REBALANCE_TIMEOUT};
+use super::heartbeat::{Assigned, Beat, REBALANCE_TIMEOUT};
 use crate::workload::TOPIC;
 
 const SUBTOPOLOGY: StrBytes = StrBytes::from_static_str("0");
