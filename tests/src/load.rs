@@ -54,12 +54,14 @@ impl Load {
         self.acked.lock().expect("the producer's thread did not panic").clone()
     }
 
-    /// Waits until `count` more records are acknowledged.
+    /// Waits until `count` more records are acknowledged. A slow machine may take its time, as long as some are.
     pub fn wait_for_more(&self, count: usize) {
-        let target = self.acked().len() + count;
-        eventually("more records are acknowledged", || {
-            (self.acked().len() >= target).then_some(())
-        });
+        let mut seen = self.acked().len();
+        let target = seen + count;
+        while seen < target {
+            let more = || Some(self.acked().len()).filter(|&now| now > seen);
+            seen = eventually("more records are acknowledged", more);
+        }
     }
 
     /// The time from `since` to the next acknowledgement.

@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
 use kraft_tests::eventually;
+use kraft_tests::local::Local;
 use kraft_tests::wait::PATIENCE;
 use kraft_tests::wire::Connection;
 use proto_kafka::messages::FindCoordinatorRequest;
@@ -13,6 +14,11 @@ use crate::damage::operator::{IN_RECORDS, Operator};
 use crate::transactions;
 
 const SCANS: &str = "--set log.scrub.interval.ms=200 --set log.scrub.bytes.per.second=1000000000";
+
+fn up(shape: &str) -> Operator {
+    let shape = Vec::from_iter(shape.split_whitespace());
+    Operator(Local::plaintext(&shape, "a secured cluster has no live page"))
+}
 
 /// The lines of a response of the live page's server.
 fn page(kafka: &Operator, path: &str) -> impl Iterator<Item = String> + use<> {
@@ -70,7 +76,7 @@ fn command(problem: &Value) -> &str {
 
 #[test]
 fn records_that_no_replica_has_are_named_with_their_remedy_and_the_drain_that_they_stop() {
-    let kafka = Operator::up(&format!("--controllers 1 --brokers 2 {SCANS}"));
+    let kafka = up(&format!("--controllers 1 --brokers 2 {SCANS}"));
     kafka.create("2", "");
     kafka.write_thirty();
     kafka.flip(2, "t-0", 1, IN_RECORDS);
@@ -97,7 +103,7 @@ fn records_that_no_replica_has_are_named_with_their_remedy_and_the_drain_that_th
 
 #[test]
 fn a_damaged_replica_waits_for_the_broker_that_is_down() {
-    let kafka = Operator::up(&format!("--controllers 1 --brokers 2 {SCANS}"));
+    let kafka = up(&format!("--controllers 1 --brokers 2 {SCANS}"));
     kafka.create("2,3", "");
     kafka.write_thirty();
     kafka.while_down(3, || {
@@ -111,7 +117,7 @@ fn a_damaged_replica_waits_for_the_broker_that_is_down() {
 
 #[test]
 fn a_follower_is_reported_as_long_as_it_is_not_repaired() {
-    let kafka = Operator::up(&format!("--controllers 1 --brokers 2 {SCANS}"));
+    let kafka = up(&format!("--controllers 1 --brokers 2 {SCANS}"));
     kafka.create("2,3", "");
     kafka.write_thirty();
     kafka.run("cut 2 3");
@@ -127,7 +133,7 @@ fn a_follower_is_reported_as_long_as_it_is_not_repaired() {
 
 #[test]
 fn a_coordinator_that_cannot_load_its_partition_is_reported() {
-    let kafka = Operator::up("--combined 1 --set offsets.topic.num.partitions=1");
+    let kafka = up("--combined 1 --set offsets.topic.num.partitions=1");
     kafka.create("1", "");
     for group in ["first", "second", "third"] {
         kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest"));
@@ -142,14 +148,14 @@ fn a_coordinator_that_cannot_load_its_partition_is_reported() {
 
 #[test]
 fn a_directory_that_refuses_producers_is_reported() {
-    let kafka = Operator::up("--combined 1 --topic t --set log.min.free.bytes=9000000000000000000");
+    let kafka = up("--combined 1 --topic t --set log.min.free.bytes=9000000000000000000");
     let found = problem(&kafka, "disk-full", "kraft_log_dir_full");
     assert!(found["what"].as_str().is_some_and(|it| it.contains("of broker 1 refuses producers")));
 }
 
 #[test]
 fn the_topic_of_a_fixture_is_reported_until_its_load_ends() {
-    let kafka = Operator::up("--combined 1 --topic other");
+    let kafka = up("--combined 1 --topic other");
     kafka.run("topics create t -c mirror.source=a/b");
     let found = problem(&kafka, "loading", "kraft_partitions_loading");
     assert_eq!(found["partitions"], json!(["t/0"]));
@@ -159,7 +165,7 @@ fn the_topic_of_a_fixture_is_reported_until_its_load_ends() {
 
 #[test]
 fn a_hanging_transaction_is_reported_with_the_command_that_aborts_it() {
-    let kafka = Operator::up("--combined 1 --topic t --set transaction.state.log.num.partitions=1");
+    let kafka = up("--combined 1 --topic t --set transaction.state.log.num.partitions=1");
     let mut connection = Connection::open(kafka.0.first_broker()).expect("it accepts clients");
     transactions::open(&mut connection, "writer");
     // Nothing else makes a healthy coordinator forget a transaction.

@@ -48,6 +48,8 @@ impl Scene {
             .set("transaction.state.log.min.isr", "1")
             .set("auto.leader.rebalance.enable", "false")
             .set("replica.high.watermark.checkpoint.interval.ms", "100")
+            // A repair seals a segment of the coordinators' topics, which only that replica would compact.
+            .set("log.cleaner.backoff.ms", "3600000")
             .set("log.scrub.interval.ms", "1000");
         let cluster = Cluster::start(&layout);
         let [victim, one, other] = cluster.brokers()[..] else { panic!("three brokers") };
