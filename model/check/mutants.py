@@ -52,7 +52,7 @@ PARTS = {
                          ("group", "consumers", "migration", "transactions", "cleaner", "share", "streams"), 200),
     "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), 60),
     "raft": Part(["raft/*"], ("quorum",), 60),
-    "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions-pair"), 60),
+    "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), 60),
     "share": Part(["share/*"], ("share",), 40),
 }
 

@@ -8,6 +8,7 @@ use kraft_model::group::share::ShareRequest;
 use kraft_model::share::{CLOSE, Content, Event, OPEN, Verdict};
 
 use super::config::{Fault, ShareModel};
+use super::leader::configured;
 use super::state::{Client, PARTITION, State};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -115,7 +116,7 @@ impl State {
                 self.brokers[0].as_ref()?;
                 self.settings.delivery_limit -= 1;
                 self.settings.may_renew = false;
-                self.step(0, Event::Configured(self.settings));
+                self.step(0, Event::Configured(configured(self.settings)));
             }
             Fault::Elect => self.leader = 1,
             Fault::ElectUnclean => {

@@ -97,6 +97,14 @@ const POISON: ShareModel = ShareModel {
     ..RECORDS
 };
 
+const HALVES: ShareModel = ShareModel {
+    name: "share-halves",
+    settings: Settings { delivery_limit: 4, ..SETTINGS },
+    batches: &[(3, Records)],
+    written: 1,
+    ..POISON
+};
+
 const SESSIONS: ShareModel = ShareModel {
     name: "share-sessions",
     batches: TWO_SINGLES,
@@ -163,6 +171,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(RECORDS, Tier::Quick),
         configuration!(LOCKS, Tier::Quick),
         configuration!(POISON, Tier::Quick),
+        configuration!(HALVES, Tier::Quick),
         configuration!(SESSIONS, Tier::Quick),
         configuration!(LOSSES, Tier::Quick),
         configuration!(TRANSACTIONS, Tier::Quick),

@@ -1,14 +1,13 @@
 //! The invariants, and the conditions that some state must meet.
 
-use kraft_model::share::{
-    Acknowledgement, Effect, Event, Member, OPEN, SessionRequest, Sessions, Verdict,
-};
-use kraft_model::{ErrorCode, Machine, Offset};
+use kraft_model::share::{Acknowledgement, Effect, Event, Member, Verdict};
+use kraft_model::{LeaderEpoch, Machine, Offset};
 
 use super::actions::Action;
 use super::config::{Fault, ShareModel};
 use super::ghost::Broken;
-use super::state::State;
+use super::sessions::{leaves_room, refuses_epochs, takes_turns};
+use super::state::{Leader, State};
 use crate::frame::{Invariant, Witness};
 use crate::hosted::{SOUND, SOUND_RULE};
 
@@ -20,6 +19,8 @@ pub const BOUNDED: &str = "deliveries stay within the window and the member's li
 pub const ALONE: &str = "a record's last delivery has no other record";
 pub const DRAINS: &str = "when the faults end, the group finishes all records and skips none";
 pub const REFUSES: &str = "wrong epochs, ranges and members are refused and change nothing";
+pub const FAIR: &str = "no user gets all share sessions, and no partition is always served first";
+pub const DESCRIBED: &str = "a leader describes its records as the members have seen them";
 
 fn keeps(state: &State, broken: Broken) -> bool {
     !state.ghost.broken.contains(&broken)
@@ -52,11 +53,25 @@ pub const INVARIANTS: &[Invariant<ShareModel>] = &[
         "S14, S15: the window begins at the stored start offset",
     ),
     (ALONE, |_, it| keeps(it, Broken::Poison), "S19: suspects go out in ever smaller numbers"),
-    (DRAINS, drains, "S13, S21, S25 to S30: the stored progress has only what was finished"),
+    (
+        DRAINS,
+        |model, it| serves_all(it) && drains(model, it),
+        "S13, S21, S25 to S30: the stored progress has only what was finished",
+    ),
     (
         REFUSES,
         |_, it| refuses_ranges(it) && refuses_epochs(it),
         "S9, S16: a request applies wholly or not at all",
+    ),
+    (
+        FAIR,
+        |_, it| leaves_room(it) && takes_turns(it),
+        "S11, S12: a user gets three quarters, and the partitions rotate",
+    ),
+    (
+        DESCRIBED,
+        describes,
+        "S14, S17: 'kraft groups' shows what is in flight, and what has come back",
     ),
     (SOUND, |_, it| it.coordinator.is_sound, SOUND_RULE),
 ];
@@ -82,6 +97,30 @@ fn drains(model: &ShareModel, state: &State) -> bool {
         let mut due = (state.ghost.first.unwrap_or(end).0..end.0).map(Offset);
         state.stored_start() == Some(end)
             && due.all(|it| !state.log.has_record(it) || state.ghost.done.contains(&it))
+    })
+}
+
+/// A member waits only while its leader waits for the coordinator.
+fn serves_all(state: &State) -> bool {
+    let seats = || state.members.iter().filter_map(|it| it.seat.as_ref());
+    state.brokers.iter().flatten().filter(|it| it.question.is_none()).all(|leader| {
+        let mut joined = seats().filter(|it| leader.machine.knows(it.member, 0));
+        joined.all(|it| leader.machine.serves(it.member))
+    })
+}
+
+fn describes(model: &ShareModel, state: &State) -> bool {
+    // After other faults, records have counts that this leader has not given them, or are gone.
+    let has_seen_all = model.faults.iter().all(|it| *it == Fault::Tick);
+    let is_right = |Leader { machine, seen, .. }: &Leader| {
+        let Some(standing) = machine.standing() else { return seen.counts.is_empty() };
+        let open = || seen.counts.iter().filter(|it| !state.ghost.done.contains(it.0));
+        let returned = open().filter(|it| *it.1 > 1 || !seen.holders.contains_key(it.0)).count();
+        let highest = open().map(|it| *it.1).max().unwrap_or_default();
+        !has_seen_all || (standing.returned, standing.highest_count) == (returned as i64, highest)
+    };
+    (0..).zip(&state.brokers).all(|(epoch, leader)| {
+        leader.iter().all(|it| it.machine.epoch() == LeaderEpoch(epoch) && is_right(it))
     })
 }
 
@@ -116,14 +155,6 @@ fn refuses_ranges(state: &State) -> bool {
                 && matches!(effects[..], [Effect::Acknowledged { result: Err(_), .. }])
         })
     })
-}
-
-fn refuses_epochs(state: &State) -> bool {
-    let (mut sessions, skipping) = (Sessions::clone(&state.sessions), state.session_request(0, 2));
-    let further = SessionRequest { member: "C", epoch: OPEN, ..skipping };
-    sessions.advance(skipping, usize::MAX).is_err()
-        && sessions.advance(further, 0) == Err(ErrorCode::ShareSessionLimitReached)
-        && sessions == *state.sessions
 }
 
 pub fn witnesses(model: &ShareModel) -> Vec<Witness<ShareModel>> {

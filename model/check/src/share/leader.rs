@@ -1,17 +1,44 @@
 //! A broker around a share partition, and the judgement of what its members get.
 
+use std::sync::Arc;
+
 use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::metadata::{Image, ResourceKind};
 use kraft_model::share::{
-    Acknowledgement, Acquired, Effect, Event, OPEN, Reset, SharePartition, Verdict, Want,
+    Acknowledgement, Acquired, Effect, Event, OPEN, Reset, Settings, SharePartition, Verdict, Want,
 };
 use kraft_model::{LeaderEpoch, Machine, Offset};
 
 use super::config::ShareModel;
 use super::ghost::{Broken, Deliveries};
 use super::state::{Leader, PARTITION, State};
+use crate::hosted::GROUP;
 
 /// The id of a request that finishes a record is its offset. All others have this one.
 const OTHER: u64 = u64::MAX;
+
+impl Leader {
+    pub(super) fn new(model: &ShareModel, epoch: LeaderEpoch, settings: Settings) -> Leader {
+        let machine = SharePartition::new(model.rules, epoch, configured(settings));
+        Leader { machine, timer: None, question: None, seen: Deliveries::default() }
+    }
+}
+
+/// What a broker reads from the metadata after an administrator has asked for these settings.
+pub(super) fn configured(wanted: Settings) -> Settings {
+    let isolation = if wanted.committed_only { "read_committed" } else { "read_uncommitted" };
+    let configs = [
+        ("share.record.lock.duration.ms", wanted.lock_ms.to_string()),
+        ("share.delivery.count.limit", wanted.delivery_limit.to_string()),
+        ("share.partition.max.record.locks", wanted.window.to_string()),
+        ("share.isolation.level", isolation.to_owned()),
+        ("share.renew.acknowledge.enable", wanted.may_renew.to_string()),
+    ];
+    let configs = configs.map(|(key, value)| (key.to_owned(), value));
+    let mut image = Image::default();
+    image.configs.insert((ResourceKind::Group, GROUP.to_owned()), Arc::new(configs.into()));
+    Settings { reset: wanted.reset, ..Settings::DEFAULT }.of_group(&image, GROUP)
+}
 
 impl State {
     /// Returns the effects, which it has carried out.
@@ -102,12 +129,9 @@ impl State {
         let seat = self.members[at].seat.clone().or_else(|| self.advance(at, OPEN))?;
         let (broker, member, visit) = (model.members[at], seat.member, seat.partitions.first()?.1);
         self.members[at].seat = Some(seat);
-        let leader = self.brokers[broker].get_or_insert_with(|| Leader {
-            machine: SharePartition::new(model.rules, LeaderEpoch(broker as i32), self.settings),
-            timer: None,
-            question: None,
-            seen: Deliveries::default(),
-        });
+        let epoch = LeaderEpoch(broker as i32);
+        let leader =
+            self.brokers[broker].get_or_insert_with(|| Leader::new(model, epoch, self.settings));
         if !leader.machine.knows(member, visit) {
             self.step(broker, Event::Joined { member, visit });
         }
@@ -133,8 +157,13 @@ impl State {
         };
         let (all, limit) =
             (records.iter().map(Acquired::records).sum::<i64>(), self.settings.delivery_limit);
+        let sent = records.iter().flat_map(|it| it.offsets.start.0..it.offsets.end.0).count();
+        ghost.require(all == sent as i64, Broken::Window);
         ghost.require(!want.is_exact || all <= want.records, Broken::Window);
         for &Acquired { ref offsets, count } in records {
+            let is_suspect = count > 2 && count > limit - limit / 2;
+            let half = (self.log.batch_size(offsets.start) / 2).max(1);
+            ghost.require(!is_suspect || all <= half, Broken::Poison);
             ghost.require(count < limit || limit <= 2 || all == 1, Broken::Poison);
             ghost.require(offsets.end <= seen.stored.plus(self.settings.window), Broken::Window);
             for offset in (offsets.start.0..offsets.end.0).map(Offset) {

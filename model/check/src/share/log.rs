@@ -22,6 +22,12 @@ impl Log {
         self.batches.last().map_or(Offset::ZERO, |batch| batch.offsets.end)
     }
 
+    /// The number of offsets in the batch with this one.
+    pub fn batch_size(&self, offset: Offset) -> i64 {
+        let batch = self.batches.iter().find(|it| it.offsets.contains(&offset));
+        batch.map_or(0, |it| it.offsets.end.since(it.offsets.start))
+    }
+
     pub fn last_stable(&self) -> Offset {
         let undecided =
             self.batches.iter().rev().take_while(|it| !matches!(it.content, Content::Marker(_)));

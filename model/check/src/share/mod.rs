@@ -13,6 +13,7 @@ mod leader;
 mod log;
 #[cfg(test)]
 mod negative_controls;
+mod sessions;
 mod state;
 
 pub use actions::Action;

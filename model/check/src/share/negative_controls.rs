@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
-use kraft_model::Bug;
+use kraft_model::share::{OPEN, SessionRequest};
+use kraft_model::{Bug, LeaderEpoch};
 
 use super::config::{FAILOVER, LATEST, LOCKS, RECORDS, TRANSACTIONS};
-use super::invariants::{ALONE, BOUNDED, CLEAN, CONFIRMED, COUNTS, DRAINS, HOLDER, REFUSES};
+use super::invariants::{
+    ALONE, BOUNDED, CLEAN, CONFIRMED, COUNTS, DESCRIBED, DRAINS, FAIR, HOLDER, REFUSES,
+};
+use super::state::Leader;
 use crate::hosted::SOUND;
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
 
@@ -19,5 +23,12 @@ negative_controls! {
     a_last_delivery_in_company_is_detected: ALONE => by_bug(Bug::PoisonTakesNeighbours, RECORDS),
     a_skipped_record_is_detected: DRAINS => by_bug(Bug::StartNotStored, LATEST),
     an_acknowledgement_of_a_stranger_is_detected: REFUSES => by_bug(Bug::AnybodyAcknowledges, LOCKS),
+    a_share_session_that_nobody_has_is_detected: FAIR => in_state(RECORDS, |it| {
+        let request = SessionRequest { member: "C", ..it.session_request(0, OPEN) };
+        assert!(Arc::make_mut(&mut it.sessions).advance(request, 1).is_ok());
+    }),
+    a_leader_with_another_epoch_is_detected: DESCRIBED => in_state(RECORDS, |it| {
+        it.brokers[0] = Some(Leader::new(&RECORDS, LeaderEpoch(1), it.settings));
+    }),
     an_unsound_coordinator_is_detected: SOUND => in_state(RECORDS, |it| Arc::make_mut(&mut it.coordinator).is_sound = false),
 }

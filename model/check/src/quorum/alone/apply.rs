@@ -147,7 +147,7 @@ impl Known {
             Event::Timeout(timer) => self.timers.stop(timer),
             Event::Flushed(end) => self.is_flushing &= end < before.log.end(),
             Event::Connected(node) => self.links[index(node)] = true,
-            Event::Disconnected(node) => {
+            Event::Disconnected(node) | Event::PeerGone(node) => {
                 self.links[index(node)] = false;
                 self.request.take_if(|_| before.machine.leader() == Some(node));
             }

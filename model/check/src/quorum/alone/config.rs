@@ -79,7 +79,7 @@ pub const FOLLOWER: AloneModel = AloneModel {
     begins: Beginning::Empty,
     records: 4,
     steps: &[timeouts, pre_votes, hints, copies, writes, link::<LEADER>],
-    probes: &[housekeeping],
+    probes: &[housekeeping, deaths],
     witnesses: &[
         ("a candidate awaits a snapshot", |_, it| {
             it.machine.role() == "Candidate" && it.log.placing

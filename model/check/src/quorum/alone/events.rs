@@ -9,7 +9,7 @@ use kraft_model::{Epoch, ErrorCode, Offset};
 
 use super::known::ME;
 use super::state::{Input, State};
-use crate::quorum::keys::{id, index, key};
+use crate::quorum::keys::{id, index, key, second_key};
 use crate::quorum::record::{Record, Run, VoterMask};
 
 /// The node that leads when this one does not.
@@ -126,7 +126,7 @@ pub fn rivals(state: &State, all: &mut Vec<Input>) {
     }
 }
 
-/// Requests for votes and pre-votes of two candidates, with logs of any epoch and length.
+/// Requests for votes and pre-votes of two candidates, with logs of any epoch and length, and with a new disk.
 pub fn candidates(state: &State, all: &mut Vec<Input>) {
     for (epoch, pre_vote) in epochs(state).into_iter().flat_map(|it| [(it, false), (it, true)]) {
         let same = Vote { pre_vote, ..vote(state, LEADER, epoch) };
@@ -136,7 +136,8 @@ pub fn candidates(state: &State, all: &mut Vec<Input>) {
             ..same
         };
         let other = Vote { candidate: key(0), ..same };
-        let votes = [same, other, with_log(0, -1), with_log(-1, 1), with_log(1, -1)];
+        let wiped = Vote { candidate: second_key(LEADER), ..same };
+        let votes = [same, other, wiped, with_log(0, -1), with_log(-1, 1), with_log(1, -1)];
         let possible =
             votes.into_iter().filter(|it| it.last_epoch.0 < epoch.0 + i32::from(pre_vote));
         all.extend(possible.map(|it| received(index(it.candidate.id), Message::Vote(it))));
@@ -153,6 +154,11 @@ pub fn resignations(state: &State, all: &mut Vec<Input>) {
             all.push(received(LEADER, Message::EndQuorumEpoch(end)));
         }
     }
+}
+
+/// The leader's process ends.
+pub fn deaths(state: &State, all: &mut Vec<Input>) {
+    all.extend(state.follows().then_some(Input::Event(Event::PeerGone(id(LEADER)))));
 }
 
 /// A controller that does not lead names the leader of an epoch.

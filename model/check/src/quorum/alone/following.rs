@@ -21,6 +21,13 @@ pub fn timers(step: &Step<'_>) -> Verdict {
     if let Input::Event(Event::Timeout(timer)) = *step.input {
         ensure(before.known.timers.runs(timer) || step.is_ignored(), "a cancelled timer counts")?;
     }
+    if let Input::Event(Event::PeerGone(dead)) = *step.input {
+        let earlier = before.voters().filter(|&it| it != dead && it < id(ME)).count();
+        let due = Effect::SetTimer(Timer::Election(ElectionDelay::Ranked(earlier as u8)));
+        let is_news = before.machine.is_voter() && !before.known.timers.runs(ELECTION);
+        let is_ranked = !is_news || step.has(&due);
+        ensure(is_ranked, "it campaigns at the same time as another voter")?;
+    }
     let Some((from, Message::EndQuorumEpoch(end))) = step.received() else { return Ok(()) };
     let is_followed = before.machine.leader() == Some(from) && !before.known.timers.runs(ELECTION);
     let is_news =

@@ -72,6 +72,7 @@ fn administrator(state: &State) -> Verdict {
     }
     let deletes_committed = replica.deletable(None) == replica.deletable(Some(committed));
     ensure(deletes_committed, "DeleteRecords without an offset ends elsewhere")?;
+    ensure(replica.may_report() == known.may_report, "its broker gets another format level")?;
     ensure(replica.decides_retention() == known.leads(), "not just the leader applies retention")?;
     let partition = &known.view.partition;
     let lacks_start = |node| {

@@ -36,7 +36,7 @@ pub const WITNESSES: &[Witness<ForgottenModel>] = &[
 ];
 
 /// On a copy, without further faults. A batch that begins with 0 needs no repetition. At the start, more other
-/// producers than the leader can remember send a batch first.
+/// producers than the leader can remember send a batch first. The last of them also sends one before the repetition.
 fn continues(model: &ForgottenModel, state: &State) -> bool {
     let mut copy = state.clone();
     if state.next == 0 && *state == model.initial() {
@@ -47,6 +47,7 @@ fn continues(model: &ForgottenModel, state: &State) -> bool {
     for _ in 0..if state.first == 0 { 1 } else { 2 } {
         copy.next = copy.unacknowledged;
         (copy.next..model.batches).for_each(|_| copy.send(true));
+        copy.arrive(Producer::first(ProducerId(2 + MAX_PRODUCERS as i64)), 1, false);
     }
     copy.unacknowledged == model.batches
 }
