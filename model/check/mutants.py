@@ -53,7 +53,7 @@ PARTS = {
     "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), 60),
     "raft": Part(["raft/*"], ("quorum",), 60),
     "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), 60),
-    "share": Part(["share/*"], ("share",), 40),
+    "share": Part(["share/*"], ("share",), 120),
 }
 
 # Without a mutant, the program prints those whose functions run. Only models that run one can find it.

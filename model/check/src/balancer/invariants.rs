@@ -58,10 +58,17 @@ fn comes_to_rest(model: &BalancerModel, state: &State) -> bool {
         }
         quiet = if state.image().end == end { quiet + 1 } else { 0 };
         if quiet > PATIENCE {
-            return !state.is_on || is_outage(state.image(), &state) || is_mended(model, &state);
+            let is_excused = !state.is_on || is_outage(state.image(), &state);
+            return is_excused || (is_mended(model, &state) && is_filled(&state));
         }
     }
     false
+}
+
+/// In a cluster without incidents, no broker stays empty beside one with several replicas.
+fn is_filled(state: &State) -> bool {
+    let loads = || state.capacities.keys().map(|&broker| state.load(broker));
+    state.happened != 0 || loads().all(|it| it > 0) || loads().all(|it| it < 2)
 }
 
 /// No replica is on a dead or full broker while another one could take it.

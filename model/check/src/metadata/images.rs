@@ -34,7 +34,9 @@ pub fn missed_changes(before: &Image, after: &Image) -> Vec<(NodeId, TopicPartit
             let [was, is] = views
                 .each_ref()
                 .map(|it| it.as_ref().filter(|it| it.0.partition.replicas.contains(me)));
-            let is_unnamed = is.is_some() && was != is && !present.contains(&id);
+            let own = (ResourceKind::Broker, me.to_string());
+            let has_changed = was != is || before.configs.get(&own) != after.configs.get(&own);
+            let is_unnamed = is.is_some() && has_changed && !present.contains(&id);
             if is_unnamed || (was.is_some() && is.is_none()) != gone.contains(&id) {
                 missed.push((*me, id));
             }

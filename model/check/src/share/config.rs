@@ -28,6 +28,13 @@ pub struct ShareModel {
     pub faults: &'static [Fault],
 }
 
+impl ShareModel {
+    /// Whether one leader's deliveries explain the state of each record. After most faults some are gone, or have an earlier count.
+    pub(super) fn shows_all(&self) -> bool {
+        self.faults.iter().all(|it| *it == Fault::Tick)
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Fault {
     /// Half of a lock's time passes.
@@ -99,9 +106,11 @@ const POISON: ShareModel = ShareModel {
 
 const HALVES: ShareModel = ShareModel {
     name: "share-halves",
-    settings: Settings { delivery_limit: 4, ..SETTINGS },
-    batches: &[(3, Records)],
+    settings: Settings { delivery_limit: 4, window: 4, ..SETTINGS },
+    batches: &[(4, Records)],
     written: 1,
+    verdicts: &[Release],
+    faults: &[Fault::Configure],
     ..POISON
 };
 

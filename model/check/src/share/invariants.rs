@@ -1,6 +1,6 @@
 //! The invariants, and the conditions that some state must meet.
 
-use kraft_model::share::{Acknowledgement, Effect, Event, Member, Verdict};
+use kraft_model::share::{Acknowledgement, Effect, Event, Member, Standing, Verdict};
 use kraft_model::{LeaderEpoch, Machine, Offset};
 
 use super::actions::Action;
@@ -110,17 +110,21 @@ fn serves_all(state: &State) -> bool {
 }
 
 fn describes(model: &ShareModel, state: &State) -> bool {
-    // After other faults, records have counts that this leader has not given them, or are gone.
-    let has_seen_all = model.faults.iter().all(|it| *it == Fault::Tick);
     let is_right = |Leader { machine, seen, .. }: &Leader| {
         let Some(standing) = machine.standing() else { return seen.counts.is_empty() };
         let open = || seen.counts.iter().filter(|it| !state.ghost.done.contains(it.0));
-        let returned = open().filter(|it| *it.1 > 1 || !seen.holders.contains_key(it.0)).count();
-        let highest = open().map(|it| *it.1).max().unwrap_or_default();
-        !has_seen_all || (standing.returned, standing.highest_count) == (returned as i64, highest)
+        let returned = open().filter(|it| *it.1 > 1 || !seen.holders.contains_key(it.0));
+        let expected = Standing {
+            finished: state.ghost.done.range(seen.stored..).count() as i64,
+            in_flight: seen.holders.len() as i64,
+            returned: returned.count() as i64,
+            highest_count: open().map(|it| *it.1).max().unwrap_or_default(),
+        };
+        !model.shows_all() || Standing::decode(&standing.encode()).ok() == Some(expected)
     };
     (0..).zip(&state.brokers).all(|(epoch, leader)| {
-        leader.iter().all(|it| it.machine.epoch() == LeaderEpoch(epoch) && is_right(it))
+        let given = (LeaderEpoch(epoch), state.settings);
+        leader.iter().all(|it| (it.machine.epoch(), it.machine.settings()) == given && is_right(it))
     })
 }
 
@@ -161,7 +165,9 @@ pub fn witnesses(model: &ShareModel) -> Vec<Witness<ShareModel>> {
     let mut all: Vec<Witness<ShareModel>> =
         vec![("the group has finished the whole log, after all faults", |model, it| {
             let is_whole = it.log.batches.len() == model.batches.len() && it.faults.is_empty();
-            is_whole && it.stored_start() == Some(it.log.end()) && !it.ghost.confirmed.is_empty()
+            let has_confirmed =
+                !it.ghost.confirmed.is_empty() || model.verdicts == [Verdict::Release];
+            is_whole && it.stored_start() == Some(it.log.end()) && has_confirmed
         })];
     if model.verdicts.contains(&Verdict::Release) || model.faults.contains(&Fault::Tick) {
         all.push(("a record is dropped at the limit", |_, it| {

@@ -27,7 +27,9 @@ impl Leader {
 /// What a broker reads from the metadata after an administrator has asked for these settings.
 pub(super) fn configured(wanted: Settings) -> Settings {
     let isolation = if wanted.committed_only { "read_committed" } else { "read_uncommitted" };
+    let reset = if wanted.reset == Reset::Latest { "latest" } else { "earliest" };
     let configs = [
+        ("share.auto.offset.reset", reset.to_owned()),
         ("share.record.lock.duration.ms", wanted.lock_ms.to_string()),
         ("share.delivery.count.limit", wanted.delivery_limit.to_string()),
         ("share.partition.max.record.locks", wanted.window.to_string()),
@@ -37,7 +39,12 @@ pub(super) fn configured(wanted: Settings) -> Settings {
     let configs = configs.map(|(key, value)| (key.to_owned(), value));
     let mut image = Image::default();
     image.configs.insert((ResourceKind::Group, GROUP.to_owned()), Arc::new(configs.into()));
-    Settings { reset: wanted.reset, ..Settings::DEFAULT }.of_group(&image, GROUP)
+    Settings::DEFAULT.of_group(&image, GROUP)
+}
+
+/// S19: whether a delivery with this count is one of the last.
+fn is_suspect(count: i16, limit: i16) -> bool {
+    count > 2 && count > limit - limit / 2
 }
 
 impl State {
@@ -145,9 +152,27 @@ impl State {
         for effect in self.step(broker, event) {
             if let Effect::Deliver { records, .. } = effect {
                 self.judge_delivery(broker, at, want, &records);
+                let is_short = model.shows_all() && self.is_short(broker, want, &records);
+                self.ghost.require(!is_short, Broken::Window);
             }
         }
         Some(())
+    }
+
+    /// Whether the member has got less than it wants, although the window has more and no record is a suspect.
+    fn is_short(&self, broker: usize, want: Want, records: &[Acquired]) -> bool {
+        let (Some(Leader { seen, .. }), Some(last)) = (&self.brokers[broker], records.last())
+        else {
+            return false;
+        };
+        let end = seen.stored.plus(self.settings.window).min(self.log.end());
+        let is_free = |it: &Offset| !seen.holders.contains_key(it) && !self.ghost.done.contains(it);
+        let Some(next) = (last.offsets.end.0..end.0).map(Offset).find(is_free) else {
+            return false;
+        };
+        let counts = [last.count, seen.counts.get(&next).map_or(1, |it| it + 1)];
+        records.iter().map(Acquired::records).sum::<i64>() < want.records
+            && !counts.into_iter().any(|it| is_suspect(it, self.settings.delivery_limit))
     }
 
     fn judge_delivery(&mut self, broker: usize, at: usize, want: Want, records: &[Acquired]) {
@@ -161,9 +186,8 @@ impl State {
         ghost.require(all == sent as i64, Broken::Window);
         ghost.require(!want.is_exact || all <= want.records, Broken::Window);
         for &Acquired { ref offsets, count } in records {
-            let is_suspect = count > 2 && count > limit - limit / 2;
             let half = (self.log.batch_size(offsets.start) / 2).max(1);
-            ghost.require(!is_suspect || all <= half, Broken::Poison);
+            ghost.require(!is_suspect(count, limit) || all <= half, Broken::Poison);
             ghost.require(count < limit || limit <= 2 || all == 1, Broken::Poison);
             ghost.require(offsets.end <= seen.stored.plus(self.settings.window), Broken::Window);
             for offset in (offsets.start.0..offsets.end.0).map(Offset) {
