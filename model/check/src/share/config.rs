@@ -28,6 +28,13 @@ pub struct ShareModel {
     pub faults: &'static [Fault],
 }
 
+impl ShareModel {
+    /// Whether one leader's deliveries explain the state of each record. After most faults some are gone, or have an earlier count.
+    pub(super) fn shows_all(&self) -> bool {
+        self.faults.iter().all(|it| *it == Fault::Tick)
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Fault {
     /// Half of a lock's time passes.
@@ -97,6 +104,16 @@ const POISON: ShareModel = ShareModel {
     ..RECORDS
 };
 
+const HALVES: ShareModel = ShareModel {
+    name: "share-halves",
+    settings: Settings { delivery_limit: 4, window: 4, ..SETTINGS },
+    batches: &[(4, Records)],
+    written: 1,
+    verdicts: &[Release],
+    faults: &[Fault::Configure],
+    ..POISON
+};
+
 const SESSIONS: ShareModel = ShareModel {
     name: "share-sessions",
     batches: TWO_SINGLES,
@@ -163,6 +180,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(RECORDS, Tier::Quick),
         configuration!(LOCKS, Tier::Quick),
         configuration!(POISON, Tier::Quick),
+        configuration!(HALVES, Tier::Quick),
         configuration!(SESSIONS, Tier::Quick),
         configuration!(LOSSES, Tier::Quick),
         configuration!(TRANSACTIONS, Tier::Quick),

@@ -1,17 +1,51 @@
 //! A broker around a share partition, and the judgement of what its members get.
 
+use std::sync::Arc;
+
 use kraft_model::group::share::{ShareRequest, ShareResponse};
+use kraft_model::metadata::{Image, ResourceKind};
 use kraft_model::share::{
-    Acknowledgement, Acquired, Effect, Event, OPEN, Reset, SharePartition, Verdict, Want,
+    Acknowledgement, Acquired, Effect, Event, OPEN, Reset, Settings, SharePartition, Verdict, Want,
 };
 use kraft_model::{LeaderEpoch, Machine, Offset};
 
 use super::config::ShareModel;
 use super::ghost::{Broken, Deliveries};
 use super::state::{Leader, PARTITION, State};
+use crate::hosted::GROUP;
 
 /// The id of a request that finishes a record is its offset. All others have this one.
 const OTHER: u64 = u64::MAX;
+
+impl Leader {
+    pub(super) fn new(model: &ShareModel, epoch: LeaderEpoch, settings: Settings) -> Leader {
+        let machine = SharePartition::new(model.rules, epoch, configured(settings));
+        Leader { machine, timer: None, question: None, seen: Deliveries::default() }
+    }
+}
+
+/// What a broker reads from the metadata after an administrator has asked for these settings.
+pub(super) fn configured(wanted: Settings) -> Settings {
+    let isolation = if wanted.committed_only { "read_committed" } else { "read_uncommitted" };
+    let reset = if wanted.reset == Reset::Latest { "latest" } else { "earliest" };
+    let configs = [
+        ("share.auto.offset.reset", reset.to_owned()),
+        ("share.record.lock.duration.ms", wanted.lock_ms.to_string()),
+        ("share.delivery.count.limit", wanted.delivery_limit.to_string()),
+        ("share.partition.max.record.locks", wanted.window.to_string()),
+        ("share.isolation.level", isolation.to_owned()),
+        ("share.renew.acknowledge.enable", wanted.may_renew.to_string()),
+    ];
+    let configs = configs.map(|(key, value)| (key.to_owned(), value));
+    let mut image = Image::default();
+    image.configs.insert((ResourceKind::Group, GROUP.to_owned()), Arc::new(configs.into()));
+    Settings::DEFAULT.of_group(&image, GROUP)
+}
+
+/// S19: whether a delivery with this count is one of the last.
+fn is_suspect(count: i16, limit: i16) -> bool {
+    count > 2 && count > limit - limit / 2
+}
 
 impl State {
     /// Returns the effects, which it has carried out.
@@ -102,12 +136,9 @@ impl State {
         let seat = self.members[at].seat.clone().or_else(|| self.advance(at, OPEN))?;
         let (broker, member, visit) = (model.members[at], seat.member, seat.partitions.first()?.1);
         self.members[at].seat = Some(seat);
-        let leader = self.brokers[broker].get_or_insert_with(|| Leader {
-            machine: SharePartition::new(model.rules, LeaderEpoch(broker as i32), self.settings),
-            timer: None,
-            question: None,
-            seen: Deliveries::default(),
-        });
+        let epoch = LeaderEpoch(broker as i32);
+        let leader =
+            self.brokers[broker].get_or_insert_with(|| Leader::new(model, epoch, self.settings));
         if !leader.machine.knows(member, visit) {
             self.step(broker, Event::Joined { member, visit });
         }
@@ -121,9 +152,27 @@ impl State {
         for effect in self.step(broker, event) {
             if let Effect::Deliver { records, .. } = effect {
                 self.judge_delivery(broker, at, want, &records);
+                let is_short = model.shows_all() && self.is_short(broker, want, &records);
+                self.ghost.require(!is_short, Broken::Window);
             }
         }
         Some(())
+    }
+
+    /// Whether the member has got less than it wants, although the window has more and no record is a suspect.
+    fn is_short(&self, broker: usize, want: Want, records: &[Acquired]) -> bool {
+        let (Some(Leader { seen, .. }), Some(last)) = (&self.brokers[broker], records.last())
+        else {
+            return false;
+        };
+        let end = seen.stored.plus(self.settings.window).min(self.log.end());
+        let is_free = |it: &Offset| !seen.holders.contains_key(it) && !self.ghost.done.contains(it);
+        let Some(next) = (last.offsets.end.0..end.0).map(Offset).find(is_free) else {
+            return false;
+        };
+        let counts = [last.count, seen.counts.get(&next).map_or(1, |it| it + 1)];
+        records.iter().map(Acquired::records).sum::<i64>() < want.records
+            && !counts.into_iter().any(|it| is_suspect(it, self.settings.delivery_limit))
     }
 
     fn judge_delivery(&mut self, broker: usize, at: usize, want: Want, records: &[Acquired]) {
@@ -133,8 +182,12 @@ impl State {
         };
         let (all, limit) =
             (records.iter().map(Acquired::records).sum::<i64>(), self.settings.delivery_limit);
+        let sent = records.iter().flat_map(|it| it.offsets.start.0..it.offsets.end.0).count();
+        ghost.require(all == sent as i64, Broken::Window);
         ghost.require(!want.is_exact || all <= want.records, Broken::Window);
         for &Acquired { ref offsets, count } in records {
+            let half = (self.log.batch_size(offsets.start) / 2).max(1);
+            ghost.require(!is_suspect(count, limit) || all <= half, Broken::Poison);
             ghost.require(count < limit || limit <= 2 || all == 1, Broken::Poison);
             ghost.require(offsets.end <= seen.stored.plus(self.settings.window), Broken::Window);
             for offset in (offsets.start.0..offsets.end.0).map(Offset) {
