@@ -66,8 +66,10 @@ def run(module, config, *options, timeout=3600, workers=1, directory=TLA):
     """Runs TLC on `module` (a file in `directory`) with the configuration file `config`."""
     meta = tempfile.mkdtemp(prefix="tlc-")
     library = f"-DTLA-Library={TLA}"
-    command = ["java", f"-Xmx{HEAP}", f"-Xss{STACK}", "-XX:+UseParallelGC", f"-XX:ParallelGCThreads={workers}", library, "-cp",
-               jar(), "tlc2.TLC", "-workers", workers, "-metadir", meta, "-config", config,
+    # TLC unpacks its standard modules there and deletes them in the end, also those that another run is reading.
+    temporary = f"-Djava.io.tmpdir={meta}"
+    command = ["java", f"-Xmx{HEAP}", f"-Xss{STACK}", "-XX:+UseParallelGC", f"-XX:ParallelGCThreads={workers}", library, temporary,
+               "-cp", jar(), "tlc2.TLC", "-workers", workers, "-metadir", meta, "-config", config,
                *options, pathlib.Path(module).name]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     began = time.monotonic()
