@@ -127,6 +127,10 @@ impl DeleteJob {
         DeleteJob { files: Vec::new(), dir: Some(dir) }
     }
 
+    pub(crate) fn of_file(file: PathBuf) -> DeleteJob {
+        DeleteJob { files: vec![file], dir: None }
+    }
+
     /// # Errors
     ///
     /// The first file that could not be deleted. The others are deleted.

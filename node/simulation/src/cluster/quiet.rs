@@ -11,6 +11,7 @@ impl Cluster {
     /// Otherwise compaction would not reach them, and a start after a crash would have to read them.
     pub(super) fn wait_for_flushes(&mut self) -> Result<(), Failure> {
         let promise = "full segments are flushed when nobody writes";
+        self.judge.await_flushes();
         self.wait_until(promise, Duration::from_secs(15), |cluster| cluster.judge.find_unflushed())
     }
 

@@ -38,6 +38,8 @@ pub struct Durable {
     removed: BTreeMap<Place, PartitionEpoch>,
     /// Logs with full segments that are not flushed.
     behind: BTreeSet<Place>,
+    /// Those of them that were behind when the clients ended, and have been ever since.
+    awaited: BTreeSet<Place>,
     /// Nodes with newly flushed records, and whether a log is new among them.
     news: BTreeMap<NodeId, bool>,
 }
@@ -54,10 +56,12 @@ impl Durable {
         replica: &Replica<Shipped>,
         log: &PartitionLog,
     ) {
-        match log.has_unflushed_segments() {
-            true => self.behind.insert(place),
-            false => self.behind.remove(&place),
-        };
+        if log.has_unflushed_segments() {
+            self.behind.insert(place);
+        } else {
+            self.behind.remove(&place);
+            self.awaited.remove(&place);
+        }
         let (mark, epoch) =
             ((log.start(), log.flushed(), log.last_epoch()), replica.partition().partition_epoch);
         let is_old = self.removed.get(&place).is_some_and(|removed| epoch < *removed);
@@ -88,9 +92,14 @@ impl Durable {
         }
     }
 
-    /// A present replica whose full segments are not flushed.
+    /// Later segments do not count: a coordinator writes also without clients, and may fill one after each flush.
+    pub fn await_flushes(&mut self) {
+        self.awaited = self.behind.clone();
+    }
+
+    /// A present replica whose awaited segments are not flushed.
     pub fn find_unflushed(&self, metadata: &Metadata) -> Option<String> {
-        self.behind.iter().find_map(|(node, id)| {
+        self.awaited.iter().find_map(|(node, id)| {
             let (topic, partition) =
                 metadata.image.topic(id.topic).zip(metadata.image.partition(*id))?;
             let is_present = partition.replicas.contains(node);

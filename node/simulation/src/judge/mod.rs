@@ -302,7 +302,11 @@ impl Judge {
         });
     }
 
-    /// A replica whose full segments are not flushed.
+    pub fn await_flushes(&self) {
+        self.state.borrow_mut().durable.await_flushes();
+    }
+
+    /// A replica whose full segments were not flushed at [`Judge::await_flushes`], nor since.
     pub fn find_unflushed(&self) -> Option<String> {
         let state = self.state.borrow();
         state.durable.find_unflushed(&state.metadata)

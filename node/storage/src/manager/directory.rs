@@ -83,6 +83,7 @@ impl Directory {
             listing = list(&self.path)?;
         }
         lock(&self.doomed).extend(listing.doomed.iter().cloned().map(DeleteJob::of));
+        lock(&self.doomed).extend(listing.leftovers.iter().cloned().map(DeleteJob::of_file));
         Ok(listing)
     }
 

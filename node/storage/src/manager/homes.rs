@@ -35,6 +35,8 @@ pub(super) struct Listing {
     pub unclaimed: Vec<(Key, PathBuf)>,
     /// Directories whose deletion or creation was not complete when the last process ended.
     pub doomed: Vec<PathBuf>,
+    /// The deleted segments in the directories of `empty`, which no log will open.
+    pub leftovers: Vec<PathBuf>,
     /// Partitions whose directory has nothing of value. They are created again when necessary.
     empty: BTreeSet<Key>,
     strays: Vec<PathBuf>,
@@ -75,6 +77,10 @@ pub(super) fn list(directory: &Path) -> Result<Listing, OpenError> {
                     listing.unclaimed.push(((topic.to_owned(), partition), path));
                 } else {
                     listing.empty.insert((topic.to_owned(), partition));
+                    let is_deleted =
+                        |it: &PathBuf| it.extension().is_some_and(|it| it == "deleted");
+                    let files = fs::list(&path).map_err(failed)?;
+                    listing.leftovers.extend(files.into_iter().filter(is_deleted));
                 }
             }
             (Some(DirSuffix::Stray), _) => listing.strays.push(path),

@@ -298,6 +298,24 @@ fn a_new_log_removes_the_remains_of_its_name_in_all_directories() {
 }
 
 #[test]
+fn a_deleted_segment_does_not_stay_in_a_directory_that_has_lost_its_topic() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let runtime = deletes();
+    let _within = runtime.enter();
+    drop(running(home.path()));
+    let log = home.path().join("gone-0");
+    fs::create_dir(&log).expect("it is ours");
+    fs::write(log.join("partition.metadata"), "").expect("it is ours");
+    fs::write(log.join("00000000000000000000.log.1.deleted"), "records").expect("it is ours");
+    let _disks = running(home.path());
+    let deadline = Instant::now() + Duration::from_secs(10);
+    while !entries(&log, ".deleted").is_empty() {
+        assert!(Instant::now() < deadline, "the segment is still there");
+        thread::yield_now();
+    }
+}
+
+#[test]
 fn a_new_log_avoids_a_full_directory() {
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a directory for the test"));
     let states = homes.iter().map(|home| {
