@@ -10,7 +10,7 @@
 (*                                                                         *)
 (* A node is a record. Each handler of a request or response is a function *)
 (* from that record to the next one. The actions at the end combine two    *)
-(* such functions. Rules Q1 to Q12 are those of docs/internals/rules.md.             *)
+(* such functions. Rules Q1 to Q12 are those of docs/internals/rules.md. *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 
@@ -270,8 +270,10 @@ OnEnd(n, from, e) ==
 -----------------------------------------------------------------------------
 (* Actions.                                                                *)
 
+\* `\E x \in {e}` stands for `LET x == e` here: in a fairness condition TLC would evaluate e again at each use of x.
+
 \* Sets the nodes' new states and updates the history variables.
-Set(next) ==
+Set(nodes) == \E next \in {nodes} :
     /\ node' = next
     /\ led' = led \cup {<<next[v].epoch, v>> : v \in {w \in Voters : next[w].role = "Leader"}}
     /\ LET further == {v \in Voters : next[v].hw > Len(committed)}
@@ -285,8 +287,8 @@ Update2(i, n, j, m) == Set([node EXCEPT ![i] = n, ![j] = m])
 \* Q1, Q4: the election timer or a follower's fetch timer expires.
 Timeout(i) ==
     /\ node[i].role # "Leader"
-    /\ LET n == IF node[i].role = "Prospective" THEN AbandonPreVote(node[i]) ELSE StartElection(node[i])
-       IN  n.epoch <= MaxEpoch /\ Update(i, n)
+    /\ \E n \in {IF node[i].role = "Prospective" THEN AbandonPreVote(node[i]) ELSE StartElection(node[i])} :
+           n.epoch <= MaxEpoch /\ Update(i, n)
     /\ UNCHANGED proposed
 
 \* The follower suspects that its leader is dead. A false suspicion is safe: it acts like an early timeout.
@@ -299,9 +301,9 @@ PeerGone(i) ==
 Vote(i, j, is_answered) ==
     /\ node[i].role \in {"Prospective", "Candidate"}
     /\ j \notin node[i].granted \cup node[i].refused
-    /\ LET a == AnswerVote(node[j], VoteRequest(node[i]))
-           n == IF is_answered THEN OnVoteResponse(node[i], j, a.answer) ELSE node[i]
-       IN  n.epoch <= MaxEpoch /\ Update2(i, n, j, a.node)
+    /\ \E a \in {AnswerVote(node[j], VoteRequest(node[i]))} :
+       \E n \in {IF is_answered THEN OnVoteResponse(node[i], j, a.answer) ELSE node[i]} :
+           n.epoch <= MaxEpoch /\ Update2(i, n, j, a.node)
     /\ UNCHANGED proposed
 
 \* Q5: leader i sends BeginQuorumEpoch to a voter that has not fetched from it.
@@ -315,9 +317,8 @@ Begin(i, j, is_answered) ==
 \* Q6, Q7, Q8: i fetches from j, which it considers its leader.
 Fetch(i, j, is_answered) ==
     /\ node[i].role = "Follower" /\ node[i].leader = j
-    /\ LET a == AnswerFetch(node[j], i, FetchRequest(node[i]))
-           n == IF is_answered THEN OnFetchResponse(node[i], a.answer) ELSE node[i]
-       IN  Update2(i, n, j, a.node)
+    /\ \E a \in {AnswerFetch(node[j], i, FetchRequest(node[i]))} :
+           Update2(i, IF is_answered THEN OnFetchResponse(node[i], a.answer) ELSE node[i], j, a.node)
     /\ UNCHANGED proposed
 
 \* The active controller on node i appends one record.

@@ -19,12 +19,14 @@ TopEpoch == CHOOSE e \in {node[v].epoch : v \in Voters} : \A v \in Voters : node
 
 Leads(v) == node[v].role = "Leader" /\ node[v].epoch = TopEpoch
 
+Follows(w, v) == node[w].leader = v /\ node[w].epoch = node[v].epoch /\ node[w].fetched
+
 \* A leader exists, and every voter linked to it has fetched from it. With the leader they are a majority.
 Settled ==
     \E v \in Voters :
         /\ Leads(v)
-        /\ \A w \in Voters \ {v} : Linked(v, w) => node[w].leader = v /\ node[w].fetched
-        /\ 2 * Cardinality({w \in Voters : node[w].leader = v /\ (w = v \/ node[w].fetched)}) > Cardinality(Voters)
+        /\ \A w \in Voters \ {v} : Linked(v, w) => Follows(w, v)
+        /\ 2 * Cardinality({w \in Voters : w = v \/ Follows(w, v)}) > Cardinality(Voters)
 
 IsElecting(v) == node[v].role \in {"Prospective", "Candidate"}
 

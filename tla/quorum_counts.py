@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 """Counts the states of the abstract quorum in TLA+ and in Rust: the counts must be equal.
 
-    tla/quorum_counts.py [CFG...] [--diff]
+    tla/quorum_counts.py [CFG...] [--diff] [--speed] [--record]
 
 Each cfg file (default: all `MCQuorumAbstract-count-*.cfg`) gives the bounds of both sides. TLC enumerates
 QuorumAbstract.tla, which is written from the rules; the Rust model drives the machines that the node runs.
 `Projection` and `State::line` (model/check/src/quorum_abstract/state.rs), and `line` here, map the states field by
 field. With --diff the states themselves are compared, which takes memory.
 
-The ratio compares distinct states per CPU-second, one worker each, every invariant checked by both; TLC's
+--speed compares distinct states per CPU-second, one worker each, every invariant checked by both; TLC's
 startup time, measured on a minimal configuration, is subtracted.
 """
 
@@ -19,6 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import run as runner
 import tlc
 import values
 
@@ -44,9 +45,9 @@ def line(state):
     return "; ".join(parts)
 
 
-def rust(constants, *options):
+def rust(constants, *options, profile="dev"):
     """Returns the output of the example `states` and its CPU seconds."""
-    example = tlc.example("states", "release")
+    example = tlc.example("states", profile)
     bounds = [constants["MaxEpoch"], constants["MaxRecords"]]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run([example, "quorum-abstract", *bounds, *options], text=True, check=True,
@@ -78,15 +79,20 @@ def compare(config):
     return spec == machine
 
 
-def count(config, start):
+def count(config, speed, record):
     spec = specified(config)
-    output, seconds = rust(tlc.constants(config))
+    output, seconds = rust(tlc.constants(config), profile="release" if speed else "dev")
     counted = int(output.split()[0])
-    slow, fast = spec.distinct / max(spec.cpu - start, 0.01), counted / max(seconds, 0.001)
     equal = spec.distinct == counted
-    print(f"{config.stem}: {spec.distinct:,} states in TLA+, {counted:,} in Rust{'' if equal else ': NOT equal'}\n"
-          f"  TLC {spec.cpu:.1f} CPU-s less {start:.1f} to start: {slow:,.0f} distinct/s;"
-          f" Rust {seconds:.2f} CPU-s: {fast:,.0f} distinct/s; ratio {fast / slow:.1f}", flush=True)
+    lines = [f"{config.stem}: {spec.distinct:,} states in TLA+, {counted:,} in Rust: {'equal' if equal else 'NOT equal'}"]
+    if speed:
+        start = specified(tlc.TLA / "MCQuorumAbstract-0epochs.cfg").cpu
+        slow, fast = spec.distinct / max(spec.cpu - start, 0.01), counted / max(seconds, 0.001)
+        lines.append(f"  TLC {spec.cpu:.1f} CPU-s less {start:.1f} to start: {slow:,.0f} distinct/s;"
+                     f" Rust {seconds:.2f} CPU-s: {fast:,.0f} distinct/s; ratio {fast / slow:.1f}")
+    print("\n".join(lines), flush=True)
+    if record and equal:
+        (runner.RESULTS / f"{config.stem}.txt").write_text("\n".join([*lines, runner.ORIGIN]) + "\n")
     return equal
 
 
@@ -94,13 +100,14 @@ def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     arguments.add_argument("cfg", nargs="*", type=Path)
     arguments.add_argument("--diff", action="store_true", help="compare the sets state by state")
+    arguments.add_argument("--speed", action="store_true", help="report the speed of both sides")
+    arguments.add_argument("--record", action="store_true", help="save the results")
     asked = arguments.parse_args()
     configs = asked.cfg or sorted(tlc.TLA.glob("MCQuorumAbstract-count-*.cfg"))
     if asked.diff:
         equal = [compare(config) for config in configs]
     else:
-        start = specified(tlc.TLA / "MCQuorumAbstract-0epochs.cfg").cpu
-        equal = [count(config, start) for config in configs]
+        equal = [count(config, asked.speed, asked.record) for config in configs]
     sys.exit(0 if all(equal) else 1)
 
 
