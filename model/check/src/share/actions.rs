@@ -118,6 +118,11 @@ impl State {
                 self.settings.may_renew = false;
                 self.step(0, Event::Configured(configured(self.settings)));
             }
+            Fault::Shorten => {
+                self.brokers[0].as_ref()?;
+                self.settings.lock_ms /= 2;
+                self.step(0, Event::Configured(configured(self.settings)));
+            }
             Fault::Elect => self.leader = 1,
             Fault::ElectUnclean => {
                 let replaced = self.log.end().plus(-1);

@@ -51,6 +51,8 @@ pub enum Fault {
     Trim,
     /// The delivery limit falls by one, and renewals are forbidden.
     Configure,
+    /// New locks last half as long.
+    Shorten,
     /// The other broker becomes the leader. The first one does not know it.
     Elect,
     /// The same, but the first one dies, and its last record is replaced.
@@ -94,6 +96,13 @@ pub(super) const LOCKS: ShareModel = ShareModel {
     verdicts: &[Reject, Renew],
     faults: &[Fault::Tick; 4],
     ..RECORDS
+};
+
+const SHORTER: ShareModel = ShareModel {
+    name: "share-shorter-locks",
+    verdicts: &[Reject],
+    faults: &[Fault::Shorten, Fault::Tick, Fault::Tick],
+    ..LOCKS
 };
 
 const POISON: ShareModel = ShareModel {
@@ -179,6 +188,7 @@ pub fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(RECORDS, Tier::Quick),
         configuration!(LOCKS, Tier::Quick),
+        configuration!(SHORTER, Tier::Quick),
         configuration!(POISON, Tier::Quick),
         configuration!(HALVES, Tier::Quick),
         configuration!(SESSIONS, Tier::Quick),

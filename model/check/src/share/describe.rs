@@ -63,6 +63,7 @@ fn sentence(fault: Fault) -> &'static str {
         Fault::Compact => "compaction empties the first batch",
         Fault::Trim => "retention deletes the first batch",
         Fault::Configure => "the delivery limit falls, and renewals are forbidden",
+        Fault::Shorten => "new locks last half as long",
         Fault::Elect => "leader 1 is elected; leader 0 does not know it",
         Fault::ElectUnclean => "leader 0 dies; leader 1 has another record at the last offset",
         Fault::Restart => "leader 0 restarts",

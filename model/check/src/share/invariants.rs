@@ -6,7 +6,7 @@ use kraft_model::{LeaderEpoch, Machine, Offset};
 use super::actions::Action;
 use super::config::{Fault, ShareModel};
 use super::ghost::Broken;
-use super::sessions::{leaves_room, refuses_epochs, takes_turns};
+use super::sessions::{joins_anew, leaves_room, refuses_epochs, takes_turns};
 use super::state::{Leader, State};
 use crate::frame::{Invariant, Witness};
 use crate::hosted::{SOUND, SOUND_RULE};
@@ -55,7 +55,7 @@ pub const INVARIANTS: &[Invariant<ShareModel>] = &[
     (ALONE, |_, it| keeps(it, Broken::Poison), "S19: suspects go out in ever smaller numbers"),
     (
         DRAINS,
-        |model, it| serves_all(it) && drains(model, it),
+        |model, it| serves_all(it) && joins_anew(it) && drains(model, it),
         "S13, S21, S25 to S30: the stored progress has only what was finished",
     ),
     (

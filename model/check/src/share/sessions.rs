@@ -40,3 +40,11 @@ pub fn takes_turns(state: &State) -> bool {
     });
     BTreeSet::from_iter(first) == all.into()
 }
+
+/// A leader takes a member that has replaced its share session for a new one, and so asks the coordinator about a reset.
+pub fn joins_anew(state: &State) -> bool {
+    let mut sessions = Sessions::clone(&state.sessions);
+    let request = SessionRequest { added: &[PARTITION], ..state.session_request(0, OPEN) };
+    let [first, second] = [(); 2].map(|()| sessions.advance(request, usize::MAX));
+    first.is_ok() && first != second
+}
