@@ -251,6 +251,8 @@ impl Cluster {
                 self.wait_for_flushes()?;
                 self.wait_for_compaction()?;
                 self.wait_for_deletions()?;
+                // For the segments that have become full meanwhile.
+                self.wait_for_flushes()?;
                 self.compare_replicas()?;
                 let changes_headers = self.shape.has_bad_disk && setup.has(CHANGED_HEADERS);
                 return if changes_headers { self.try_changed_headers(setup.seed) } else { Ok(()) };

@@ -1,5 +1,6 @@
 //! The queries of machines and clients to a log, besides reads. The answers follow from its records.
 
+use kraft_model::limits::PRODUCER_BATCHES;
 use kraft_model::log::Log;
 use kraft_model::replica::{DataLog, ProducerEntry, Producers};
 use kraft_model::{LeaderEpoch, Offset};
@@ -47,10 +48,8 @@ fn check_producers(log: &PartitionLog, all: &[Records]) -> Result<(), Failure> {
         }
     }
     let found = log.producers_at(log.end());
-    // A snapshot may have batches that were deleted since. C7: compaction removes those that later ones follow.
     let ends_like = |expected: &ProducerEntry| {
-        let found = found.entries().find(|found| found.id == expected.id);
-        found.is_some_and(|found| found.batches.ends_with(&expected.batches))
+        found.entries().any(|found| found.id == expected.id && remembers(found, expected))
     };
     let is_cleaned = log.start() > Offset::ZERO
         || all.iter().flat_map(Records::batches).any(|(_, it)| it.lacks_records());
@@ -58,6 +57,16 @@ fn check_producers(log: &PartitionLog, all: &[Records]) -> Result<(), Failure> {
         return Ok(());
     }
     Err(format!("the producers are {found:?}, not {expected:?}").into())
+}
+
+/// Whether `found` has the latest batches of `in_log`. A snapshot may also have batches that were deleted since, or that
+/// compaction has removed from between them (C7), and these take the places of older ones.
+fn remembers(found: &ProducerEntry, in_log: &ProducerEntry) -> bool {
+    let is_full = found.batches.len() == PRODUCER_BATCHES;
+    let oldest = if is_full { found.batches[0].base } else { Offset::ZERO };
+    let mut latest = in_log.batches.iter().filter(|batch| batch.base >= oldest);
+    found.batches.last() == in_log.batches.last()
+        && latest.all(|batch| found.batches.contains(batch))
 }
 
 /// Each batch is found by its last offset.
