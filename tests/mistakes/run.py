@@ -47,12 +47,16 @@ MISTAKES = {
     "commit-same-offset": Mistake("kafkajs", ["commit-one-short"], "plus one"),
 }
 
+# This one makes its mistake every 8 s, and a fault of the coordinator in that time hides it. So it runs twice as long.
+SLOW = "slow-poll"
+
 Outcome = namedtuple("Outcome", "name variant is_expected is_accused has_failed faults")
 
 
 def attempt(name, variant, seed, seconds):
     """Runs one application. Its output and report are kept if the outcome is unexpected."""
     library, kinds, cure = MISTAKES[name]
+    seconds *= 2 if name == SLOW else 1
     log, report = (OUTPUT / f"{name}-{variant}-{seed}.{ending}" for ending in ["log", "json"])
     report.unlink(missing_ok=True)
     command = [KRAFT, "run", "--chaos", "--strict", "--seed", seed, "--report-json", report, "--topic", "orders:3", "--",

@@ -34,9 +34,9 @@ pub fn compare(disks: &[(u8, State)], partition: &str) -> Result<(), String> {
             continue;
         };
         if log != *expected {
-            let at = log.iter().zip(expected).position(|(one, other)| one != other);
+            let first = log.iter().zip(expected).find(|(one, other)| one != other);
             return Err(format!(
-                "{partition} has other batches on node {node} than on node {other}: {at:?} of {} and {}",
+                "{partition} has other batches on node {node} than on node {other}: {} and {}, first {first:?}",
                 log.len(),
                 expected.len()
             ));

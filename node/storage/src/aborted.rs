@@ -139,6 +139,9 @@ impl SegmentedLog {
         let Ok(bytes) = index.checksum.read(&file) else { return Ok(()) };
         let entries = bytes.chunks_exact(Aborted::SIZE).map(Aborted::take);
         let left = entries.take_while(|entry| entry.marker < end).count() * Aborted::SIZE;
+        if left == bytes.len() {
+            return Ok(());
+        }
         *index = Checksum::of(&bytes[..left]).into();
         file.set_len(left as u64)
     }

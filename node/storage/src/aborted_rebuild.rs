@@ -55,6 +55,8 @@ impl SegmentedLog {
         for offsets in wrong.chain(scanned.map(|from| from..self.end())).collect::<Vec<_>>() {
             self.rebuild_aborted(offsets).context("read the batches in", &dir)?;
         }
+        // The index of the last segment may have outlived its end, or all of it.
+        self.truncate_aborted(self.active.base, self.end()).context("cut an index in", &dir)?;
         Ok(bases.len() as u32 + u32::from(is_damaged))
     }
 

@@ -297,7 +297,8 @@ impl SnapshotWriter {
     }
 
     fn write(&mut self, records: Records) -> Result<(), StorageError> {
-        self.file.write_all_at(&records.bytes, self.size).context("write", &self.part)?;
+        let written = self.file.write_all_at(&records.bytes, self.size);
+        written.context("write", &self.part).inspect_err(|_| self.discard())?;
         self.size += records.bytes.len() as u64;
         self.next = records.end;
         Ok(())
@@ -310,8 +311,13 @@ impl SnapshotWriter {
     /// I/O errors.
     pub fn finish(mut self) -> Result<SnapshotId, StorageError> {
         self.write(snapshot_mark(self.next, self.id.epoch.0, true, self.time_ms))?;
-        self.snapshots.finish(self.id, &self.file)?;
+        self.snapshots.finish(self.id, &self.file).inspect_err(|_| self.discard())?;
         Ok(self.id)
+    }
+
+    /// Frees the room of a snapshot that has failed. If that fails too, the next snapshot or the next start deletes it.
+    fn discard(&self) {
+        let _ = remove(&self.part);
     }
 }
 

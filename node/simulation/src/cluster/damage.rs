@@ -148,6 +148,8 @@ impl Cluster {
             return Ok(false);
         }
         self.network.heal();
+        // A fetch brings one segment. With small ones, a follower with a slow disk may never catch up with the writers.
+        self.network.end_slow_disks();
         self.plans.clear();
         let faults = self.faults.clone();
         self.faults.end();

@@ -4,14 +4,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use kraft_model::log::Log;
+use kraft_model::raft::SnapshotId;
 use kraft_simulation::disk::{Damaged, Disk, Missing, State, is_derived};
-use kraft_storage::LogConfig;
+use kraft_storage::{LogConfig, SnapshotWriter, Snapshots};
 
 use crate::Failure;
 use crate::answers;
 use crate::broker::Promises;
 use crate::explore::{Crash, Judged};
-use crate::process::{CONFIG, Process, content};
+use crate::process::{CONFIG, HOME, Process, content, first_start};
 use crate::stories::{STORIES, Story, append};
 use crate::witness::{T, Witness};
 
@@ -52,6 +53,22 @@ fn a_full_disk_breaks_no_promise() {
         }
         assert!(ends > 10, "{name}: the disk was full {ends} times");
     }
+}
+
+/// It would take the last room until the next snapshot.
+#[test]
+fn a_metadata_snapshot_that_finds_no_room_leaves_no_file() {
+    let fits = |room: &usize| {
+        let disk = Disk::insert(State::new());
+        first_start().unwrap();
+        let before = disk.state().paths();
+        disk.set_room(*room);
+        let writer = Snapshots::new(HOME.as_ref()).create(SnapshotId::default(), 0, &[]);
+        let fits = writer.and_then(SnapshotWriter::finish).is_ok();
+        assert!(fits || disk.state().paths() == before, "with room for {room}");
+        fits
+    };
+    assert!((0..MOST_ENDS).find(fits) > Some(1));
 }
 
 /// If an fsync fails, the kernel drops what was not written. The process ends at once, as if another thread had failed too.

@@ -16,10 +16,12 @@ use super::Opening;
 ///
 /// No checksum covers a batch's epoch. So a single batch counts as damaged if the checkpoint has another epoch for it, and
 /// is right about both of its neighbours. So does one above both neighbours that the checkpoint does not confirm: it would hide all later
-/// epochs. Such a batch is then found and repaired like any other (D9).
+/// epochs. So does a first batch with a negative epoch. Such a batch is then found and repaired like any other (D9).
 pub(super) struct EpochReader {
     stored: EpochCache,
     previous: Option<Offset>,
+    /// The previous batch, if its epoch is below -1, which stands for none.
+    negative: Option<Offset>,
     /// The number of batches up to the previous one that disagree with the checkpoint.
     disagreeing: usize,
     /// Without repairs, a batch that the checkpoint wrongly outvotes could never be read again.
@@ -31,6 +33,7 @@ impl EpochReader {
         EpochReader {
             stored: stored.unwrap_or_default(),
             previous: None,
+            negative: None,
             disagreeing: 0,
             may_repair,
         }
@@ -59,22 +62,26 @@ impl EpochReader {
             epochs.truncate(at);
             start = at;
         }
+        if self.may_repair && epochs.last().is_none() {
+            start = self.negative.unwrap_or(start);
+        }
         epochs.note(epoch, start);
+        self.negative = (epoch < -1).then_some(batch.base);
         self.previous = Some(batch.base);
     }
 }
 
 impl Opening<'_> {
     /// Loads the epochs below `end` from their checkpoint if it agrees with the log, otherwise from
-    /// the log.
-    pub(super) fn load_epochs(&mut self, end: Offset) -> Result<(), StorageError> {
+    /// the log. In that case it returns their reader, with which the next batch can still outvote the last one.
+    pub(super) fn load_epochs(&mut self, end: Offset) -> Result<Option<EpochReader>, StorageError> {
         // No record can confirm the checkpoint, which may be that of a log from before a restart at another offset.
         if end <= self.bases[0] {
             self.log.epochs = EpochCache::default();
-            return Ok(());
+            return Ok(None);
         }
         if self.take_stored_epochs(end)? {
-            return Ok(());
+            return Ok(None);
         }
         self.log.epochs = EpochCache::default();
         self.recovery.epochs_rebuilt = true;
@@ -96,7 +103,7 @@ impl Opening<'_> {
             read().context("read", &self.path(segment.base))?;
         }
         self.log.epochs.advance_start(self.log.start);
-        Ok(())
+        Ok(Some(reader))
     }
 
     /// Loads the epochs below `end` from their checkpoint. False if it is missing or disagrees with the log.
@@ -171,6 +178,12 @@ mod tests {
         }
         assert_eq!(read([1, 1, 1, 1, 2]), [(1, Offset(0)), (2, Offset(4))]);
         assert_eq!(read([1, 1, 2, 2, 3]).last(), Some(&(3, Offset(4))));
+    }
+
+    #[test]
+    fn a_first_batch_with_a_negative_epoch_disagrees_with_its_log() {
+        let batch = |at, epoch| RecordBatch::gap(Offset(at), Offset(at + 1), LeaderEpoch(epoch));
+        assert_eq!(epochs_of(&[batch(0, i32::MIN + 1), batch(1, 1)]), [(1, Offset(0))]);
     }
 
     #[test]

@@ -160,7 +160,7 @@ impl Opening<'_> {
                 self.log.sealed.clear();
                 Ok(false)
             }
-            loaded => loaded.map(|()| true),
+            loaded => loaded.map(|_| true),
         }
     }
 
@@ -200,11 +200,15 @@ impl Opening<'_> {
         // If an error is more than a wrong index, the scan meets it again.
         let resumes =
             |(index, at)| index == first && self.resume(bases[first], at).unwrap_or(false);
+        let mut reader = None;
         if !resume_point.is_some_and(resumes) {
             self.log.active = ActiveSegment::new(bases[first]);
-            self.load_epochs(bases[first])?;
+            reader = self.load_epochs(bases[first])?;
         }
-        let mut epochs = EpochReader::new(self.stored_epochs()?, self.log.may_repair);
+        let mut epochs = match reader {
+            Some(reader) => reader,
+            None => EpochReader::new(self.stored_epochs()?, self.log.may_repair),
+        };
         for (index, &base) in bases.iter().enumerate().skip(first) {
             let next = bases.get(index + 1).copied();
             if !self.recover_segment(base, next, &mut epochs)? {

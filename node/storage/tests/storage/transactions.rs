@@ -1,6 +1,7 @@
 //! Aborted transactions, which consumers of committed records skip.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
@@ -9,7 +10,7 @@ use kraft_model::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use kraft_records::{BatchBuilder, BatchIter, Identity, Records, marker_batch};
 use kraft_storage::{CleaningOrder, LogConfig, OpenState, PartitionLog};
 
-use crate::support::{Home, append, bases, read_all, small};
+use crate::support::{Home, append, bases, change, read_all, small};
 
 /// Appends as a replica does.
 fn write(log: &mut PartitionLog, producers: &mut Producers, records: Records) {
@@ -89,6 +90,28 @@ fn aborted_transactions_are_found_also_after_a_crash_and_a_truncation() {
     log.truncate(Offset(100));
     let left: Vec<i64> = (0..33).step_by(3).map(|number| 1 + number * 3).collect();
     assert_eq!(aborted(&log, 0, 100), left, "the last transaction is open again");
+}
+
+#[test]
+fn a_transaction_whose_marker_is_lost_is_not_aborted() {
+    let first = data(1, 0).bytes.len();
+    let remove = |segment: &Path| std::fs::remove_file(segment).unwrap();
+    let cut = |segment: &Path| change(segment, |bytes| bytes.truncate(first));
+    for (lose, left) in [(&remove as &dyn Fn(&Path), 0), (&cut, 1)] {
+        let home = Home::new(LogConfig::default());
+        let (mut log, mut producers) = (home.create(), Producers::default());
+        write(&mut log, &mut producers, data(1, 0));
+        write(&mut log, &mut producers, end(1, false));
+        home.close(log);
+        lose(&home.files(".log")[0]);
+        log = home.reopen(OpenState { recovery_point: Offset(2), ..OpenState::default() }).0;
+        assert_eq!(log.end(), Offset(left));
+        // The next leader has another outcome.
+        producers = log.producers_at(log.end());
+        write(&mut log, &mut producers, data(1, left as i32));
+        write(&mut log, &mut producers, end(1, true));
+        assert_eq!(aborted(&log, 0, log.end().0), [0; 0], "with {left} records left");
+    }
 }
 
 #[test]

@@ -154,6 +154,22 @@ fn a_log_that_ends_below_its_resume_point_has_lost_records() {
 }
 
 #[test]
+fn the_checkpoint_outvotes_the_epoch_of_the_last_batch_before_the_scan() {
+    for bit in [0, 1, 31] {
+        let mut writer = Writer::new();
+        writer.write(10, 100);
+        let epoch = writer.found.log.size() as usize + 12;
+        writer.write(1, 100);
+        writer.found.log.roll();
+        writer.write(3, 100);
+        (0..2).for_each(|_| writer.checkpoint(0));
+        let opened = writer.damaged(|bytes| bytes[epoch + 3 - bit / 8] ^= 1 << (bit % 8));
+        let epochs = |log: &PartitionLog| [9, 10, 11, 13].map(|at| log.epoch_at(Offset(at)));
+        assert_eq!(epochs(&opened.logs[0].1.log), epochs(&writer.found.log), "bit {bit}");
+    }
+}
+
+#[test]
 fn a_start_finds_damage_behind_the_resume_point() {
     let opened =
         Writer::after(40).damaged(|bytes| *bytes.iter_mut().nth_back(9_000).expect("a byte") ^= 1);
