@@ -25,8 +25,22 @@ const HARMLESS: [&str; 6] = [
 ];
 
 /// Only these models are known to find their bugs, by the beginnings of their names.
-const ONLY_MODELS: [&str; 5] =
-    ["group", "consumers", "migration", "transactions", "replica-transaction"];
+const ONLY_MODELS: [&str; 14] = [
+    "balancer",
+    "broker",
+    "cleaner",
+    "consumers",
+    "damage",
+    "group",
+    "levels",
+    "migration",
+    "mirror",
+    "replica-successor",
+    "replica-transaction",
+    "share",
+    "streams",
+    "transactions",
+];
 
 #[derive(Debug, Serialize)]
 struct Searched {
@@ -43,9 +57,9 @@ struct Searched {
 
 /// Whether simulated clusters must find the bug, or must not. `None`: either result is right.
 fn must_be_found(bug: Bug) -> Option<bool> {
-    let is_for_models = kraft_check::mutations().iter().any(|mutation| {
-        mutation.bug == bug && ONLY_MODELS.iter().any(|name| mutation.model.starts_with(name))
-    });
+    let first = kraft_check::mutations().into_iter().find(|mutation| mutation.bug == bug);
+    let is_for_models =
+        first.is_some_and(|it| ONLY_MODELS.iter().any(|name| it.model.starts_with(name)));
     (!is_for_models).then(|| !HARMLESS.contains(&bug.name()))
 }
 
@@ -141,5 +155,16 @@ mod tests {
         assert_eq!(expected("vote-twice"), Some(true));
         assert_eq!(HARMLESS.map(expected), [Some(false); 6]);
         assert_eq!(["parked-twice", "stable-is-inclusive"].map(expected), [None; 2]);
+    }
+
+    #[test]
+    fn each_bug_that_must_be_found_has_been_found() {
+        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../model/check/results/proof.md");
+        let page = std::fs::read_to_string(page).expect("the page of results");
+        for bug in Bug::ALL.iter().filter(|bug| must_be_found(**bug) == Some(true)) {
+            let start = format!("| `{}` |", bug.name());
+            let row = page.lines().rfind(|row| row.starts_with(&start));
+            assert!(row.is_some_and(|row| row.contains(", seed ")), "{}", bug.name());
+        }
     }
 }
