@@ -53,6 +53,11 @@ const applications = {
   "commit-same-offset": (isFixed, seconds) => writeOrders(bill(seconds, isFixed ? 1 : 0)),
 }
 
+// Nothing in kafkajs awaits the last requests of a consumer that has crashed.
+process.on("unhandledRejection", (error) => {
+  if (error.name !== "KafkaJSConnectionClosedError") throw error
+})
+
 const [name, variant, seconds] = process.argv.slice(2)
 applications[name](variant === "fixed", Number(seconds)).then(
   // After a failover the library can keep the process alive, although all clients have disconnected.
