@@ -41,7 +41,8 @@ fn no_crash_breaks_a_promise() {
 
 #[test]
 fn no_crash_during_random_operations_breaks_a_promise() {
-    for seed in 0..samples() * 2 {
+    // 89 truncates a log below its compacted part.
+    for seed in (0..samples() * 2).chain([89]) {
         let mut witness = Witness::running(Missing::Nothing);
         stories::anything(&mut witness, seed);
         let explored = explore(&witness.history, 2);
