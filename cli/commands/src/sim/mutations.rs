@@ -42,6 +42,9 @@ const ONLY_MODELS: [&str; 14] = [
     "transactions",
 ];
 
+/// The bugs of those models that simulated clusters find too.
+const ALSO_SIMULATED: [&str; 2] = ["loss-of-whole-broker", "shorter-log-leads"];
+
 #[derive(Debug, Serialize)]
 struct Searched {
     mutation: &'static str,
@@ -60,7 +63,8 @@ fn must_be_found(bug: Bug) -> Option<bool> {
     let first = kraft_check::mutations().into_iter().find(|mutation| mutation.bug == bug);
     let is_for_models =
         first.is_some_and(|it| ONLY_MODELS.iter().any(|name| it.model.starts_with(name)));
-    (!is_for_models).then(|| !HARMLESS.contains(&bug.name()))
+    let has_expectation = !is_for_models || ALSO_SIMULATED.contains(&bug.name());
+    has_expectation.then(|| !HARMLESS.contains(&bug.name()))
 }
 
 /// The bug with this name, or for `all` those with an expected result.
@@ -158,13 +162,14 @@ mod tests {
     }
 
     #[test]
-    fn each_bug_that_must_be_found_has_been_found() {
+    fn exactly_the_bugs_that_clusters_have_shown_must_be_found() {
         let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../model/check/results/proof.md");
         let page = std::fs::read_to_string(page).expect("the page of results");
-        for bug in Bug::ALL.iter().filter(|bug| must_be_found(**bug) == Some(true)) {
+        for bug in Bug::ALL.iter() {
             let start = format!("| `{}` |", bug.name());
             let row = page.lines().rfind(|row| row.starts_with(&start));
-            assert!(row.is_some_and(|row| row.contains(", seed ")), "{}", bug.name());
+            let was_found = row.is_some_and(|row| row.contains(", seed "));
+            assert_eq!(must_be_found(*bug) == Some(true), was_found, "{}", bug.name());
         }
     }
 }
