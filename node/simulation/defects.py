@@ -5,7 +5,7 @@ usage: defects.py [--only NAME,NAME] [--minutes 10] [--built DIR] [--crashes]
 
 Each defects/NAME.patch brings one defect back if the variable KRAFT_DEFECT has its name, so one build has all of them.
 The crash tests come first, if they run the patched code. If they find nothing, the simulator runs seeds until one fails that succeeds without the
-defect, but not with --crashes. Prints the rows of node/simulation/defects/README.md.
+defect, but not with --crashes. Prints the rows of node/simulation/defects/README.md, and fails if a defect is not found.
 Read each reason: a defect also changes the timing of a run, which can uncover another defect.
 --minutes are those of two idle cores: the script counts processor time, so other work on the machine changes little.
 Builds what is in git's index: "git add" your changes first. --built: a directory of cargo that has such a build already.
@@ -121,11 +121,17 @@ def main():
     patches = [patch for patch in sorted((HERE / "defects").glob("*.patch")) if not patch.stem.startswith("0-")]
     seconds = 0 if options.crashes else options.minutes * 60
     wanted = [name for name in options.only.split(",") if name]
+    if unknown := set(wanted) - {patch.stem for patch in patches}:
+        raise SystemExit(f"there is no patch for {', '.join(sorted(unknown))} in {HERE / 'defects'}")
+    missed = []
     for patch in patches:
         if not wanted or patch.stem in wanted:
             began, what = clock(), patch.read_text().splitlines()[0].lstrip("# ")
             found_by, reason = judge(patch, target / PROFILE / "kraft-simulation", crash, seconds)
             print(f"| {what} `{patch.stem}` | {found_by} | {clock() - began:.0f} | {reason} |", flush=True)
+            missed += [patch.stem] * (found_by == "not found")
+    if missed and not options.crashes:
+        raise SystemExit(f"not found: {', '.join(missed)}")
 
 
 if __name__ == "__main__":
