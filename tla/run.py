@@ -3,7 +3,7 @@
 
     tla/run.py                      every cfg file of tier quick
     tla/run.py --tier full          those of tier full as well
-    tla/run.py CFG...               the given files
+    tla/run.py CFG...               the given files, or those with these names
     tla/run.py --mutations [NAME]   each guard disabled in turn: TLC must find the bug
     ... --record                    save the results in results/; for named mutations, only their rows
 
@@ -35,6 +35,13 @@ def directives(config):
 
 def module_of(config):
     return config.name.partition("-")[0] + ".tla"
+
+
+def named(name):
+    for config in (pathlib.Path(name), tlc.TLA / name, tlc.TLA / f"{name}.cfg"):
+        if config.is_file():
+            return config
+    raise SystemExit(f"there is no configuration '{name}' in {tlc.TLA}; a mutation needs --mutations")
 
 
 def origin():
@@ -142,8 +149,10 @@ def main():
     else:
         every = sorted(tlc.TLA.glob("MC*.cfg"))
         tiers = {"quick"} if asked.tier == "quick" else {"quick", "full"}
-        configs = [pathlib.Path(name) for name in asked.names] or [
+        configs = [named(name) for name in asked.names] or [
             config for config in every if directives(config).get("tier", "quick") in tiers]
+        if asked.record and any(directives(config).get("tier") == "counts" for config in configs):
+            parser.error("counts.py and quorum_counts.py record the configurations of the tier counts")
         good = run_configs(configs, asked.record, asked.timeout)
     sys.exit(0 if good else 1)
 

@@ -53,7 +53,7 @@ def behaviour(directory, partition):
     command = [tlc.example("behaviour"), directory.resolve(), *([partition] if partition else [])]
     done = subprocess.run(command, text=True, stdout=subprocess.PIPE)
     if done.returncode:
-        raise SystemExit("the traces do not contain this partition")
+        raise SystemExit(f"cannot read the decisions about {partition or 'a partition'} from {directory}")
     lines = done.stdout.splitlines()
     constants = [line for line in lines if not line.startswith("[")]
     return constants, [line for line in lines if line.startswith("[")]
@@ -62,7 +62,7 @@ def behaviour(directory, partition):
 def alter(lines, number):
     """Increments the first epoch, offset or incarnation in a line."""
     changed, found = re.subn(r"(Epoch|epoch|upTo|kept|incarnation) \|-> (-?\d+)",
-                             lambda m: f"{m.group(1)} |-> {int(m.group(2)) + 1}", lines[number - 1], count=1)
+                             lambda m: f"{m.group(1)} |-> {int(m.group(2)) + 1}", tlc.line(lines, number), count=1)
     if not found:
         raise SystemExit(f"line {number} has no number to change: {lines[number - 1]}")
     return [*lines[:number - 1], changed, *lines[number:]]

@@ -78,7 +78,7 @@ def lines_of(module):
 
 def altered(module, number, field):
     """The module with one field of line `number` (from 1) changed."""
-    line = lines_of(module)[number - 1]
+    line = tlc.line(lines_of(module), number)
     pattern, falsify = FALSIFIED[field]
     wrong, found = re.subn(pattern, falsify, line, count=1)
     if not found:
