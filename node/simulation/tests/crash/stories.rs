@@ -162,6 +162,7 @@ pub fn delete(witness: &mut Witness) {
         witness.commit(id, 3);
         witness.checkpoint();
         witness.flush(id, |_| {});
+        witness.advance_start(id, 1);
         witness.checkpoint();
         witness.delete(id);
     }

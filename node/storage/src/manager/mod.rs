@@ -186,7 +186,7 @@ impl LogManager {
         self.create_avoiding(topic, id, metadata, config, |_| false)
     }
 
-    /// As [`LogManager::create`], but in a full directory only if all are.
+    /// As [`LogManager::create`], but in a full directory only if all are, or if a log with its name has just been there.
     pub fn create_avoiding(
         &self,
         topic: &Arc<str>,
@@ -198,8 +198,11 @@ impl LogManager {
         if self.stranded().contains(&id) {
             return Ok(None);
         }
-        let directory =
-            self.online().min_by_key(|one| (is_full(&one.path), one.count.load(Ordering::Relaxed)));
+        let key = key(topic, id);
+        // Only in the directory of its predecessor does a log displace that. Elsewhere the next start could find both.
+        let directory = self.online().min_by_key(|one| {
+            (!one.offsets().may_have(&key), is_full(&one.path), one.count.load(Ordering::Relaxed))
+        });
         let directory = directory.ok_or_else(|| {
             let none = io::Error::new(io::ErrorKind::NotFound, "there is no log directory");
             io_error("create a log in", Path::new(""), Path::new(""), none)
@@ -207,7 +210,7 @@ impl LogManager {
         let name = format!("{topic}-{}", id.partition);
         let others = self.online().filter(|other| !Arc::ptr_eq(other, directory));
         others.for_each(|other| other.remove_remains(&name));
-        let (key, path) = (key(topic, id), directory.path.join(name));
+        let path = directory.path.join(name);
         let _alone = directory.names();
         let Some((owner, is_named)) = self.take_name(directory, &key, metadata) else {
             return Ok(None);
@@ -253,9 +256,10 @@ impl LogManager {
         let Some(directory) = self.leaving(&log, id) else { return };
         let _alone = directory.names();
         directory.count.fetch_sub(1, Ordering::Relaxed);
-        directory.offsets().release_name(&key(topic, id), log.number());
-        let path = log.dir();
-        match log.delete() {
+        let (path, number) = (log.dir(), log.number());
+        let renamed = log.delete();
+        directory.offsets().release_name(&key(topic, id), number);
+        match renamed {
             Ok(job) => directory.doom(job),
             Err(error) => {
                 tracing::warn!(path = %path.display(), %error, "cannot delete a partition");

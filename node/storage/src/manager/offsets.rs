@@ -217,6 +217,15 @@ impl Offsets {
         self.owners.insert(key, Owner { log, place, metadata, noted: next_number() });
     }
 
+    /// Whether a log has this name, or may have it again after a power failure.
+    pub fn may_have(&self, key: &Key) -> bool {
+        self.owners.contains_key(key) || self.may_name(key)
+    }
+
+    fn may_name(&self, key: &Key) -> bool {
+        self.forgotten.contains(key) || self.being_forgotten.contains(key)
+    }
+
     /// Before a log with this name is created: returns the log that has the name, and whether the
     /// files may still contain an earlier one. `None` if the log with the name is that of a later topic.
     pub fn take_name(
@@ -229,7 +238,7 @@ impl Offsets {
         }
         let owner = self.owners.remove(key).map(|owner| owner.place);
         self.forget(key);
-        Some((owner, self.forgotten.contains(key) || self.being_forgotten.contains(key)))
+        Some((owner, self.may_name(key)))
     }
 
     /// The log will be set aside. The files must not name it any more, but it has its name until its directory is
@@ -241,11 +250,12 @@ impl Offsets {
         }
     }
 
-    /// The log was deleted or renamed. Another log may already have its name.
+    /// The log's directory was renamed, which the next write makes durable. Another log may already have its name.
     pub fn release_name(&mut self, key: &Key, log: u64) {
         if self.owners.get(key).is_some_and(|owner| owner.log == log) {
             self.owners.remove(key);
             self.forget(key);
+            self.forgotten.insert(key.clone());
         }
     }
 

@@ -177,6 +177,20 @@ fn a_new_topic_does_not_inherit_the_checkpoints_of_an_earlier_one() {
 }
 
 #[test]
+fn a_new_topic_without_records_does_not_begin_where_an_earlier_one_did() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let disks = running(home.path());
+    let old = create(&disks, 1);
+    disks.checkpoint(vec![Mark { log_start: SIX, ..mark(&old, 1, SIX) }]).expect("it is written");
+    let _new = new(&disks, 2, LogConfig::default());
+    for is_intact in [true, false] {
+        let (_, opened) = open(home.path(), is_intact);
+        let logs = opened.logs.iter().map(|(id, it)| (*id, it.log.start(), it.log.end()));
+        assert_eq!(logs.collect::<Vec<_>>(), [(id(2), Offset::ZERO, Offset::ZERO)]);
+    }
+}
+
+#[test]
 fn a_partition_that_returns_does_not_inherit_its_earlier_checkpoints() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let runtime = deletes();
@@ -185,10 +199,11 @@ fn a_partition_that_returns_does_not_inherit_its_earlier_checkpoints() {
     let old = create(&disks, 1);
     let late = mark(&old, 1, SIX);
     disks.delete(old.log, &old.topic, id(1));
-    let new = create(&disks, 1);
+    let mut new = create(&disks, 1);
     disks.checkpoint(vec![late]).expect("it is written");
     assert_eq!(found(home.path(), true), (vec![Offset(0)], false));
-    disks.checkpoint(vec![mark(&new, 1, Offset(0))]).expect("it is written");
+    new.high_watermark = SIX;
+    disks.checkpoint(vec![mark_of(&mut new, 1)]).expect("it is written");
     assert_eq!(found(home.path(), true), (vec![SIX], false));
 }
 
@@ -283,6 +298,29 @@ fn a_partition_that_returns_gets_no_second_log_while_its_directory_is_offline() 
     let again = disks.create(&log.topic, id(1), SIX, LogConfig::default());
     assert!(again.expect("it is no error").is_none());
     assert_eq!(losses::on_both(&homes).1.logs.len(), 1);
+}
+
+#[test]
+fn a_partition_that_returns_stays_in_its_directory_until_the_old_log_is_gone_for_good() {
+    let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
+    homes.iter().for_each(|home| write_empty_checkpoints(home.path()).expect("it is formatted"));
+    let (disks, _) = losses::on_both(&homes);
+    disks.losses_are_known().expect("the checkpoints are written");
+    let first = create(&disks, 1);
+    let again = || {
+        let is_full = |dir: &Path| *dir == *first.directory;
+        let made = disks.create_avoiding(&first.topic, id(1), SIX, LogConfig::default(), is_full);
+        made.expect("it is created").expect("a log")
+    };
+    let stray = |found: FoundLog| Stray { id: id(1), topic: found.topic, log: found.log };
+    let second = again();
+    assert_eq!(second.directory, first.directory, "the first log still has its name");
+    disks.replace(stray(second), "a test");
+    let third = again();
+    assert_eq!(third.directory, first.directory, "a power failure could undo the renaming");
+    disks.replace(stray(third), "a test");
+    disks.directories.iter().for_each(|it| it.write().expect("the checkpoints are written"));
+    assert_ne!(again().directory, first.directory);
 }
 
 #[test]

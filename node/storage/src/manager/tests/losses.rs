@@ -221,20 +221,14 @@ pub(super) fn on_both(homes: &[tempfile::TempDir; 2]) -> (LogManager, Opened) {
 fn checkpoints_of_another_disk_do_not_apply_to_a_new_log() {
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
     homes.iter().for_each(|home| drop(disks(home.path(), true)));
-    let runtime = deletes();
-    let _within = runtime.enter();
     let (both, _) = on_both(&homes);
+    both.allow_repairs();
     both.losses_are_known().expect("the checkpoints are written");
     let old = create(&both, 1);
     both.checkpoint(vec![mark(&old, 1, SIX)]).expect("it is written");
-    let stale = homes[0].path().join("replication-offset-checkpoint");
-    let content = fs::read(&stale).expect("a checkpoint");
-    both.create(&"t".into(), id(2), Offset(2), LogConfig::default()).expect("it is created");
-    assert!(homes[1].path().join("t-0").exists(), "where the fewest are");
-    both.delete(old.log, &old.topic, id(1));
-    wait_for_deletions(homes[0].path());
-    // As if the kill had come before the checkpoint was written.
-    fs::write(&stale, content).expect("a checkpoint");
+    assert_eq!(both.take_offline(&old.directory), Some(true));
+    assert_ne!(new(&both, 2, LogConfig::default()).directory, old.directory);
+    fs::remove_dir_all(old.log.dir()).expect("a log");
     let (_, opened) = on_both(&homes);
     assert!(!opened.has_damage);
     assert_eq!(opened.logs[0].1.high_watermark, Offset(0));
