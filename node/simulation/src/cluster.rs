@@ -284,6 +284,7 @@ impl Cluster {
         let mut counts: Counts =
             self.counts.iter().map(|(it, count)| (it.name(), *count)).collect();
         counts.insert("acknowledged records", self.workload.borrow().history.acknowledged() as u64);
+        counts.extend(&self.workload.borrow().done);
         counts.insert("changed releases", self.changed_releases);
         counts.insert("read records", self.workload.borrow().history.read_records() as u64);
         counts.insert("metadata records", self.judge.metadata_records());

@@ -32,7 +32,7 @@ struct Args {
     /// Only this cluster. KRAFT_LOG=info prints what its nodes log.
     #[arg(long)]
     seed: Option<u64>,
-    /// Print the simplest run that fails like this one.
+    /// Print the simplest run that fails like this one. This simulates hundreds of clusters.
     #[arg(long, requires = "seed")]
     shrink: bool,
     /// Print the result as JSON, for 'kraft sim': {seed, counts: {NAME: COUNT}, failure: {property, how}}.
@@ -99,7 +99,8 @@ fn main() -> ExitCode {
         _ => names.into_iter().map(bug).collect(),
     };
     let Some(bugs) = bugs else {
-        eprintln!("there is no such bug");
+        let known: Vec<_> = Bug::ALL.iter().map(|bug| bug.name()).collect();
+        eprintln!("--bug names no known bug; they are: {}", known.join(", "));
         return ExitCode::FAILURE;
     };
     let is_part = |part: &str| {
@@ -111,12 +112,14 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     match (args.seed.map(|seed| args.setup(seed)), &bugs[..]) {
-        (Some(setup), [] | [_]) if args.shrink => shrink::run(setup, bugs.first().copied()),
+        (Some(setup), [] | [_]) if args.shrink => {
+            shrink::run(setup, bugs.first().copied(), args.swarm.jobs())
+        }
         (Some(setup), [] | [_]) => one(setup, bugs.first().copied(), args.json),
         (None, [] | [_]) if args.report.is_none() => many(&args, bugs.first().copied()),
         _ => bug_search::run(
             &bugs,
-            args.from..args.from + args.seeds,
+            args.from..args.from.saturating_add(args.seeds),
             args.steps,
             args.report.as_deref(),
         ),
@@ -153,7 +156,7 @@ fn many(args: &Args, bug: Option<Bug>) -> ExitCode {
     on_threads(swarm.jobs(), || {
         loop {
             let seed = next.fetch_add(1, Relaxed);
-            let is_last = !swarm.forever && seed >= first + args.seeds;
+            let is_last = !swarm.forever && seed.wrapping_sub(first) >= args.seeds;
             if is_last || end.is_some_and(|end| Instant::now() >= end) {
                 return;
             }
@@ -164,5 +167,5 @@ fn many(args: &Args, bug: Option<Bug>) -> ExitCode {
         }
     });
     println!("{totals}");
-    ExitCode::from(u8::from(totals.has_failures()))
+    ExitCode::from(u8::from(!totals.have_passed()))
 }

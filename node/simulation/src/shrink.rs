@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use kraft_model::Bug;
 use kraft_simulation::{Setup, parts};
 
-use crate::clusters::{arguments, command, on_all_processors, promise, start};
+use crate::clusters::{arguments, command, on_threads, promise, start};
 
 const ATTEMPTS: u64 = 12;
 /// Numbers of faults to try, the best first.
@@ -18,17 +18,18 @@ const FAULTS: [usize; 8] = [0, 1, 2, 3, 5, 8, 13, 21];
 
 struct Shrinking {
     bug: Option<Bug>,
+    jobs: usize,
     promise: String,
     setup: Setup,
 }
 
-pub fn run(setup: Setup, bug: Option<Bug>) -> ExitCode {
+pub fn run(setup: Setup, bug: Option<Bug>, jobs: usize) -> ExitCode {
     let first = start(&setup, bug);
     if first.status.success() {
         println!("this run does not fail");
         return ExitCode::SUCCESS;
     }
-    let mut shrinking = Shrinking { bug, promise: promise(&first), setup };
+    let mut shrinking = Shrinking { bug, jobs, promise: promise(&first), setup };
     println!("{}", shrinking.promise);
     shrinking.leave_out(&parts());
     let mut fewer = FAULTS.into_iter();
@@ -58,7 +59,7 @@ impl Shrinking {
     fn attempt(&mut self, setup: Setup) -> bool {
         let (next, found) = (AtomicU64::new(0), Mutex::new(None));
         let is_found = || found.lock().unwrap_or_else(PoisonError::into_inner).is_some();
-        on_all_processors(|| {
+        on_threads(self.jobs, || {
             while !is_found() {
                 let variant = next.fetch_add(1, Relaxed);
                 if variant >= ATTEMPTS {
@@ -73,9 +74,15 @@ impl Shrinking {
             }
         });
         let found = found.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let is_found = found.is_some();
-        self.setup = found.unwrap_or_else(|| self.setup.clone());
-        is_found
+        let Some(simpler) = found else { return false };
+        self.setup = simpler;
+        eprintln!("simplest so far: {}", self.options());
+        true
+    }
+
+    /// They are quoted, because names of parts contain spaces.
+    fn options(&self) -> String {
+        format!("'{}'", arguments(&self.setup, self.bug).join("' '"))
     }
 
     /// Prints what happens in the simplest run.
@@ -85,7 +92,6 @@ impl Shrinking {
         let run = run.expect("this program can be started");
         let story = String::from_utf8_lossy(&run.stderr);
         println!("\n{story}{}", String::from_utf8_lossy(&run.stdout));
-        // Names of parts contain spaces.
-        println!("again: '{}'", arguments(&self.setup, self.bug).join("' '"));
+        println!("again: {}", self.options());
     }
 }

@@ -39,7 +39,7 @@ impl Default for Totals {
 
 /// Results and faults as `COUNT NAME, COUNT NAME`.
 pub fn list<K: AsRef<str>>(counts: &BTreeMap<K, u64>) -> String {
-    let is_result = |name: &str| RESULTS.contains(&name);
+    let is_result = |name: &str| RESULTS.contains(&name) || name.starts_with("records of ");
     let of = |wanted: bool| {
         let some = counts.iter().filter(move |(name, _)| is_result(name.as_ref()) == wanted);
         some.map(|(name, count)| format!("{count} {}", name.as_ref()))
@@ -58,8 +58,10 @@ impl Totals {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn has_failures(&self) -> bool {
-        self.lock().failures > 0
+    /// Without any cluster nothing is shown.
+    pub fn have_passed(&self) -> bool {
+        let state = self.lock();
+        state.clusters > 0 && state.failures == 0
     }
 
     /// `options` repeat the run.

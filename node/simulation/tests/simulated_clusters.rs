@@ -18,6 +18,31 @@ fn no_cluster_breaks_a_promise() {
 }
 
 #[test]
+fn no_cluster_is_no_success() {
+    assert!(!run(&["--seeds", "0"]).status.success());
+}
+
+#[test]
+fn the_clients_of_each_feature_get_work_done() {
+    let mut idle = vec![
+        "records of consumer groups",
+        "records of streams groups",
+        "records of share groups",
+        "records of fixtures",
+        "skips of time",
+    ];
+    for seed in 0..100 {
+        let totals =
+            text(&run(&["--seed", &seed.to_string(), "--faults", "0", "--steps", "3000"]).stdout);
+        idle.retain(|name| !totals.contains(name) || totals.contains(&format!(" 0 {name}")));
+        if idle.is_empty() {
+            return;
+        }
+    }
+    panic!("no cluster has {idle:?}");
+}
+
+#[test]
 fn a_seed_repeats_the_same_run() {
     let run = || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-simulation"));

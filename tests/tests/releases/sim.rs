@@ -52,6 +52,12 @@ fn a_story_has_the_numbers_of_its_faults_and_they_can_be_left_out() {
     assert!(violation["steps"].as_u64() > Some(0), "{violation}");
     assert!(violation["profile"].to_string().contains("brokers"), "{violation}");
     assert!(violation["story"].to_string().contains("fault 1 is due"), "{violation}");
+    let local = Local::empty();
+    let as_text =
+        local.command(&words(&format!("sim {again}"))).env("PATH", simulation_dir()).output();
+    let as_text = printed(&as_text.expect("kraft runs"));
+    let hint = as_text.lines().find_map(|line| line.strip_prefix("again: kraft sim "));
+    assert_eq!(report(hint.expect("a command"), 3)["violations"][0]["how"], violation["how"]);
     let without = printed(&sim(&Local::empty(), &format!("{again} --without-strikes 1")));
     assert!(without.contains("violations") && !without.contains("fault 1 is due"), "{without}");
 }

@@ -29,8 +29,8 @@ const DEFAULT_STEPS: u64 = 10_000;
 /// With the same build, a seed always gives the same run. This needs the program kraft-simulation,
 /// beside kraft or in PATH.
 ///
-/// JSON: {seeds, steps, seconds, simulated_seconds, acknowledged, shown, committed, faults: [[name,
-/// count]], violations: [{seed, steps, property, how, profile, story}]}; with --mutate and without
+/// JSON: {seeds, steps, seconds, simulated_seconds, acknowledged, shown, committed, workloads:
+/// [[name, count]], faults: [[name, count]], violations: [{seed, steps, property, how, profile, story}]}; with --mutate and without
 /// --seed [{mutation, fate, seeds, steps, seconds, seed, property, how, as_expected}]. The exit code is
 /// 3 if an invariant is violated, or with --mutate if the result for a bug is not the expected one.
 #[derive(Debug, clap::Args)]
@@ -58,7 +58,7 @@ pub struct SimArgs {
     /// Only the faults that matter for this subject [default: wide, which has all]
     #[arg(long, value_name = "NAME", value_parser = PossibleValuesParser::new(faults::aims()))]
     aim: Option<String>,
-    /// Simplify the first run that fails, and save its story
+    /// Simplify the first run that fails, and save its story. This takes minutes
     #[arg(long)]
     shrink: bool,
     /// The file for the story of --shrink [default: kraft-sim-SEED.txt]
@@ -90,6 +90,21 @@ impl SimArgs {
         let strikes = self.without_strikes.iter().map(|number| format!("--without=fault {number}"));
         let without = parts.into_iter().map(|part| format!("--without={part}")).chain(strikes);
         steps.map(|steps| format!("--steps={steps}")).into_iter().chain(without).collect()
+    }
+
+    /// The options that a run needs besides its seed, each behind a space.
+    fn repeating(&self) -> String {
+        let strikes: Vec<_> = self.without_strikes.iter().map(u32::to_string).collect();
+        let options = [
+            ("steps", self.steps.map(|steps| steps.to_string())),
+            ("mutate", self.mutate.clone()),
+            ("aim", self.aim.clone()),
+            ("without", Some(self.without.join(","))),
+            ("without-strikes", Some(strikes.join(","))),
+        ];
+        let given = options.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        let given = given.filter(|(_, value)| !value.is_empty());
+        given.map(|(name, value)| format!(" --{name} {value}")).collect::<Vec<_>>().concat()
     }
 
     fn seeds(&self, default: u64) -> std::ops::Range<u64> {
@@ -130,12 +145,15 @@ pub fn run(args: &SimArgs) -> Result<(), Failure> {
         shrink(args, &simulator, failed, bug)?;
     }
     let report = Report::of(runs, began.elapsed());
-    args.answer(&report, Report::text)?;
+    args.answer(&report, |report| report.text(&args.repeating()))?;
     if report.is_violated() { Err(Failure::Violation) } else { Ok(()) }
 }
 
 fn many(args: &SimArgs, simulator: &Simulator) -> Result<Vec<Run>, Failure> {
     let seeds = args.seeds(DEFAULT_SEEDS);
+    if seeds.is_empty() {
+        return Err(Failure::usage("there is no cluster to simulate").next("raise --seeds"));
+    }
     let mut progress = Progress::counting("seeds", Some(seeds.end - seeds.start));
     let mut count = 0;
     let runs = simulator.run_each(seeds, None, |_| {

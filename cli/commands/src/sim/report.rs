@@ -25,6 +25,8 @@ pub struct Report {
     shown: u64,
     /// Committed records of the metadata log.
     committed: u64,
+    /// Records of groups and fixtures, which only some clusters have.
+    workloads: Vec<(String, u64)>,
     faults: Vec<(String, u64)>,
     violations: Vec<Violation>,
 }
@@ -57,6 +59,8 @@ impl Report {
         for (name, count) in runs.iter().flat_map(|run| &run.counts) {
             *sums.entry(faults::reported_as(name).to_owned()).or_default() += count;
         }
+        let (workloads, mut sums): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            sums.into_iter().partition(|(name, _)| name.starts_with("records of "));
         let mut take = |name: &str| sums.remove(name).unwrap_or(0);
         Report {
             seeds: runs.len() as u64,
@@ -66,6 +70,7 @@ impl Report {
             acknowledged: take("acknowledged records"),
             shown: take("read records"),
             committed: take("metadata records"),
+            workloads: workloads.into_iter().collect(),
             faults: sums.into_iter().collect(),
             violations: runs.into_iter().filter_map(Violation::of).collect(),
         }
@@ -75,9 +80,11 @@ impl Report {
         !self.violations.is_empty()
     }
 
-    pub fn text(&self) -> String {
-        let rows = self.faults.iter().map(|(name, count)| vec![name.clone(), grouped(*count)]);
-        let mut text = table(&["fault", "times"], rows).trim_end().to_owned();
+    /// `options` repeat a run, together with its seed.
+    pub fn text(&self, options: &str) -> String {
+        let happened = self.faults.iter().chain(&self.workloads).filter(|(_, count)| *count > 0);
+        let rows = happened.map(|(name, count)| vec![name.clone(), grouped(*count)]);
+        let mut text = table(&["fault or workload", "count"], rows).trim_end().to_owned();
         // Writing to a String cannot fail.
         let _ = writeln!(
             text,
@@ -96,9 +103,10 @@ impl Report {
             for line in &story[story.len().saturating_sub(SHOWN_LINES)..] {
                 let _ = writeln!(text, "  {line}");
             }
+            let _ = writeln!(text, "again: kraft sim --seed {seed}{options}");
         }
         text + match self.is_violated() {
-            true => "\n'kraft sim --seed S' repeats a run, and --shrink simplifies it",
+            true => "\n--shrink simplifies a run",
             false => "no promise was broken",
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::env;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc;
 use std::thread;
@@ -64,16 +64,20 @@ impl Simulator {
         Ok(Simulator { program, options, threads: threads.unwrap_or(1).max(1) })
     }
 
-    fn start(&self, seed: u64, bug: Option<Bug>, mode: &str) -> Result<Output, Failure> {
+    fn command(&self, seed: u64, bug: Option<Bug>) -> Command {
         let mut command = Command::new(&self.program);
-        command.arg(format!("--seed={seed}")).arg(mode).args(&self.options);
+        command.arg(format!("--seed={seed}")).args(&self.options);
         command.args(bug.map(|bug| format!("--bug={}", bug.name())));
         command.env("KRAFT_LOG", "kraft_simulation=info").env("NO_COLOR", "1");
+        command
+    }
+
+    fn output(&self, command: &mut Command) -> Result<Output, Failure> {
         command.output().doing(|| format!("cannot run {}", self.program.display()))
     }
 
     pub fn run(&self, seed: u64, bug: Option<Bug>) -> Result<Run, Failure> {
-        let output = self.start(seed, bug, "--json")?;
+        let output = self.output(self.command(seed, bug).arg("--json"))?;
         let log = String::from_utf8_lossy(&output.stderr);
         let mut run: Run = serde_json::from_slice(&output.stdout).map_err(|_| {
             let lines = || log.lines().filter(|line| !line.is_empty());
@@ -124,7 +128,10 @@ impl Simulator {
 
     /// The story of the simplest run that fails like this one. It ends with the options that repeat it.
     pub fn shrink(&self, seed: u64, bug: Option<Bug>) -> Result<String, Failure> {
-        let output = self.start(seed, bug, "--shrink")?;
+        let mut command = self.command(seed, bug);
+        command.arg("--shrink").arg(format!("--jobs={}", self.threads));
+        // It reports its progress there.
+        let output = self.output(command.stderr(Stdio::inherit()))?;
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 }

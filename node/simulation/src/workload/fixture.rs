@@ -9,7 +9,7 @@ use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{BatchBuilder, Codec, Identity, RecordBatch};
 use tokio::time::sleep;
 
-use super::{Workload, consumer, create, pause, producer, retry};
+use super::{Workload, consumer, count, create, pause, producer, retry};
 use crate::clock;
 use crate::history::{History, Value};
 
@@ -99,6 +99,7 @@ async fn load(client: &Client, history: &mut History, shared: &Workload) -> Parc
             }
         }
         history.acknowledge(parcel.values.iter().copied());
+        count(shared, "records of fixtures", parcel.values.len() as i64);
         let Some(next) = next else { return parcel };
         parcel = next;
         pause(shared, 100).await;

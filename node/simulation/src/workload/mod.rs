@@ -32,6 +32,7 @@ use std::time::Duration;
 use kraft_client::{Client, ClientError, ClientOptions, NewTopic};
 use tokio::time::sleep;
 
+use crate::Counts;
 use crate::history::History;
 use crate::judge::Judge;
 use crate::setup::Setup;
@@ -71,6 +72,8 @@ pub struct Shared {
     slowness: u64,
     pub has_busy_administrators: bool,
     pub history: History,
+    /// What the clients of some runs have done, so that totals show a client that does nothing.
+    pub done: Counts,
     /// No new records.
     pub is_over: bool,
     /// Since when a writer waits for the acknowledgement of each partition.
@@ -90,6 +93,7 @@ impl Shared {
             slowness: shape.slowness,
             has_busy_administrators: shape.has_busy_administrators,
             history: History::default(),
+            done: Counts::new(),
             is_over: false,
             waiting: BTreeMap::new(),
             running: Vec::new(),
@@ -111,6 +115,10 @@ fn start(shared: &Workload, client: impl Future<Output = ()> + 'static) {
         let at = running.iter().position(|other| *other == name);
         running.remove(at.expect("it was added above"));
     });
+}
+
+fn count(shared: &Workload, name: &'static str, more: i64) {
+    *shared.borrow_mut().done.entry(name).or_default() += more.unsigned_abs();
 }
 
 /// A writer rests, in the busiest clusters for up to `most_ms`.
@@ -219,10 +227,7 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
             skipped_time::run(client("skipper"), orders_dir(), shape.nodes(), Rc::clone(&shared));
         start(&shared, skips);
     }
-    let has_group = is_chosen("groups");
-    if has_group {
-        groups::start(&client("member"), &shared);
-    }
+    let group = is_chosen("groups").then(|| groups::start(&client("member"), &shared));
     for broker in &addresses {
         actix_rt::spawn(metadata::run(broker.clone(), Rc::clone(&shared)));
     }
@@ -258,8 +263,9 @@ pub async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, shared: W
     if let Some(queue) = queue {
         queue.finishes(&ends).await;
     }
-    if has_group {
+    if let Some(records) = group {
         groups::finishes(&admin, &ends).await;
+        count(&shared, records, ends.values().sum());
     }
     let judge = Rc::clone(&shared.borrow().judge);
     while !judge.is_whole() {

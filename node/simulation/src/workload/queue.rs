@@ -10,7 +10,7 @@ use kraft_model::share::Verdict;
 use tokio::time::sleep;
 
 use super::consumer::for_each_record;
-use super::{Ends, TOPIC, Workload, retry};
+use super::{Ends, TOPIC, Workload, count, retry};
 
 const GROUP: &str = "workers";
 const MEMBERS: u8 = 2;
@@ -113,6 +113,7 @@ impl Queue {
                 ));
             }
             tracing::info!(partition, from, end, "the share group has finished");
+            count(&self.shared, "records of share groups", end - from);
         }
     }
 

@@ -8,7 +8,7 @@ use kraft_client::{Client, ClientError, NewTopic};
 use kraft_node::faults::{Chore, Done, Orders};
 use tokio::time::sleep;
 
-use super::{Workload, create, producer, retry};
+use super::{Workload, count, create, producer, retry};
 use crate::history::History;
 
 const TOPIC: &str = "perishable";
@@ -82,6 +82,7 @@ impl Operator {
         let ends = self.chore(Chore::Logs).await.into_iter().flat_map(|done| done.ends).collect();
         self.chore(Chore::Members { by_ms: SKIP_MS as u64 }).await;
         tracing::info!("time is skipped");
+        count(&self.shared, "skips of time", 1);
         self.orders.skip(kraft_storage::clock::now_ms(), SKIP_MS, ends);
         for chore in [Chore::Transactions, Chore::Offsets, Chore::Logs] {
             self.chore(chore).await;

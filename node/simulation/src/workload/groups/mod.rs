@@ -33,8 +33,8 @@ enum Protocol {
     Streams,
 }
 
-/// Starts the members, and a client that watches their offsets.
-pub fn start(client: &Client, shared: &Workload) {
+/// Starts the members, and a client that watches their offsets. Returns the name of their records in the totals.
+pub fn start(client: &Client, shared: &Workload) -> &'static str {
     let protocols = match fastrand::u8(..4) {
         0 => vec![Protocol::Classic],
         1 => vec![Protocol::Consumer],
@@ -48,6 +48,10 @@ pub fn start(client: &Client, shared: &Workload) {
         actix_rt::spawn(member);
     }
     actix_rt::spawn(watch(client.clone(), Rc::clone(shared)));
+    match protocols[..] {
+        [Protocol::Streams] => "records of streams groups",
+        _ => "records of consumer groups",
+    }
 }
 
 /// A member's processes, one after the other. Each joins, works for a while, and leaves or dies.
