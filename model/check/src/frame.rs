@@ -76,6 +76,19 @@ pub(crate) fn rule_of<M: Model>(invariants: &[Invariant<M>], property: &str) -> 
     invariants.iter().find(|(name, ..)| *name == property).map_or("", |(.., rule)| rule)
 }
 
+/// The end of the bounds of a model that begins after these actions.
+pub(crate) fn after_given<A>(prelude: &[A]) -> String {
+    match prelude.len() {
+        0 => String::new(),
+        count => format!(", after {count} given steps"),
+    }
+}
+
+/// The first step of a counterexample, behind the given ones that have led to its state.
+pub(crate) fn behind_given(prelude: impl Iterator<Item = String>, step: String) -> String {
+    prelude.map(|given| format!("(given) {given}\n")).chain([step]).collect()
+}
+
 /// The end of a model's bounds: nothing for the newest format level, which a new release changes.
 pub(crate) fn old_level(level: kraft_model::metadata::FormatLevel) -> String {
     let is_newest = level == kraft_model::metadata::FormatLevel::NEWEST;

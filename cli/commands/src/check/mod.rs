@@ -24,7 +24,7 @@ use serde::Serialize;
 /// JSON: [{model, bounds, tier, mutation, unique, generated, depth, seconds, collision_chance,
 /// verdict, reached, missed, violated, rule, trace, actions, first_steps}]. 'verdict' is holds, violated,
 /// vacuous (a required state was not reached) or unfinished. The exit code is 3 if an invariant is
-/// violated, or with --mutate if the result for a bug is not the expected one.
+/// violated or a model is vacuous or unfinished; with --mutate if the result for a bug is not the expected one.
 #[derive(Debug, clap::Args)]
 pub struct CheckArgs {
     /// The models to check, or with --mutate those that must find the bug [default: all of the
@@ -33,8 +33,8 @@ pub struct CheckArgs {
     /// List the models and the mutations with their bounds
     #[arg(long)]
     list: bool,
-    /// The models to check: quick takes a few minutes on two cores, full half an hour, deep two
-    /// hours
+    /// The models to check: quick takes a few minutes on two cores, full half an hour, deep
+    /// many hours
     #[arg(long, value_enum, default_value_t = TierArg::Quick)]
     tier: TierArg,
     /// Stop a model after about this number of generated states
@@ -49,7 +49,8 @@ pub struct CheckArgs {
     /// Also write a report to this file: JUnit XML if the name ends in .xml, otherwise JSON
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Replay the counterexamples in a JSON report instead of searching
+    /// Replay the counterexamples in a JSON report instead of searching. The exit code is 0 if all
+    /// of them still violate their invariants, otherwise 1
     #[arg(long, value_name = "FILE", conflicts_with_all = ["models", "mutate", "report", "list"])]
     replay: Option<PathBuf>,
     /// Explore the states of one model in a browser instead of checking it. With --replay it begins
@@ -79,7 +80,12 @@ impl From<TierArg> for Tier {
 
 pub fn run(args: &CheckArgs) -> Result<(), Failure> {
     if args.list {
-        return args.output.answer(&list(), |all| list_table(all));
+        let mut all = list();
+        if !args.models.is_empty() {
+            configurations(args)?;
+            all.retain(|it| args.models.iter().any(|name| name == it.judge));
+        }
+        return args.output.answer(&all, |all| list_table(all));
     }
     if let Some(file) = &args.replay {
         return replay(args, file);
@@ -93,13 +99,15 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
     }
     let threads = args.threads.unwrap_or_else(run::cores).max(1);
     let mut outcomes = run::all(&jobs, threads, args.states.unwrap_or(usize::MAX));
-    if let Some(path) = &args.report {
+    let written = args.report.as_deref().map_or(Ok(()), |path| {
         for (job, outcome) in jobs.iter().zip(&mut outcomes) {
             outcome.first_steps = job.first_steps();
         }
-        report(path, &outcomes)?;
-    }
+        report(path, &outcomes)
+    });
+    // A long search is not lost with its report.
     args.output.answer(&outcomes, |outcomes| show::outcomes(outcomes))?;
+    written?;
     if outcomes.iter().all(|outcome| outcome.as_expected) {
         Ok(())
     } else {
@@ -190,13 +198,18 @@ fn mutations(asked: &str, models: &[String]) -> Result<Vec<Mutation>, Failure> {
     let is_asked = |it: &Mutation| asked == "all" || it.bug.name() == asked;
     let chosen: Vec<_> = all.iter().filter(|it| is_asked(it) && is_searched(it)).copied().collect();
     if chosen.is_empty() {
+        let judges: Vec<_> = all.iter().filter(|it| is_asked(it)).map(|it| it.model).collect();
         let names: Vec<_> = all.iter().map(|it| it.bug.name()).collect();
-        let known = Bug::ALL.iter().any(|bug| bug.name() == asked);
-        let problem = match known {
-            true => format!("these models do not search for the mutation '{asked}'"),
-            false => format!("there is no mutation '{asked}'"),
-        };
-        return Err(Failure::usage(problem).next(format!("they are: {}", names.join(", "))));
+        return Err(if !judges.is_empty() && asked != "all" {
+            Failure::usage(format!("these models do not search for the mutation '{asked}'"))
+                .next(format!("name none, or one of: {}", judges.join(", ")))
+        } else if Bug::ALL.iter().any(|bug| bug.name() == asked) {
+            Failure::usage(format!("no model searches for the mutation '{asked}'"))
+                .next(format!("simulate clusters with it: kraft sim --mutate {asked}"))
+        } else {
+            Failure::usage(format!("there is no mutation '{asked}' for these models"))
+                .next(format!("they are: {}", names.join(", ")))
+        });
     }
     Ok(chosen)
 }
@@ -213,6 +226,17 @@ mod tests {
         assert_eq!(count("no-such", &[]), None);
         assert_eq!(count("vote-twice", &["quorum".to_owned()]), Some(1));
         assert_eq!(count("vote-twice", &["controller".to_owned()]), None);
+    }
+
+    #[test]
+    fn a_counterexample_begins_with_the_given_steps_of_its_model() {
+        for bug in ["successor-unflushed", "deletion-hides-rollback"] {
+            let searches = mutations(bug, &[]).expect("a model searches for the bug");
+            let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
+            let trace = run::all(&jobs, 1, usize::MAX).remove(0).trace;
+            let given: Vec<_> = trace.iter().map(|step| step.starts_with("(given) ")).collect();
+            assert!(given[0] && !given[1..].contains(&true), "{trace:?}");
+        }
     }
 
     #[test]

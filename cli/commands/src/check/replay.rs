@@ -38,7 +38,8 @@ pub struct Replay {
 pub fn read(file: &Path) -> Result<Vec<Recorded>, Failure> {
     let text = std::fs::read_to_string(file).doing(|| format!("cannot read {}", file.display()))?;
     let mut recorded: Vec<Recorded> = serde_json::from_str(&text).map_err(|error| {
-        Failure::new(format!("{} is not a report of 'kraft check'", file.display())).because(error)
+        Failure::new(format!("{} is not a JSON report of 'kraft check'", file.display()))
+            .because(error)
     })?;
     recorded.retain(|it| it.violated.is_some());
     if recorded.is_empty() {

@@ -3,9 +3,10 @@
 use std::fmt::Write;
 
 use kraft_model::log::Log;
+use stateright::Model;
 
 use crate::Checked;
-use crate::frame::rule_of;
+use crate::frame::{after_given, behind_given, rule_of};
 
 use super::DamageModel;
 use super::actions::{Action, Harm};
@@ -25,14 +26,16 @@ impl Checked for DamageModel {
             0 => String::new(),
             _ => format!(", {resends} resends, {holes} damaged records"),
         };
+        let given = after_given(self.prelude);
         format!(
             "{BROKERS} brokers, 2 partitions, min.insync.replicas {min_isr}, {appends} records, {leader_epochs} leader \
-             epochs, {stops} stops, {harms} lost logs, {deletions} deletions{more}"
+             epochs, {stops} stops, {harms} lost logs, {deletions} deletions{more}{given}"
         )
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
-        let mut text = sentence(*action);
+        let given = self.prelude.iter().filter(|_| self.init_states().contains(before));
+        let mut text = behind_given(given.copied().map(sentence), sentence(*action));
         for (index, (was, now)) in before.brokers.iter().zip(&after.brokers).enumerate() {
             if broker(was) != broker(now) {
                 let _ = write!(text, "\nbroker {index}: {} -> {}", broker(was), broker(now));

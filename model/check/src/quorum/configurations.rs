@@ -242,7 +242,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(DESCRIBED), Tier::Quick),
         configuration!(QuorumModel::<3>::new(WIDE), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_LOSS), Tier::Full),
-        configuration!(QuorumModel::<3>::new(DEEP_NET_TWICE), Tier::Full),
+        configuration!(QuorumModel::<3>::new(DEEP_NET_TWICE), Tier::Deep),
         configuration!(QuorumModel::<3>::new(DEEP_NET_CALM), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET), Tier::Deep),
         configuration!(QuorumModel::<3>::new(LIES_FULL), Tier::Full),

@@ -1,6 +1,7 @@
 //! The model's name, its bounds and its steps in words.
 
 use crate::Checked;
+use crate::frame::{after_given, behind_given, old_level};
 
 use super::controller::{BROKERS, MIN_ISR};
 use super::state::{Budget, State};
@@ -22,17 +23,18 @@ impl Checked for ReplicaModel {
             count => format!(", {count} late appends of a coordinator"),
         };
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
-        let level = crate::frame::old_level(self.level);
+        let (level, given) = (old_level(self.level), after_given(self.prelude));
         format!(
             "{BROKERS} brokers, 1 partition, min.insync.replicas {MIN_ISR}, {appends} records, \
              {leader_epochs} leader epochs, {fences} fencings, {silences} silent followers, \
              {clean_stops} stops that lose nothing, {lossy_stops} power failures, {resends} resends, \
-             fetches {fetches}, acknowledged from the {flush}{late}{fresh}{level}"
+             fetches {fetches}, acknowledged from the {flush}{late}{fresh}{level}{given}"
         )
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
-        describe::step(before, *action, after)
+        let given = self.prelude.iter().filter(|_| *before == self.initial());
+        behind_given(given.copied().map(describe::sentence), describe::step(before, *action, after))
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

@@ -28,7 +28,7 @@ pub(super) fn step(before: &State, action: Action, after: &State) -> String {
     text
 }
 
-fn sentence(action: Action) -> String {
+pub(super) fn sentence(action: Action) -> String {
     match action {
         Action::Append { leader } => format!("a client sends a record to broker {leader}"),
         Action::Resend { leader } => {
