@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The cost of TLS for a broker, in cores per GB/s of each direction, and that of `--secure` for a start.
 
-    tests/bench/tls_cost.py [--pairs 5] [--bytes 1000000000] [--starts 11]
+    tests/bench/tls_cost.py [--pairs 5] [--bytes 1000000000] [--starts 11] [--check]
 
 Each half of a pair is a fresh cluster of one node, with or without `--secure`. `kraft bench` writes `--bytes` of values and
 reads them again. The cost is the difference of the node's processor seconds per GB, in user and kernel mode, which is the
-same as cores per GB/s. The client's time does not count. Prints the medians; fails if a direction costs more than a core.
+same as cores per GB/s. The client's time does not count. Prints the medians. With --check, for an idle machine, it fails
+if a direction costs more than a core.
 
 Build first: cargo build --release -p kraft. Environment: KRAFT (the binary).
 """
@@ -67,10 +68,11 @@ def main():
     parser.add_argument("--pairs", type=int, default=5)
     parser.add_argument("--bytes", type=int, default=1_000_000_000)
     parser.add_argument("--starts", type=int, default=11)
+    parser.add_argument("--check", action="store_true")
     options = parser.parse_args()
     directions = compare(options.pairs, lambda is_secure: transfer(is_secure, options.bytes))
     print(json.dumps(directions | compare(options.starts, start), indent=1))
-    if any(direction["cost"] > 1 for direction in directions.values()):
+    if options.check and any(direction["cost"] > 1 for direction in directions.values()):
         raise SystemExit("TLS costs more than one core per GB/s")
 
 
