@@ -232,7 +232,7 @@ def first_steps(outcomes):
 def page(asked):
     parts = ["# Results of all checks\n",
              "`tables.py` writes this page from the reports of [the checkers](../../../docs/internals/checking.md). The seconds are "
-             "those of one thread on a shared machine with two cores, and up to 50% above those of an idle one. "
+             "those of one thread on a shared machine with two cores, and can be several times those of an idle one. "
              "`quorum-deep-net` needs 5 GB of memory.\n",
              "## Models, checked completely within their bounds\n"]
     parts.append(models(checked(asked)) + "\n")
