@@ -80,12 +80,7 @@ impl From<TierArg> for Tier {
 
 pub fn run(args: &CheckArgs) -> Result<(), Failure> {
     if args.list {
-        let mut all = list();
-        if !args.models.is_empty() {
-            configurations(args)?;
-            all.retain(|it| args.models.iter().any(|name| name == it.judge));
-        }
-        return args.output.answer(&all, |all| list_table(all));
+        return args.output.answer(&list(), |all| list_table(all));
     }
     if let Some(file) = &args.replay {
         return replay(args, file);
