@@ -114,7 +114,7 @@ CASES = {
     **python("share_never_accepts", "endless-repeats", output=FILE),
     # Those of tests/mistakes that break a promise.
     **python("acks_one", "lost-results"),
-    **python("slow_poll", "endless-repeats"),
+    **python("slow_poll", "endless-repeats", "reads-all-again"),
     **python("no_abort", "lost-results", "stalled-partition", promise=ONCE),
     **python("read_uncommitted", "aborted-results", input="aborted"),
     **python("reset_latest", "lost-results", "stalled-partition"),

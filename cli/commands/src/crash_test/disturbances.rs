@@ -206,12 +206,17 @@ impl Script<'_> {
         Ok(())
     }
 
-    /// Returns whether it has joined its group.
-    async fn add_copy(&mut self) -> Result<bool, Failure> {
+    /// Returns whether it has joined its group. On a busy machine the first copy may join again under a new name, so
+    /// `is_beside` wants more members than before.
+    async fn add_copy(&mut self, is_beside: bool) -> Result<bool, Failure> {
+        let present =
+            |it: &Trial<'_>| it.run.activity.members.values().filter(|is_in| **is_in).count();
+        let others = if is_beside { present(&self.trial).max(1) } else { 0 };
         let (pace, exits, members) =
             (self.trial.feeder.pace, self.trial.run.exits, self.trial.run.activity.members.len());
         let has_failed = |it: &Trial<'_>| it.run.exits >= exits + 2;
-        let has_joined = |it: &Trial<'_>| it.run.activity.members.len() > members;
+        let has_joined =
+            |it: &Trial<'_>| it.run.activity.members.len() > members && present(it) > others;
         self.trial.feeder.pace = Pace::Stopped;
         self.trial.start(Second)?;
         let patience = self.trial.args.patience;
@@ -236,7 +241,7 @@ impl Script<'_> {
     }
 
     async fn second_copy(&mut self) -> Result<(), Failure> {
-        if self.add_copy().await? {
+        if self.add_copy(true).await? {
             self.trial.pass(self.period() + 2 * SECOND).await?;
             self.trial.feeder.burst(0.5).await?;
             self.trial.pass(LOOK).await?;
@@ -248,7 +253,7 @@ impl Script<'_> {
         self.await_load(true).await?;
         self.trial.set_frozen(First, true);
         self.trial.skip_frozen_time().await;
-        if self.add_copy().await? {
+        if self.add_copy(false).await? {
             let changes = self.trial.output_changes;
             self.trial.wait(4 * SECOND, &|it| it.output_changes > changes).await?;
             self.trial.pass(SECOND).await?;

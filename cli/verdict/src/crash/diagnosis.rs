@@ -61,7 +61,7 @@ fn by_report(harm: HarmKind, run: &Run) -> Option<Diagnosis> {
             "it releases the records of its share group, or never acknowledges them",
             "acknowledge with ACCEPT after the processing, and with REJECT what can never succeed",
         ),
-        EndlessRepeats | DuplicateResults
+        EndlessRepeats | DuplicateResults | ReadsAllAgain
             if run.scenario.is_calm() && (has(Kind::SlowMember) || has(Kind::PollInterval)) =>
         {
             SLOW_POLL
