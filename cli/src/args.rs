@@ -6,7 +6,8 @@ mod pages;
 
 use std::ffi::OsString;
 
-use clap::{FromArgMatches, Subcommand};
+use clap::error::{ContextKind, ErrorKind};
+use clap::{ArgMatches, FromArgMatches, Subcommand};
 use kraft_admin::report::Failure;
 use kraft_commands::{
     acls, balance, bench, brokers, check, clock, completion, configs, consume, control, crash_test,
@@ -89,8 +90,32 @@ pub enum Command {
 
 /// The command in these words. Ends the process if they are wrong, or ask for help.
 pub fn parse(words: impl IntoIterator<Item = OsString>) -> Command {
-    let matches = help::command().get_matches_from(words);
+    let matches = matches(words.into_iter().collect()).unwrap_or_else(|error| error.exit());
     Command::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+}
+
+/// Other tools write `--topic orders` where kraft has only the name.
+fn matches(mut words: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
+    let error = match help::command().try_get_matches_from(&words) {
+        Err(error) if error.kind() == ErrorKind::UnknownArgument => error,
+        result => return result,
+    };
+    let unknown = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    let is_habit = match words.get(1).and_then(|it| it.to_str()) {
+        Some("topics" | "topic" | "produce" | "consume" | "tail") => {
+            ["--topic", "-t"].contains(&&*unknown)
+        }
+        Some("groups" | "group") => ["--group", "-g"].contains(&&*unknown),
+        _ => false,
+    };
+    let name_in = |word: &OsString| match word.to_str()?.strip_prefix(&unknown)? {
+        "" => Some(None),
+        rest => Some(Some(OsString::from(rest.strip_prefix('=')?))),
+    };
+    let found = words.iter().enumerate().find_map(|(at, word)| Some((at, name_in(word)?)));
+    let Some((at, name)) = found.filter(|_| is_habit) else { return Err(error) };
+    words.splice(at..=at, name);
+    matches(words)
 }
 
 impl Command {
@@ -161,7 +186,7 @@ mod tests {
 
     fn is_understood(form: &str) -> bool {
         let words = std::iter::once("kraft").chain(form.split(' '));
-        help::command().try_get_matches_from(words).is_ok()
+        matches(words.map(OsString::from).collect()).is_ok()
     }
 
     #[test]
@@ -176,6 +201,15 @@ mod tests {
             "up --detach --topic orders:3 --topic payments --output json",
             "up --ephemeral --combined 1 --output json",
             "run -- true",
+            "run --combined 1 pytest -x --verify",
+            "topics create --topic t -c retention.ms=1d -b h:1",
+            "topics ls",
+            "consume -t t --topic=u -c 5 -K :",
+            "produce t --csv -Z",
+            "groups describe --group g",
+            "groups reset-offsets g --topic t:0,1 --to-datetime -1d",
+            "transactions abort orders-3 --start-offset 512",
+            "down --delete",
             "run --combined 1 --topic orders:3 --set log.flush=before-ack --verify -- sh -c true",
             "status --output json --dir d",
             "run --docker-api -- mvn test",
@@ -266,6 +300,8 @@ mod tests {
             "up --ephemeral --detach",
             "run",
             "run --docker-api --combined 1 -- true",
+            "run --combind 1 pytest",
+            "produce t --json --csv",
             "node",
             "kill",
             "kill --leader orders/x",

@@ -47,6 +47,9 @@ async function search(page, produce) {
   await find({ value: 'ße 1' }, /^100 messages found in the oldest/)
   await press(page, 'Search on')
   await page.getByText(/^125 messages found in all 251 records/).waitFor()
+  await find({ value: 'GRÖßE 0', key: 'KEY-1' }, /^55 messages found in all/)
+  await page.getByLabel('match case').check()
+  await find({ key: 'KEY-1' }, /^0 messages found in all/)
 }
 
 async function resetAndTrim(page, kraft, url) {
@@ -121,7 +124,7 @@ async function slowBrokersAndOddMessages(page, kraft, produce, url) {
   await page.goto(`${url}/#topics/late`)
   const [{ key }] = await (await fetch(`${url}/topics/late/messages`)).json()
   assert.deepEqual(key, { text: '\u0000\u0001', bytes: 2 })
-  await page.getByText('\\x00\\x01').click()
+  await page.getByText('0x0001').click()
   await page.getByText('"id": 12345678901234567891').waitFor()
 }
 

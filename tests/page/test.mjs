@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { dailyWork } from './daily.mjs'
+import { records } from './records.mjs'
 
 const { KRAFT, CHROMIUM, MODULES } = process.env
 const { chromium } = createRequire(join(MODULES, 'package.json'))('playwright-core')
@@ -159,6 +160,7 @@ try {
   const { page: url } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
   await killUnderLoad(url)
   await writeAndRead(url)
+  await records(await open(url), url, kraft, produce, join(work, 'cluster'))
   await onlyLook()
   await travel(url)
   await pauseAndHold(url)

@@ -179,7 +179,9 @@ fn javas_login(value: Values<'_>) -> Result<Option<Login>, Invalid> {
 fn client_section() -> Result<Option<Vec<Jaas>>, String> {
     let java = JavaOptions::of_variables(|name| std::env::var(name).ok());
     let Some(path) = java.property(JaasFile::PROPERTY).map(JaasFile::path) else { return Ok(None) };
-    let bytes = std::fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+    let bytes = kraft_platform::FileLimit::SETTINGS
+        .read(path)
+        .map_err(|error| format!("cannot read {path}: {error}"))?;
     let file = JaasFile::parse(&bytes, &java);
     let modules = file.and_then(|file| file.first_of(&["KafkaClient"]).map(<[_]>::to_vec));
     modules.map(Some).map_err(|why| format!("{path}: {why}"))

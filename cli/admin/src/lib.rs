@@ -2,7 +2,8 @@
 //!
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
 //! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
-//! [`placement`] plans and moves replicas, and [`health`] finds what is wrong.
+//! [`placement`] plans and moves replicas, and [`health`] finds what is wrong. [`input`] reads files, and [`reading`]
+//! topics.
 
 #![warn(unreachable_pub)]
 
@@ -11,13 +12,16 @@ pub mod delay;
 pub mod fixture;
 pub mod health;
 pub mod ids;
+pub mod input;
 pub mod moment;
 pub mod output;
 pub mod pattern;
 pub mod placement;
 pub mod quorum;
+pub mod reading;
 pub mod report;
 pub mod requests;
+pub mod signals;
 pub mod visible;
 
 use std::future::Future;
@@ -51,4 +55,11 @@ pub fn key_value(text: &str) -> Result<(String, String), String> {
         }
         _ => Err(format!("'{text}' is not KEY=VALUE")),
     }
+}
+
+/// As [`key_value`], for a configuration. A time may have a unit: `retention.ms=1d`.
+pub fn config_value(text: &str) -> Result<(String, String), String> {
+    let (key, value) = key_value(text)?;
+    let ms = moment::duration_ms(value.trim()).filter(|_| key.ends_with(".ms"));
+    Ok((key, ms.map_or(value, |ms| ms.to_string())))
 }

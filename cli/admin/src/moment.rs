@@ -1,4 +1,4 @@
-//! Points in time, as people write and read them. All are in UTC.
+//! Points in time, as people write and read them.  Without a zone they are in UTC.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -11,7 +11,7 @@ pub fn now_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// `10s`, `5m`, `2h` or `1d`, in milliseconds; without a unit it is seconds.
+/// `10s`, `5m`, `2h` or `1d`, in milliseconds.
 pub fn duration_ms(text: &str) -> Option<i64> {
     let (number, unit) = text.split_at(text.find(|it: char| !it.is_ascii_digit())?.min(text.len()));
     let unit = match unit {
@@ -25,20 +25,41 @@ pub fn duration_ms(text: &str) -> Option<i64> {
     number.parse::<i64>().ok()?.checked_mul(unit)
 }
 
-/// Milliseconds since the Unix epoch, a date with or without a time, or `-10m` for ten minutes ago.
+/// For messages about a wrong time.
+pub const EXAMPLES: &str = "-10m, 2026-12-24T01:55+01:00, or seconds or milliseconds since 1970";
+
+/// As [`absolute`], or `-10m` or `10m` for ten minutes ago.
 pub fn parse(text: &str, now_ms: i64) -> Option<i64> {
-    if let Some(ago) = text.strip_prefix('-') {
-        return duration_ms(ago).map(|ago| now_ms - ago);
-    }
-    if let Ok(ms) = text.parse() {
-        return Some(ms);
+    let ago = duration_ms(text.strip_prefix('-').unwrap_or(text));
+    ago.map(|ago| now_ms - ago).or_else(|| absolute(text))
+}
+
+/// A date with or without a time and a zone, or a number since the Unix epoch. Ten digits are seconds, as `date +%s`
+/// prints them; as milliseconds they would be in early 1970.
+pub fn absolute(text: &str) -> Option<i64> {
+    let whole = text.split('.').next().unwrap_or_default();
+    if whole.bytes().all(|it| it.is_ascii_digit()) {
+        let seconds = text.parse::<f64>().ok().filter(|it| whole.len() == 10 && *it < 1e10);
+        return seconds.map(|it| (it * SECOND_MS as f64).round() as i64).or(text.parse().ok());
     }
     let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, ""));
     let mut parts = date.splitn(3, '-').map(str::parse::<i64>);
     let mut part = || parts.next()?.ok();
     let (year, month, day) = (part()?, part()?, part()?);
     let midnight = days_until(year, month, day)?.checked_mul(DAY_MS)?;
-    midnight.checked_add(time_ms(time.trim_end_matches('Z'))?)
+    let (time, zone) = time.split_at(time.find(['Z', 'U', '+', '-']).unwrap_or(time.len()));
+    midnight.checked_add(time_ms(&time.trim().replace(',', "."))? - zone_ms(zone)?)
+}
+
+/// How far `Z`, `+01`, `+0100` or `+01:00` is ahead of UTC.
+fn zone_ms(text: &str) -> Option<i64> {
+    if ["", "Z", "UTC"].contains(&text) {
+        return Some(0);
+    }
+    let digits = Some(text.replace(':', "")).filter(|it| [3, 5].contains(&it.len()))?;
+    let zone: i64 = format!("{digits:0<5}").parse().ok()?;
+    (zone.abs() <= 1_800 && (zone % 100).abs() < 60)
+        .then_some((zone / 100 * 60 + zone % 100) * 60 * SECOND_MS)
 }
 
 /// `01:55` or `01:55:02.123`.
@@ -73,7 +94,29 @@ mod tests {
         assert_eq!(parse("-10m", 1_000_000), Some(400_000));
         assert_eq!(parse("5", 0), Some(5));
         assert_eq!(parse("1970-01-02 00:01", 0), Some(DAY_MS + 60_000));
-        for wrong in ["", "yesterday", "2026-02-30", "2026-01-01T25:00", "-10x", "-"] {
+        assert_eq!(parse("1d", DAY_MS + 5), Some(5));
+        for same in [
+            "1700000000",
+            "1700000000.000",
+            "1700000000000",
+            "2023-11-14T23:13:20+01:00",
+            "2023-11-14 16:43:20,0 -0530",
+            "2023-11-14T22:13:20 UTC",
+        ] {
+            assert_eq!(parse(same, 0), Some(1_700_000_000_000), "{same}");
+        }
+        for wrong in [
+            "",
+            "yesterday",
+            "2026-01-01T01:00+1",
+            "2026-01-01T01:00 CET",
+            "24.12.2026",
+            "1.7E+12",
+            "2026-02-30",
+            "2026-01-01T25:00",
+            "-10x",
+            "-",
+        ] {
             assert_eq!(parse(wrong, 0), None, "{wrong}");
         }
     }

@@ -110,6 +110,11 @@ pub fn list<'a, T: ToString + 'a>(items: impl IntoIterator<Item = &'a T>) -> Str
     if items.is_empty() { "-".to_owned() } else { items.join(",") }
 }
 
+/// Two hexadecimal digits for each byte.
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
 /// The value, or `-`.
 pub fn or_dash<T: ToString>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())

@@ -67,6 +67,12 @@ impl Failure {
         self
     }
 
+    /// The cause, or else what has failed.
+    pub fn reason(&self) -> &str {
+        let Failure::Reported(report) = self else { return "" };
+        report.why.as_ref().unwrap_or(&report.what)
+    }
+
     /// Prints the report to standard error, if there is one.
     pub fn exit(&self) -> ExitCode {
         match self {

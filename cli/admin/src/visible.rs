@@ -5,9 +5,18 @@
 pub fn visible(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
     for it in text.chars() {
-        if it.is_control() { visible.extend(it.escape_default()) } else { visible.push(it) }
+        if it.is_control() || turns_text(it) {
+            visible.extend(it.escape_default())
+        } else {
+            visible.push(it)
+        }
     }
     visible
+}
+
+/// Unicode's embeddings, overrides and isolates, after which a terminal shows the rest of a row from right to left.
+fn turns_text(letter: char) -> bool {
+    matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Whole lines, of which only line breaks and tabs stay control characters. JSON stays valid, and keeps its meaning.
@@ -31,6 +40,7 @@ mod tests {
 
     #[test]
     fn only_control_characters_are_escaped() {
+        assert_eq!(visible("\u{202e}a"), "\\u{202e}a");
         assert_eq!(visible("a\u{1b}[2J\nb\u{9b} 'é'"), "a\\u{1b}[2J\\nb\\u{9b} 'é'");
     }
 }

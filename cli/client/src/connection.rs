@@ -152,7 +152,15 @@ impl Connection {
         request: &R,
         timeout: Duration,
     ) -> Result<R::Response, ClientError> {
-        let version = self.version(api_of::<R>())?;
+        self.call_in(self.version(api_of::<R>())?, request, timeout).await
+    }
+
+    pub(crate) async fn call_in<R: Request>(
+        &self,
+        version: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<R::Response, ClientError> {
         let response = self.exchange(request, version, timeout).await?;
         self.decode::<R>(response, version)
     }
@@ -230,7 +238,7 @@ pub(crate) fn api_versions_request() -> ApiVersionsRequest {
         .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")))
 }
 
-/// Every request type of the protocol crate has a known key.
+/// The protocol crate has no name for StreamsGroupDescribe, which errors therefore call DescribeGroups.
 fn api_of<R: Request>() -> ApiKey {
-    ApiKey::try_from(R::KEY).expect("a request type's own key is a known key")
+    ApiKey::try_from(R::KEY).unwrap_or(ApiKey::DescribeGroups)
 }

@@ -54,7 +54,7 @@ pub enum Start {
     Earliest,
     Latest,
     Offset(i64),
-    /// This number of records before the end of each partition.
+    /// This number of offsets before the end of each partition.
     Last(i64),
     /// The first record of this time or later, in milliseconds since the Unix epoch.
     Time(i64),
@@ -84,8 +84,9 @@ impl Client {
             Start::Last(count) => {
                 let first = self.earliest_offsets(topic, partitions).await?;
                 let ends = self.latest_offsets(topic, partitions).await?.into_iter();
-                let start =
-                    |index, end: i64| (end - count).max(first.get(&index).copied().unwrap_or(0));
+                let start = |index, end: i64| {
+                    end.saturating_sub(count).max(first.get(&index).copied().unwrap_or(0))
+                };
                 Ok(ends.map(|(index, end)| (index, start(index, end))).collect())
             }
             Start::Time(timestamp_ms) => self.offsets_at(topic, partitions, timestamp_ms).await,
@@ -164,6 +165,14 @@ impl Consumer {
     /// [`next`](Self::next).
     pub fn positions(&self) -> &BTreeMap<i32, i64> {
         &self.positions
+    }
+
+    /// The offsets behind all that [`next`](Self::next) has returned, and behind the markers and aborted records after it.
+    /// A group commits these.
+    pub fn returned(&self) -> BTreeMap<i32, i64> {
+        let mut returned = self.positions.clone();
+        returned.extend(self.ready.iter().rev().map(|it| (it.partition, it.from)));
+        returned
     }
 
     /// Up to where this consumer can read now.
@@ -348,10 +357,7 @@ impl Consumer {
     fn take_partition(&mut self, response: PartitionData, from: i64) -> Result<(), ClientError> {
         let partition = response.partition_index;
         if response.error_code == ErrorCode::OffsetOutOfRange.code() {
-            let message = format!(
-                "offset {from} of {}-{partition} is not in the log, which begins at {}",
-                self.topic, response.log_start_offset
-            );
+            let message = format!("offset {from} of {}-{partition} is not in the log", self.topic);
             return ClientError::check(ApiKey::Fetch, response.error_code, Some(&message));
         }
         ClientError::check(ApiKey::Fetch, response.error_code, None)?;

@@ -9,6 +9,9 @@ pub const MAX_FRAME: usize = 100 * 1024 * 1024;
 /// Bytes read at once.
 pub const READ_BUFFER: usize = 64 * 1024;
 
+pub(crate) const HTTP: &str =
+    "it is HTTP, so this port is that of a web server, such as the live page, and not of a broker";
+
 /// A request as it is sent, its length first. An error says why it cannot be sent.
 pub fn encode_request<R: Request>(
     request: &R,
@@ -58,6 +61,9 @@ pub fn split_frame(buffer: &mut BytesMut) -> Result<Option<Bytes>, String> {
         buffer.reserve(READ_BUFFER);
         return Ok(None);
     };
+    if prefix == b"HTTP" {
+        return Err(HTTP.to_owned());
+    }
     let length = i32::from_be_bytes(*prefix);
     let size = usize::try_from(length).ok().filter(|size| *size <= MAX_FRAME);
     let size = size.ok_or_else(|| format!("a frame cannot have {length} bytes"))?;

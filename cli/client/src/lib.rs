@@ -62,8 +62,8 @@ mod versions;
 pub use admin::{
     ActiveProducer, AlterOp, CommittedOffset, ConfigEntry, EligibleLeaders, Features,
     GroupDescription, GroupEpochs, GroupMember, ListedGroup, LogDir, LogSize, MemberEpoch,
-    NewTopic, Outcomes, PartitionName, Reassignment, ShareOffset, Synonym, TransactionDescription,
-    Trouble, UserDescription, VoterListener, is_unknown_topic,
+    NewTopic, Outcomes, PartitionName, Reassignment, ShareOffset, StreamsTasks, Synonym,
+    TransactionDescription, Trouble, UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerConfig, Fetched, Start};

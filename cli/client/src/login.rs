@@ -69,7 +69,9 @@ fn token(value: &dyn Fn(&'static str) -> Option<String>) -> Result<Secret, Inval
     let (url, wrong) = (value(URL).unwrap_or_default(), |why: String| Invalid::new(URL, why));
     let path =
         oauth::file_path(&url).ok_or_else(|| wrong("expected file:PATH of a token".into()))?;
-    let text = std::fs::read(path).map_err(|why| wrong(format!("cannot read '{path}': {why}")))?;
+    let text = kraft_platform::FileLimit::SETTINGS
+        .read(path)
+        .map_err(|why| wrong(format!("cannot read '{path}': {why}")))?;
     Ok(Secret::new(Secret::new(text).expose().trim_ascii()))
 }
 

@@ -11,6 +11,7 @@ use proto_kafka::protocol::{Request, StrBytes};
 
 use crate::connection::Connection;
 use crate::error::{ClientError, check_lengths};
+use crate::frame::HTTP;
 use crate::metadata::{Broker, ClusterMetadata, TopicMetadata};
 use crate::options::ClientOptions;
 use crate::retry::{Retry, retrying};
@@ -78,6 +79,27 @@ impl Client {
         .await
     }
 
+    /// A connection for requests that the controller handles. With a quorum, any broker passes them on. With ZooKeeper,
+    /// one broker is the controller, and the others refuse them.
+    pub(crate) async fn controller(&self) -> Result<Arc<Connection>, ClientError> {
+        let any = self.any().await?;
+        if any.version(ApiKey::DescribeQuorum).is_ok() {
+            return Ok(any);
+        }
+        match self.refresh(Some(&[])).await?.controller {
+            Some(id) => self.broker(id).await,
+            None => Ok(any),
+        }
+    }
+
+    /// Sent once.
+    pub(crate) async fn call_controller<R: Request>(
+        &self,
+        request: &R,
+    ) -> Result<R::Response, ClientError> {
+        self.controller().await?.call(request, self.options().request_timeout).await
+    }
+
     /// A connection to any broker: an open one, else the first broker or bootstrap server that accepts one.
     pub async fn any(&self) -> Result<Arc<Connection>, ClientError> {
         let is_usable = |((purpose, _), open): &(&(Purpose, String), &Arc<Connection>)| {
@@ -94,6 +116,9 @@ impl Client {
                 Ok(connection) => return Ok(connection),
                 // Each further attempt would be answered more slowly.
                 Err(error @ ClientError::Login { .. }) => return Err(error),
+                Err(ClientError::Closed { address, reason }) if reason == HTTP => {
+                    wrong = Some(ClientError::Decode { address, api: ApiKey::ApiVersions, reason });
+                }
                 Err(error) => {
                     if matches!(error, ClientError::Handshake { .. }) {
                         wrong = Some(error.clone());

@@ -16,11 +16,12 @@ use crate::retry::retrying;
 use crate::routing::Client;
 
 const FETCH_BYTES: i32 = 8 << 20;
-/// Records in tiered storage take their time.
+
 const FETCH_WAIT_MS: i32 = 2_000;
 
 impl Client {
-    /// M9: the batches from `offset` on, with markers and aborted records. The last one may be incomplete.
+    /// M9: the batches from `offset` on, with markers and aborted records. The last one may be incomplete. There
+    /// are none while tiered storage is slow: ask again.
     pub async fn fetch_verbatim(
         &self,
         topic: &str,
@@ -68,6 +69,17 @@ impl Client {
             }
         })
         .await
+    }
+
+    /// Whether the client has the permission to read the topic.
+    pub async fn may_read(&self, topic: &str) -> Result<bool, ClientError> {
+        // No log has this offset, so no records are read.
+        let nowhere = FetchPartition::default().with_fetch_offset(i64::MAX);
+        let wanted =
+            FetchTopic::default().with_topic(topic_name(topic)).with_partitions(vec![nowhere]);
+        let response = self.call_any(&FetchRequest::default().with_topics(vec![wanted])).await?;
+        let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
+        Ok(partitions.all(|it| it.error_code != ErrorCode::TopicAuthorizationFailed.code()))
     }
 
     /// M2: appends consecutive batches if the log ends where they begin. Returns the log's end in any case.

@@ -29,6 +29,7 @@ pub struct BrokersArgs {
 #[derive(Debug, clap::Subcommand)]
 enum BrokersCommand {
     /// List the registered brokers
+    #[command(alias = "ls")]
     List,
     /// Show a broker's configuration
     Describe {

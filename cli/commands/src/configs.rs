@@ -4,7 +4,7 @@ use kraft_admin::output::{OutputArgs, or_dash, table};
 use kraft_admin::report::Failure;
 use kraft_admin::requests::configs::{self, Altered, Config};
 use kraft_admin::visible::visible;
-use kraft_admin::{block_on, key_value};
+use kraft_admin::{block_on, config_value};
 use kraft_client::ResourceKind;
 use kraft_local::target::Target;
 
@@ -38,7 +38,7 @@ enum ConfigsCommand {
         kind: Kind,
         /// The name of a topic or a group, or a broker's id; an empty broker name means all brokers
         name: String,
-        #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+        #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
         set: Vec<(String, String)>,
         /// Reset this key to its default
         #[arg(long, value_name = "KEY")]

@@ -1,7 +1,12 @@
-//! Records of the metadata log as text.
+//! The records that kraft itself writes, as text.
 
+use std::fmt::{Debug, Display};
+
+use kraft_model::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use kraft_model::{group, transaction};
 use kraft_peer::record::decode;
 use kraft_records::Record;
+use kraft_storage::{METADATA_LOG, VoterNode, decode_voters};
 
 /// The controller's decision, or the quorum's own record.
 pub(crate) fn decision(record: &Record<'_>) -> String {
@@ -13,12 +18,55 @@ pub(crate) fn decision(record: &Record<'_>) -> String {
         }
         (Some([_, _, 0, 3]), _) => "begin of the snapshot".to_owned(),
         (Some([_, _, 0, 4]), _) => "end of the snapshot".to_owned(),
-        (Some([_, _, 0, 5]), _) => "KRaftVersion".to_owned(),
-        (Some([_, _, 0, 6]), _) => "Voters".to_owned(),
+        (Some([_, _, 0, 5]), [_, _, high, low, ..]) => {
+            format!("KRaftVersion {}", i16::from_be_bytes([*high, *low]))
+        }
+        (Some([_, _, 0, 6]), _) => format!("Voters {}", voters(value).unwrap_or_default()),
         _ => match decode(value) {
             Ok(decided) => without_none(&format!("{decided:?}")),
             Err(error) => format!("{} bytes: {error}", value.len()),
         },
+    }
+}
+
+fn voters(value: &[u8]) -> Option<String> {
+    let voter = |it: VoterNode| {
+        let endpoints =
+            it.endpoints.iter().map(|at| format!(" {}://{}:{}", at.name, at.host, at.port));
+        format!("{}{}", it.key.id.0, String::from_iter(endpoints))
+    };
+    Some(Vec::from_iter(decode_voters(value)?.into_iter().map(voter)).join(", "))
+}
+
+/// Turns a record into text.
+pub(crate) type Decoder = fn(&Record<'_>) -> String;
+
+/// For the records of the log in this directory, unless clients have written them.
+pub(crate) fn decoder(dir: &str) -> Option<Decoder> {
+    match dir.rsplit_once('-')?.0 {
+        _ if dir == METADATA_LOG => Some(decision),
+        OFFSETS_TOPIC => {
+            Some(|it| text(group::codec::decode(it.key.unwrap_or_default(), it.value)))
+        }
+        TRANSACTIONS_TOPIC => {
+            Some(|it| text(transaction::codec::decode(it.key.unwrap_or_default(), it.value)))
+        }
+        _ => None,
+    }
+}
+
+fn text(decoded: Result<impl Debug, impl Display>) -> String {
+    decoded.map_or_else(|why| format!("unreadable: {why}"), |record| format!("{record:?}"))
+}
+
+/// The end of a transaction, in any log.
+pub(crate) fn marker(record: &Record<'_>) -> String {
+    match (record.key, record.value) {
+        (Some([_, _, 0, kind @ (0 | 1)]), Some([_, _, a, b, c, d, ..])) => {
+            let epoch = i32::from_be_bytes([*a, *b, *c, *d]);
+            format!("{}, coordinator epoch {epoch}", if *kind == 1 { "COMMIT" } else { "ABORT" })
+        }
+        _ => decision(record),
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::output::line;
-use kraft_admin::report::Failure;
+use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{Cluster, NodeState, ProcessId, Signal, SupervisorState, end};
 use kraft_local::target::Dir;
 
@@ -19,11 +19,27 @@ pub struct DownArgs {
     /// Kill the nodes at once
     #[arg(long)]
     force: bool,
+    /// Then delete its directory, with all records
+    #[arg(long)]
+    delete: bool,
 }
 
 pub fn run(args: &DownArgs) -> Result<(), Failure> {
     Cluster::load(&args.dir.dir)?;
-    let has_run = stop(&args.dir.dir, args.force)?;
+    let (dir, failed) = (&args.dir.dir, || format!("cannot delete '{}'", args.dir.dir.display()));
+    if args.delete {
+        let whole = dir.canonicalize().doing(failed)?;
+        // After `kraft up --dir .` it may have a person's own files.
+        if std::env::current_dir().is_ok_and(|here| here.starts_with(&whole)) {
+            return Err(Failure::new(failed())
+                .because("you are in it")
+                .next("run this from outside, with --dir"));
+        }
+        stop(dir, args.force)?;
+        std::fs::remove_dir_all(whole).doing(failed)?;
+        return line("the cluster is down, and its directory is deleted");
+    }
+    let has_run = stop(dir, args.force)?;
     line(if has_run { "the cluster is down" } else { "the cluster is not running" })
 }
 

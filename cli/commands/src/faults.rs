@@ -3,6 +3,7 @@
 use kraft_admin::block_on;
 use kraft_admin::moment::duration_ms;
 use kraft_admin::output::{counted, line};
+use kraft_admin::placement::Selector;
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold};
 use kraft_client::Client;
@@ -183,14 +184,11 @@ fn subject(
     if !is_topic {
         return Ok((of.to_owned(), None));
     }
-    let wrong = |_| Failure::usage(format!("'{of}' is not TOPIC or TOPIC/PARTITION"));
-    let (name, partition) = match of.rsplit_once('/') {
-        Some((topic, index)) => (topic, Some(index.parse().map_err(wrong)?)),
-        None => (of, None),
-    };
-    dir.running()?;
-    block_on(check_topic(&dir.client()?, verb, name, partition))?;
-    Ok((name.to_owned(), partition))
+    let (selector, client) = (of.parse::<Selector>().map_err(Failure::usage)?, dir.client()?);
+    block_on(async {
+        let Selector { topic, index } = selector.resolved(&client).await?;
+        check_topic(&client, verb, &topic, index).await.map(|()| (topic, index))
+    })
 }
 
 /// An order for a topic that does not exist would wait in silence.

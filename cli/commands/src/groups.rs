@@ -1,9 +1,12 @@
 //! `kraft groups`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, or_dash, table};
+use kraft_admin::moment;
+use kraft_admin::output::{OutputArgs, list, or_dash, table};
+use kraft_admin::placement::Selector;
 use kraft_admin::report::Failure;
-use kraft_admin::requests::groups::{self, Group, GroupDescription, Partition, Position, Reset};
+use kraft_admin::requests::groups::{self, Group, GroupDescription, Member, Partition};
+use kraft_admin::requests::reset::{Position, Reset, Wanted, reset};
 use kraft_admin::visible::visible;
 use kraft_local::target::Target;
 
@@ -13,7 +16,8 @@ use kraft_local::target::Target;
 /// members: [{id, instance, client_id, host, awaited, partitions}], partitions: [{topic,
 /// partition, offset, end, lag, member}]}]; delete: {group, done}; reset-offsets: [{topic,
 /// partition, before, offset}]. The partitions of a share group also have in_flight (members hold them), returned
-/// (they have come back) and deliveries (the most of one unfinished record). Members of streams groups are not listed.
+/// (they have come back) and deliveries (the most of one unfinished record). The members of a streams group also have
+/// tasks: {active, standby, warmup}.
 #[derive(Debug, clap::Args)]
 pub struct GroupsArgs {
     #[command(subcommand)]
@@ -27,6 +31,7 @@ pub struct GroupsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum GroupsCommand {
     /// List all groups
+    #[command(alias = "ls")]
     List,
     /// Show the offsets, lag and members of groups
     Describe {
@@ -34,6 +39,7 @@ enum GroupsCommand {
         groups: Vec<String>,
     },
     /// Delete groups without members, with their offsets
+    #[command(alias = "rm")]
     Delete {
         #[arg(required = true)]
         groups: Vec<String>,
@@ -41,9 +47,13 @@ enum GroupsCommand {
     /// Change the committed offsets of a group without members
     ResetOffsets {
         group: String,
-        /// Only this topic. Can be repeated [default: all topics that the group has read]
-        #[arg(long)]
+        /// Only this topic, or some of its partitions: orders:0,1 or orders/0. Can be repeated [default: all topics
+        /// that the group has read]
+        #[arg(long, value_name = "TOPIC[:PARTITIONS]")]
         topic: Vec<String>,
+        /// If the group does not exist, make it a share group
+        #[arg(long)]
+        share: bool,
         #[command(flatten)]
         to: To,
         /// Only show the new offsets
@@ -55,22 +65,44 @@ enum GroupsCommand {
 #[derive(Clone, Copy, Debug, clap::Args)]
 #[group(required = true, multiple = false)]
 struct To {
+    /// To the first record of each log
     #[arg(long)]
     to_earliest: bool,
+    /// To the end of each log
     #[arg(long)]
     to_latest: bool,
+    /// To this offset, or the nearest one in the log
     #[arg(long, value_name = "N")]
     to_offset: Option<i64>,
+    /// To the first record of this time or later: 2026-12-24T01:55+01:00, seconds or milliseconds since 1970, or 1d for
+    /// a day ago
+    #[arg(long, alias = "by-duration", value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    to_datetime: Option<i64>,
     /// Shift the offsets by this number of records. It can be negative
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     shift_by: Option<i64>,
 }
 
+fn time(text: &str) -> Result<i64, String> {
+    let found = moment::parse(text.strip_prefix('@').unwrap_or(text), moment::now_ms() as i64);
+    found.ok_or_else(|| format!("a time such as {} is expected", moment::EXAMPLES))
+}
+
+/// Kafka's `orders:0,1` names two partitions.
+fn selectors(texts: &[String]) -> Result<Vec<Selector>, Failure> {
+    let each = texts.iter().flat_map(|text| match text.split_once([':', '/']) {
+        Some((topic, indexes)) => indexes.split(',').map(|it| format!("{topic}:{it}")).collect(),
+        None => vec![text.clone()],
+    });
+    each.map(|it| it.parse::<Selector>().map_err(Failure::usage)).collect()
+}
+
 impl To {
     fn position(self) -> Position {
-        match (self.to_offset, self.shift_by) {
-            (Some(offset), _) => Position::Offset(offset),
-            (_, Some(distance)) => Position::ShiftBy(distance),
+        match (self.to_offset, self.shift_by, self.to_datetime) {
+            (Some(offset), ..) => Position::Offset(offset),
+            (_, Some(distance), _) => Position::ShiftBy(distance),
+            (.., Some(ms)) => Position::Time(ms),
             _ if self.to_latest => Position::Latest,
             _ => Position::Earliest,
         }
@@ -100,8 +132,16 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
                 }
                 Ok(())
             }
-            GroupsCommand::ResetOffsets { group, topic, to, dry_run } => {
-                let resets = groups::reset(&client, group, topic, to.position(), *dry_run).await?;
+            GroupsCommand::ResetOffsets { group, topic, share, to, dry_run } => {
+                let partitions = &selectors(topic)?;
+                let wanted = Wanted {
+                    group,
+                    partitions,
+                    to: to.position(),
+                    is_shared: *share,
+                    dry_run: *dry_run,
+                };
+                let resets = reset(&client, wanted).await?;
                 args.output.answer(&resets, |resets| reset_table(resets))
             }
         }
@@ -133,9 +173,7 @@ fn describe_table(group: &GroupDescription) -> String {
     for member in awaited {
         text += &format!("waits for {} at {} to join again\n", visible(&member.id), member.host);
     }
-    if group.protocol_type == "streams" {
-        text += "a streams group: Kafka's kafka-streams-groups.sh shows its members and tasks\n";
-    }
+
     if group.protocol_type == "share" {
         text += &share_table(&group.partitions);
     } else if !group.partitions.is_empty() {
@@ -163,7 +201,23 @@ fn describe_table(group: &GroupDescription) -> String {
         });
         text += &table(&["member", "instance", "client", "host", "partitions"], rows);
     }
-    text
+    text + &task_table(&group.members)
+}
+
+fn task_table(members: &[Member]) -> String {
+    let row = |member: &Member| {
+        let tasks = member.tasks.as_ref()?;
+        Some(vec![
+            member.id.clone(),
+            list(&tasks.active),
+            list(&tasks.standby),
+            list(&tasks.warmup),
+        ])
+    };
+    match Vec::from_iter(members.iter().filter_map(row)) {
+        none if none.is_empty() => String::new(),
+        rows => table(&["member", "active tasks", "standby", "warmup"], rows),
+    }
 }
 
 fn share_table(partitions: &[Partition]) -> String {
@@ -190,7 +244,6 @@ fn reset_table(resets: &[Reset]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kraft_admin::requests::groups::Member;
 
     #[test]
     fn a_group_is_described_with_its_lag_and_missing_members() {
@@ -201,6 +254,7 @@ mod tests {
             host: "10.0.0.7".to_owned(),
             awaited,
             partitions: 1,
+            tasks: None,
         };
         let text = describe_table(&GroupDescription {
             group: "readers".to_owned(),

@@ -5,15 +5,16 @@ use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
+use kraft_admin::input::FileLimit;
 use kraft_admin::moment::iso;
-use kraft_admin::output::{Format, OutputArgs, line};
+use kraft_admin::output::{Format, OutputArgs, hex, line};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::visible::visible;
 use kraft_records::{BatchIter, BatchView, Record};
-use kraft_storage::METADATA_LOG;
+
 use serde::Serialize;
 
-use super::decision::decision;
+use super::decision::{Decoder, decoder, marker};
 
 /// The number of bytes up to the end of `batchLength`.
 const LENGTH_END: usize = 12;
@@ -31,11 +32,13 @@ pub struct LogArgs {
 enum LogCommand {
     /// Print the batches of a segment (.log), or the entries of an index (.index, .timeindex)
     ///
-    /// The records of the metadata log, which are decisions of the controller, are printed as text.
+    /// The records of the metadata log, of __consumer_offsets and of __transaction_state, and the markers of
+    /// transactions, are printed as text.
     ///
     /// JSON, a line each: batch: {position, size, base_offset, last_offset, leader_epoch, count,
     /// codec, producer_id, producer_epoch, base_sequence, max_timestamp_ms, control,
-    /// transactional, records: [{offset, timestamp_ms, key, value}]}; index: {offset, position};
+    /// transactional, records: [{offset, timestamp_ms, key, value, and key_hex or value_hex for
+    /// bytes}]}; index: {offset, position};
     /// time index: {timestamp_ms, offset}.
     Dump {
         file: PathBuf,
@@ -66,19 +69,33 @@ struct Batch {
     records: Option<Vec<DumpedRecord>>,
 }
 
-/// The text of a record's value.
-type PrintValue = fn(&Record<'_>) -> String;
-
-fn plain(record: &Record<'_>) -> String {
-    String::from_utf8_lossy(record.value.unwrap_or_default()).into_owned()
-}
-
 #[derive(Serialize)]
 struct DumpedRecord {
     offset: i64,
     timestamp_ms: i64,
     key: Option<String>,
     value: Option<String>,
+    /// Of a client's record whose key or value is no text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_hex: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_hex: Option<String>,
+}
+
+impl DumpedRecord {
+    fn of(record: &Record<'_>, decoder: Option<Decoder>) -> DumpedRecord {
+        let [key, value] = [record.key, record.value].map(|it| it.filter(|_| decoder.is_none()));
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        let digits = |bytes: Option<&[u8]>| bytes.filter(|it| str::from_utf8(it).is_err()).map(hex);
+        DumpedRecord {
+            offset: record.offset.0,
+            timestamp_ms: record.timestamp_ms,
+            key: key.map(text),
+            value: decoder.map(|decode| decode(record)).or(value.map(text)),
+            key_hex: digits(key),
+            value_hex: digits(value),
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -109,6 +126,8 @@ fn failed(file: &Path) -> String {
 /// Batch by batch, so that a segment of any size fits into memory.
 fn segment(file: &Path, records: bool, output: OutputArgs) -> Result<(), Failure> {
     let mut reader = BufReader::with_capacity(1 << 20, open(file)?);
+    let whole = file.canonicalize().unwrap_or_else(|_| file.to_owned());
+    let of_log = whole.parent().and_then(|dir| decoder(dir.file_name()?.to_str()?));
     let mut position = 0;
     let mut scratch = Vec::new();
     while let Some(bytes) = next_batch(&mut reader, position).map_err(|why| {
@@ -120,9 +139,8 @@ fn segment(file: &Path, records: bool, output: OutputArgs) -> Result<(), Failure
         let view = BatchIter::new(bytes).next();
         let view = view.ok_or_else(|| damaged("the batch is cut off".to_owned()))?;
         let view = view.map_err(|error| damaged(error.to_string()))?;
-        let is_metadata = file.parent().is_some_and(|dir| dir.ends_with(METADATA_LOG));
-        let print_value = if is_metadata { decision } else { plain };
-        let batch = dump(&view, position, records.then_some(print_value), &mut scratch);
+        let decoder = if view.header.is_control() { Some(marker as Decoder) } else { of_log };
+        let batch = dump(&view, position, records, decoder, &mut scratch);
         print(&batch.map_err(damaged)?, output, batch_text)?;
         position += size as u64;
     }
@@ -160,21 +178,15 @@ fn next_batch(reader: &mut impl Read, position: u64) -> Result<Option<Bytes>, St
 fn dump(
     view: &BatchView,
     position: u64,
-    print_value: Option<PrintValue>,
+    with_records: bool,
+    decoder: Option<Decoder>,
     scratch: &mut Vec<u8>,
 ) -> Result<Batch, String> {
     let header = &view.header;
     let mut records = Vec::new();
     // Decode the records even if they are not shown, to find a damaged batch.
     view.for_each_record(scratch, |record| {
-        if let Some(print_value) = print_value {
-            records.push(DumpedRecord {
-                offset: record.offset.0,
-                timestamp_ms: record.timestamp_ms,
-                key: record.key.map(|key| String::from_utf8_lossy(key).into_owned()),
-                value: record.value.map(|_| print_value(&record)),
-            });
-        }
+        records.extend(with_records.then(|| DumpedRecord::of(&record, decoder)))
     })
     .map_err(|error| error.to_string())?;
     Ok(Batch {
@@ -191,7 +203,7 @@ fn dump(
         max_timestamp_ms: header.max_timestamp,
         control: header.is_control(),
         transactional: header.is_transactional(),
-        records: print_value.map(|_| records),
+        records: with_records.then_some(records),
     })
 }
 
@@ -214,13 +226,16 @@ fn batch_text(batch: &Batch) -> String {
     }
     text += if batch.control { "  control" } else { "" };
     text += if batch.transactional { "  transactional" } else { "" };
+    let shown = |text: &Option<String>, hex: &Option<String>| {
+        hex.as_ref().map(|it| format!("0x{it}")).or(text.as_deref().map(visible))
+    };
     for record in batch.records.iter().flatten() {
         text += &format!(
             "\n            {} {} {}{}",
             record.offset,
             iso(record.timestamp_ms),
-            record.key.as_ref().map(|key| format!("{} = ", visible(key))).unwrap_or_default(),
-            visible(record.value.as_deref().unwrap_or("null"))
+            shown(&record.key, &record.key_hex).map(|key| format!("{key} = ")).unwrap_or_default(),
+            shown(&record.value, &record.value_hex).as_deref().unwrap_or("null")
         );
     }
     text
@@ -259,8 +274,7 @@ fn time_index(file: &Path, output: OutputArgs) -> Result<(), Failure> {
 /// Fixed-size entries up to the first one that was never written. Indexes are allocated ahead and
 /// zero-filled; only the very first entry may be all zeros and real.
 fn entries<const SIZE: usize>(file: &Path) -> Result<Vec<[u8; SIZE]>, Failure> {
-    let mut bytes = Vec::new();
-    open(file)?.read_to_end(&mut bytes).doing(|| failed(file))?;
+    let bytes = FileLimit::LISTS.read(file).doing(|| failed(file))?;
     let (entries, _) = bytes.as_chunks::<SIZE>();
     let written = entries.iter().take_while(|entry| **entry != [0; SIZE]);
     Ok(written.copied().collect())
@@ -308,7 +322,7 @@ mod tests {
     #[test]
     fn a_batch_is_shown_with_its_records() {
         let view = BatchIter::new(batch()).next().expect("there is one").expect("it is whole");
-        let dumped = dump(&view, 0, Some(plain), &mut Vec::new()).expect("it is well-formed");
+        let dumped = dump(&view, 0, true, None, &mut Vec::new()).expect("it is well-formed");
         let text = batch_text(&dumped);
         assert!(text.contains("offsets 0..1  epoch -1  2 records"), "{text}");
         assert!(text.ends_with("1 1970-01-01T00:00:00.006Z w"), "{text}");

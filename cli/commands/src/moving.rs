@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use kraft_admin::output::{
     Format, OutputArgs, counted, duration, line, list, notice, or_dash, size, table,
 };
-use kraft_admin::placement::{Plan, Status, carry_out, named};
-use kraft_admin::report::{Context, Failure};
+use kraft_admin::placement::{Plan, Status, Step, carry_out, named};
+use kraft_admin::report::Failure;
+use kraft_admin::signals::Signals;
 use kraft_client::Client;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::progress::Progress;
 
@@ -70,7 +70,9 @@ impl MoveArgs {
     }
 
     pub(crate) async fn carry_out(self, client: &Client, plan: &Plan) -> Result<(), Failure> {
-        let (first, again) = (interrupts(1)?, interrupts(2)?);
+        let (mut once, mut twice) = (Signals::catch()?, Signals::catch()?);
+        let first = async { _ = once.next().await };
+        let again = async { _ = (twice.next().await, twice.next().await) };
         let mut progress = Progress::of_bytes(plan.copied_bytes);
         let (mut last, mut changed) = (Status::default(), Some(Instant::now()));
         let mut show = |status: Status| {
@@ -97,6 +99,8 @@ impl MoveArgs {
             return "nothing has to move".to_owned();
         }
         let mut steps = Vec::from_iter(&plan.partitions);
+        let is_trivial = |it: &mut &Step| it.topic.starts_with("__") && it.copied_bytes() == 0;
+        let trivial = steps.extract_if(.., is_trivial).count();
         steps.sort_by_key(|it| (std::cmp::Reverse(it.copied_bytes()), it.topic.starts_with("__")));
         steps.truncate(if self.dry_run { usize::MAX } else { SHOWN_STEPS });
         let rows = steps.iter().map(|it| {
@@ -109,8 +113,14 @@ impl MoveArgs {
             ]
         });
         let mut text = table(&["partition", "from", "to", "copies", "reason"], rows);
-        if steps.len() < plan.partitions.len() {
-            text += &format!("and {} more\n", plan.partitions.len() - steps.len());
+        if let more @ 1.. = plan.partitions.len() - steps.len() - trivial {
+            text += &format!("and {more} more\n");
+        }
+        if trivial > 0 {
+            text += &format!(
+                "{} of internal topics without bytes to copy\n",
+                counted(trivial, "partition")
+            );
         }
         let change = |before: String, after: String| {
             if before == after { after } else { format!("{before} -> {after}") }
@@ -141,21 +151,6 @@ impl MoveArgs {
             time.unwrap_or_default()
         )
     }
-}
-
-/// Ends after so many signals.
-fn interrupts(count: usize) -> Result<impl Future<Output = ()>, Failure> {
-    let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
-    let (mut interrupt, mut terminate) =
-        (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
-    Ok(async move {
-        for _ in 0..count {
-            tokio::select! {
-                _ = interrupt.recv() => {}
-                _ = terminate.recv() => {}
-            }
-        }
-    })
 }
 
 #[cfg(test)]

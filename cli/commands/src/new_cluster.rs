@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_admin::key_value;
+use kraft_admin::config_value;
 use kraft_admin::output::notice;
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
@@ -38,7 +38,7 @@ pub(crate) struct NewClusterArgs {
     #[arg(long)]
     pub secure: bool,
     /// A key of every node's configuration; may be repeated
-    #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
     pub set: Vec<(String, String)>,
     /// Create this topic, if it does not exist; may be repeated
     #[arg(long, value_name = "NAME[:PARTITIONS]", value_parser = topic)]

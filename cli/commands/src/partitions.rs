@@ -34,6 +34,7 @@ pub struct PartitionsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum PartitionsCommand {
     /// Show leaders, replicas, sizes and running moves
+    #[command(alias = "ls")]
     List(ListArgs),
     /// Give partitions other replicas, and wait until they are there: kraft partitions move orders/0 --to 5,6,7
     ///

@@ -60,7 +60,9 @@ async fn in_sync(dir: &Dir, cluster: &Cluster, limit: Duration) -> Result<(), Fa
         // The brokers are ready while a restarted controller still starts.
         let left = deadline.saturating_duration_since(Instant::now());
         let quorum = quorum::ask_until_led(&cluster.controllers(), &cluster.access, left).await?;
-        let is_behind = |replica: &&quorum::Replica| replica.lag != Some(0);
+        // The quorum lists a removed node for some more minutes.
+        let is_behind =
+            |replica: &&quorum::Replica| replica.lag != Some(0) && cluster.node(replica.id).is_ok();
         let mut late: Vec<String> = quorum
             .replicas
             .iter()

@@ -78,7 +78,8 @@ pub struct RunArgs {
         "require_client"
     ])]
     docker_api: bool,
-    #[arg(last = true, required = true, value_name = "COMMAND")]
+    /// The program and its arguments
+    #[arg(trailing_var_arg = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 

@@ -3,7 +3,7 @@
 use kraft_admin::output::OutputArgs;
 use kraft_admin::placement::{Survey, plans};
 use kraft_admin::report::Failure;
-use kraft_admin::{block_on, key_value};
+use kraft_admin::{block_on, config_value};
 use kraft_local::cluster::{NewNode, add_node, check_removal, remove_node};
 use kraft_local::target::Dir;
 use serde_json::json;
@@ -24,7 +24,7 @@ pub struct AddArgs {
     #[arg(long)]
     rack: Option<String>,
     /// A key of this node's configuration; may be repeated
-    #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
     set: Vec<(String, String)>,
     #[command(flatten)]
     dir: Dir,

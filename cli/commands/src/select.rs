@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kraft_admin::block_on;
+use kraft_admin::placement::Selector;
 use kraft_admin::quorum;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::Client;
@@ -21,8 +22,8 @@ pub(crate) struct Select {
     #[arg(group = "which", value_name = "NODE", value_parser = node)]
     nodes: Vec<i32>,
     /// The leader of a partition
-    #[arg(long, group = "which", value_name = "TOPIC[/PARTITION]", value_parser = partition)]
-    leader: Vec<(String, usize)>,
+    #[arg(long, group = "which", value_name = "TOPIC[/PARTITION]")]
+    leader: Vec<Selector>,
     /// The active controller
     #[arg(long, group = "which")]
     controller: bool,
@@ -52,8 +53,9 @@ impl Select {
                 })?);
             }
             let client = dir.client()?;
-            for (topic, index) in &self.leader {
-                found.insert(leader(&client, topic, *index).await?);
+            for selector in &self.leader {
+                let Selector { topic, index } = selector.resolved(&client).await?;
+                found.insert(leader(&client, &topic, index.unwrap_or(0) as usize).await?);
             }
             for group in &self.coordinator {
                 let described = client.describe_any_group(group).await;
@@ -88,13 +90,4 @@ pub(crate) fn node(text: &str) -> Result<i32, String> {
         _ => text,
     };
     id.parse().map_err(|_| "the id of a node, such as 4, is expected".to_owned())
-}
-
-/// `orders` or `orders/0`.
-fn partition(text: &str) -> Result<(String, usize), String> {
-    let Some((topic, index)) = text.rsplit_once('/') else { return Ok((text.to_owned(), 0)) };
-    match index.parse() {
-        Ok(index) if !topic.is_empty() => Ok((topic.to_owned(), index)),
-        _ => Err(format!("'{text}' is not TOPIC or TOPIC/PARTITION")),
-    }
 }

@@ -6,7 +6,7 @@ use kraft_admin::report::Failure;
 use kraft_admin::requests::configs::changes;
 use kraft_admin::requests::topics::{self, Done, Topic, TopicDescription};
 use kraft_admin::visible::visible;
-use kraft_admin::{block_on, key_value};
+use kraft_admin::{block_on, config_value};
 use kraft_client::{Client, ConfigEntry, NewTopic};
 use kraft_local::target::Target;
 
@@ -41,8 +41,8 @@ enum TopicsCommand {
         /// [default: the brokers' default.replication.factor]
         #[arg(long, short)]
         replication_factor: Option<i16>,
-        /// A topic configuration; may be repeated
-        #[arg(long, short, value_name = "KEY=VALUE", value_parser = key_value)]
+        /// A topic configuration, such as retention.ms=1d; may be repeated
+        #[arg(long, short, value_name = "KEY=VALUE", value_parser = config_value)]
         config: Vec<(String, String)>,
         /// Succeed if the topic already exists
         #[arg(long)]
@@ -52,6 +52,7 @@ enum TopicsCommand {
         dry_run: bool,
     },
     /// List all topics
+    #[command(alias = "ls")]
     List {
         /// Include internal topics
         #[arg(long)]
@@ -72,6 +73,7 @@ enum TopicsCommand {
     /// Compact a topic of a local cluster up to its end, now
     Compact { topic: String },
     /// Delete topics and all their records
+    #[command(alias = "rm")]
     Delete {
         #[arg(required = true)]
         topics: Vec<String>,
@@ -87,7 +89,7 @@ struct AlterArgs {
     /// The new number of partitions. It can only increase
     #[arg(long, short, conflicts_with = "dry_run")]
     partitions: Option<i32>,
-    #[arg(long, value_name = "KEY=VALUE", value_parser = key_value, conflicts_with = "dry_run")]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = config_value, conflicts_with = "dry_run")]
     set: Vec<(String, String)>,
     /// Reset this key to its default
     #[arg(long, value_name = "KEY", conflicts_with = "dry_run")]

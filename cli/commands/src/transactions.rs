@@ -5,6 +5,7 @@ use std::time::Duration;
 use kraft_admin::block_on;
 use kraft_admin::moment::{duration_ms, iso};
 use kraft_admin::output::{OutputArgs, duration, or_dash, table};
+use kraft_admin::placement::Selector;
 use kraft_admin::report::Failure;
 use kraft_admin::requests::hanging::{self, Hanging, TopicOrPartition};
 use kraft_admin::requests::transactions::{self, DescribedTransaction, Transaction};
@@ -33,6 +34,7 @@ pub struct TransactionsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum TransactionsCommand {
     /// List transactions that have not ended, the oldest first
+    #[command(alias = "ls")]
     List {
         /// Also list transactional ids without a transaction
         #[arg(long)]
@@ -46,8 +48,8 @@ enum TransactionsCommand {
     /// Find transactions that no coordinator will end
     FindHanging {
         /// [default: all topics]
-        #[arg(value_name = "TOPIC[/PARTITION]", value_parser = place)]
-        places: Vec<TopicOrPartition>,
+        #[arg(value_name = "TOPIC[/PARTITION]")]
+        places: Vec<Selector>,
         /// Only transactions without a write in this time. It must be longer than any producer's transaction.timeout.ms
         #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = time)]
         max_transaction_timeout: Duration,
@@ -77,7 +79,12 @@ pub fn run(args: &TransactionsArgs) -> Result<(), Failure> {
                 })
             }
             TransactionsCommand::FindHanging { places, max_transaction_timeout } => {
-                let found = hanging::find(&client, places, None, *max_transaction_timeout).await?;
+                let mut known = Vec::new();
+                for place in places {
+                    let Selector { topic, index } = place.resolved(&client).await?;
+                    known.push(TopicOrPartition { topic, partition: index });
+                }
+                let found = hanging::find(&client, &known, None, *max_transaction_timeout).await?;
                 args.output.answer(&found, |found| hanging_table(found))
             }
             TransactionsCommand::Abort { partition: (topic, index), start_offset } => {
@@ -93,20 +100,10 @@ pub fn run(args: &TransactionsArgs) -> Result<(), Failure> {
     })
 }
 
-fn place(text: &str) -> Result<TopicOrPartition, String> {
-    match text.split_once('/') {
-        Some(_) => partition(text)
-            .map(|(topic, partition)| TopicOrPartition { topic, partition: Some(partition) }),
-        None => Ok(TopicOrPartition { topic: text.to_owned(), partition: None }),
-    }
-}
-
 fn partition(text: &str) -> Result<(String, i32), String> {
-    let parts = text.split_once('/').and_then(|(topic, index)| Some((topic, index.parse().ok()?)));
-    match parts {
-        Some((topic, index)) if !topic.is_empty() && index >= 0 => Ok((topic.to_owned(), index)),
-        _ => Err(format!("'{text}' is not TOPIC/PARTITION")),
-    }
+    let selector: Selector = text.parse()?;
+    let Selector { topic, index } = selector.as_partition().unwrap_or(selector);
+    Ok((topic, index.ok_or_else(|| format!("'{text}' is not TOPIC/PARTITION"))?))
 }
 
 fn time(text: &str) -> Result<Duration, String> {

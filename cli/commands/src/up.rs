@@ -66,9 +66,9 @@ pub struct UpArgs {
     /// Do not restart nodes that end
     #[arg(long)]
     no_restart: bool,
-    /// The port of the live page. If it is in use, another one is chosen
-    #[arg(long, value_name = "PORT", default_value_t = ui::DEFAULT_PORT, conflicts_with = "ephemeral")]
-    ui_port: u16,
+    /// The port of the live page. If it is in use, another one is chosen [default: that of the last start, or 9080]
+    #[arg(long, value_name = "PORT", conflicts_with = "ephemeral")]
+    ui_port: Option<u16>,
     /// Serve no live page. A secure cluster never has one: use 'kraft ui'
     #[arg(long, conflicts_with = "ui_port")]
     no_ui: bool,
@@ -146,8 +146,8 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         return block_on(ephemeral(args, began));
     }
     let (cluster, set) = prepare(args)?;
-    let dir = std::fs::canonicalize(&args.dir.dir)
-        .doing(|| format!("cannot use '{}'", args.dir.dir.display()))?;
+    let here = args.dir.here();
+    let dir = std::fs::canonicalize(here).doing(|| format!("cannot use '{}'", here.display()))?;
     let before = SupervisorState::load(&dir)?;
     if before.running().is_some() {
         return block_on(runs_already(args, &dir, &cluster));
@@ -158,8 +158,9 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     cluster::check_ports(&dir, &cluster)?;
     cluster::keep_out_of_git(&dir);
     // Other users of the machine could use the page of a secure cluster as its super user.
-    let page = (!args.no_ui && !cluster.secure).then_some(args.ui_port);
-    if cluster.secure && args.ui_port != ui::DEFAULT_PORT {
+    let page = (!args.no_ui && !cluster.secure)
+        .then_some(args.ui_port.or(before.page).unwrap_or(ui::DEFAULT_PORT));
+    if cluster.secure && args.ui_port.is_some() {
         output::notice("a secure cluster serves no live page: use 'kraft ui --port'");
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
@@ -199,7 +200,7 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
 
 /// The cluster in `--dir`, created if there is none, and the settings that are not in its files.
 fn prepare(args: &UpArgs) -> Result<(Cluster, Vec<String>), Failure> {
-    let (dir, wanted) = (&args.dir.dir, args.new.shape());
+    let (dir, wanted) = (args.dir.here(), args.new.shape());
     // Two commands at once create one cluster.
     let is_new = !dir.exists();
     let _lock = lock_directory(dir)?;

@@ -1,9 +1,10 @@
 //! `kraft users`.
 
-use std::io::{BufRead, IsTerminal};
+use std::io::{BufRead, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
+use kraft_admin::input::{Content, Decoded, FileLimit};
 use kraft_admin::output::{OutputArgs, line, table};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::users::{self, ITERATIONS, User};
@@ -27,6 +28,7 @@ pub struct UsersArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum UsersCommand {
+    #[command(alias = "ls")]
     List,
     /// Add a user, or change the password. It comes from a file or from standard input
     #[command(alias = "passwd")]
@@ -40,9 +42,7 @@ enum UsersCommand {
         mechanism: ScramMechanism,
     },
     /// Make a certificate for a client of the local cluster, which 'kraft up --secure' has started
-    Certificate {
-        name: String,
-    },
+    Certificate { name: String },
     /// Remove a user. Its connections are closed
     Remove {
         name: String,
@@ -99,18 +99,26 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
 /// The first line of a file.
 pub fn read_password(path: &Path) -> Result<Secret, Failure> {
     let failed = || format!("cannot read the password in '{}'", path.display());
-    let text = Secret::new(std::fs::read(path).doing(failed)?);
+    let decoded =
+        FileLimit::SETTINGS.open(path).and_then(|it| Decoded::new(Box::new(it), Content::Bytes));
+    let text = Secret::new(
+        FileLimit::SETTINGS.read_from(&mut decoded.doing(failed)?.bytes).doing(failed)?,
+    );
     password(&text).map_err(|why| Failure::new(failed()).because(why))
 }
 
 fn ask_password() -> Result<Secret, Failure> {
-    let mut input = std::io::stdin().lock();
+    let input = std::io::stdin().lock();
     if input.is_terminal() {
         eprintln!("The new password (it is visible):");
     }
     let mut text = Vec::new();
     let failed = || "cannot read the password from standard input".to_owned();
-    input.read_until(b'\n', &mut text).doing(failed)?;
+    let mut input = input.take((FileLimit::SETTINGS.mebibytes << 20) + 1);
+    input
+        .read_until(b'\n', &mut text)
+        .and_then(|read| FileLimit::SETTINGS.check(read as u64))
+        .doing(failed)?;
     password(&Secret::new(text)).map_err(|why| Failure::new(failed()).because(why))
 }
 

@@ -1,6 +1,6 @@
 //! Text in the reports for CI systems.
 
-/// Escapes text for XML. Control characters are not allowed there and become spaces.
+/// Escapes text for XML. Control characters, U+FFFE and U+FFFF are not allowed there, and become spaces.
 pub(crate) fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -10,6 +10,7 @@ pub(crate) fn escaped(text: &str) -> String {
             '>' => out.push_str("&gt;"),
             '"' => out.push_str("&quot;"),
             c if c.is_control() && c != '\n' => out.push(' '),
+            '\u{fffe}' | '\u{ffff}' => out.push(' '),
             c => out.push(c),
         }
     }

@@ -3,21 +3,25 @@
 #![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
 
 use std::env;
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{Arg, ArgMatches, Command};
-use kraft_admin::access::Access;
+use kraft_admin::access::{Access, properties};
 use kraft_admin::delay;
+use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
 use kraft_client::{Client, ClientOptions, Delays};
 
-use crate::cluster::{Cluster, SupervisorState};
+use crate::cluster::{Cluster, SupervisorState, is_cluster};
 use crate::named_clusters;
 
 const DEFAULT_DIR: &str = ".kraft";
 const DIR_VARIABLE: &str = "KRAFT_DIR";
 const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
+const SERVERS_KEY: &str = "bootstrap.servers";
 const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
 /// The variables that lead commands to another cluster than the one in `--dir`.
 pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
@@ -32,6 +36,7 @@ pub struct Target {
     /// the cluster in --dir]
     #[arg(
         long,
+        short = 'b',
         alias = "bootstrap",
         global = true,
         value_name = "HOST:PORT",
@@ -44,7 +49,7 @@ pub struct Target {
     #[arg(long, global = true, value_name = "NAME", conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
     /// A file with the properties of Kafka's clients, such as security.protocol=SSL and
-    /// ssl.truststore.location
+    /// ssl.truststore.location. Its bootstrap.servers count if no other cluster is chosen or found
     #[arg(long, aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     #[command(flatten)]
@@ -52,6 +57,9 @@ pub struct Target {
     /// The time after which the command fails, in milliseconds [default: 30000]
     #[arg(long, global = true, value_name = "MS")]
     timeout_ms: Option<u64>,
+    /// Those of `command_config`, which may be a pipe that can be read only once.
+    #[arg(skip)]
+    properties: OnceLock<Vec<(String, String)>>,
 }
 
 /// `--dir`, for all commands that can use a local cluster.
@@ -60,6 +68,8 @@ pub struct Dir {
     pub dir: PathBuf,
     /// Whether the command line has `--dir`, which is more specific than a variable.
     is_named: bool,
+    /// It was found in a parent of the working directory.
+    is_above: bool,
 }
 
 impl Target {
@@ -73,8 +83,31 @@ impl Target {
         match (self.name(), self.variable(SERVER_VARIABLE)) {
             (Some(name), _) => named(&name),
             (None, Some(brokers)) => addresses(&brokers, SERVER_VARIABLE),
-            (None, None) => Ok(self.bootstrap_server.clone()),
+            (None, None) if !self.bootstrap_server.is_empty() => Ok(self.bootstrap_server.clone()),
+            (None, None) if self.dir.is_named || is_cluster(&self.dir.dir) => Ok(Vec::new()),
+            (None, None) => {
+                self.brokers_of_file()?.map_or(Ok(Vec::new()), |it| addresses(it, SERVERS_KEY))
+            }
         }
+    }
+
+    fn properties(&self) -> Result<&[(String, String)], Failure> {
+        if let Some(path) = self.command_config.as_ref().filter(|_| self.properties.get().is_none())
+        {
+            let read = properties(path)?;
+            self.properties.get_or_init(|| read);
+        }
+        Ok(self.properties.get().map_or(&[], Vec::as_slice))
+    }
+
+    fn brokers_of_file(&self) -> Result<Option<&str>, Failure> {
+        let found = self.properties()?.iter().rfind(|it| it.0 == SERVERS_KEY);
+        Ok(found.map(|it| it.1.trim()).filter(|it| !it.is_empty()))
+    }
+
+    fn access_of_file(&self) -> Result<Option<Access>, Failure> {
+        let read = |path: &PathBuf| Access::of(self.properties()?, &path.display().to_string());
+        self.command_config.as_ref().map(read).transpose()
     }
 
     /// The cluster's name in `clusters.properties`, if it is chosen by that.
@@ -97,12 +130,11 @@ impl Target {
 
     /// The settings from `--command-config`, or `default` without that option.
     pub fn access_or(&self, default: Access) -> Result<Access, Failure> {
-        self.command_config.as_deref().map_or(Ok(default), Access::read)
+        Ok(self.access_of_file()?.unwrap_or(default))
     }
 
     pub fn client(&self) -> Result<Client, Failure> {
-        let access = self.command_config.as_deref().map(Access::read).transpose()?;
-        self.options(access).map(Client::new)
+        self.options(self.access_of_file()?).map(Client::new)
     }
 
     /// Without `access`: none for named brokers, and its own for a local cluster.
@@ -120,6 +152,20 @@ impl Target {
             }
             false => (access.unwrap_or_default().options(named), REFUSAL),
         };
+        let of_file = self.brokers_of_file()?.filter(|_| {
+            self.bootstrap_server.is_empty() && self.cluster.is_none() && !self.dir.is_named
+        });
+        let plain = |address: &str| {
+            broker_address(address).map(|it| it.replace("localhost:", "127.0.0.1:"))
+        };
+        if of_file.is_some_and(|all| {
+            !all.split(',').any(|it| options.bootstrap.iter().any(|used| plain(used) == plain(it)))
+        }) {
+            notice(&format!(
+                "warning: {SERVERS_KEY} is not used, but {}; -b chooses other brokers",
+                options.bootstrap.join(",")
+            ));
+        }
         let total = self.timeout();
         Ok(ClientOptions {
             connect_timeout: options.connect_timeout.min(total),
@@ -132,13 +178,31 @@ impl Target {
     }
 
     /// For Kafka's tools, which have options of their own.
-    pub fn of(brokers: Vec<String>, cluster: Option<String>, dir: Dir, timeout_ms: u64) -> Target {
-        let timeout_ms = Some(timeout_ms);
-        Target { bootstrap_server: brokers, cluster, command_config: None, dir, timeout_ms }
+    pub fn of(
+        brokers: Vec<String>,
+        cluster: Option<String>,
+        dir: Dir,
+        timeout_ms: u64,
+        properties: Vec<(String, String)>,
+    ) -> Target {
+        let (timeout_ms, properties) = (Some(timeout_ms), properties.into());
+        Target {
+            bootstrap_server: brokers,
+            cluster,
+            command_config: None,
+            dir,
+            timeout_ms,
+            properties,
+        }
     }
 }
 
 impl Dir {
+    /// The place for a new cluster. Like `git init`, `kraft up` does not look above.
+    pub fn here(&self) -> &Path {
+        if self.is_above { Path::new(DEFAULT_DIR) } else { &self.dir }
+    }
+
     /// The cluster, if it runs.
     pub fn running(&self) -> Result<Cluster, Failure> {
         let cluster = Cluster::load(&self.dir)?;
@@ -184,14 +248,23 @@ impl Dir {
     }
 }
 
+/// The nearest cluster in the parents of the working directory, unless that has one, or it is another user's.
+fn cluster_above() -> Option<PathBuf> {
+    let here = env::current_dir().ok().filter(|_| !Path::new(DEFAULT_DIR).exists())?;
+    let found = here.ancestors().map(|it| it.join(DEFAULT_DIR)).find(|it| is_cluster(it))?;
+    (found.metadata().ok()?.uid() == rustix::process::geteuid().as_raw()).then_some(found)
+}
+
 /// By hand, because a derived one does not know whether `--dir` is on the command line.
 impl clap::FromArgMatches for Dir {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Dir, clap::Error> {
         let named = matches.get_one::<PathBuf>("dir").cloned();
         let is_named = named.is_some();
         let given = || env::var_os(DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from);
-        let dir = named.or_else(given).unwrap_or_else(|| DEFAULT_DIR.into());
-        Ok(Dir { dir, is_named })
+        let chosen = named.or_else(given);
+        let above = chosen.is_none().then(cluster_above).flatten();
+        let is_above = above.is_some();
+        Ok(Dir { dir: chosen.or(above).unwrap_or_else(|| DEFAULT_DIR.into()), is_named, is_above })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -204,7 +277,7 @@ impl clap::Args for Dir {
     fn augment_args(command: Command) -> Command {
         let dir = Arg::new("dir").long("dir").global(true).value_name("DIR");
         let dir = dir.value_parser(clap::value_parser!(PathBuf)).help(format!(
-            "The directory of a local cluster [env: {DIR_VARIABLE}] [default: {DEFAULT_DIR}]"
+            "The directory of a local cluster [env: {DIR_VARIABLE}] [default: {DEFAULT_DIR}, here or above]"
         ));
         command.arg(dir)
     }

@@ -1,7 +1,8 @@
 //! The changes of topics and groups that the page can make.
 
+use kraft_admin::placement::Selector;
 use kraft_admin::report::Failure;
-use kraft_admin::requests::groups::{self, Position};
+use kraft_admin::requests::reset::{self, Position, Wanted};
 use kraft_admin::requests::topics;
 use kraft_admin::requests::trim::{Before, trim};
 use kraft_client::{AlterOp, Client, NewTopic};
@@ -31,6 +32,8 @@ pub(crate) enum TopicAction {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Reset {
     topic: Option<String>,
+    /// Of that topic.
+    partition: Option<i32>,
     to: Position,
 }
 
@@ -69,5 +72,12 @@ pub(crate) async fn change_topic(
 }
 
 pub(crate) async fn reset(client: &Client, group: &str, reset: Reset) -> Result<(), Failure> {
-    groups::reset(client, group, reset.topic.as_slice(), reset.to, false).await.map(drop)
+    let Reset { topic, partition: index, to } = reset;
+    if topic.is_none() && index.is_some() {
+        return Err(Failure::new("a partition needs its topic").next("choose one"));
+    }
+    let selector = topic.map(|topic| Selector { topic, index });
+    let wanted =
+        Wanted { group, partitions: selector.as_slice(), to, is_shared: false, dry_run: false };
+    reset::reset(client, wanted).await.map(drop)
 }

@@ -13,8 +13,11 @@
 
 mod actions;
 mod brokers;
+mod browse;
 mod content;
+mod fates;
 mod feed;
+mod groups;
 mod guard;
 mod history;
 mod incidents;

@@ -26,7 +26,11 @@ pub(crate) const READING: Duration = Duration::from_secs(5);
 /// How long a search runs before the page gets what it has found so far.
 pub(crate) const SEARCHING: Duration = Duration::from_secs(2);
 
-/// The part of a key, value or header that the page shows.
+/// The time for the lags in the list of groups, and the groups that are asked at once.
+pub(crate) const LAGS: Duration = Duration::from_secs(1);
+pub(crate) const LAGS_AT_ONCE: usize = 16;
+
+/// The part of a key, value or header that the page shows at first.
 pub(crate) const VALUE_BYTES: usize = 16 * 1024;
 
 /// Messages that wait for a slow page. Then it is disconnected, connects again, and gets the whole

@@ -1,14 +1,15 @@
-//! The messages of a topic: some at a place in the log, or new ones as they arrive; and how to write one.
+//! The messages of a topic as the page gets them: new ones as they arrive, or the bytes of one; and how to write one.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use hyper::body::Bytes;
 use kraft_admin::moment::now_ms;
+use kraft_admin::output::hex;
 use kraft_client::{
     Client, ClientError, Consumer, ConsumerConfig, Fetched, Producer, ProducerConfig,
 };
-use kraft_records::{NewRecord, Record};
+use kraft_records::{NewRecord, Record, RecordBatch};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
@@ -18,21 +19,13 @@ use super::limits::{MESSAGES, READING, VALUE_BYTES};
 /// How often a page gets new messages.
 const FRAME: Duration = Duration::from_millis(200);
 
-/// Where to begin in each partition.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum StartPosition {
-    /// The last messages.
-    Newest,
-    Offset(i64),
-    /// The first message that is not older, in milliseconds since the Unix epoch.
-    Time(i64),
-}
-
 #[derive(Debug, Serialize)]
 pub(crate) struct Message {
-    partition: i32,
+    pub partition: i32,
     offset: i64,
-    at_ms: i64,
+    pub at_ms: i64,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    transactional: bool,
     key: Option<Data>,
     value: Option<Data>,
     headers: Vec<(String, Option<Data>)>,
@@ -60,66 +53,30 @@ pub(crate) struct NewMessage {
     headers: Vec<(String, String)>,
 }
 
-/// At most [`MESSAGES`], the newest first.
-pub(crate) async fn read(
+/// The whole key or value. `None` if there is no such record, or it has none.
+pub(crate) async fn bytes(
     client: &Client,
     topic: &str,
-    partition: Option<i32>,
-    place: StartPosition,
-) -> Result<Vec<Message>, ClientError> {
-    let partitions = partitions(client, topic, partition).await?;
-    let first = client.earliest_offsets(topic, &partitions).await?;
-    let ends = client.latest_offsets(topic, &partitions).await?;
-    let at_time = match place {
-        StartPosition::Time(at_ms) => client.offsets_at(topic, &partitions, at_ms).await?,
-        _ => BTreeMap::new(),
-    };
-    let start = |(&partition, &end): (&i32, &i64)| {
-        let wanted = match place {
-            StartPosition::Newest => end - MESSAGES as i64,
-            StartPosition::Offset(offset) => offset,
-            StartPosition::Time(_) => at_time.get(&partition).copied().unwrap_or(end),
-        };
-        let first = first.get(&partition).copied().unwrap_or_default();
-        (partition, wanted.clamp(first, end.max(first)))
-    };
-    let starts: BTreeMap<i32, i64> =
-        ends.iter().map(start).filter(|(at, from)| ends[at] > *from).collect();
-    if starts.is_empty() {
-        return Ok(Vec::new());
+    (partition, offset): (i32, i64),
+    is_key: bool,
+) -> Result<Option<Bytes>, ClientError> {
+    let (mut consumer, mut found) =
+        (Consumer::at(client, topic, [(partition, offset)].into(), config()), None);
+    if let Some(fetched) = consumer.next_before(Instant::now() + READING).await? {
+        for_each(&fetched, |_, record| {
+            if record.offset.0 == offset {
+                found = if is_key { record.key } else { record.value }.map(Bytes::copy_from_slice);
+            }
+        });
     }
-    let mut consumer = Consumer::at(client, topic, starts, config());
-    let mut found: Vec<Message> = Vec::new();
-    let deadline = Instant::now() + READING;
-    let is_full = |found: &[Message]| {
-        place != StartPosition::Newest && found.len() >= MESSAGES * partitions.len()
-    };
-    while !consumer.has_reached(&ends) && !is_full(&found) {
-        let Some(fetched) = consumer.next_before(deadline).await? else { break };
-        for_each(&fetched, |record| found.push(message(fetched.partition, record)));
-        if found.len() > MESSAGES * 2 && place == StartPosition::Newest {
-            cut(&mut found, place);
-        }
-    }
-    cut(&mut found, place);
-    found.reverse();
     Ok(found)
 }
 
-/// Sorts the messages, and keeps those that the page shows.
-fn cut(found: &mut Vec<Message>, place: StartPosition) {
-    found.sort_by_key(|message| (message.at_ms, message.offset));
-    match place {
-        StartPosition::Newest => drop(found.drain(..found.len().saturating_sub(MESSAGES))),
-        _ => found.truncate(MESSAGES),
-    }
-}
-
-fn config() -> ConsumerConfig {
+pub(crate) fn config() -> ConsumerConfig {
     ConsumerConfig { partition_max_bytes: 256 * 1024, max_bytes: 1024 * 1024, ..Default::default() }
 }
 
-async fn partitions(
+pub(crate) async fn partitions(
     client: &Client,
     topic: &str,
     partition: Option<i32>,
@@ -149,9 +106,9 @@ pub(crate) async fn follow(
             fetched = consumer.next_before(deadline) => fetched?,
             () = page.closed() => return Ok(()),
         } {
-            for_each(&fetched, |record| {
+            for_each(&fetched, |batch, record| {
                 count += 1;
-                newest.push_front(message(fetched.partition, record));
+                newest.push_front(message(fetched.partition, batch, record));
                 newest.truncate(MESSAGES);
             });
         }
@@ -186,19 +143,19 @@ pub(crate) async fn write(
     producer.close().await.map(drop)
 }
 
-pub(crate) fn for_each(fetched: &Fetched, mut see: impl FnMut(&Record<'_>)) {
+pub(crate) fn for_each(fetched: &Fetched, mut see: impl FnMut(&RecordBatch, &Record<'_>)) {
     let mut scratch = Vec::new();
     for batch in &fetched.batches {
         // The readable records of a damaged batch are shown.
         let _ = batch.for_each_record(&mut scratch, |record| {
             if record.offset.0 >= fetched.from {
-                see(&record);
+                see(&batch.header, &record);
             }
         });
     }
 }
 
-pub(crate) fn message(partition: i32, record: &Record<'_>) -> Message {
+pub(crate) fn message(partition: i32, batch: &RecordBatch, record: &Record<'_>) -> Message {
     let header = |(key, value): (&[u8], Option<&[u8]>)| {
         (String::from_utf8_lossy(key).into_owned(), value.map(data))
     };
@@ -206,6 +163,7 @@ pub(crate) fn message(partition: i32, record: &Record<'_>) -> Message {
         partition,
         offset: record.offset.0,
         at_ms: record.timestamp_ms,
+        transactional: batch.is_transactional(),
         key: record.key.map(data),
         value: record.value.map(data),
         headers: record.headers().map(header).collect(),
@@ -222,10 +180,10 @@ fn data(bytes: &[u8]) -> Data {
         }
         Err(_) => None,
     };
-    let hex = || shown.iter().map(|byte| format!("{byte:02x}")).collect();
+
     let (text, hex) = match text {
         Some(text) => (Some(text.to_owned()), None),
-        None => (None, Some(hex())),
+        None => (None, Some(hex(shown))),
     };
     Data { text, hex, bytes: bytes.len() }
 }

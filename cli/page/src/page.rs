@@ -9,12 +9,13 @@ pub(crate) const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline';
 
 const INDEX: &str = include_str!("page/index.html");
 const STYLE: &str = include_str!("page/style.css");
-const SCRIPTS: [&str; 14] = [
+const SCRIPTS: [&str; 15] = [
     include_str!("page/common.js"),
     include_str!("page/chart.js"),
     include_str!("page/matrix.js"),
     include_str!("page/views.js"),
     include_str!("page/topics.js"),
+    include_str!("page/record.js"),
     include_str!("page/messages.js"),
     include_str!("page/groups.js"),
     include_str!("page/history.js"),

@@ -4,12 +4,15 @@
 //!   GET  /                      the page
 //!   GET  /events                what its first view shows, as it changes
 //!   GET  /topics/NAME           partitions with their sizes, and the configuration
-//!   GET  /topics/NAME/messages  the newest, or those from ?offset= or ?time= on, maybe of one ?partition=
+//!   GET  /topics/NAME/messages  the newest, or those from ?offset= or ?time= on, maybe of one ?partition=;
+//!                               ?shown=0:120,1:40 goes on behind these offsets of partitions
+//!   GET  /topics/NAME/messages/PARTITION/OFFSET/value   its bytes, or with /key those of its key
+//!   GET  /topics/NAME/fates     whether the transactions of the messages ?at=0:120,1:40 were aborted
 //!   GET  /topics/NAME/live      new messages as they arrive
 //!   POST /topics/NAME/messages  writes one
 //!   POST /topics/NAME/search    those that contain some texts
 //!   POST /topics/NAME           creates, configures, trims or deletes it
-//!   GET  /groups, /groups/NAME  consumer groups, or one with its members and lags
+//!   GET  /groups, /groups/NAME  groups with their lags, or one with its members and lags
 //!   POST /groups/NAME/offsets   resets them
 //!   GET  /brokers               their disks, and the running moves
 //!   GET  /report                what clients do wrong; null without --report
@@ -35,15 +38,15 @@ use kraft_local::percent::decode;
 use serde::de::DeserializeOwned;
 use tokio::task::{spawn_blocking, spawn_local};
 
+use super::browse::{self, StartPosition};
 use super::content::{Content, Refusal};
 use super::feed::{event, json};
 use super::limits::BODY_BYTES;
-use super::messages::{self, StartPosition};
 use super::page::document;
 use super::search::Search;
 use super::site::{Fault, Local, Network};
 use super::stage::Stage;
-use super::{actions, brokers, history, metrics, topics};
+use super::{actions, brokers, fates, history, messages, metrics, topics};
 
 type Answer = Result<Content, Refusal>;
 
@@ -101,7 +104,17 @@ async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
     let client = stage.site.asking();
     Ok(match path {
         ["topics", name] => Content::json(&topics::topic(&client, name).await.map_err(failed)?),
-        ["groups"] => Content::json(&groups::list(&client).await.map_err(failed)?),
+        ["topics", name, "fates"] => {
+            let found = fates::fates(&client, name, places(query.unwrap_or_default(), "at")).await;
+            Content::json(&found.doing(|| format!("cannot read '{name}'")).map_err(failed)?)
+        }
+        ["topics", name, "messages", partition, offset, part @ ("key" | "value")] => {
+            let place = partition.parse().ok().zip(offset.parse().ok()).ok_or_else(nothing_here)?;
+            let found = messages::bytes(&client, name, place, *part == "key").await;
+            let found = found.doing(|| format!("cannot read '{name}'")).map_err(failed)?;
+            Content::Whole("application/octet-stream", Some(found.ok_or_else(nothing_here)?))
+        }
+        ["groups"] => Content::json(&super::groups::list(&client).await.map_err(failed)?),
         ["groups", name] => {
             let described = groups::describe(&client, &[(*name).to_owned()]).await;
             Content::json(&described.map_err(failed)?.first())
@@ -127,11 +140,19 @@ async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
     })
 }
 
+fn parameter(query: &str, name: &str) -> Option<String> {
+    query.split('&').find_map(|pair| Some(decode(pair.strip_prefix(name)?.strip_prefix('=')?)))
+}
+
+/// Partitions and offsets: `0:120,1:40`.
+fn places<T: FromIterator<(i32, i64)>>(query: &str, name: &str) -> T {
+    let place =
+        |text: &str| text.split_once(':').and_then(|it| it.0.parse().ok().zip(it.1.parse().ok()));
+    parameter(query, name).unwrap_or_default().split(',').filter_map(place).collect()
+}
+
 async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer {
-    let number = |wanted| {
-        let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-        pairs.find(|(key, _)| *key == wanted)?.1.parse::<i64>().ok()
-    };
+    let number = |name| parameter(query, name)?.parse::<i64>().ok();
     let partition = number("partition").and_then(|partition| partition.try_into().ok());
     let client = stage.site.asking();
     if is_live {
@@ -150,7 +171,7 @@ async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer 
         (None, Some(at_ms)) => StartPosition::Time(at_ms),
         (None, None) => StartPosition::Newest,
     };
-    let found = messages::read(&client, topic, partition, place).await;
+    let found = browse::read(&client, (topic, partition), place, &places(query, "shown")).await;
     let found = found.doing(|| format!("cannot read '{topic}'")).map_err(failed)?;
     Ok(Content::json(&found))
 }

@@ -1,5 +1,6 @@
 //! Searches a topic's messages from its oldest ones on, a part for each request.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -7,6 +8,7 @@ use kraft_client::{Client, ClientError, Consumer, ConsumerConfig};
 use kraft_records::Record;
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use super::limits::{MESSAGES, SEARCHING};
 use super::messages::{Message, for_each, message};
@@ -22,6 +24,15 @@ pub(crate) struct Search {
     value: String,
     /// In `NAME=VALUE` of one header.
     header: String,
+    /// A field of a value in JSON, and its whole text: `customer.id=42` or `/customer/id=42`. Without `=` it must exist.
+    field: String,
+    ignore_case: bool,
+    partition: Option<i32>,
+    /// Both are included.
+    from_ms: Option<i64>,
+    until_ms: Option<i64>,
+    from_offset: Option<i64>,
+    until_offset: Option<i64>,
     /// From the last response.
     rest: Option<Rest>,
 }
@@ -34,16 +45,72 @@ pub(crate) struct Found {
     rest: Option<Rest>,
 }
 
+/// A field of an object, or an element of an array.
+fn member<'a>(json: &'a RawValue, name: &str) -> Option<&'a RawValue> {
+    match serde_json::from_str::<BTreeMap<String, &RawValue>>(json.get()) {
+        Ok(mut fields) => fields.remove(name),
+        Err(_) => serde_json::from_str::<Vec<&RawValue>>(json.get())
+            .ok()?
+            .get(name.parse::<usize>().ok()?)
+            .copied(),
+    }
+}
+
 impl Search {
     fn matches(&self, record: &Record<'_>) -> bool {
         let has = |bytes: Option<&[u8]>, text: &str| {
-            memmem::find(bytes.unwrap_or_default(), text.as_bytes()).is_some()
+            text.is_empty()
+                || memmem::find(
+                    &self.folded(bytes.unwrap_or_default()),
+                    &self.folded(text.as_bytes()),
+                )
+                .is_some()
         };
+        let times = self.from_ms.unwrap_or(i64::MIN)..=self.until_ms.unwrap_or(i64::MAX);
         let mut headers =
             record.headers().map(|(name, value)| [name, b"=", value.unwrap_or_default()].concat());
-        has(record.key, &self.key)
+        times.contains(&record.timestamp_ms)
+            && has(record.key, &self.key)
             && has(record.value, &self.value)
             && (self.header.is_empty() || headers.any(|it| has(Some(&it), &self.header)))
+            && (self.field.is_empty() || self.has_field(record.value.unwrap_or_default()))
+    }
+
+    fn folded<'a>(&self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
+        match self.ignore_case {
+            true => {
+                String::from_utf8_lossy(bytes).to_lowercase().replace('ς', "σ").into_bytes().into()
+            }
+            false => bytes.into(),
+        }
+    }
+
+    fn has_field(&self, value: &[u8]) -> bool {
+        let (path, wanted) =
+            self.field.split_once('=').map_or((&*self.field, None), |it| (it.0, Some(it.1.trim())));
+        let names = match path.trim().strip_prefix('/') {
+            Some(pointer) => Vec::from_iter(
+                pointer.split('/').map(|it| it.replace("~1", "/").replace("~0", "~")),
+            ),
+            None => path
+                .trim_start_matches('$')
+                .split(['.', '[', ']'])
+                .map(str::trim)
+                .filter(|it| !it.is_empty())
+                .map(str::to_owned)
+                .collect(),
+        };
+        // As it is written, so that long numbers keep their digits.
+        let found = serde_json::from_slice(value)
+            .ok()
+            .and_then(|all| names.iter().try_fold(all, |json, name| member(json, name)));
+        let Some(written) = found.map(RawValue::get) else { return false };
+        let text = serde_json::from_str(written).unwrap_or_else(|_| written.to_owned());
+        wanted.is_none_or(|wanted| {
+            [written, &text]
+                .iter()
+                .any(|it| self.folded(it.as_bytes()) == self.folded(wanted.as_bytes()))
+        })
     }
 
     pub(crate) async fn run(&self, client: &Client, topic: &str) -> Result<Found, ClientError> {
@@ -55,10 +122,11 @@ impl Search {
         {
             let Some(fetched) = consumer.next_before(deadline).await? else { break };
             let Some((next, end)) = rest.get_mut(&fetched.partition) else { continue };
-            for_each(&fetched, |record| {
+            for_each(&fetched, |batch, record| {
                 if messages.len() < MESSAGES && record.offset.0 < *end {
-                    messages
-                        .extend(self.matches(record).then(|| message(fetched.partition, record)));
+                    messages.extend(
+                        self.matches(record).then(|| message(fetched.partition, batch, record)),
+                    );
                     (*next, searched) = (record.offset.0 + 1, searched + 1);
                 }
             });
@@ -69,14 +137,25 @@ impl Search {
 
     /// Retention may have deleted records since the last part.
     async fn rest_in(&self, client: &Client, topic: &str) -> Result<Rest, ClientError> {
+        let known = client.existing_topic(topic).await?.partitions;
         let partitions = Vec::from_iter(
-            client.existing_topic(topic).await?.partitions.iter().map(|it| it.index),
+            known
+                .iter()
+                .map(|it| it.index)
+                .filter(|it| self.partition.is_none_or(|only| only == *it)),
         );
-        let first = client.earliest_offsets(topic, &partitions).await?;
+        let first = match self.from_ms {
+            Some(ms) => client.offsets_at(topic, &partitions, ms).await?,
+            None => client.earliest_offsets(topic, &partitions).await?,
+        };
+        let range = (
+            self.from_offset.unwrap_or(0),
+            self.until_offset.map_or(i64::MAX, |it| it.saturating_add(1)),
+        );
         let ends = client.latest_offsets(topic, &partitions).await?;
         let rest = ends.into_iter().filter_map(|(at, now)| {
             let (next, end) =
-                self.rest.as_ref().map_or(Some((0, now)), |rest| rest.get(&at).copied())?;
+                self.rest.as_ref().map_or(Some(range), |rest| rest.get(&at).copied())?;
             let (next, end) = (next.max(*first.get(&at)?), end.min(now));
             (next < end).then_some((at, (next, end)))
         });

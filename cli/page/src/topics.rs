@@ -1,4 +1,4 @@
-//! Topics in detail, and consumer groups.
+//! Topics in detail.
 
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::configs::{Config, configs_of};

@@ -1,7 +1,7 @@
 //! `kafka-acls`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::io::{self, BufRead, Read};
 
 use kraft_admin::block_on;
 use kraft_admin::output::line;
@@ -283,7 +283,7 @@ impl Args {
                     entry_lines(entries)
                 ),
             })?;
-            let Some(Ok(answer)) = io::stdin().lines().next() else {
+            let Some(Ok(answer)) = io::stdin().lock().take(100).lines().next() else {
                 return said("nobody has answered; pass --force");
             };
             if !answer.trim().eq_ignore_ascii_case("y") {

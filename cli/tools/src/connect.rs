@@ -85,13 +85,18 @@ impl Connect {
         }
         let timeout_ms = timeout_ms.or(properties.number("default.api.timeout.ms")?);
         let timeout_ms = timeout_ms.unwrap_or(TIMEOUT_MS);
-        let target =
-            Target::of(self.bootstrap_server.clone(), cluster, self.dir.clone(), timeout_ms);
+        let all = Vec::from_iter(properties.0.clone());
+        let target = Target::of(
+            self.bootstrap_server.clone(),
+            cluster,
+            self.dir.clone(),
+            timeout_ms,
+            all.clone(),
+        );
         // Without any, a local cluster is reached with its own certificates.
         let has_security =
             self.command_config.is_some() || properties.get("security.protocol").is_some();
-        let access =
-            || Access::of(&Vec::from_iter(properties.0.clone()), "the properties of the client");
+        let access = || Access::of(&all, "the properties of the client");
         let mut options = target.options(has_security.then(access).transpose()?)?;
         if let Some(id) = properties.get("client.id") {
             id.clone_into(&mut options.client_id);

@@ -22,7 +22,7 @@ mod producer;
 mod properties;
 mod reader;
 mod reassign;
-mod signals;
+
 mod storage;
 mod topics;
 mod transactions;

@@ -7,6 +7,7 @@ use kraft_admin::block_on;
 use kraft_admin::moment::now_ms;
 use kraft_admin::output::notice;
 use kraft_admin::report::{Context, Failure};
+use kraft_admin::signals::Signals;
 use kraft_admin::visible::visible;
 use kraft_client::{Acks, Client, ClientError, Producer, ProducerConfig, is_unknown_topic};
 use kraft_model::ErrorCode;
@@ -16,7 +17,6 @@ use super::connect::Connect;
 use super::fault::{Fault, code};
 use super::properties::Properties;
 use super::reader::{Parts, Reader, lines, pieces};
-use super::signals::Signals;
 
 /// Between two questions whether the topic exists.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -103,15 +103,10 @@ impl Args {
         };
         block_on(async {
             let mut signals = Signals::catch()?;
-            let read = tokio::select! {
-                read = sending.send_all(&reader) => read,
-                signal = signals.next() => Err(signal.into()),
-            };
+            let read = signals.unless(sending.send_all(&reader)).await;
+            let read = read.unwrap_or_else(|code| Err(Failure::Command(code).into()));
             // What was read before a wrong line or a signal is sent, too.
-            let flushed = tokio::select! {
-                flushed = sending.flush() => flushed,
-                signal = signals.next() => return Err(signal),
-            };
+            let flushed = signals.unless(sending.flush()).await.map_err(Failure::Command)?;
             match (read, flushed) {
                 (Err(Fault::Client(error)), _) => sending.give_up(error, false),
                 (read, Err(error)) => sending.give_up(error, true).and(read.map_err(Failure::from)),

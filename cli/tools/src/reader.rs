@@ -1,7 +1,8 @@
 //! Lines as records, as Kafka's `LineMessageReader` reads them.
 
-use std::io::{self, BufRead, BufReader, IsTerminal, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 
+use kraft_admin::input::{Content, Decoded, RECORD_LIMIT};
 use kraft_admin::report::Failure;
 use tokio::sync::mpsc;
 
@@ -12,14 +13,22 @@ pub(crate) fn pieces() -> mpsc::Receiver<io::Result<String>> {
     let (sender, receiver) = mpsc::channel(4);
     let has_prompt = io::stdin().is_terminal() && io::stdout().is_terminal();
     std::thread::spawn(move || {
-        let mut input = BufReader::with_capacity(256 * 1024, io::stdin().lock());
-        loop {
+        let prompt = || {
             if has_prompt {
                 // The prompt is no reason to fail.
                 let _ = io::stdout().write_all(b">").and_then(|()| io::stdout().flush());
             }
+        };
+        prompt();
+        let mut input = match Decoded::new(Box::new(io::stdin()), Content::Bytes) {
+            Ok(decoded) => BufReader::with_capacity(256 * 1024, decoded.bytes),
+            Err(error) => return drop(sender.blocking_send(Err(error))),
+        };
+        loop {
             let mut piece = Vec::new();
-            let read = input.read_until(b'\n', &mut piece);
+            let read =
+                (&mut input).take((RECORD_LIMIT.mebibytes << 20) + 1).read_until(b'\n', &mut piece);
+            let read = read.and_then(|read| RECORD_LIMIT.check(read as u64).map(|()| read));
             let more =
                 input.buffer().iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
             piece.extend(&input.buffer()[..more]);
@@ -29,6 +38,7 @@ pub(crate) fn pieces() -> mpsc::Receiver<io::Result<String>> {
             if sender.blocking_send(piece).is_err() || is_last {
                 return;
             }
+            prompt();
         }
     });
     receiver

@@ -14,7 +14,7 @@ const SPACE: [char; 3] = [' ', '\t', '\x0c'];
 /// # Errors
 /// If the file cannot be read, or is in UTF-16.
 pub fn read(path: &Path) -> std::io::Result<String> {
-    let bytes = std::fs::read(path)?;
+    let bytes = kraft_platform::FileLimit::SETTINGS.read(path)?;
     if let [0xff, 0xfe, ..] | [0xfe, 0xff, ..] = bytes[..] {
         return Err(Error::new(ErrorKind::InvalidData, "it is in UTF-16; save it in UTF-8"));
     }

@@ -169,7 +169,8 @@ fn section(reader: &mut Reader, listener: &str) -> Vec<Jaas> {
     let Some(location) = reader.text(FILE) else { return Vec::new() };
     let java = JavaOptions::of_variables(|name| std::env::var(name).ok());
     let own = format!("{}.KafkaServer", listener.to_lowercase());
-    let modules = std::fs::read(JaasFile::path(&location))
+    let modules = kraft_platform::FileLimit::SETTINGS
+        .read(JaasFile::path(&location))
         .map_err(|error| format!("cannot read the file: {error}"))
         .and_then(|bytes| JaasFile::parse(&bytes, &java))
         .and_then(|file| file.first_of(&[&own, "KafkaServer"]).map(<[_]>::to_vec));

@@ -136,7 +136,7 @@ fn file_layer(path: &Path, warnings: &mut Vec<Warning>) -> Result<Layer, ConfigE
     let name = path.display().to_string();
     let toml = FileFormat::Toml;
     if path.extension().is_some_and(|e| toml.file_extensions().iter().any(|&known| e == known)) {
-        let text = std::fs::read_to_string(path).map_err(unreadable)?;
+        let text = kraft_platform::FileLimit::SETTINGS.read_to_string(path).map_err(unreadable)?;
         let table = toml.parse(Some(&name), &text).map_err(|error| ConfigError::Syntax {
             origin: name.clone(),
             problem: without_excerpt(&error.to_string()),

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use kraft_base::limits::CERTIFICATE_LIFE;
 use kraft_config::PeerTls;
 use kraft_platform::spawn_blocking;
-use kraft_storage::{fs, replace_file};
+use kraft_storage::replace_file;
 use kraft_tls::{Client, Facts};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
@@ -90,7 +90,9 @@ impl Renewal {
         let PeerTls { ca, certificate, .. } = &self.files;
         let client = Client::new(mutual(&self.files));
         let client = client.map_err(|invalid| IssuingError::file(certificate, invalid.why))?;
-        let authorities = fs::read(ca).map_err(|error| IssuingError::file(ca, error))?;
+        let authorities = kraft_platform::FileLimit::SETTINGS
+            .read(ca)
+            .map_err(|error| IssuingError::file(ca, error))?;
         let mut reasons = Vec::new();
         for (node, address) in self.links.controllers() {
             let granted = ask(&client, NodeName { node, ..name }, &address, &Request::Renew).await;

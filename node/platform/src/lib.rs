@@ -8,6 +8,7 @@
 
 mod connection;
 mod jobs;
+mod limited;
 mod listener;
 mod names;
 mod worker_pool;
@@ -22,6 +23,7 @@ use std::time::Duration;
 
 pub use connection::{Connection, Stream, connect, connect_to};
 pub use jobs::{spawn_blocking, spawn_thread};
+pub use limited::FileLimit;
 pub use listener::{Incoming, Listener, Socket};
 pub use names::{look_up, resolve};
 pub use worker_pool::WorkerPool;

@@ -114,4 +114,4 @@ pub use timestamp::{TimestampHit, TimestampPlan};
 pub use topic_file::read_topic;
 pub use truncation_notes::DeleteTruncationNotes;
 pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};
-pub use voters::{VoterEndpoint, VoterNode};
+pub use voters::{VoterEndpoint, VoterNode, decode as decode_voters};

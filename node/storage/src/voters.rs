@@ -188,7 +188,7 @@ fn put_text(value: &mut Vec<u8>, text: &str) {
 
 /// `None` if this is not a Voters record that this release supports: it has a later version, has
 /// more voters than a quorum can have, or is damaged.
-fn decode(value: &[u8]) -> Option<Vec<VoterNode>> {
+pub fn decode(value: &[u8]) -> Option<Vec<VoterNode>> {
     let mut reader = Reader { rest: value };
     if reader.number::<2>()? != 0 {
         return None;

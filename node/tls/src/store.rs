@@ -1,8 +1,6 @@
 //! Stores of keys and certificates: PEM, PKCS#12 and JKS, which their content distinguishes. Kafka's `ssl.*.type`
 //! says JKS by default, although keytool has written PKCS#12 since Java 9.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use p12_keystore::Pkcs12Archive;
@@ -13,8 +11,6 @@ use zeroize::Zeroizing;
 
 use crate::{Secret, jks};
 
-/// A larger file is no store of keys.
-const MAX_BYTES: u64 = 4 * 1024 * 1024;
 const ENCRYPTED: &str = "ENCRYPTED PRIVATE KEY";
 
 /// Where a store is.
@@ -52,12 +48,7 @@ impl StoreLocation {
 }
 
 fn read_file(path: &Path) -> std::io::Result<Zeroizing<Vec<u8>>> {
-    let mut bytes = Zeroizing::new(Vec::new());
-    File::open(path)?.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > MAX_BYTES {
-        return Err(std::io::Error::other(format!("it has more than {MAX_BYTES} bytes")));
-    }
-    Ok(bytes)
+    kraft_platform::FileLimit::SETTINGS.read(path).map(Zeroizing::new)
 }
 
 /// The formats by their first bytes.

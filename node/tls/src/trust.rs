@@ -82,7 +82,8 @@ pub(crate) fn roots_of_system() -> Result<Arc<RootCertStore>, String> {
 /// Apple's frameworks, and the program could then be linked only on a Mac.
 #[cfg(any(target_os = "macos", test))]
 fn in_pem_file(named: Option<std::ffi::OsString>) -> Vec<CertificateDer<'static>> {
-    let bytes = std::fs::read(named.unwrap_or_else(|| "/etc/ssl/cert.pem".into()));
+    let bytes = kraft_platform::FileLimit::SETTINGS
+        .read(named.unwrap_or_else(|| "/etc/ssl/cert.pem".into()));
     crate::store::pem_certificates(&bytes.unwrap_or_default()).unwrap_or_default()
 }
 

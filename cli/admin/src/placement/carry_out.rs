@@ -43,12 +43,13 @@ pub async fn carry_out(
     let mut run = Run {
         client,
         throttle: Throttle::default(),
+        min_isrs: Throttle::default(),
         running: Vec::new(),
         done: Status::default(),
         show,
     };
     let result = tokio::select! {
-        result = run.waves(&plan.partitions, rate) => result,
+        result = run.waves(plan, rate) => result,
         () = interrupt => Err(Failure::new("the moves were interrupted").next("run the command again: it goes on from here")),
     };
     if result.is_err() {
@@ -67,7 +68,11 @@ pub async fn carry_out(
         }
     }
     let undone = run.throttle.undo(client).await.doing(|| "cannot remove the throttle".to_owned());
-    result.and(undone.map_err(|it| it.next("run 'kraft partitions cancel'")))
+    let raised =
+        run.min_isrs.undo(client).await.doing(|| "cannot restore min.insync.replicas".to_owned());
+    let raised =
+        raised.map_err(|it| it.next("run 'kraft topics alter TOPIC --delete min.insync.replicas'"));
+    result.and(undone.map_err(|it| it.next("run 'kraft partitions cancel'"))).and(raised)
 }
 
 /// Returns the partitions that were still moving.
@@ -91,13 +96,25 @@ pub async fn cancel(
 struct Run<'a> {
     client: &'a Client,
     throttle: Throttle,
+    min_isrs: Throttle,
     running: Vec<&'a Step>,
     done: Status,
     show: &'a mut dyn FnMut(Status),
 }
 
 impl<'a> Run<'a> {
-    async fn waves(&mut self, steps: &'a [Step], rate: Option<u64>) -> Result<(), Failure> {
+    async fn waves(
+        &mut self,
+        Plan { partitions: steps, lowered, .. }: &'a Plan,
+        rate: Option<u64>,
+    ) -> Result<(), Failure> {
+        for (topic, count) in lowered {
+            notice(&format!(
+                "'{topic}' has min.insync.replicas={count} until the moves end, so that acks=all goes on"
+            ));
+            let set = self.min_isrs.set_min_isr(self.client, topic, *count).await;
+            set.doing(|| format!("cannot set min.insync.replicas of '{topic}'"))?;
+        }
         let failed = || "cannot set the throttle".to_owned();
         if let Some(rate) = rate {
             self.throttle.set_rate(self.client, steps, rate).await.doing(failed)?;

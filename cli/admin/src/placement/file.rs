@@ -1,17 +1,14 @@
 //! The JSON files of Kafka's tools, above all that of `kafka-reassign-partitions`.
 
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::Path;
 
 use kraft_client::PartitionName;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::input::{FileLimit, read_text};
 use crate::report::{Context, Failure};
 
-/// A million partitions fit.
-const LARGEST: u64 = 512 * 1024 * 1024;
 const EXAMPLE: &str =
     r#"{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[4,5,6]}]}"#;
 
@@ -48,16 +45,10 @@ pub fn targets(path: &Path) -> Result<Vec<(PartitionName, Vec<i32>)>, Failure> {
 
 /// `-` is standard input.
 pub fn read<T: DeserializeOwned>(path: &Path, example: &str) -> Result<T, Failure> {
-    let mut bytes = Vec::new();
-    let read = match path == Path::new("-") {
-        true => io::stdin().take(LARGEST).read_to_end(&mut bytes),
-        false => File::open(path).and_then(|it| it.take(LARGEST).read_to_end(&mut bytes)),
-    };
-    read.doing(|| format!("cannot read {}", path.display()))
-        .map_err(|it| it.next(format!("name a file such as {example}")))?;
-    let text = str::from_utf8(&bytes).map_err(|_| wrong(path, "it is not UTF-8", example))?;
-    serde_json::from_str(text.trim_start_matches('\u{feff}'))
-        .map_err(|error| wrong(path, error, example))
+    let text =
+        read_text(path, FileLimit::LISTS).doing(|| format!("cannot read {}", path.display()));
+    let text = text.map_err(|it| it.next(format!("name a file such as {example}")))?;
+    serde_json::from_str(&text).map_err(|error| wrong(path, error, example))
 }
 
 fn wrong(path: &Path, why: impl std::fmt::Display, example: &str) -> Failure {

@@ -17,6 +17,9 @@ pub struct Plan {
     pub partitions: Vec<Step>,
     pub brokers: Vec<Change>,
     pub copied_bytes: u64,
+    /// By topic: its `min.insync.replicas` during the moves.
+    #[serde(skip)]
+    pub lowered: BTreeMap<String, usize>,
 }
 
 #[derive(Debug, Serialize)]
@@ -81,7 +84,8 @@ impl Plan {
         steps.sort_by_cached_key(Step::name);
         check_form(survey, &steps, what)?;
         check_rest(survey, what)?;
-        check_replicas(survey, &steps, what)?;
+        let lowered = lowered(survey, &steps);
+        check_replicas(survey, &steps, &lowered, what)?;
         let (mut received, mut sent) = (BTreeMap::<_, u64>::new(), BTreeMap::<_, u64>::new());
         for step in &steps {
             step.added().for_each(|id| *received.entry(id).or_default() += step.size_bytes);
@@ -100,6 +104,7 @@ impl Plan {
         });
         Ok(Plan {
             version: 1,
+            lowered,
             brokers: brokers.collect(),
             copied_bytes: received.values().sum(),
             partitions: steps,
@@ -138,7 +143,31 @@ pub(super) fn check_rest(survey: &Survey, what: &str) -> Result<(), Failure> {
         .next("watch them with 'kraft partitions list --moving', or end them with 'kraft partitions cancel'"))
 }
 
-fn check_replicas(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Failure> {
+/// `acks=all` needs no more replicas than a partition has. One that is being added counts, and is not in sync yet. So a
+/// topic with fewer replicas than `min.insync.replicas` gets their number, unless that weakens one of its partitions.
+fn lowered(survey: &Survey, steps: &[Step]) -> BTreeMap<String, usize> {
+    let mut lowered = BTreeMap::new();
+    for step in steps.iter().filter(|it| it.added().next().is_some()) {
+        let now = &survey.partitions[&step.name()];
+        if now.is_stopped_by_a_copy() {
+            let needed = lowered.entry(step.topic.clone()).or_insert(usize::MAX);
+            *needed = now.needed().min(*needed);
+        }
+    }
+    for ((topic, _), partition) in &survey.partitions {
+        if lowered.get(topic).is_some_and(|it| *it < partition.needed()) {
+            lowered.remove(topic);
+        }
+    }
+    lowered
+}
+
+fn check_replicas(
+    survey: &Survey,
+    steps: &[Step],
+    lowered: &BTreeMap<String, usize>,
+    what: &str,
+) -> Result<(), Failure> {
     let moving = || steps.iter().filter(|it| it.moves_replicas());
     let refuse = |holds: &dyn Fn(&Step, &Partition) -> bool, why: &str, next: &str| {
         let found = moving().filter(|it| holds(it, &survey.partitions[&it.name()]));
@@ -164,9 +193,13 @@ fn check_replicas(survey: &Survey, steps: &[Step], what: &str) -> Result<(), Fai
         "start these brokers, or name all that are gone in one 'kraft brokers drain'",
     )?;
     refuse(
-        &|step, now| now.is_stopped_by_a_copy() && step.added().next().is_some(),
+        &|step, now| {
+            now.is_stopped_by_a_copy()
+                && step.added().next().is_some()
+                && !lowered.contains_key(&step.topic)
+        },
         "these partitions have fewer replicas than min.insync.replicas, so acks=all would fail during the copy",
-        "set it to their present number first: kraft topics alter TOPIC --set min.insync.replicas=N",
+        "other partitions of the topic have more. Set it to the lower number first: kraft topics alter TOPIC --set min.insync.replicas=N",
     )?;
     refuse(
         &|step, now| step.replicas.len() < now.needed(),

@@ -161,7 +161,9 @@ impl Survey {
             return Ok(self.partitions.iter().collect());
         }
         let mut selected = BTreeMap::new();
-        for Selector { topic, index } in selectors {
+        for selector in selectors {
+            let Selector { topic, index } =
+                selector.among(|name| self.partitions.contains_key(&(name.to_owned(), 0)));
             let first = (topic.clone(), index.unwrap_or(0));
             self.partition(&first)?;
             selected

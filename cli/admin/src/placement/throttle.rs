@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic};
 
+use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
+
 use super::plan::Step;
 
 /// For the side that sends, and for the side that receives.
@@ -32,7 +34,7 @@ impl Throttle {
                 client,
                 ResourceKind::Broker,
                 &id.to_string(),
-                RATES.map(|key| (key, rate.to_string())),
+                &RATES.map(|key| (key, rate.to_string())),
             )
             .await?;
         }
@@ -53,9 +55,27 @@ impl Throttle {
         }
         for (topic, lists) in topics {
             let values = [0, 1].map(|side| (REPLICAS[side], lists[side].join(",")));
-            unless_deleted(self.set(client, ResourceKind::Topic, topic, values).await)?;
+            unless_deleted(self.set(client, ResourceKind::Topic, topic, &values).await)?;
         }
         Ok(())
+    }
+
+    /// See [`Plan::lowered`](super::Plan::lowered).
+    pub(super) async fn set_min_isr(
+        &mut self,
+        client: &Client,
+        topic: &str,
+        count: usize,
+    ) -> Result<(), ClientError> {
+        unless_deleted(
+            self.set(
+                client,
+                ResourceKind::Topic,
+                topic,
+                &[(MIN_INSYNC_REPLICAS, count.to_string())],
+            )
+            .await,
+        )
     }
 
     async fn set(
@@ -63,7 +83,7 @@ impl Throttle {
         client: &Client,
         kind: ResourceKind,
         name: &str,
-        values: [(&str, String); 2],
+        values: &[(&str, String)],
     ) -> Result<(), ClientError> {
         // A topic can be in several waves of a plan.
         if !self.0.iter().any(|it| it.0 == kind && it.1 == name) {
@@ -81,7 +101,11 @@ impl Throttle {
             .alter_configs(
                 kind,
                 name,
-                &values.map(|(key, value)| AlterOp::Set(key.to_owned(), value)),
+                &Vec::from_iter(
+                    values
+                        .iter()
+                        .map(|(key, value)| AlterOp::Set((*key).to_owned(), value.clone())),
+                ),
                 false,
             )
             .await

@@ -1,11 +1,12 @@
-//! Groups: list, describe, delete, reset their offsets.
+//! Groups: list, describe, delete.
 
 use std::collections::BTreeMap;
 
-use kraft_client::{Client, ClientError, CommitOffset, GroupMember};
+use kraft_client::{Client, ClientError, GroupMember, StreamsTasks};
 use kraft_model::ErrorCode;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
+use crate::output::{counted, notice};
 use crate::report::{Context, Failure};
 
 /// The state in which a group waits for its members to join again.
@@ -42,6 +43,9 @@ pub struct Member {
     /// The group waits until this member has joined again, or until its time is over.
     pub awaited: bool,
     pub partitions: usize,
+    /// Of a streams group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tasks: Option<StreamsTasks>,
 }
 
 /// A partition with a committed offset of the group, or one that a member reads.
@@ -73,25 +77,6 @@ pub struct Deleted {
     pub done: &'static str,
 }
 
-/// The new position of a group.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Position {
-    Earliest,
-    Latest,
-    Offset(i64),
-    /// This number of records after the present position, or before it if negative.
-    ShiftBy(i64),
-}
-
-#[derive(Serialize)]
-pub struct Reset {
-    pub topic: String,
-    pub partition: i32,
-    pub before: Option<i64>,
-    pub offset: i64,
-}
-
 pub async fn list(client: &Client) -> Result<Vec<Group>, Failure> {
     let groups = client.groups().await.doing(|| "cannot list the groups".to_owned())?;
     let groups = groups.into_iter().map(|it| Group {
@@ -108,22 +93,57 @@ pub async fn describe(
     client: &Client,
     groups: &[String],
 ) -> Result<Vec<GroupDescription>, Failure> {
-    let groups = match groups {
+    let names = match groups {
         [] => list(client).await?.into_iter().map(|group| group.group).collect(),
         named => named.to_vec(),
     };
-    let mut described = Vec::new();
-    for group in groups {
-        described.push(describe_one(client, &group).await?);
+    let (mut described, mut hidden) = (Vec::new(), 0);
+    for group in names {
+        match describe_one(client, &group).await {
+            // The permission to describe the cluster lists all groups.
+            Err(error)
+                if groups.is_empty()
+                    && error.code() == Some(ErrorCode::GroupAuthorizationFailed.code()) =>
+            {
+                hidden += 1
+            }
+            found => described.push(found.doing(|| format!("cannot describe group '{group}'"))?),
+        }
+    }
+    if hidden > 0 {
+        notice(&format!("left out: {} that you may not describe", counted(hidden, "group")));
     }
     Ok(described)
 }
 
-async fn describe_one(client: &Client, group: &str) -> Result<GroupDescription, Failure> {
-    let failed = || format!("cannot describe group '{group}'");
-    let found = client.describe_any_group(group).await.doing(failed)?;
+/// The records that the group has not committed. `None` without offsets.
+pub async fn lag(client: &Client, group: &Group) -> Result<Option<i64>, ClientError> {
+    let partitions = stored(client, &group.group, group.kind.eq_ignore_ascii_case("share")).await?;
+    Ok(with_lags(client, partitions)
+        .await?
+        .iter()
+        .filter_map(|it| it.lag)
+        .reduce(i64::saturating_add))
+}
+
+async fn with_lags(
+    client: &Client,
+    partitions: BTreeMap<(String, i32), Partition>,
+) -> Result<Vec<Partition>, ClientError> {
+    let ends = ends(client, partitions.keys()).await?;
+    let partitions = partitions.into_iter().map(|(place, known)| {
+        let end = ends.get(&place).copied();
+        let lag = known.offset.zip(end).map(|(offset, end)| (end - offset).max(0));
+        let (topic, partition) = place;
+        Partition { topic, partition, end, lag: known.lag.or(lag), ..known }
+    });
+    Ok(partitions.collect())
+}
+
+async fn describe_one(client: &Client, group: &str) -> Result<GroupDescription, ClientError> {
+    let found = client.describe_any_group(group).await?;
     let is_shared = found.protocol_type == "share";
-    let mut partitions = stored(client, group, is_shared).await.doing(failed)?;
+    let mut partitions = stored(client, group, is_shared).await?;
     for member in &found.members {
         for (topic, assigned) in &member.assignment {
             for &partition in assigned {
@@ -132,16 +152,14 @@ async fn describe_one(client: &Client, group: &str) -> Result<GroupDescription, 
             }
         }
     }
-    let ends = ends(client, partitions.keys()).await.doing(failed)?;
-    let partitions = partitions.into_iter().map(|(place, known)| {
-        let end = ends.get(&place).copied();
-        let lag = known.offset.zip(end).map(|(offset, end)| (end - offset).max(0));
-        let (topic, partition) = place;
-        Partition { topic, partition, end, lag: known.lag.or(lag), ..known }
-    });
-    let partitions = partitions.collect();
+    let partitions = with_lags(client, partitions).await?;
+    let mut tasks = match &*found.protocol_type {
+        "streams" => client.streams_tasks(group).await?,
+        _ => BTreeMap::new(),
+    };
     let is_waiting = found.state == WAITING;
-    let members = found.members.into_iter().map(|it| member(it, is_waiting)).collect();
+    let members =
+        found.members.into_iter().map(|it| member(tasks.remove(&it.id), it, is_waiting)).collect();
     let (state, coordinator, protocol) = (found.state, found.coordinator, found.protocol);
     Ok(GroupDescription {
         group: found.group,
@@ -155,7 +173,7 @@ async fn describe_one(client: &Client, group: &str) -> Result<GroupDescription, 
 }
 
 /// What the coordinator knows of each partition.
-async fn stored(
+pub(super) async fn stored(
     client: &Client,
     group: &str,
     is_shared: bool,
@@ -176,8 +194,9 @@ async fn stored(
     Ok(partitions.collect())
 }
 
-fn member(member: GroupMember, is_waiting: bool) -> Member {
+fn member(tasks: Option<StreamsTasks>, member: GroupMember, is_waiting: bool) -> Member {
     Member {
+        tasks,
         id: member.id,
         instance: member.instance,
         client_id: member.client_id,
@@ -187,7 +206,7 @@ fn member(member: GroupMember, is_waiting: bool) -> Member {
     }
 }
 
-/// The high watermarks of these partitions, without those of deleted topics.
+/// The high watermarks of these partitions, without those of deleted or hidden topics.
 async fn ends(
     client: &Client,
     partitions: impl Iterator<Item = &(String, i32)>,
@@ -203,6 +222,7 @@ async fn ends(
                 ends.extend(found.into_iter().map(|(at, end)| ((topic.to_owned(), at), end)))
             }
             Err(ClientError::UnknownTopic(_) | ClientError::UnknownPartition { .. }) => {}
+            Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed.code()) => {}
             Err(error) => return Err(error),
         }
     }
@@ -215,72 +235,8 @@ pub async fn delete(client: &Client, group: &str) -> Result<Deleted, Failure> {
     Ok(Deleted { group: group.to_owned(), done: "deleted" })
 }
 
-/// Changes the committed offsets of a group without members, in these topics or in all that it has
-/// read.
-pub async fn reset(
-    client: &Client,
-    group: &str,
-    topics: &[String],
-    to: Position,
-    dry_run: bool,
-) -> Result<Vec<Reset>, Failure> {
-    let failed = || format!("cannot reset the offsets of group '{group}'");
-    let is_shared = client.describe_share_group(group).await.doing(failed)?.is_some();
-    let before = stored(client, group, is_shared).await.doing(failed)?;
-    let mut names: Vec<String> = match topics {
-        [] => before.keys().map(|(topic, _)| topic.clone()).collect(),
-        named => named.to_vec(),
-    };
-    names.dedup();
-    if names.is_empty() {
-        return Err(Failure::new(failed())
-            .because("it has committed no offset")
-            .next("name the topics with --topic"));
-    }
-    let mut resets = Vec::new();
-    for topic in names {
-        let known = client.topic(&topic).await.doing(failed)?;
-        let partitions: Vec<i32> = known.partitions.iter().map(|it| it.index).collect();
-        let first = client.earliest_offsets(&topic, &partitions).await.doing(failed)?;
-        let last = client.latest_offsets(&topic, &partitions).await.doing(failed)?;
-        for (partition, first) in first {
-            let last = last.get(&partition).copied().unwrap_or(first).max(first);
-            let before = before.get(&(topic.clone(), partition)).and_then(|it| it.offset);
-            let Some(offset) = moved(to, before, first, last) else { continue };
-            resets.push(Reset { topic: topic.clone(), partition, before, offset });
-        }
-    }
-    if !dry_run {
-        let offsets = resets.iter().map(|it| CommitOffset {
-            topic: it.topic.clone(),
-            partition: it.partition,
-            offset: it.offset,
-        });
-        let offsets = Vec::from_iter(offsets);
-        let (result, refusal) = match is_shared {
-            true => (client.reset_share_offsets(group, &offsets).await, ErrorCode::NonEmptyGroup),
-            false => {
-                (client.commit_offsets(group, None, &offsets).await, ErrorCode::UnknownMemberId)
-            }
-        };
-        refuse_members(result, refusal, failed)?;
-    }
-    Ok(resets)
-}
-
-/// The new offset, which is always within the log. `None` if there is no committed offset to shift.
-fn moved(to: Position, before: Option<i64>, first: i64, last: i64) -> Option<i64> {
-    let wanted = match to {
-        Position::Earliest => first,
-        Position::Latest => last,
-        Position::Offset(offset) => offset,
-        Position::ShiftBy(distance) => before?.saturating_add(distance),
-    };
-    Some(wanted.clamp(first, last))
-}
-
 /// Explains the error for a group with members.
-fn refuse_members(
+pub(super) fn refuse_members(
     result: Result<(), ClientError>,
     refusal: ErrorCode,
     failed: impl FnOnce() -> String,
@@ -290,22 +246,5 @@ fn refuse_members(
             .because("the group has members")
             .next("stop its consumers, and wait until 'kraft groups describe' shows it as Empty")),
         result => result.doing(failed),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_reset_stays_within_the_log() {
-        let from = |to, before| moved(to, before, 10, 20);
-        assert_eq!(from(Position::Earliest, None), Some(10));
-        assert_eq!(from(Position::Latest, Some(12)), Some(20));
-        assert_eq!(from(Position::Offset(15), None), Some(15));
-        assert_eq!(from(Position::Offset(5), None), Some(10));
-        assert_eq!(from(Position::ShiftBy(-1), Some(12)), Some(11));
-        assert_eq!(from(Position::ShiftBy(100), Some(12)), Some(20));
-        assert_eq!(from(Position::ShiftBy(1), None), None);
     }
 }

@@ -11,6 +11,7 @@ pub mod groups;
 pub mod hanging;
 pub mod quorum;
 pub mod quotas;
+pub mod reset;
 pub mod topics;
 pub mod transactions;
 pub mod trim;

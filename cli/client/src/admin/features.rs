@@ -88,7 +88,7 @@ impl Client {
 
     /// A connection to a broker that has the API, if there is one. During an upgrade only some do.
     async fn serving(&self, api: ApiKey) -> Result<Arc<Connection>, ClientError> {
-        let any = self.any().await?;
+        let any = self.controller().await?;
         if any.version(api).is_err() {
             for id in self.refresh(Some(&[])).await?.brokers.into_keys() {
                 if let Ok(other) = self.broker(id).await

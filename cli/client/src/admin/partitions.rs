@@ -53,7 +53,7 @@ impl Client {
                 .with_timeout_ms(self.operation_timeout_ms())
                 .with_topics(topics.collect());
             let topics = retrying(self.options(), async || {
-                let response = self.call_any(&request).await?;
+                let response = self.call_controller(&request).await?;
                 ClientError::check(API, response.error_code, response.error_message.as_deref())?;
                 Ok(response.responses)
             });
@@ -87,7 +87,7 @@ impl Client {
                 .with_timeout_ms(self.operation_timeout_ms())
                 .with_topic_partitions(Some(topics.collect()));
             let topics = retrying(self.options(), async || {
-                let response = self.call_any(&request).await?;
+                let response = self.call_controller(&request).await?;
                 ClientError::check(API, response.error_code, None)?;
                 Ok(response.replica_election_results)
             });

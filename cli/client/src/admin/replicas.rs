@@ -63,7 +63,7 @@ impl Client {
             .with_timeout_ms(self.operation_timeout_ms())
             .with_topics(None);
         retrying(self.options(), async || {
-            let response = self.call_any(&request).await?;
+            let response = self.call_controller(&request).await?;
             let message = response.error_message.as_deref();
             ClientError::check(ApiKey::ListPartitionReassignments, response.error_code, message)?;
             let moving = response.topics.iter().flat_map(|topic| {

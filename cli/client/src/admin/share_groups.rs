@@ -8,7 +8,7 @@ use proto_kafka::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestTopic as AlteredTopic,
 };
 use proto_kafka::messages::{
-    AlterShareGroupOffsetsRequest, ApiKey, GroupId, ListGroupsRequest, ShareGroupDescribeRequest,
+    AlterShareGroupOffsetsRequest, ApiKey, GroupId, ShareGroupDescribeRequest,
 };
 
 use super::groups::{GroupDescription, GroupMember};
@@ -29,13 +29,13 @@ pub struct ShareOffset {
 }
 
 impl Client {
-    /// As [`Client::describe_group`], also for the protocol types `share` and `streams`. A streams group comes without its members.
+    /// As [`Client::describe_group`], also for the protocol types `share` and `streams`.
     pub async fn describe_any_group(&self, group: &str) -> Result<GroupDescription, ClientError> {
         match self.describe_group(group).await {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound.code()) => {
                 match self.describe_share_group(group).await? {
                     Some(found) => Ok(found),
-                    None => self.find_streams_group(group).await?.ok_or(error),
+                    None => self.describe_streams_group(group).await?.ok_or(error),
                 }
             }
             found => found,
@@ -85,27 +85,6 @@ impl Client {
                 protocol_type: "share".to_owned(),
                 protocol: found.assignor_name.to_string(),
                 members: members.collect(),
-            }))
-        })
-        .await
-    }
-
-    async fn find_streams_group(
-        &self,
-        group: &str,
-    ) -> Result<Option<GroupDescription>, ClientError> {
-        let request = ListGroupsRequest::default().with_types_filter(vec![text("streams")]);
-        self.with_coordinator(group, async |connection, coordinator| {
-            let response = connection.call(&request, self.options().request_timeout).await?;
-            ClientError::check(ApiKey::ListGroups, response.error_code, None)?;
-            let found = response.groups.into_iter().find(|it| it.group_id.as_str() == group);
-            Ok(found.map(|it| GroupDescription {
-                group: group.to_owned(),
-                coordinator: coordinator.id,
-                state: it.group_state.to_string(),
-                protocol_type: it.group_type.to_string(),
-                protocol: String::new(),
-                members: Vec::new(),
             }))
         })
         .await

@@ -74,7 +74,7 @@ impl Client {
             .with_timeout_ms(self.operation_timeout_ms())
             .with_validate_only(validate_only);
         retrying(self.options(), async || {
-            let response = self.call_any(&request).await?;
+            let response = self.call_controller(&request).await?;
             let result = first(ApiKey::CreateTopics, "the topic", response.topics)?;
             ClientError::check(
                 ApiKey::CreateTopics,
@@ -97,7 +97,7 @@ impl Client {
         let attempts = Cell::new(0);
         let timeout = self.options().request_timeout;
         retrying(self.options(), async || {
-            let connection = self.any().await?;
+            let connection = self.controller().await?;
             let mut request =
                 DeleteTopicsRequest::default().with_timeout_ms(self.operation_timeout_ms());
             // Version 6 can name topics by id and so names them in another field.
@@ -145,7 +145,7 @@ impl Client {
             .with_topics(vec![wanted])
             .with_timeout_ms(self.operation_timeout_ms());
         retrying(self.options(), async || {
-            let response = self.call_any(&request).await?;
+            let response = self.call_controller(&request).await?;
             let result = first(ApiKey::CreatePartitions, "the topic", response.results)?;
             let message = result.error_message.as_deref();
             ClientError::check(ApiKey::CreatePartitions, result.error_code, message)

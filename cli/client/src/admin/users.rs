@@ -88,7 +88,7 @@ impl Client {
     ) -> Result<(), ClientError> {
         let (timeout, api) = (self.options().request_timeout, ApiKey::AlterUserScramCredentials);
         retrying(self.options(), async || {
-            let response = self.any().await?.call(request, timeout).await?;
+            let response = self.controller().await?.call(request, timeout).await?;
             let result = first(api, "the user", response.results)?;
             ClientError::check(api, result.error_code, result.error_message.as_deref())
         })

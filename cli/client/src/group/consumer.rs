@@ -1,6 +1,7 @@
 //! A consumer that shares topics with the other members of its group.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::future::poll_fn;
 use std::task::Poll;
 use std::time::{Duration, Instant};
@@ -77,8 +78,21 @@ impl GroupConsumer {
             // Before anybody waits for this member: the topic may not exist.
             client.topic(topic).await?;
         }
+        let mut joined = GroupConsumer::new(client, group, topics, start, config);
+        joined.join_again().await?;
+        Ok(joined)
+    }
+
+    /// It joins with [`join_again`](Self::join_again), and can [`leave`](Self::leave) if that is cancelled.
+    pub fn new(
+        client: &Client,
+        group: &str,
+        topics: &[String],
+        start: Start,
+        config: GroupConsumerConfig,
+    ) -> GroupConsumer {
         let (session, rebalance) = (config.session_timeout, config.rebalance_timeout);
-        let mut joined = GroupConsumer {
+        GroupConsumer {
             client: client.clone(),
             group: group.to_owned(),
             start,
@@ -87,9 +101,20 @@ impl GroupConsumer {
             turn: 0,
             config,
             last_beat: Instant::now(),
-        };
-        joined.join_again().await?;
-        Ok(joined)
+        }
+    }
+
+    /// One for each topic of which this member has partitions.
+    pub fn consumers(&mut self) -> impl Iterator<Item = (&String, &mut Consumer)> {
+        self.consumers.iter_mut()
+    }
+
+    /// Sends heartbeats while the caller is busy. [`next_before`](Self::next_before) finds what they would tell.
+    pub async fn keep_alive(&mut self) -> Infallible {
+        loop {
+            tokio::time::sleep(self.config.heartbeat_interval).await;
+            let _ = self.member.beat().await;
+        }
     }
 
     /// The member's id and generation.
@@ -113,10 +138,10 @@ impl GroupConsumer {
     }
 
     pub async fn join_again(&mut self) -> Result<(), ClientError> {
+        self.consumers.clear();
         let partitions = self.member.join().await?;
         self.last_beat = Instant::now();
         let mut committed = self.committed().await?;
-        self.consumers.clear();
         for (topic, partitions) in partitions {
             let mut positions = committed.remove(&topic).unwrap_or_default();
             positions.retain(|index, _| partitions.contains(index));

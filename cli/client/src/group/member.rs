@@ -41,6 +41,8 @@ pub(super) struct Member {
     /// Empty until the coordinator has given it one.
     id: StrBytes,
     generation: i32,
+    /// A request may wait at the coordinator for the other members.
+    is_joining: bool,
 }
 
 impl Member {
@@ -60,6 +62,7 @@ impl Member {
             coordinator: None,
             id: StrBytes::default(),
             generation: -1,
+            is_joining: false,
         }
     }
 
@@ -75,7 +78,10 @@ impl Member {
     pub(super) async fn join(&mut self) -> Result<Partitions, ClientError> {
         let mut retry = Retry::of(self.client.options());
         loop {
-            let error = match self.join_once().await {
+            self.is_joining = true;
+            let joined = self.join_once().await;
+            self.is_joining = false;
+            let error = match joined {
                 Ok(partitions) => return Ok(partitions),
                 Err(error) => error,
             };
@@ -184,6 +190,10 @@ impl Member {
 
     /// Leaves the group, so that the others get the partitions at once.
     pub(super) async fn leave(mut self) -> Result<(), ClientError> {
+        if self.id.is_empty() {
+            return Ok(());
+        }
+        self.coordinator.take_if(|_| self.is_joining);
         let (group, id) = (group_id(&self.group), self.id.clone());
         let timeout = self.client.options().request_timeout;
         let coordinator = self.coordinator().await?;

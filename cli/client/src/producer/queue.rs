@@ -13,7 +13,9 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use kraft_records::{BatchBuilder, Codec, Identity, NewRecord, SealedBatch};
+use kraft_records::{
+    BatchBuilder, BatchIter, Codec, HEADER, Identity, NewRecord, Record, SealedBatch,
+};
 
 #[derive(Debug)]
 pub(super) struct PartitionQueue {
@@ -30,6 +32,8 @@ pub(super) struct PartitionQueue {
     in_flight: VecDeque<InFlight>,
     /// A batch failed: nothing is sent until the other batches in flight have their responses.
     draining: bool,
+    /// Larger batches are split, because the broker has refused one for its size.
+    largest: usize,
     /// One batch at a time until one succeeds: after a failure, and at first. A broker accepts any sequence
     /// number from a new producer. If the first batch were refused and the second accepted, the first
     /// could never be written.
@@ -53,6 +57,8 @@ pub(super) struct Batch {
     pub since: Instant,
     pub appended: Vec<Instant>,
     pub bytes: usize,
+    /// No broker has it. Otherwise its halves would not be recognised as duplicates.
+    may_split: bool,
 }
 
 #[derive(Debug)]
@@ -87,6 +93,7 @@ impl PartitionQueue {
             again: VecDeque::new(),
             in_flight: VecDeque::new(),
             draining: false,
+            largest: usize::MAX,
             probing: producer.is_some(),
         }
     }
@@ -157,13 +164,19 @@ impl PartitionQueue {
         if !self.is_ready(now, linger) {
             return Ok(None);
         }
-        let batch = match self.again.pop_front() {
+        let mut batch = match self.again.pop_front() {
             Some(batch) => batch,
             None => match self.full.pop_front().or_else(|| self.open.take()) {
                 Some(open) => self.seal(open, codec)?,
                 None => return Ok(None),
             },
         };
+        while batch.may_split && batch.bytes > self.largest && batch.sealed.count > 1 {
+            let [first, second] = self.split(batch, codec)?;
+            self.again.push_front(second);
+            batch = first;
+        }
+        batch.may_split = false;
         let alone = self.in_flight.is_empty();
         self.in_flight.push_back(InFlight { batch: batch.clone(), alone, failed: false });
         Ok(Some(batch))
@@ -172,16 +185,61 @@ impl PartitionQueue {
     fn seal(&mut self, open: OpenBatch, codec: Codec) -> std::io::Result<Batch> {
         let count = open.builder.count();
         let base_sequence = self.next_sequence;
-        let identity = match self.producer {
-            Some((producer_id, producer_epoch)) => {
-                self.next_sequence = sequence_after(base_sequence, count);
-                Identity { producer_id, producer_epoch, base_sequence }
-            }
-            None => Identity::NONE,
-        };
-        let sealed = open.builder.seal(codec, identity)?;
+        if self.producer.is_some() {
+            self.next_sequence = sequence_after(base_sequence, count);
+        }
+        let sealed = open.builder.seal(codec, self.identity(base_sequence))?;
         let OpenBatch { since, appended, bytes, .. } = open;
-        Ok(Batch { sealed, base_sequence, since, appended, bytes })
+        Ok(Batch { sealed, base_sequence, since, appended, bytes, may_split: true })
+    }
+
+    /// The halves have the same records with the same sequence numbers.
+    fn split(&self, mut batch: Batch, codec: Codec) -> std::io::Result<[Batch; 2]> {
+        let (half, mut builders) =
+            (batch.sealed.count / 2, [0, 1].map(|_| BatchBuilder::new(batch.bytes / 2)));
+        for view in BatchIter::new(batch.sealed.bytes.clone()) {
+            let copy = |record: Record<'_>| {
+                let (Record { timestamp_ms, key, value, .. }, headers) =
+                    (&record, Vec::from_iter(record.headers()));
+                let new = NewRecord {
+                    timestamp_ms: *timestamp_ms,
+                    key: *key,
+                    value: *value,
+                    headers: &headers,
+                };
+                builders[usize::from(builders[0].count() == half)].push(&new);
+            };
+            view.and_then(|it| it.for_each_record(&mut Vec::new(), copy))
+                .map_err(std::io::Error::other)?;
+        }
+        let [first, second] = builders;
+        let bytes = (first.size() - HEADER).min(batch.bytes);
+        let later = batch.appended.split_off(batch.appended.len() / 2);
+        let part = |builder: BatchBuilder, skipped, appended, bytes| {
+            let base_sequence =
+                self.producer.map_or(0, |_| sequence_after(batch.base_sequence, skipped));
+            let sealed = builder.seal(codec, self.identity(base_sequence));
+            sealed.map(|sealed| Batch {
+                sealed,
+                base_sequence,
+                since: batch.since,
+                appended,
+                bytes,
+                may_split: true,
+            })
+        };
+        Ok([
+            part(first, 0, batch.appended, bytes)?,
+            part(second, half, later, batch.bytes - bytes)?,
+        ])
+    }
+
+    fn identity(&self, base_sequence: i32) -> Identity {
+        self.producer.map_or(Identity::NONE, |(producer_id, producer_epoch)| Identity {
+            producer_id,
+            producer_epoch,
+            base_sequence,
+        })
     }
 
     /// Whether this batch was sent while no other was in flight. If not, OUT_OF_ORDER_SEQUENCE_NUMBER only
@@ -206,6 +264,16 @@ impl PartitionQueue {
         }
         self.draining = true;
         self.settle();
+    }
+
+    /// The batch was too large: it is sent again in parts, and so are later ones of its size.
+    pub(super) fn shrink(&mut self, base_sequence: i32) {
+        if let Some(position) = self.position(base_sequence) {
+            let batch = &mut self.in_flight[position].batch;
+            batch.may_split = true;
+            self.largest = self.largest.min(batch.bytes / 4 * 3);
+        }
+        self.fail(base_sequence);
     }
 
     /// The oldest batch in flight with this sequence that has no response yet. Without idempotence every
@@ -244,98 +312,4 @@ fn sequence_after(base: i32, count: i32) -> i32 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NOW: Duration = Duration::ZERO;
-    const RECORD: NewRecord<'_> =
-        NewRecord { timestamp_ms: 0, key: None, value: Some(b"value"), headers: &[] };
-
-    /// Three batches of one record each, at a broker that knows the producer.
-    fn three(max_in_flight: usize) -> PartitionQueue {
-        let mut queue = PartitionQueue::new(0, Some((7, 0)), max_in_flight);
-        for _ in 0..3 {
-            queue.append(None, &RECORD, 1);
-        }
-        queue.probing = false;
-        queue
-    }
-
-    fn take(queue: &mut PartitionQueue) -> Option<i32> {
-        let batch = queue.take(Instant::now(), NOW, Codec::None);
-        batch.expect("nothing is compressed").map(|batch| batch.base_sequence)
-    }
-
-    #[test]
-    fn batches_are_sent_in_order_up_to_the_limit() {
-        let mut queue = three(2);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(0), Some(1)]);
-        assert_eq!(take(&mut queue), None);
-        assert!(queue.acknowledge(0).is_some());
-        assert_eq!(take(&mut queue), Some(2));
-    }
-
-    #[test]
-    fn nothing_follows_the_first_batch_before_it_is_acknowledged() {
-        let mut queue = three(5);
-        queue.probing = PartitionQueue::new(0, Some((7, 0)), 5).probing;
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(0), None]);
-        queue.acknowledge(0);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(1), Some(2)]);
-    }
-
-    #[test]
-    fn after_a_failed_batch_nothing_is_sent_until_all_responses_are_received() {
-        let mut queue = three(5);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(0), Some(1)]);
-        queue.fail(0);
-        assert_eq!(take(&mut queue), None, "1 has no response yet");
-        queue.fail(1);
-        assert_eq!(take(&mut queue), Some(0), "the oldest goes first");
-        assert_eq!(take(&mut queue), None, "and alone");
-        queue.acknowledge(0);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(1), Some(2)]);
-    }
-
-    #[test]
-    fn a_batch_that_fails_twice_still_goes_first() {
-        let mut queue = three(5);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(0), Some(1)]);
-        queue.fail(0);
-        queue.fail(1);
-        assert_eq!(take(&mut queue), Some(0));
-        queue.fail(0);
-        assert_eq!([take(&mut queue), take(&mut queue)], [Some(0), None]);
-    }
-
-    #[test]
-    fn a_batch_that_was_sent_behind_another_may_be_out_of_order() {
-        let mut queue = three(5);
-        take(&mut queue);
-        take(&mut queue);
-        assert!(queue.was_alone(0));
-        queue.acknowledge(0);
-        assert!(!queue.was_alone(1), "0 was in flight when 1 was sent");
-        queue.fail(1);
-        assert_eq!(take(&mut queue), Some(1));
-        assert!(queue.was_alone(1), "nothing else is in flight");
-    }
-
-    #[test]
-    fn an_open_batch_is_sent_when_its_linger_time_is_over() {
-        let mut queue = PartitionQueue::new(0, None, 1);
-        queue.append(None, &RECORD, 1_000);
-        let linger = Duration::from_secs(60);
-        let opened = queue.oldest().expect("one record is waiting");
-        assert!(!queue.is_ready(opened, linger));
-        assert!(queue.is_ready(opened + linger, linger));
-        assert_eq!(queue.lingers_until(linger), Some(opened + linger));
-    }
-
-    #[test]
-    fn sequences_wrap_to_zero() {
-        assert_eq!(sequence_after(i32::MAX, 1), 0);
-        assert_eq!(sequence_after(i32::MAX - 1, 3), 1);
-        assert_eq!(sequence_after(0, 5), 5);
-    }
-}
+mod tests;

@@ -206,6 +206,9 @@ fn handle_response(
         };
         match outcome {
             Ok(()) => acknowledge(buffer, &mut state, position, &batch),
+            Err(error) if batch.sealed.count > 1 && is_too_large(&error) => {
+                state.queues[position].shrink(batch.base_sequence);
+            }
             Err(error) if may_retry(&state, position, &batch, &error) => {
                 state.queues[position].fail(batch.base_sequence);
                 client.forget_leader(topic, index);
@@ -230,6 +233,11 @@ fn partition_result(response: &ProduceResponse, index: i32) -> Result<(), Client
         return Ok(());
     }
     ClientError::check(ApiKey::Produce, result.error_code, result.error_message.as_deref())
+}
+
+fn is_too_large(error: &ClientError) -> bool {
+    let code = error.code().and_then(ErrorCode::from_code);
+    matches!(code, Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge))
 }
 
 /// A batch that overtook an older one is refused as out of order; it is sent again after that one.

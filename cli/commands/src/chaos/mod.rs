@@ -56,8 +56,8 @@ struct Injector {
     traffic: Traffic,
     stopped: mpsc::Receiver<()>,
     schedule: Schedule,
-    /// The end of the last command.
-    last: Instant,
+    /// The end of the last command, or before that the first request.
+    last: Option<Instant>,
 }
 
 impl Chaos {
@@ -71,7 +71,7 @@ impl Chaos {
             traffic: Traffic::default(),
             stopped,
             schedule: Schedule { seed, ..Schedule::default() },
-            last: Instant::now(),
+            last: None,
         };
         let thread = thread::spawn(move || {
             let mut deck = Deck::new(seed);
@@ -168,7 +168,10 @@ impl Injector {
         let pause = if self.tap.is_at_end() { POLL } else { Duration::ZERO };
         (self.stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout)).then_some(())?;
         (!faults_dir(&self.dir).join(END).exists()).then_some(())?;
-        self.tap.read().ok()?.into_iter().for_each(|entry| self.traffic.see(entry));
+        for entry in self.tap.read().ok()? {
+            self.last.get_or_insert_with(Instant::now);
+            self.traffic.see(entry);
+        }
         Some(())
     }
 
@@ -182,7 +185,7 @@ impl Injector {
             .stdout(Stdio::null())
             .stderr(Stdio::null());
         let mut child = command.spawn().ok()?;
-        let pause = Some(self.last.elapsed().as_secs_f64()).filter(|pause| *pause >= 0.02);
+        let pause = self.last.map(|it| it.elapsed().as_secs_f64()).filter(|pause| *pause >= 0.02);
         let start = pause.map_or("kraft".to_owned(), |pause| format!("sleep {pause:.2}; kraft"));
         self.schedule
             .lines
@@ -201,7 +204,7 @@ impl Injector {
         } else {
             "  # has failed"
         });
-        self.last = Instant::now();
+        self.last = Some(Instant::now());
         Some(())
     }
 }

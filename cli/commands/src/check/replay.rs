@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use kraft_admin::input::{FileLimit, read_text};
 use kraft_admin::report::{Context, Failure};
 use kraft_check::{End, Replayed, Subject};
 use serde::{Deserialize, Serialize};
@@ -36,7 +37,8 @@ pub(super) struct Replay {
 
 /// The violations of a report.
 pub(super) fn read(file: &Path) -> Result<Vec<Recorded>, Failure> {
-    let text = std::fs::read_to_string(file).doing(|| format!("cannot read {}", file.display()))?;
+    let text =
+        read_text(file, FileLimit::LISTS).doing(|| format!("cannot read {}", file.display()))?;
     let mut recorded: Vec<Recorded> = serde_json::from_str(&text).map_err(|error| {
         Failure::new(format!("{} is not a JSON report of 'kraft check'", file.display()))
             .because(error)

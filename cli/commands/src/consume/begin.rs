@@ -1,8 +1,9 @@
-//! `--offset`: where to begin.
+//! Where to begin and where to end.
 
 use kraft_admin::moment;
 use kraft_admin::moment::now_ms;
-use kraft_client::Start;
+use kraft_admin::report::{Context, Failure};
+use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Begin {
@@ -15,12 +16,12 @@ pub(super) enum Begin {
 pub(super) fn begin(text: &str) -> Result<Begin, String> {
     let time = |text: &str| {
         let known = moment::parse(text, now_ms() as i64).map(Start::Time);
-        known.ok_or_else(|| format!("'{text}' is not a time"))
+        known.ok_or_else(|| format!("'{text}' is not a time such as {}", moment::EXAMPLES))
     };
     Ok(Begin::At(match text {
         "json" => return Ok(Begin::Json),
-        "start" | "beginning" | "earliest" => Start::Earliest,
-        "end" | "latest" => Start::Latest,
+        "start" | "beginning" | "earliest" | "oldest" => Start::Earliest,
+        "end" | "latest" | "newest" => Start::Latest,
         _ => match text.strip_prefix("s@").or_else(|| text.strip_prefix('@')) {
             Some(text) => time(text)?,
             None => match text.parse::<i64>() {
@@ -30,6 +31,40 @@ pub(super) fn begin(text: &str) -> Result<Begin, String> {
             },
         },
     }))
+}
+
+pub(super) async fn check_offset(
+    client: &Client,
+    topic: &str,
+    partitions: &[i32],
+    offset: i64,
+) -> Result<(), Failure> {
+    let failed = || format!("cannot consume '{topic}'");
+    let firsts = client.earliest_offsets(topic, partitions).await.doing(failed)?;
+    let ends = client.latest_offsets(topic, partitions).await.doing(failed)?;
+    match firsts.into_iter().zip(ends.into_values()).find(|((_, first), end)| !(first..=end).contains(&&offset)) {
+        Some(((index, first), end)) => Err(Failure::new(failed())
+            .because(format!("offset {offset} is not in the log of {topic}/{index}, which begins at {first} and ends at {end}"))
+            .next("--from-beginning prints all that is there")),
+        None => Ok(()),
+    }
+}
+
+/// Up to where the partitions can be read now.
+pub(super) async fn ends(
+    client: &Client,
+    all: &Partitions,
+    committed_only: bool,
+) -> Result<Offsets, ClientError> {
+    let mut ends = Offsets::new();
+    for (topic, partitions) in all {
+        let of_topic = match committed_only {
+            true => client.stable_offsets(topic, partitions).await?,
+            false => client.latest_offsets(topic, partitions).await?,
+        };
+        ends.insert(topic.clone(), of_topic);
+    }
+    Ok(ends)
 }
 
 #[cfg(test)]

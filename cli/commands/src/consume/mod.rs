@@ -1,32 +1,34 @@
 //! `kraft consume`: records as lines of standard output.
 
 mod begin;
-mod group;
-mod printer;
+mod line;
 mod share;
 mod template;
 
-use std::io::{self, BufWriter, IsTerminal, StdoutLock};
-use std::time::{Duration, Instant};
+use std::cell::Cell;
+use std::convert::Infallible;
+use std::io::{self, IsTerminal};
+use std::time::Duration;
 
-use futures_util::future::select_all;
 use kraft_admin::block_on;
-use kraft_admin::output::{Format, notice};
+use kraft_admin::output::{Format, notice, stdout_failed};
+use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 use kraft_admin::report::{Context, Failure};
-use kraft_client::{Client, Consumer, ConsumerConfig, Fetched, Start};
+use kraft_admin::signals::INTERRUPTED;
+use kraft_client::{Client, ClientError, ConsumerConfig, Partitions, Start};
 use kraft_local::target::Target;
+use kraft_records::Record;
 
-use self::begin::{Begin, begin};
-use self::printer::{Ends, LineFormat, Printer};
+use self::begin::{Begin, begin, check_offset, ends};
+use self::line::{LineFormat, write_line};
 
-/// Output is flushed at least this often, so that records of a slow topic appear at once.
-const FLUSH: Duration = Duration::from_millis(50);
 /// After this time a person may wonder why nothing is printed.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Print the records of topics, a line each
 ///
-/// Without options it prints new records until Ctrl-C. Values are raw bytes.
+/// Without options it prints new records until Ctrl-C. Values are raw bytes. A member of a group commits
+/// what it has printed and leaves, also at SIGTERM and when its output is closed.
 ///
 /// JSON, a line for each record: {topic, partition, offset, timestamp_ms, headers: [[key, value]],
 /// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'. If
@@ -51,12 +53,12 @@ pub struct ConsumeArgs {
     /// Only this partition. Can be repeated
     #[arg(long, short, value_name = "N")]
     partition: Vec<i32>,
-    /// Begin here: 'start', 'end', an offset of --partition, -5 for the last five records of each
-    /// partition, or a time: @-10m, @2026-12-24T01:55, @MILLISECONDS. '-o json' is '--output json'
+    /// Begin here: 'start', 'end', an offset of --partition, -5 for the last five offsets of each
+    /// partition, or a time: @-10m, @2026-12-24T01:55+01:00, @SECONDS, @MILLISECONDS. '-o json' is '--output json'
     #[arg(long, short, value_parser = begin, allow_negative_numbers = true)]
     offset: Vec<Begin>,
     /// Exit after this number of records
-    #[arg(long, short = 'n', value_name = "N")]
+    #[arg(long, short = 'n', short_alias = 'c', value_name = "N")]
     max_messages: Option<u64>,
     /// End at the present end of the log
     #[arg(long, short)]
@@ -86,22 +88,71 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     if args.from_beginning && args.offset.iter().any(|begin| *begin != Begin::Json) {
         return Err(Failure::usage("--from-beginning and --offset name two places to begin"));
     }
-    if matches!(args.start(), Start::Offset(_)) && args.share.is_some() {
-        return Err(Failure::usage("a share group has an offset in each partition")
-            .next("set them with 'kraft groups reset-offsets GROUP --to-offset N'"));
+    let (client, mut line, has_printed) =
+        (args.target.client()?, args.format.clone(), Cell::new(false));
+    if args.offset.contains(&Begin::Json) {
+        line.output = Format::Json;
     }
-    if matches!(args.start(), Start::Offset(_)) && args.partition.is_empty() {
-        return Err(Failure::usage("an offset needs its --partition")
-            .next("--offset -5 begins five records before the end of each partition"));
-    }
-    let client = args.target.client()?;
+    let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
+        has_printed.set(true);
+        write_line(out, &line, origin.topic, origin.partition, record).map_err(stdout_failed)
+    };
     block_on(async {
-        match (&args.group, &args.share) {
-            (Some(group), _) => group::consume(args, &client, group).await,
-            (_, Some(group)) => share::consume(args, &client, group).await,
-            _ => consume(args, &client).await,
-        }
+        let partitions = args.partitions(&client).await?;
+        let mut printer = Printer::new(&mut format, args.max_messages)?;
+        let printed = match &args.share {
+            Some(group) => share::consume(args, &client, group, &partitions, &mut printer).await,
+            None => tokio::select! {
+                printed = consume(args, &client, &partitions, &mut printer) => printed,
+                never = explain_silence(args, &has_printed) => match never {},
+            },
+        };
+        printed.or_else(|stop| args.conclude(stop))
     })
+}
+
+async fn consume(
+    args: &ConsumeArgs,
+    client: &Client,
+    partitions: &Partitions,
+    printer: &mut Printer<'_>,
+) -> Result<(), Stop> {
+    let (start, committed_only) =
+        (args.start(), args.isolation_level == IsolationLevel::ReadCommitted);
+    let ends = match args.exit_at_end {
+        true => Some(
+            printer
+                .signals
+                .unless(ends(client, partitions, committed_only))
+                .await
+                .map_err(Stop::Signal)??,
+        ),
+        false => None,
+    };
+    let wanted = Wanted {
+        topics: Topics::Existing(partitions.keys().cloned().collect()),
+        partitions: args.partition.clone(),
+        start,
+        group: args.group.clone(),
+        commits: true,
+        reset: if matches!(start, Start::Offset(_)) { Start::Earliest } else { start },
+        reports_resets: true,
+        config: ConsumerConfig { committed_only, ..ConsumerConfig::default() },
+    };
+    let until = Until { idle: args.idle_ms.map(Duration::from_millis), ends };
+    reading::consume(Subscription::new(client.clone(), wanted), printer, &until).await
+}
+
+async fn explain_silence(args: &ConsumeArgs, has_printed: &Cell<bool>) -> Infallible {
+    tokio::time::sleep(PATIENCE).await;
+    if !has_printed.get()
+        && args.group.is_none()
+        && args.start() == Start::Latest
+        && io::stderr().is_terminal()
+    {
+        notice("waiting for new records; --from-beginning prints those that are there");
+    }
+    std::future::pending().await
 }
 
 impl ConsumeArgs {
@@ -114,86 +165,62 @@ impl ConsumeArgs {
         start.unwrap_or(default)
     }
 
-    fn config(&self) -> ConsumerConfig {
-        let committed_only = self.isolation_level == IsolationLevel::ReadCommitted;
-        ConsumerConfig { committed_only, ..ConsumerConfig::default() }
+    fn failed(&self) -> String {
+        let group = self.group.as_ref().map(|it| format!(" in group '{it}'"));
+        let group = group.or(self.share.as_ref().map(|it| format!(" in share group '{it}'")));
+        format!("cannot consume '{}'{}", self.topics.join("', '"), group.unwrap_or_default())
     }
 
-    fn printer(&self) -> Printer<BufWriter<StdoutLock<'static>>> {
-        let out = BufWriter::with_capacity(256 * 1024, io::stdout().lock());
-        let mut format = self.format.clone();
-        if self.offset.contains(&Begin::Json) {
-            format.output = Format::Json;
-        }
-        Printer::new(out, format, self.max_messages)
-    }
-}
-
-impl ConsumeArgs {
-    /// Whether no record has arrived for --idle-ms.
-    fn is_idle(&self, last: Instant) -> bool {
-        self.idle_ms.is_some_and(|limit| last.elapsed() >= Duration::from_millis(limit))
-    }
-}
-
-/// The consumer of one of the topics.
-struct Reading<'a> {
-    topic: &'a str,
-    consumer: Consumer,
-    ends: Option<Ends>,
-}
-
-impl<'a> Reading<'a> {
-    async fn open(
-        args: &ConsumeArgs,
-        client: &Client,
-        topic: &'a str,
-    ) -> Result<Reading<'a>, Failure> {
-        let failed = || format!("cannot consume '{topic}'");
-        let config = args.config();
-        let opened = Consumer::open(client, topic, &args.partition, args.start(), config);
-        let consumer = opened.await.doing(failed)?;
-        let ends =
-            if args.exit_at_end { Some(consumer.end_offsets().await.doing(failed)?) } else { None };
-        Ok(Reading { topic, consumer, ends })
-    }
-
-    fn is_done(&self) -> bool {
-        self.ends.as_ref().is_some_and(|ends| self.consumer.has_reached(ends))
-    }
-
-    async fn next(&mut self) -> Result<(&'a str, Option<Ends>, Fetched), Failure> {
-        let fetched = self.consumer.next().await;
-        let fetched = fetched.doing(|| format!("cannot consume '{}'", self.topic))?;
-        Ok((self.topic, self.ends.clone(), fetched))
-    }
-}
-
-async fn consume(args: &ConsumeArgs, client: &Client) -> Result<(), Failure> {
-    let mut readings = Vec::new();
-    for topic in &args.topics {
-        readings.push(Reading::open(args, client, topic).await?);
-    }
-    let mut printer = args.printer();
-    let (mut last, mut is_explained) = (Instant::now(), !io::stderr().is_terminal());
-    while !printer.is_full() && !readings.iter().all(Reading::is_done) {
-        let reading = readings.iter_mut().filter(|reading| !reading.is_done());
-        let next = select_all(reading.map(|reading| Box::pin(reading.next())));
-        match tokio::time::timeout(FLUSH, next).await {
-            Ok((fetched, ..)) => {
-                let (topic, ends, fetched) = fetched?;
-                printer.print(topic, &fetched, ends.as_ref())?;
-                (last, is_explained) = (Instant::now(), true);
+    /// Those that are to be read, if they exist and have the offset to begin at.
+    async fn partitions(&self, client: &Client) -> Result<Partitions, Failure> {
+        let mut all = Partitions::new();
+        for topic in &self.topics {
+            let failed = || format!("cannot consume '{topic}'");
+            let mut indexes = Vec::from_iter(
+                client.topic(topic).await.doing(failed)?.partitions.iter().map(|it| it.index),
+            );
+            if let Some(&partition) = self.partition.iter().find(|it| !indexes.contains(it)) {
+                return Err(ClientError::UnknownPartition { topic: topic.clone(), partition })
+                    .doing(failed);
             }
-            Err(_) => printer.flush()?,
+            indexes.retain(|it| self.partition.is_empty() || self.partition.contains(it));
+            if let Start::Offset(offset) = self.start() {
+                if self.partition.is_empty() && indexes.len() > 1 {
+                    return Err(self.needs_partition(topic, offset));
+                }
+                check_offset(client, topic, &indexes, offset).await?;
+            }
+            all.insert(topic.clone(), indexes);
         }
-        if args.is_idle(last) {
-            break;
-        }
-        if !is_explained && last.elapsed() >= PATIENCE {
-            notice("waiting for new records; --from-beginning prints those that are there");
-            is_explained = true;
+        Ok(all)
+    }
+
+    fn needs_partition(&self, topic: &str, offset: i64) -> Failure {
+        let reset = |group, kind| {
+            Failure::usage("a group has an offset in each partition")
+                .next(format!("set them with 'kraft groups reset-offsets {group}{kind} --topic {topic} --to-offset {offset}'"))
+        };
+        match (&self.group, &self.share) {
+            (Some(group), _) => reset(group, ""),
+            (_, Some(group)) => reset(group, " --share"),
+            _ => Failure::usage("an offset needs its --partition")
+                .next("--offset -5 begins five offsets before the end of each partition"),
         }
     }
-    printer.flush()
+
+    fn conclude(&self, stop: Stop) -> Result<(), Failure> {
+        match stop {
+            Stop::Idle => Ok(()),
+            Stop::Signal(INTERRUPTED) if self.group.is_some() || self.share.is_some() => Ok(()),
+            Stop::Signal(code) | Stop::Impatience(code) => Err(Failure::Command(code)),
+            Stop::Client(error) => Err(error).doing(|| self.failed()),
+            // Brokers refuse such a batch, but an old log may contain one.
+            Stop::Damage(error, (partition, behind)) => {
+                Err(error).doing(|| self.failed()).map_err(|it| {
+                    it.next(format!("--partition {partition} --offset {behind} continues after it"))
+                })
+            }
+            Stop::Failed(failure) => Err(failure),
+        }
+    }
 }

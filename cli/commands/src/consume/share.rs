@@ -1,15 +1,18 @@
 //! `kraft consume --share`.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use kraft_admin::output::notice;
-use kraft_admin::report::{Context, Failure};
-use kraft_client::{Client, ClientError, CommitOffset, Offsets, ShareConsumer, Start};
+use kraft_admin::reading::{Printer, Stop};
+use kraft_admin::report::Failure;
+use kraft_client::{
+    Client, ClientError, CommitOffset, Offsets, Partitions, ResourceKind, ShareConsumer, Start,
+};
 use kraft_model::ErrorCode;
 use kraft_model::share::Verdict;
 
 use super::ConsumeArgs;
-use super::group::ends;
+use super::begin::ends;
 
 /// The records of one fetch, as with Java's consumer.
 const RECORDS: u64 = 500;
@@ -18,53 +21,96 @@ pub(super) async fn consume(
     args: &ConsumeArgs,
     client: &Client,
     group: &str,
-) -> Result<(), Failure> {
-    let failed =
-        || format!("cannot consume '{}' in share group '{group}'", args.topics.join("', '"));
-    let ends = ends(client, args).await.doing(failed)?;
-    if args.start() != Start::Latest {
-        match begin(client, group, &ends, args.start()).await {
-            Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup.code()) => {
-                return Err(Failure::new(failed()).because("a share group with members takes no start offsets").next(format!("leave out the place to begin, after 'kraft configs alter group {group} --set share.auto.offset.reset=earliest'")));
-            }
-            result => result.doing(failed)?,
-        }
-    }
-    let mut consumer = ShareConsumer::new(client, group, &args.topics);
-    let (mut printer, mut last_record) = (args.printer(), Instant::now());
-    let mut interrupt = Box::pin(tokio::signal::ctrl_c());
+    partitions: &Partitions,
+    printer: &mut Printer<'_>,
+) -> Result<(), Stop> {
+    let ends = printer
+        .signals
+        .unless(prepare(args, client, group, partitions))
+        .await
+        .map_err(Stop::Signal)??;
+    let mut consumer =
+        ShareConsumer::new(client, group, &Vec::from_iter(partitions.keys().cloned()));
+    let mut last_record = Instant::now();
     let printing = async {
-        while !printer.is_full() && !args.is_idle(last_record) {
-            let taken = tokio::select! {
-                taken = consumer.take(printer.left().min(RECORDS) as i32) => taken.doing(failed)?,
-                _ = &mut interrupt => break,
-            };
-            // Kafka 4.1 hands out whole batches, whatever the limit is.
-            printer.allow(taken.iter().map(|it| it.end.abs_diff(it.fetched.from)).sum());
-            for it in &taken {
-                printer.print(
-                    &it.topic,
-                    &it.fetched,
-                    Some(&[(it.fetched.partition, it.end)].into()),
-                )?;
-            }
-            printer.flush()?;
-            if !taken.is_empty() {
-                if let Err(error) = consumer.acknowledge(&taken, Verdict::Accept).await {
-                    notice(&format!("the last records may be delivered again: {error}"));
-                }
+        while printer.left > 0
+            && args.idle_ms.is_none_or(|ms| last_record.elapsed() < Duration::from_millis(ms))
+        {
+            if print_some(&mut consumer, printer).await? {
                 last_record = Instant::now();
             }
-            if args.exit_at_end
-                && unfinished(client, group, &ends, false).await.doing(failed)?.is_empty()
-            {
+            let is_done = async {
+                Ok::<_, Stop>(
+                    args.exit_at_end && unfinished(client, group, &ends, false).await?.is_empty(),
+                )
+            };
+            if printer.signals.unless(is_done).await.map_err(Stop::Signal)?? {
                 break;
             }
         }
         Ok(())
     };
-    let printed: Result<(), Failure> = printing.await;
-    printed.and(consumer.leave().await.doing(failed))
+    let printed: Result<(), Stop> = printing.await;
+    let left = printer.signals.unless(consumer.leave()).await.map_err(Stop::Impatience)?;
+    printed.and(left.map_err(Stop::Client))
+}
+
+/// Sets the place to begin, and returns the ends.
+async fn prepare(
+    args: &ConsumeArgs,
+    client: &Client,
+    group: &str,
+    partitions: &Partitions,
+) -> Result<Offsets, Stop> {
+    let mut committed_only = false;
+    if args.exit_at_end {
+        // A client that may not ask gets the default.
+        let configs = client.describe_configs(ResourceKind::Group, group).await.unwrap_or_default();
+        committed_only = configs.iter().any(|it| {
+            it.name == "share.isolation.level" && it.value.as_deref() == Some("read_committed")
+        });
+    }
+    let ends = ends(client, partitions, committed_only).await?;
+    if args.start() == Start::Latest {
+        return Ok(ends);
+    }
+    match begin(client, group, &ends, args.start()).await {
+        Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup.code()) => {
+            let alter =
+                format!("kraft configs alter group {group} --set share.auto.offset.reset=earliest");
+            let failure = Failure::new(args.failed())
+                .because("a share group with members takes no start offsets");
+            Err(Stop::Failed(
+                failure.next(format!("leave out the place to begin, after '{alter}'")),
+            ))
+        }
+        result => Ok(result.map(|()| ends)?),
+    }
+}
+
+/// Accepts what is printed. Returns whether there were records.
+async fn print_some(consumer: &mut ShareConsumer, printer: &mut Printer<'_>) -> Result<bool, Stop> {
+    let most = printer.left.min(RECORDS) as i32;
+    let taken = printer.signals.unless(consumer.take(most)).await.map_err(Stop::Signal)??;
+    // Kafka 4.1 hands out whole batches, whatever the limit is.
+    printer.left = printer.left.max(taken.iter().map(|it| it.end.abs_diff(it.fetched.from)).sum());
+    let (mut whole, mut printed) = (0, Ok(()));
+    for it in &taken {
+        let rest;
+        (rest, printed) = printer.print(&it.topic, &it.fetched, it.end).await;
+        whole += usize::from(rest.is_none_or(|rest| rest >= it.end));
+        if printed.is_err() {
+            break;
+        }
+    }
+    if whole > 0 {
+        let accepted =
+            printer.signals.unless(consumer.acknowledge(&taken[..whole], Verdict::Accept));
+        if let Err(error) = accepted.await.map_err(Stop::Signal)? {
+            notice(&format!("the last records may be delivered again: {error}"));
+        }
+    }
+    printed.map(|()| !taken.is_empty())
 }
 
 /// The partitions in which the group has no start offset and, unless `only_new`, those where it is below their end.

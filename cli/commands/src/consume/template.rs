@@ -4,6 +4,8 @@ use std::io::{self, Write};
 
 use kraft_records::Record;
 
+use crate::escapes::escape;
+
 #[derive(Clone, Debug)]
 pub(super) struct Template {
     parts: Vec<Part>,
@@ -16,38 +18,35 @@ enum Part {
 }
 
 /// Key, value, topic, partition, offset, headers, timestamp; the lengths of key and value.
-const FIELDS: &str = "kvstpohTdKVS";
+const FIELDS: &str = "kvstpohTdKVSR";
 
 pub(super) fn template(text: &str) -> Result<Template, String> {
-    let (mut parts, mut plain) = (Vec::new(), String::new());
-    let mut letters = text.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '%' => match letters.next() {
-                Some('%') => plain.push('%'),
-                Some(field) if FIELDS.contains(field) => {
-                    parts.push(Part::Text(std::mem::take(&mut plain).into_bytes()));
-                    parts.push(Part::Field(field));
-                }
-                other => {
-                    let other = other.map(String::from).unwrap_or_default();
-                    return Err(format!(
-                        "%{other} is unknown; there are %k %v %t %p %o %h %T %K %V"
-                    ));
-                }
-            },
-            '\\' => plain.push(match letters.next() {
-                Some('n') => '\n',
-                Some('t') => '\t',
-                Some('r') => '\r',
-                Some('0') => '\0',
-                Some(other) => other,
-                None => '\\',
-            }),
-            _ => plain.push(letter),
-        }
+    let (mut parts, mut plain, mut rest) = (Vec::new(), Vec::new(), text.as_bytes());
+    loop {
+        let byte;
+        (byte, rest) = match (escape(rest), rest) {
+            (Some(escaped), _) => escaped,
+            (_, []) => break,
+            (_, [b'%', field, behind @ ..]) if FIELDS.contains(char::from(*field)) => {
+                parts.extend([
+                    Part::Text(std::mem::take(&mut plain)),
+                    Part::Field(char::from(*field)),
+                ]);
+                rest = behind;
+                continue;
+            }
+            (_, [b'%', byte @ b'%', behind @ ..] | [b'\\', byte, behind @ ..]) => (*byte, behind),
+            (_, [b'%', behind @ ..]) => {
+                let other = String::from_iter(String::from_utf8_lossy(behind).chars().take(1));
+                return Err(format!(
+                    "%{other} is unknown; there are %k %v %t %p %o %h %T %K %V %R"
+                ));
+            }
+            (_, [byte, behind @ ..]) => (*byte, behind),
+        };
+        plain.push(byte);
     }
-    parts.push(Part::Text(plain.into_bytes()));
+    parts.push(Part::Text(plain));
     Ok(Template { parts })
 }
 
@@ -73,6 +72,7 @@ impl Template {
                 Part::Field('T' | 'd') => write!(out, "{}", record.timestamp_ms)?,
                 Part::Field('K') => write!(out, "{}", length(record.key))?,
                 Part::Field('V' | 'S') => write!(out, "{}", length(record.value))?,
+                Part::Field('R') => out.write_all(&(length(record.value) as i32).to_be_bytes())?,
                 Part::Field(_) => write_headers(out, record, null)?,
             }
         }

@@ -51,7 +51,7 @@ impl<'a> Feeder<'a> {
             counts.insert(name.clone(), topic.partitions.len());
         }
         let is_beyond = |it: &&InputRecord| {
-            it.partition.is_some_and(|index| index as usize >= counts[&it.topic])
+            it.content.partition.is_some_and(|index| index as usize >= counts[&it.topic])
         };
         if let Some(InputRecord { topic, origin, .. }) =
             input.records.iter().chain(&input.aborted).find(is_beyond)
@@ -121,6 +121,7 @@ impl<'a> Feeder<'a> {
             self.client.write_aborted(TRANSACTIONAL_ID, (&partition.0, partition.1), it).await
         };
         record
+            .content
             .send(now_ms() as i64, write)
             .await
             .doing(|| format!("cannot feed {}", record.origin))?;
@@ -145,8 +146,9 @@ impl<'a> Feeder<'a> {
     /// The same in each scenario, so that each record has the same offset.
     fn partition(&self, record: &InputRecord, index: usize) -> Partition {
         let count = self.topics[&record.topic];
-        let chosen = record.key.as_ref().map_or(index % count, |key| partition_of_key(key, count));
-        (record.topic.clone(), record.partition.unwrap_or(chosen as i32))
+        let chosen =
+            record.content.key.as_ref().map_or(index % count, |key| partition_of_key(key, count));
+        (record.topic.clone(), record.content.partition.unwrap_or(chosen as i32))
     }
 
     async fn send(&mut self, index: usize) -> Result<(), Failure> {
@@ -160,6 +162,10 @@ impl<'a> Feeder<'a> {
                 new.insert(Producer::open(&self.client, &record.topic, config).await.doing(failed)?)
             }
         };
-        record.send(now_ms() as i64, async |it| producer.send_record(it).await).await.doing(failed)
+        record
+            .content
+            .send(now_ms() as i64, async |it| producer.send_record(it).await)
+            .await
+            .doing(failed)
     }
 }

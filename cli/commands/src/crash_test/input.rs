@@ -4,31 +4,27 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
+use kraft_admin::input::FileLimit;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, Consumer, ConsumerConfig, Start};
 use kraft_local::cluster::{Ephemeral, NewCluster, Shape};
-use kraft_records::NewRecord;
+
 use kraft_verdict::crash::{Partition, Record};
 
 use super::args::CrashTestArgs;
 use super::results::read_to_end;
 use crate::fixture::{self, lines};
-use crate::produce::json::JsonLines;
 use crate::program::this_binary;
+use crate::records::{FileRecord, Purpose, RecordReader, Syntax};
 
-/// Stands for the time at which a record is fed.
-const NO_TIME: i64 = i64::MIN;
+/// The records of a file are kept in memory, and fed in each scenario.
+const LIMIT: FileLimit = FileLimit { mebibytes: 128, of: "the input of a crash test" };
 /// Three for the start, the disturbance and the end.
 const FEWEST: usize = 3;
 
 pub(super) struct InputRecord {
     pub topic: String,
-    pub partition: Option<i32>,
-    pub key: Option<Vec<u8>>,
-    value: Option<Vec<u8>>,
-    headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    timestamp_ms: i64,
-    is_aborted: bool,
+    pub content: FileRecord,
     /// Such as "line 3 of 'orders.jsonl'".
     pub origin: String,
 }
@@ -43,46 +39,9 @@ pub(super) struct Input {
 }
 
 impl InputRecord {
-    fn new(
-        topic: &str,
-        partition: Option<i32>,
-        record: &NewRecord<'_>,
-        origin: String,
-    ) -> InputRecord {
-        let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);
-        InputRecord {
-            topic: topic.to_owned(),
-            partition,
-            key: owned(record.key),
-            value: owned(record.value),
-            headers: record
-                .headers
-                .iter()
-                .map(|(name, value)| (name.to_vec(), owned(*value)))
-                .collect(),
-            timestamp_ms: record.timestamp_ms,
-            is_aborted: false,
-            origin,
-        }
-    }
-
-    fn headers(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-        self.headers.iter().map(|(name, value)| (&name[..], value.as_deref()))
-    }
-
-    pub(super) async fn send<T>(
-        &self,
-        now_ms: i64,
-        to: impl AsyncFnOnce(&NewRecord<'_>) -> T,
-    ) -> T {
-        let timestamp_ms = if self.timestamp_ms == NO_TIME { now_ms } else { self.timestamp_ms };
-        let (key, value, headers) =
-            (self.key.as_deref(), self.value.as_deref(), Vec::from_iter(self.headers()));
-        to(&NewRecord { timestamp_ms, key, value, headers: &headers }).await
-    }
-
     pub(super) fn at(&self, place: (Partition, i64)) -> Record {
-        Record::of_topic(place, self.key.as_deref(), self.value.as_deref(), self.headers())
+        let FileRecord { key, value, .. } = &self.content;
+        Record::of_topic(place, key.as_deref(), value.as_deref(), self.content.headers())
     }
 }
 
@@ -102,8 +61,10 @@ impl Input {
                     .next(format!("write --input {file}")));
                 }
                 Some((topic, file)) => BTreeMap::from([(topic.to_owned(), PathBuf::from(file))]),
-                None if Path::new(given).is_dir() => lines::files(Path::new(given))?,
-                None if given.ends_with(".jsonl") => {
+                None if Path::new(given).is_dir() => {
+                    block_on(lines::files(Path::new(given), Purpose::CrashTest))?
+                }
+                None if Syntax::by_name(given).is_some() => {
                     return Err(Failure::usage(format!("--input {given} names no topic"))
                         .next(format!("write --input TOPIC={given}")));
                 }
@@ -128,8 +89,12 @@ impl Input {
         turns.sort_by(|one, other| one.0.total_cmp(&other.0));
         for (_, record) in turns {
             let needed = input.topics.entry(record.topic.clone()).or_default();
-            *needed = record.partition.map(|it| it + 1).max(*needed);
-            if record.is_aborted { input.aborted.push(record) } else { input.records.push(record) }
+            *needed = record.content.partition.map(|it| it + 1).max(*needed);
+            if record.content.is_aborted {
+                input.aborted.push(record)
+            } else {
+                input.records.push(record)
+            }
         }
         input.check(args).map(|()| input)
     }
@@ -191,19 +156,23 @@ impl Input {
                     it.offset.0,
                     file.display()
                 );
-                let headers = Vec::from_iter(it.headers());
-                let record = NewRecord {
-                    timestamp_ms: it.timestamp_ms,
-                    key: it.key,
-                    value: it.value,
-                    headers: &headers,
+                let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);
+                let record = FileRecord {
+                    key: owned(it.key),
+                    value: owned(it.value),
+                    headers: it
+                        .headers()
+                        .map(|(name, value)| (name.to_vec(), owned(value)))
+                        .collect(),
+                    timestamp_ms: Some(it.timestamp_ms),
+                    partition: Some(partition),
+                    ..FileRecord::default()
                 };
-                partitions.entry(partition).or_default().push(InputRecord::new(
-                    &topic.name,
-                    Some(partition),
-                    &record,
+                partitions.entry(partition).or_default().push(InputRecord {
+                    topic: topic.name.clone(),
+                    content: record,
                     origin,
-                ));
+                });
             })
             .await?;
             all.extend(partitions.into_values());
@@ -213,16 +182,14 @@ impl Input {
 }
 
 async fn of_lines(topic: &str, file: &Path) -> Result<Vec<InputRecord>, Failure> {
-    let (mut records, failed) =
-        (Vec::new(), || format!("cannot read the input '{}'", file.display()));
-    lines::each_record(file, &mut JsonLines::of_input(), NO_TIME, &failed, async |line, record| {
-        let origin = format!("line {} of '{}'", line.number, file.display());
-        records.push(InputRecord {
-            is_aborted: line.is_aborted,
-            ..InputRecord::new(topic, line.partition, &record, origin)
-        });
-        Ok(())
-    })
-    .await?;
+    let failed = || format!("cannot read the input '{}'", file.display());
+    let (mut reader, mut records, mut size) =
+        (RecordReader::of_file(file, Purpose::CrashTest, failed())?, Vec::new(), 0);
+    while let Some(record) = reader.next().await? {
+        let origin = format!("line {} of '{}'", record.line, file.display());
+        size += (record.size() + origin.len()) as u64;
+        LIMIT.check(size).doing(failed)?;
+        records.push(InputRecord { topic: topic.to_owned(), content: record, origin });
+    }
     Ok(records)
 }

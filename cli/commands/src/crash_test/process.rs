@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
+use kraft_admin::input::FileLimit;
 use kraft_admin::output::duration;
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::Signal;
@@ -143,7 +144,9 @@ impl Shell {
             };
             return if took > self.limit { Err(late()) } else { Ok(None) };
         };
-        let read = |path| fs::read(path).doing(|| format!("cannot read the output of {option}"));
+        let read = |path| {
+            FileLimit::LISTS.read(path).doing(|| format!("cannot read the output of {option}"))
+        };
         let [output, errors] = [read(&self.files[0])?, read(&self.files[1])?]
             .map(|it| String::from_utf8_lossy(&it).into_owned());
         Ok(Some(Printed { status, output, errors, took }))

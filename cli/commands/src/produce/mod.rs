@@ -1,33 +1,27 @@
-//! `kraft produce`: lines as records.
+//! `kraft produce`: lines, JSON or CSV as records.
 
-mod form;
-pub(crate) mod json;
-mod lines;
+mod writer;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_admin::block_on;
-use kraft_admin::moment::now_ms;
+
 use kraft_admin::output::{notice, stdout_is_terminal};
 use kraft_admin::report::{Context, Failure};
-use kraft_client::{Acks, Client, Producer, ProducerConfig};
+use kraft_admin::signals::Signals;
+use kraft_client::{Acks, Producer, ProducerConfig};
 use kraft_local::target::Target;
-use kraft_records::{Codec, NewRecord};
+use kraft_records::Codec;
 
-use self::form::Form;
-use self::json::JsonLines;
-use self::lines::{Chunks, Lines, chunks};
-
-/// The longest line. Brokers accept smaller batches by default (message.max.bytes, 1 MiB), and never more than their
-/// largest request.
-const MAX_LINE: usize = 100 * 1024 * 1024;
+pub(crate) use self::writer::Writer;
+use crate::records::{LineForm, Purpose, RecordReader, Syntax};
 
 /// Write each line of standard input as a record to a topic
 ///
 /// Ends when all records of the input are acknowledged. Lines end with LF or CRLF. An empty line is an empty record.
-/// --timeout-ms is the time for each record.
+/// The input may be in gzip or UTF-16. --timeout-ms is the time for each record.
 #[derive(Debug, clap::Args)]
 pub struct ProduceArgs {
     /// The topic's name
@@ -36,7 +30,14 @@ pub struct ProduceArgs {
     #[arg(long, short)]
     file: Option<PathBuf>,
     #[command(flatten)]
-    form: Form,
+    form: LineForm,
+    /// Read records in JSON, as lines or in an array: those of 'kraft consume --output json', kcat, rpk,
+    /// kafkactl or a UI. Only "value" is necessary, and null makes a tombstone
+    #[arg(long, conflicts_with_all = ["key_separator", "key", "header", "tombstones", "raw"])]
+    json: bool,
+    /// Read records in CSV, whose header names the columns: value, key, headers, timestamp
+    #[arg(long, conflicts_with_all = ["key_separator", "key", "header", "json", "raw"])]
+    csv: bool,
     #[command(flatten)]
     options: ProducerArgs,
     #[command(flatten)]
@@ -104,67 +105,43 @@ impl ProducerArgs {
     }
 }
 
+impl ProduceArgs {
+    fn syntax(&self) -> Syntax {
+        match (self.json, self.csv) {
+            (true, _) => Syntax::Json,
+            (_, true) => Syntax::Csv { has_tombstones: self.form.tombstones },
+            _ => Syntax::Lines(self.form.clone()),
+        }
+    }
+}
+
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
-    let client = args.target.client()?;
-    let input = chunks(args.file.as_deref())?;
+    let (client, failed) =
+        (args.target.client()?, || format!("cannot produce to '{}'", args.topic));
+    let file = args.file.as_deref().filter(|it| it.as_os_str() != "-");
+    let mut reader = RecordReader::open(file, args.syntax(), Purpose::Produce, failed())?;
     block_on(async {
-        let sent = produce(args, &client, input).await?;
+        let delivery_timeout = client.options().total_timeout;
+        let config = ProducerConfig { delivery_timeout, ..args.options.config() };
+        let producer = Producer::open(&client, &args.topic, config).await.doing(failed)?;
+        let (mut writer, mut signals) =
+            (Writer::new(&client, &args.topic, failed()), Signals::catch()?);
+        let sending = async {
+            while let Some(record) = reader.next().await? {
+                writer.write(&producer, &record).await?;
+            }
+            Ok(())
+        };
+        let sent = signals.unless(sending).await.unwrap_or_else(|code| Err(Failure::Command(code)));
+        // The records before a bad line or a signal are written, too.
+        let closed = signals.unless(producer.close()).await.map_err(Failure::Command)?;
+        let acknowledged = match closed {
+            Err(error) if !writer.has_failed => return Err(error).doing(failed),
+            closed => sent.and(closed.doing(failed))?,
+        };
         if stdout_is_terminal() {
-            notice(&format!("{sent} records acknowledged"));
+            notice(&format!("{acknowledged} records acknowledged"));
         }
         Ok(())
     })
-}
-
-async fn produce(args: &ProduceArgs, client: &Client, input: Chunks) -> Result<u64, Failure> {
-    let delivery_timeout = client.options().total_timeout;
-    let config = ProducerConfig { delivery_timeout, ..args.options.config() };
-    let producer = Producer::open(client, &args.topic, config).await.doing(|| failed(args))?;
-    let sent = send_lines(args, &producer, input).await;
-    // The records before a bad line are written, too.
-    let acknowledged = producer.close().await.doing(|| failed(args))?;
-    sent.map(|()| acknowledged)
-}
-
-fn failed(args: &ProduceArgs) -> String {
-    format!("cannot produce to '{}'", args.topic)
-}
-
-async fn send_lines(
-    args: &ProduceArgs,
-    producer: &Producer,
-    mut input: Chunks,
-) -> Result<(), Failure> {
-    let (mut lines, mut json, mut number) = (Lines::default(), JsonLines::default(), 0);
-    let mut send = async |line: &[u8], now_ms| {
-        number += 1;
-        let send = async |record: NewRecord<'_>| producer.send_record(&record).await;
-        let sent = match args.form.json {
-            true => json.record(line, now_ms, send).await.map(|sent| sent.unwrap_or(Ok(()))),
-            false => args.form.record(line, now_ms, send).await,
-        };
-        let sent = sent.map_err(|why| {
-            Failure::new(failed(args))
-                .because(format!("line {number} is not a record: {why}"))
-                .next(format!("all lines before it are written: correct it, and continue with 'tail -n +{number}'"))
-        });
-        sent?.doing(|| failed(args))
-    };
-    while let Some(chunk) = input.recv().await {
-        lines.push(&chunk.doing(|| "cannot read the input".to_owned())?);
-        let now_ms = now_ms() as i64;
-        while let Some(line) = lines.next() {
-            send(line, now_ms).await?;
-        }
-        if lines.unfinished() > MAX_LINE {
-            let why = format!("a line has more than {MAX_LINE} bytes");
-            return Err(Failure::new(failed(args)).because(why));
-        }
-    }
-    // The last line may have no newline.
-    if lines.unfinished() > 0 {
-        lines.push(b"\n");
-        send(lines.next().unwrap_or_default(), now_ms() as i64).await?;
-    }
-    Ok(())
 }

@@ -3,9 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_admin::input::FileLimit;
 use kraft_admin::output;
 use kraft_admin::report::{Context, Failure};
 use kraft_model::trace::Recorded;
+
+/// Above the default of `trace.max.bytes`.
+const TRACE: FileLimit = FileLimit { mebibytes: 6144, of: "a file of a trace" };
+const STREAM: FileLimit = FileLimit { mebibytes: 256, of: "a trace in a pipe" };
 
 /// The recordings in these files and directories, by node and time.
 pub(super) fn load(paths: &[PathBuf]) -> Result<Vec<Recorded>, Failure> {
@@ -22,7 +27,8 @@ pub(super) fn load(paths: &[PathBuf]) -> Result<Vec<Recorded>, Failure> {
     }
     let read = |path: PathBuf| {
         let name = path.display().to_string();
-        let bytes = fs::read(&path).doing(|| format!("cannot read {name}"))?;
+        let limit = if path.is_file() { TRACE } else { STREAM };
+        let bytes = limit.read(&path).doing(|| format!("cannot read {name}"))?;
         Ok((name, bytes))
     };
     let files = files.into_iter().map(read).collect::<Result<Vec<_>, Failure>>()?;

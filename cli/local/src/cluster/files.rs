@@ -12,7 +12,7 @@ pub(super) const STATE: &str = "supervisor.json";
 /// The supervisor locks it while it runs.
 pub(super) const LOCK: &str = "supervisor.lock";
 
-pub(super) fn is_cluster(dir: &Path) -> bool {
+pub(crate) fn is_cluster(dir: &Path) -> bool {
     dir.join(CLUSTER).exists()
 }
 

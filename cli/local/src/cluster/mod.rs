@@ -43,6 +43,7 @@ pub use clock::{advance, compact, end_sessions};
 pub use create::{NewCluster, create, has_settings, lock_directory};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
 pub use faults::{REPORT_TAP, cut_off, end_all, heal, network, note_fault, order};
+pub(crate) use files::is_cluster;
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};

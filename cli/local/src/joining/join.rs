@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::io::{self, Read};
 
+use kraft_admin::input::{Content, Decoded, FileLimit};
 use kraft_admin::report::Failure;
-use kraft_base::limits::ISSUER_REQUEST;
 use kraft_config::NodeConfig;
 use kraft_peer::issuing::{self, Token};
 use kraft_tls::verified;
@@ -31,8 +31,9 @@ pub fn read_token(source: Option<&str>) -> Result<Token, Failure> {
     Token::parse(&text).ok_or_else(|| failed("the text is no token, or a part of one".to_owned()))
 }
 
-fn read(source: impl Read) -> io::Result<String> {
-    io::read_to_string(source.take(ISSUER_REQUEST as u64))
+fn read(source: impl Read + 'static) -> io::Result<String> {
+    let mut decoded = Decoded::new(Box::new(source), Content::Text)?;
+    Ok(String::from_utf8_lossy(&FileLimit::SETTINGS.read_from(&mut decoded.bytes)?).into_owned())
 }
 
 /// Writes the files of `peer.tls.*`.

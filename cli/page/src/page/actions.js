@@ -114,10 +114,12 @@ const topicButtons = (topic) => make('div', { className: 'actions' },
 /** @type {(group: string, topics: string[]) => void} */
 function resetOffsets(group, topics) {
   const topic = choose(['', 'all that it has read'], ...topics.map((name) => [name, name]))
-  const [menu, field, to] = placeFields([['earliest', 'to the oldest record'], ['latest', 'to the end'], ['offset', 'to an offset', 'number'], ['shift_by', 'by a number of records', 'number']])
+  const [menu, field, to] = placeFields([['earliest', 'to the oldest record'], ['latest', 'to the end'], ['time', 'to a time', 'datetime-local'],
+    ['offset', 'to an offset', 'number'], ['shift_by', 'by a number of records', 'number']])
+  const partition = numberField(0, 2 ** 31 - 1, 'all')
   const texts = { title: `Reset ${group}`, warning: 'Its consumers will skip records, or read them again. Stop them first.', verb: 'Reset' }
-  ask(texts, { Topic: topic, Move: menu, 'Offset or distance': field }, async () => {
-    await send(address('groups', group, 'offsets'), { topic: topic.value || null, to: to() })
+  ask(texts, { Topic: topic, Partition: partition, Move: menu, 'Time, offset or distance': field }, async () => {
+    await send(address('groups', group, 'offsets'), { topic: topic.value || (topics.length === 1 ? topics[0] : null), partition: numberIn(partition), to: to() })
     route()
   })
 }

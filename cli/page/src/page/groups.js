@@ -18,7 +18,7 @@ async function refreshGroups() {
   const groups = await get('groups')
   if (view !== 'groups') return
   if (groups) {
-    drawList($('group-list'), groups.map(({ group, state }) => [group, state, link('groups', group)]), chosenGroup, 'There are no consumer groups yet.')
+    drawList($('group-list'), groups.map(({ group, state, lag }) => [group, lag === null ? state : `${state}, lag ${number(lag)}`, link('groups', group)]), chosenGroup, 'There are no consumer groups yet.')
     if (!chosenGroup && groups.length) return location.replace(link('groups', groups[0].group))
     if (groups.some(({ group }) => group === chosenGroup)) await showGroup(chosenGroup)
   }
@@ -31,12 +31,12 @@ async function showGroup(name) {
   if (!group || name !== chosenGroup) return
   const { state, coordinator, protocol, protocol_type: type, members, partitions } = group
   const behind = partitions.reduce((all, { lag }) => all + (lag ?? 0), 0)
-  const summary = `${state}, ${count(behind, 'record')} behind, ${type === 'streams' ? 'Kafka Streams' : count(members.length, 'member')}, coordinated by broker ${coordinator}${protocol ? `, ${protocol}` : ''}`
+  const summary = `${state}, ${count(behind, 'record')} behind, ${count(members.length, 'member')}, coordinated by broker ${coordinator}${protocol ? `, ${protocol}` : ''}`
   const names = new Map(members.map((member) => [member.id, member.instance ?? member.client_id]))
   const offsets = partitions.map(({ topic, partition, offset, end, lag, member, in_flight: held, returned, deliveries }) =>
     [`${topic}-${partition}`, offset === null ? null : number(offset), end === null ? null : number(end), lag === null ? null : lagBar(lag, end),
       ...type === 'share' ? [held, returned, deliveries] : [names.get(member)]])
-  const people = members.map(({ id, client_id: client, host, partitions }) => [client, host, partitions, id])
+  const people = members.map(({ id, client_id: client, host, partitions, tasks }) => [client, host, partitions, id, ...tasks ? [tasks.active.join(' '), tasks.standby.join(' ')] : []])
   if (!$('group').hasChildNodes()) openGroup(name)
   groupParts.topics = [...new Set(partitions.map(({ topic }) => topic))]
   groupParts.summary.textContent = summary
@@ -45,7 +45,7 @@ async function showGroup(name) {
   groupParts.tables.replaceChildren(
     table(['Partition', type === 'share' ? 'Start offset' : 'Next offset', 'End', 'Behind', ...type === 'share' ? ['In flight', 'Returned', 'Most deliveries'] : ['Member']], offsets),
     make('h3', {}, 'Members'),
-    people.length ? table(['Client', 'Host', 'Partitions', 'Id'], people) : make('p', { className: 'empty' }, type === 'streams' ? 'kafka-streams-groups.sh shows them.' : 'No consumer runs.'))
+    people.length ? table(['Client', 'Host', 'Partitions', 'Id', ...type === 'streams' ? ['Active tasks', 'Standby tasks'] : []], people) : make('p', { className: 'empty' }, 'No consumer runs.'))
 }
 
 /** The parts that stay while the group is shown. */

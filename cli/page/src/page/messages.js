@@ -1,5 +1,6 @@
 /* The messages of a topic: the newest first, and new ones as they arrive. */
 
+const PAGE = 100
 const KEPT = 200
 let following // the stream of new messages
 
@@ -19,39 +20,60 @@ function openMessages(topic, content) {
   const form = writeForm(topic, partition)
   const list = make('div', { className: 'messages' })
   write.onclick = () => { form.hidden = !form.hidden; form.elements.value.focus() }
+  const older = make('button', { hidden: true }, 'Older messages')
+  const newer = make('button', { hidden: true }, 'Newer messages')
   content.append(
     make('div', { className: 'tools' }, partition, where, from, make('label', {}, live, 'live'), note, write),
-    form, list)
+    form, newer, list, older)
 
+  const markFates = markAborted(topic, list)
+  // By row: the partition and the offset.
   const seen = new Map()
-  const show = (messages) => {
-    for (const message of messages.toReversed()) {
-      const id = `${message.partition}/${message.offset}`
-      if (seen.has(id)) continue
-      seen.set(id, messageRow(message))
-      list.prepend(seen.get(id))
-    }
-    for (const [id, row] of [...seen].slice(0, Math.max(0, seen.size - KEPT))) {
-      row.remove()
-      seen.delete(id)
+  const ids = new Set()
+  const show = (messages, areOlder) => {
+    const fresh = messages.filter(({ partition, offset }) => !ids.has(`${partition}:${offset}`))
+    const rows = fresh.map((message) => messageRow(topic, message))
+    fresh.forEach(({ partition, offset }, at) => seen.set(rows[at], [partition, offset]) && ids.add(`${partition}:${offset}`))
+    list[areOlder ? 'append' : 'prepend'](...rows)
+    while (live.checked && seen.size > KEPT) {
+      ids.delete(seen.get(list.lastChild).join(':'))
+      seen.delete(list.lastChild)
+      list.lastChild.remove()
+      older.hidden = false
     }
     note.textContent = seen.size ? '' : live.checked ? 'no messages yet' : 'no messages'
+    markFates()
   }
-  const read = async () => {
+  let round = 0
+  const read = async (goesOn) => {
     const query = new URLSearchParams({ partition: partition.value })
     if (where.value === 'offset') query.set('offset', Number(from.value) || 0)
     if (where.value === 'time') query.set('time', from.value ? new Date(from.value).getTime() : 0)
+    const edges = new Map()
+    for (const [index, offset] of goesOn ? seen.values() : []) edges.set(index, Math[where.value ? 'max' : 'min'](offset, edges.get(index) ?? offset))
+    query.set('shown', [...edges].map((edge) => edge.join(':')).join(','))
+    const asked = round
     const messages = await get(`${address('topics', topic, 'messages')}?${query}`)
-    if (messages) show(messages)
+    if (!messages || asked !== round) return
+    Object.assign(where.value ? newer : older, { hidden: messages.length < PAGE })
+    show(messages, !where.value)
+  }
+  older.onclick = newer.onclick = () => {
+    live.checked = false
+    closeMessages()
+    read(true)
   }
   const begin = () => {
+    round += 1
+    older.hidden = newer.hidden = true
+    ids.clear()
     closeMessages()
     seen.clear()
     list.replaceChildren()
     if (!live.checked) return read()
     following = new EventSource(`${address('topics', topic, 'live')}?partition=${partition.value}`)
     // The first event says that nothing is missed from now on.
-    following.addEventListener('begin', read)
+    following.addEventListener('begin', () => read())
     following.addEventListener('problem', ({ data }) => { closeMessages(); notify(JSON.parse(data)) })
     following.addEventListener('messages', ({ data }) => {
       const [arrived, newest] = JSON.parse(data)
@@ -71,37 +93,6 @@ function openMessages(topic, content) {
   return (partitions) => partition.append(...options(...partitions.map(({ partition }) => [partition, `partition ${partition}`])))
 }
 
-const visible = (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`
-const shown = (data) => data === null ? 'null' : data.text?.replace(/[^\P{Cc}\s]/gu, visible) ?? `0x${data.hex}`
-
-function messageRow({ partition, offset, at_ms: at, key, value, headers }) {
-  const cell = (className, text) => make('span', { className }, text)
-  const date = new Date(at)
-  const isToday = date.toDateString() === new Date().toDateString()
-  const time = make('span', { className: 'time', title: date.toLocaleString('sv-SE') },
-    at < 0 ? '–' : isToday ? date.toLocaleTimeString('en-GB') : date.toLocaleDateString('sv-SE'))
-  const summary = make('summary', {}, time, cell('place', `${partition}:${offset}`),
-    cell(key === null ? 'key none' : 'key', key === null ? 'no key' : shown(key)), cell(value === null ? 'value none' : 'value', shown(value)))
-  const row = make('details', {}, summary)
-  row.ontoggle = () => {
-    if (row.childElementCount > 1) return
-    const facts = [...headers.map(([name, header]) => [name, shown(header)]), ...(value && value.bytes > 0 ? [['size', `${number(value.bytes)} bytes`]] : [])]
-    row.append(make('pre', {}, pretty(value)), make('p', {}, facts.map(([name, text]) => `${name}: ${text}`).join('   ')))
-  }
-  return row
-}
-
-/** JSON gets line breaks; other values stay as they are. */
-function pretty(value) {
-  if (value?.text === undefined) return value === null ? 'null: the key is deleted' : value.hex.match(/.{1,64}/g)?.join('\n') ?? ''
-  try {
-    // Numbers keep their digits. A browser without rawJSON shows the text as it is.
-    return JSON.stringify(JSON.parse(value.text, (_, it, read) => typeof it === 'number' ? JSON.rawJSON(read.source) : it), null, 2)
-  } catch {
-    return value.text
-  }
-}
-
 function writeForm(topic, partition) {
   const key = make('input', { name: 'key', placeholder: 'key (optional)' })
   const value = make('textarea', { name: 'value', rows: 3, placeholder: 'value' })
@@ -112,12 +103,13 @@ function writeForm(topic, partition) {
     name.focus()
   }
   const more = make('button', { type: 'button', className: 'quiet', onclick: addHeader }, 'Add a header')
-  const send = make('div', {}, make('button', { className: 'main' }, 'Send'), more)
+  const tombstone = make('input', { type: 'checkbox', onchange: () => { value.disabled = tombstone.checked } })
+  const send = make('div', {}, make('button', { className: 'main' }, 'Send'), more, make('label', {}, tombstone, 'tombstone'))
   const form = make('form', { hidden: true }, key, value, headers, send)
   form.onsubmit = async (event) => {
     event.preventDefault()
     const named = [...headers.children].map((header) => [...header.children].map((input) => input.value)).filter(([name]) => name)
-    const message = { key: key.value || null, value: value.value, headers: named, partition: partition.value ? Number(partition.value) : null }
+    const message = { key: key.value || null, value: tombstone.checked ? null : value.value, headers: named, partition: partition.value ? Number(partition.value) : null }
     if (await post(address('topics', topic, 'messages'), JSON.stringify(message))) value.value = ''
   }
   return form

@@ -2,26 +2,26 @@
 
 mod formatter;
 mod internal;
-mod source;
 
-use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::rc::Rc;
+use std::time::Duration;
 
 use kraft_admin::block_on;
 use kraft_admin::moment::now_ms;
-use kraft_admin::output::{notice, stdout_failed};
+use kraft_admin::output::notice;
+use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 use kraft_admin::report::Failure;
-use kraft_client::{Client, ClientError, ConsumerConfig, Fetched, Start};
+use kraft_client::{Client, ConsumerConfig, Start};
+use kraft_records::Record;
 
 use self::formatter::Formatter;
-use self::source::{Source, Topics, Wanted};
+
 use super::connect::Connect;
 use super::fault::Fault;
 use super::java::duration_ms;
 use super::pattern::Pattern;
 use super::properties::Properties;
-use super::signals::Signals;
 
 /// Kafka's kafka-console-consumer, by kraft
 #[derive(Debug, clap::Parser)]
@@ -87,42 +87,51 @@ fn start(text: &str) -> Result<Start, &'static str> {
     }
 }
 
-struct Printer<'a> {
-    args: &'a Args,
-    formatter: Formatter,
-    out: BufWriter<io::StdoutLock<'static>>,
-    count: i64,
-}
-
 impl Args {
     pub(crate) fn run(&self) -> Result<(), Failure> {
         let properties = self.connect.properties(&self.command_property)?;
         let mut options = self.connect.options(&properties, None, None)?;
         options.client_id = properties.text("client.id", "console-consumer");
-        let mut source = Source::new(Client::new(options), self.wanted(&properties)?);
-        let out = BufWriter::with_capacity(256 * 1024, io::stdout().lock());
-        let mut printer = Printer { args: self, formatter: self.formatter()?, out, count: 0 };
-        let result = block_on(async {
-            let mut signals = Signals::catch()?;
-            let read = tokio::select! {
-                read = printer.print_all(&mut source) => read,
-                signal = signals.next() => Err(signal.into()),
-            };
-            let closed = tokio::select! {
-                closed = source.close() => closed,
-                signal = signals.next() => return Err(signal),
-            };
-            match read.and(closed.map_err(Fault::from)) {
-                // Kafka's tool ends with 0 whatever keeps it from receiving.
-                Err(Fault::Client(error)) => {
-                    Failure::from(Fault::Client(error)).exit();
-                    Ok(())
-                }
-                result => Ok(result?),
-            }
-        });
-        notice(&format!("Processed a total of {} messages", printer.count));
-        result
+        let subscription = Subscription::new(Client::new(options), self.wanted(&properties)?);
+        let formatter = self.formatter()?;
+        let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
+            self.write(&formatter, out, origin, record)
+        };
+        let most =
+            self.max_messages.filter(|most| *most != -1).map(|most| most.max(0).unsigned_abs());
+        let idle = self.timeout_ms.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
+        block_on(async {
+            let mut printer = Printer::new(&mut format, most)?;
+            let result = reading::consume(subscription, &mut printer, &Until { idle, ends: None })
+                .await
+                .or_else(conclude);
+            notice(&format!("Processed a total of {} messages", printer.count));
+            result
+        })
+    }
+
+    fn write(
+        &self,
+        formatter: &Formatter,
+        out: &mut Vec<u8>,
+        origin: &Origin<'_>,
+        record: &Record<'_>,
+    ) -> Result<(), Failure> {
+        let (Origin { topic, partition, batch }, length) = (origin, out.len());
+        let Err(why) = formatter.write(out, *partition, &batch.header, record) else {
+            return Ok(());
+        };
+        out.truncate(length);
+        let failure = Failure::new(format!(
+            "cannot format offset {} of {topic}-{partition}",
+            record.offset.0
+        ))
+        .because(why);
+        if !self.skip_message_on_error {
+            return Err(failure.next("pass --skip-message-on-error"));
+        }
+        failure.exit();
+        Ok(())
     }
 
     fn wanted(&self, properties: &Properties) -> Result<Wanted, Failure> {
@@ -167,11 +176,14 @@ impl Args {
             }
         };
         let topics = match &self.include {
-            Some(text) => Topics::Matching {
-                pattern: Pattern::new(text)
-                    .map_err(|why| Failure::usage("cannot use --include").because(why))?,
-                with_internal: !properties.flag("exclude.internal.topics", true),
-            },
+            Some(text) => {
+                let pattern = Pattern::new(text)
+                    .map_err(|why| Failure::usage("cannot use --include").because(why))?;
+                let with_internal = !properties.flag("exclude.internal.topics", true);
+                Topics::Matching(Rc::new(move |it| {
+                    (with_internal || !it.internal) && pattern.matches(&it.name)
+                }))
+            }
             None => Topics::Named {
                 name: self.topic.clone().unwrap_or_default(),
                 may_create: properties.flag("allow.auto.create.topics", true),
@@ -180,7 +192,9 @@ impl Args {
         let begin = if self.from_beginning { Start::Earliest } else { Start::Latest };
         Ok(Wanted {
             topics,
-            partition: self.partition.map(|index| (index, self.offset.unwrap_or(begin))),
+            partitions: Vec::from_iter(self.partition),
+            start: self.partition.map_or(reset, |_| self.offset.unwrap_or(begin)),
+            reports_resets: false,
             group: group.map(str::to_owned),
             commits: properties.flag("enable.auto.commit", true),
             reset,
@@ -202,69 +216,17 @@ impl Args {
     }
 }
 
-impl Printer<'_> {
-    fn is_full(&self) -> bool {
-        self.args.max_messages.is_some_and(|most| most != -1 && self.count >= most)
-    }
-
-    async fn print_all(&mut self, source: &mut Source) -> Result<(), Fault> {
-        let timeout =
-            self.args.timeout_ms.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
-        let mut last = Instant::now();
-        while !self.is_full() {
-            let deadline = timeout.and_then(|timeout| last.checked_add(timeout));
-            let Some((topic, fetched)) = source.next(deadline).await? else {
-                notice(
-                    "org.apache.kafka.common.errors.TimeoutException: no record has arrived in --timeout-ms",
-                );
-                break;
-            };
-            let mut next = fetched.from;
-            let printed = self.print(&topic, &fetched, &mut next);
-            self.out.flush().map_err(stdout_failed)?;
-            source.advance(topic, fetched.partition, next);
-            printed?;
-            last = Instant::now();
+/// Kafka's tool ends with 0 whatever keeps it from receiving.
+fn conclude(stop: Stop) -> Result<(), Failure> {
+    match stop {
+        Stop::Idle => notice(
+            "org.apache.kafka.common.errors.TimeoutException: no record has arrived in --timeout-ms",
+        ),
+        Stop::Client(error) | Stop::Damage(error, _) => {
+            _ = Failure::from(Fault::Client(error)).exit()
         }
-        Ok(())
+        Stop::Signal(code) | Stop::Impatience(code) => return Err(Failure::Command(code)),
+        Stop::Failed(failure) => return Err(failure),
     }
-
-    /// Moves `next` behind each record that is done.
-    fn print(&mut self, topic: &str, fetched: &Fetched, next: &mut i64) -> Result<(), Fault> {
-        let (partition, mut scratch, mut text) = (fetched.partition, Vec::new(), Vec::new());
-        for batch in &fetched.batches {
-            let mut result = Ok(());
-            let read = batch.for_each_record(&mut scratch, |record| {
-                if record.offset.0 < fetched.from || self.is_full() || result.is_err() {
-                    return;
-                }
-                (self.count, *next) = (self.count + 1, record.offset.0 + 1);
-                text.clear();
-                result = match self.formatter.write(&mut text, partition, &batch.header, &record) {
-                    Ok(()) => self.out.write_all(&text).map_err(stdout_failed),
-                    Err(why) => {
-                        let what = format!(
-                            "cannot format offset {} of {topic}-{partition}",
-                            record.offset.0
-                        );
-                        let failure = Failure::new(what).because(why);
-                        match self.args.skip_message_on_error {
-                            true => {
-                                failure.exit();
-                                Ok(())
-                            }
-                            false => Err(failure.next("pass --skip-message-on-error")),
-                        }
-                    }
-                };
-            });
-            result?;
-            read.map_err(|error| ClientError::Records {
-                topic: topic.to_owned(),
-                partition,
-                error,
-            })?;
-        }
-        Ok(())
-    }
+    Ok(())
 }

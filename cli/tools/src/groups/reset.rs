@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use kraft_admin::input::csv::{OPEN_QUOTE, Row};
+use kraft_admin::input::{FileLimit, read_text};
 use kraft_admin::moment;
 use kraft_admin::moment::now_ms;
 use kraft_admin::output::{line, notice};
@@ -50,16 +52,9 @@ pub(super) struct Reset {
 }
 
 fn datetime_ms(text: &str) -> Result<i64, &'static str> {
-    let parsed = || {
-        let time_begins = text.find('T')?;
-        let Some(at) = text.rfind(['+', '-']).filter(|at| *at > time_begins) else {
-            return moment::parse(text, 0);
-        };
-        let zone: i64 = format!("{:0<5}", text[at..].replace(':', "")).parse().ok()?;
-        let ahead_ms = (zone / 100 * 60 + zone % 100).checked_mul(60_000)?;
-        moment::parse(&text[..at], 0)?.checked_sub(ahead_ms)
-    };
-    parsed().ok_or("expected a time like 2026-12-24T01:55:00.000")
+    moment::absolute(text)
+        .filter(|_| text.contains('T'))
+        .ok_or("expected a time like 2026-12-24T01:55:00.000")
 }
 
 impl Reset {
@@ -243,30 +238,28 @@ fn quoted(cell: &str) -> String {
     if cell.contains([',', '"', ' ']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell }
 }
 
-/// The group's offsets in lines of `TOPIC,PARTITION,OFFSET`, which may begin with a group.
+/// The group's offsets in rows of `TOPIC,PARTITION,OFFSET`, which may begin with a group.
 fn plan(file: &Path, group: &str) -> Result<Offsets, Failure> {
     let failed = || format!("cannot use {}", file.display());
     let mut offsets = Offsets::new();
-    for (text, number) in std::fs::read_to_string(file).doing(failed)?.lines().zip(1..) {
-        let mut cells = text.trim().rsplitn(4, ',');
-        let mut parse =
-            || Some((cells.next()?.parse().ok()?, cells.next()?.parse().ok()?, cells.next()?));
-        let (offset, partition, topic) = match parse() {
-            Some(parsed) => parsed,
-            None if text.trim().is_empty() => continue,
-            None => {
-                return Err(Failure::usage(failed())
-                    .because(format!("line {number} is not TOPIC,PARTITION,OFFSET")));
-            }
+    for (text, number) in read_text(file, FileLimit::LISTS).doing(failed)?.lines().zip(1..) {
+        let wrong = |why| {
+            Failure::usage(failed())
+                .because(format!("line {number} is not TOPIC,PARTITION,OFFSET{why}"))
         };
-        if cells
-            .next()
-            .is_none_or(|named| named == quoted(group) || named.trim_matches('"') == group)
-        {
-            offsets
-                .entry(topic.trim_matches('"').to_owned())
-                .or_default()
-                .insert(partition, offset);
+        let cells = Row::default().push(text, ',').and_then(|it| it.ok_or(OPEN_QUOTE));
+        let cells = cells.map_err(|why| wrong(format!(": {why}")))?;
+        if cells.iter().all(|it| it.trim().is_empty()) {
+            continue;
+        }
+        let [named @ .., topic, partition, offset] = &cells[..] else {
+            return Err(wrong(String::new()));
+        };
+        let (Ok(partition), Ok(offset)) = (partition.trim().parse(), offset.trim().parse()) else {
+            return Err(wrong(String::new()));
+        };
+        if named.is_empty() || [group, &visible(group)].contains(&named.join(",").trim()) {
+            offsets.entry(topic.trim().to_owned()).or_default().insert(partition, offset);
         }
     }
     Ok(offsets)

@@ -103,7 +103,7 @@ const ANY: i64 = i64::MAX;
 const INT: i64 = i32::MAX as i64;
 
 /// Keys for security are not among them: a change must fail visibly, because it would have no
-/// effect.
+/// effect. Those of Kerberos and of renewed logins are, because no listener here can depend on them.
 #[rustfmt::skip]
 pub const ALTERABLE: &[Alterable] = &[
     alterable("background.threads", Kind::Int(1, INT)),
@@ -129,6 +129,16 @@ pub const ALTERABLE: &[Alterable] = &[
     alterable("remote.log.manager.follower.thread.pool.size", Kind::Int(1, INT)),
     alterable("remote.log.reader.threads", Kind::Int(1, INT)),
     alterable("replica.alter.log.dirs.io.max.bytes.per.second", Kind::Long(0, ANY)),
+    alterable("sasl.kerberos.kinit.cmd", Kind::Text),
+    alterable("sasl.kerberos.min.time.before.relogin", Kind::Long(i64::MIN, ANY)),
+    alterable("sasl.kerberos.principal.to.local.rules", Kind::List),
+    alterable("sasl.kerberos.service.name", Kind::Text),
+    alterable("sasl.kerberos.ticket.renew.jitter", Kind::Double(f64::MIN, f64::MAX)),
+    alterable("sasl.kerberos.ticket.renew.window.factor", Kind::Double(f64::MIN, f64::MAX)),
+    alterable("sasl.login.refresh.buffer.seconds", Kind::Short(0, i16::MAX as i64)),
+    alterable("sasl.login.refresh.min.period.seconds", Kind::Short(0, i16::MAX as i64)),
+    alterable("sasl.login.refresh.window.factor", Kind::Double(f64::MIN, f64::MAX)),
+    alterable("sasl.login.refresh.window.jitter", Kind::Double(f64::MIN, f64::MAX)),
     alterable("share.coordinator.cached.buffer.max.bytes", Kind::Int(524_288, INT)),
     alterable("transaction.partition.verification.enable", Kind::Bool),
 ];

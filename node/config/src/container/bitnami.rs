@@ -158,7 +158,7 @@ fn add_certificates(settings: &mut Settings, dir: &Path, listeners: &[String]) {
             for (name, path) in
                 [("ssl.keystore.key", key), ("ssl.keystore.certificate.chain", chain)]
             {
-                match std::fs::read_to_string(&path) {
+                match kraft_platform::FileLimit::SETTINGS.read_to_string(&path) {
                     Ok(text) => settings.add(name, text),
                     Err(source) => {
                         settings.errors.push(ConfigError::Read { path, source });

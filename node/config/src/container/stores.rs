@@ -61,7 +61,7 @@ pub(super) fn add_from_secrets(settings: &mut Settings) {
             settings.add_of(variable, key, path);
             continue;
         }
-        match std::fs::read_to_string(&path) {
+        match kraft_platform::FileLimit::SETTINGS.read_to_string(&path) {
             Ok(password) => settings.add_of(variable, key, password),
             Err(_) if !is_needed => {}
             // The value may be the password itself.

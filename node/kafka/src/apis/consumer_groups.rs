@@ -24,8 +24,7 @@ use tokio::time::Instant;
 use super::groups::state_name;
 use super::repeats::limit_repeats;
 use super::wire::{
-    UNKNOWN_GROUP_BYTES, in_order, is_internal, refuse_faults, refused, string, topic_id,
-    topic_name, wire_id,
+    UNKNOWN_GROUP_BYTES, in_order, refuse_faults, refused, string, topic_id, topic_name, wire_id,
 };
 use super::{Api, Call, Granted, Operation, Reply, Resource, Versions};
 use crate::topic_pattern::matching;
@@ -138,7 +137,7 @@ async fn resolve<'a>(
 ) -> Result<BTreeSet<String>, Refusal> {
     let may_see = |topic: &&str| call.may(Operation::Describe, Resource::Topic(topic));
     let prepare = || {
-        let topics = topics.filter(|topic| !is_internal(topic)).filter(may_see);
+        let topics = topics.filter(may_see);
         let (pattern, topics) = (pattern.to_owned(), topics.map(str::to_owned).collect());
         move || matching(&pattern, topics)
     };

@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use kraft_base::limits::{CERTIFICATE_LIFE, TOKEN_LIFE};
 use kraft_config::PeerTls;
 use kraft_model::{NodeId, ReplicaKey, Secret};
-use kraft_storage::{MetaProperties, fs, read_if_there};
+use kraft_storage::{MetaProperties, read_if_there};
 use kraft_tls::issue::Authority;
 use kraft_tls::{Facts, PeerCertificates, facts};
 use ring::{hkdf, hmac};
@@ -36,7 +36,9 @@ impl Signer {
                 "other users can read this key, and so become any node; run 'chmod 600' on it";
             return Err(IssuingError::file(&path, why));
         }
-        let ca = fs::read_to_string(&files.ca).map_err(|error| unreadable(&files.ca, &error))?;
+        let ca = kraft_platform::FileLimit::SETTINGS
+            .read_to_string(&files.ca)
+            .map_err(|error| unreadable(&files.ca, &error))?;
         let authority = Authority::open(key.expose(), ca).map_err(|why| {
             let why = format!("{why}; replace it by the key of peer.tls.ca, or remove it");
             IssuingError::file(&path, why)

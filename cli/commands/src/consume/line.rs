@@ -1,0 +1,189 @@
+//! Records as lines.
+
+use std::io::{self, Write};
+
+use kraft_admin::moment::iso;
+use kraft_admin::output::{Format, hex};
+use kraft_records::Record;
+use serde::Serialize;
+
+use super::template::{Template, template, write_headers};
+use crate::escapes::{Unescaped, separator};
+
+/// The fields of a line before the value, separated by tabs.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(super) struct LineFormat {
+    /// Also print the time of each record
+    #[arg(long)]
+    print_timestamp: bool,
+    /// Also print its partition
+    #[arg(long)]
+    print_partition: bool,
+    /// Also print its offset
+    #[arg(long)]
+    print_offset: bool,
+    /// Also print its key
+    #[arg(long)]
+    print_key: bool,
+    /// Also print its headers
+    #[arg(long)]
+    print_headers: bool,
+    /// Print the key and this separator before the value. It can have \t, \n, \r and \xNN
+    #[arg(long, short = 'K', value_name = "TEXT", value_parser = separator, conflicts_with = "format")]
+    key_separator: Option<Unescaped>,
+    /// Print each record in this form, such as '%k %v\n'
+    ///
+    /// %k key, %v value, %t topic, %p partition, %o offset, %h headers, %T timestamp in milliseconds,
+    /// %K and %V the lengths of key and value (-1 if there is none), %R the length of the value in four bytes, %% a percent
+    /// sign, and \t, \n, \r and \xNN
+    #[arg(long, short, value_parser = template)]
+    format: Option<Template>,
+    /// The text for a missing key or value [default: a dash, and nothing in --format]
+    #[arg(long, value_name = "TEXT")]
+    null: Option<String>,
+    /// JSON has a line for each record
+    #[arg(long, value_enum, default_value_t, env = "KRAFT_OUTPUT", conflicts_with = "format")]
+    pub output: Format,
+}
+
+/// A record as JSON. Bytes that are no text are in the fields that end in `_hex`.
+#[derive(Serialize)]
+struct JsonRecord<'a> {
+    topic: &'a str,
+    partition: i32,
+    offset: i64,
+    timestamp_ms: i64,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    headers: Vec<(String, Option<String>)>,
+    /// All headers again, if a name or a value is no text. `headers` then has U+FFFD for such bytes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    headers_hex: Vec<(String, Option<String>)>,
+    key: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_hex: Option<String>,
+    value: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_hex: Option<String>,
+}
+
+/// Either a text, or the bytes in hexadecimal digits.
+fn text_or_hex(bytes: Option<&[u8]>) -> (Option<&str>, Option<String>) {
+    let Some(bytes) = bytes else { return (None, None) };
+    match std::str::from_utf8(bytes) {
+        Ok(text) => (Some(text), None),
+        Err(_) => (None, Some(hex(bytes))),
+    }
+}
+
+fn write_json(
+    out: &mut impl Write,
+    topic: &str,
+    partition: i32,
+    record: &Record<'_>,
+) -> io::Result<()> {
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let headers = record.headers().map(|(key, value)| (text(key), value.map(text)));
+    let mut parts = record.headers().flat_map(|(key, value)| [key, value.unwrap_or_default()]);
+    let has_bytes = parts.any(|part| std::str::from_utf8(part).is_err());
+    let headers_hex = record.headers().filter(|_| has_bytes);
+    let headers_hex = headers_hex.map(|(key, value)| (hex(key), value.map(hex)));
+    let (key, key_hex) = text_or_hex(record.key);
+    let (value, value_hex) = text_or_hex(record.value);
+    let json = JsonRecord {
+        topic,
+        partition,
+        offset: record.offset.0,
+        timestamp_ms: record.timestamp_ms,
+        headers: headers.collect(),
+        headers_hex: headers_hex.collect(),
+        key,
+        key_hex,
+        value,
+        value_hex,
+    };
+    serde_json::to_writer(&mut *out, &json)?;
+    out.write_all(b"\n")
+}
+
+pub(super) fn write_line(
+    out: &mut impl Write,
+    format: &LineFormat,
+    topic: &str,
+    partition: i32,
+    record: &Record<'_>,
+) -> io::Result<()> {
+    if let Some(template) = &format.format {
+        return template.write(out, topic, partition, record, format.null.as_deref());
+    }
+    if format.output == Format::Json {
+        return write_json(out, topic, partition, record);
+    }
+    let null = format.null.as_deref().unwrap_or("-").as_bytes();
+    if format.print_timestamp {
+        write!(out, "{}\t", iso(record.timestamp_ms))?;
+    }
+    if format.print_partition {
+        write!(out, "{partition}\t")?;
+    }
+    if format.print_offset {
+        write!(out, "{}\t", record.offset)?;
+    }
+    if format.print_headers {
+        write_headers(out, record, null)?;
+        out.write_all(b"\t")?;
+    }
+    if format.print_key || format.key_separator.is_some() {
+        out.write_all(record.key.unwrap_or(null))?;
+        out.write_all(format.key_separator.as_ref().map_or(b"\t", |it| &it.0))?;
+    }
+    out.write_all(record.value.unwrap_or(null))?;
+    out.write_all(b"\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_records::{BatchBuilder, BatchIter, Codec, Identity};
+
+    use super::*;
+
+    fn printed(format: &LineFormat) -> String {
+        let (mut builder, mut out) = (BatchBuilder::new(256), Vec::new());
+        builder.append(7, Some(b"k"), Some(b"b"));
+        let sealed = builder.seal(Codec::None, Identity::NONE).expect("nothing is compressed");
+        for batch in BatchIter::new(sealed.bytes) {
+            let print = |record: Record<'_>| {
+                write_line(&mut out, format, "t", 3, &record).expect("memory takes it")
+            };
+            batch.and_then(|it| it.for_each_record(&mut Vec::new(), print)).expect("it is whole");
+        }
+        String::from_utf8(out).expect("it is ASCII")
+    }
+
+    #[test]
+    fn fields_are_printed_before_the_value() {
+        let all = LineFormat {
+            print_timestamp: true,
+            print_partition: true,
+            print_offset: true,
+            print_key: true,
+            ..LineFormat::default()
+        };
+        assert_eq!(printed(&all), "1970-01-01T00:00:00.007Z\t3\t0\tk\tb\n");
+        let format = template(r"%t/%p@%o %T %k=%v %K %V%R\x1e").ok();
+        assert_eq!(
+            printed(&LineFormat { format, ..LineFormat::default() }),
+            "t/3@0 7 k=b 1 1\0\0\0\x01\x1e"
+        );
+    }
+
+    #[test]
+    fn json_has_texts_or_hexadecimal_digits() {
+        let line =
+            r#"{"topic":"t","partition":3,"offset":0,"timestamp_ms":7,"key":"k","value":"b"}"#;
+        assert_eq!(
+            printed(&LineFormat { output: Format::Json, ..LineFormat::default() }),
+            format!("{line}\n")
+        );
+        assert_eq!(text_or_hex(Some(&[0, 255])), (None, Some("00ff".to_owned())));
+    }
+}

@@ -1,0 +1,180 @@
+//! Reads records from a file or standard input, for `produce`, fixtures and `crash-test`.
+//!
+//! ```text
+//! source ── gzip, UTF-16 ──▶ pieces ── lines, objects ──▶ text | json | csv ──▶ FileRecord
+//! ```
+
+mod csv;
+mod dumps;
+mod fields;
+mod json;
+mod pieces;
+mod record;
+mod remarks;
+mod source;
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::path::Path;
+
+use kraft_admin::input::{Content, RECORD_LIMIT};
+use kraft_admin::report::{Context, Failure};
+
+use self::csv::Table;
+use self::pieces::Pieces;
+pub(crate) use self::record::{FileRecord, Purpose};
+use self::remarks::Remarks;
+use self::source::{Chunk, Chunks, chunks};
+pub(crate) use self::text::LineForm;
+
+#[derive(Clone)]
+pub(crate) enum Syntax {
+    Lines(LineForm),
+    Json,
+    Csv { has_tombstones: bool },
+}
+
+impl Syntax {
+    /// For `orders.csv.gz`: `orders` and CSV.
+    pub(crate) fn by_name(file: &str) -> Option<(&str, Syntax)> {
+        let (stem, ending) = file.strip_suffix(".gz").unwrap_or(file).rsplit_once('.')?;
+        match &*ending.to_ascii_lowercase() {
+            "jsonl" | "ndjson" | "json" => Some((stem, Syntax::Json)),
+            "csv" | "tsv" => Some((stem, Syntax::Csv { has_tombstones: false })),
+            _ => None,
+        }
+    }
+}
+
+pub(crate) struct RecordReader {
+    chunks: Chunks,
+    pieces: Pieces,
+    syntax: Syntax,
+    purpose: Purpose,
+    table: Table,
+    remarks: Remarks,
+    /// What has failed, if this does.
+    failed: String,
+}
+
+impl RecordReader {
+    /// Without a path it reads standard input.
+    pub(crate) fn open(
+        path: Option<&Path>,
+        syntax: Syntax,
+        purpose: Purpose,
+        failed: String,
+    ) -> Result<RecordReader, Failure> {
+        let name = path.map_or("standard input".to_owned(), |it| format!("'{}'", it.display()));
+        let content = match &syntax {
+            Syntax::Lines(form) => (!form.raw).then_some(Content::Bytes),
+            _ => Some(Content::Text),
+        };
+        let chunks = chunks(path, content).doing(|| format!("cannot read {name}"))?;
+        let (pieces, table) = Default::default();
+        Ok(RecordReader {
+            chunks,
+            pieces,
+            syntax,
+            purpose,
+            table,
+            remarks: Remarks { name },
+            failed,
+        })
+    }
+
+    /// A file that is read more than once. It has JSON unless its name says CSV.
+    pub(crate) fn of_file(
+        path: &Path,
+        purpose: Purpose,
+        failed: String,
+    ) -> Result<RecordReader, Failure> {
+        if !path.metadata().doing(|| failed.clone())?.is_file() {
+            return Err(Failure::new(failed).because("it is not a regular file"));
+        }
+        let syntax = Syntax::by_name(&path.to_string_lossy()).map_or(Syntax::Json, |it| it.1);
+        RecordReader::open(Some(path), syntax, purpose, failed)
+    }
+
+    /// `None` at the end. Cancelling it loses nothing.
+    pub(crate) async fn next(&mut self) -> Result<Option<FileRecord>, Failure> {
+        loop {
+            match self.parse() {
+                Ok(None) if !self.pieces.has_ended => {}
+                Ok(record) => return Ok(record),
+                Err((line, why)) => return Err(self.wrong(line, &why)),
+            }
+            if let Err(why) =
+                RECORD_LIMIT.check(self.pieces.unfinished().max(self.table.unfinished) as u64)
+            {
+                return Err(self
+                    .wrong(self.table.first_line.unwrap_or(self.pieces.line()), &why.to_string()));
+            }
+            match self.chunks.recv().await {
+                Some(Chunk::Layers(layers)) => {
+                    self.remarks.say(&format!("decoding {}", layers.join(" and ")))
+                }
+                Some(Chunk::Bytes(bytes)) => self.pieces.push(&bytes),
+                Some(Chunk::Failed(why)) => {
+                    let (name, line) = (&self.remarks.name, self.pieces.line());
+                    return Err(Failure::new(&self.failed)
+                        .because(format!("cannot read {name} from line {line} on: {why}")));
+                }
+                None => self.pieces.has_ended = true,
+            }
+        }
+    }
+
+    /// The next record in what has arrived. The error has a line and a cause.
+    fn parse(&mut self) -> Result<Option<FileRecord>, (usize, String)> {
+        let RecordReader { pieces, syntax, purpose, table, remarks, .. } = self;
+        match syntax {
+            Syntax::Lines(form) => {
+                let Some((line, text)) = pieces.next_line() else {
+                    if pieces.has_ended {
+                        form.review(remarks);
+                    }
+                    return Ok(None);
+                };
+                form.record(line, text, remarks).map(Some).map_err(|why| (line, why))
+            }
+            Syntax::Json => match pieces.next_object()? {
+                Some((line, text)) => {
+                    json::record(line, text, *purpose, remarks).map(Some).map_err(|why| (line, why))
+                }
+                None => Ok(None),
+            },
+            Syntax::Csv { has_tombstones } => {
+                while let Some((line, text)) = pieces.next_line() {
+                    if let Some(mut record) = table.push(line, text, *purpose, remarks)? {
+                        record.value.take_if(|value| *has_tombstones && value.is_empty());
+                        return Ok(Some(record));
+                    }
+                }
+                table.check_end(pieces.has_ended).map(|()| None)
+            }
+        }
+    }
+
+    fn wrong(&self, line: usize, why: &str) -> Failure {
+        let example = match (&self.syntax, self.purpose) {
+            (Syntax::Lines(_), _) => "a line is one record",
+            (Syntax::Json, Purpose::Produce) => {
+                r#"a record is like {"key": "a", "value": "b"}; CSV needs --csv"#
+            }
+            (Syntax::Json, _) => {
+                r#"a record is like {"key": "a", "value": {"id": 1}, "headers": {"name": "text"}}"#
+            }
+            (Syntax::Csv { .. }, _) => "CSV begins with a header such as key,value",
+        };
+        let written = if self.purpose == Purpose::Produce {
+            "all records before it are written; "
+        } else {
+            ""
+        };
+        Failure::new(&self.failed)
+            .because(format!("line {line} is not a record, in {}: {why}", self.remarks.name))
+            .next(format!("{written}{example}"))
+    }
+}

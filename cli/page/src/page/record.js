@@ -1,0 +1,135 @@
+/* One message: its row, and its key, value and headers as text, JSON or hexadecimal digits. */
+/// <reference path="common.js" />
+/// <reference path="views.js" />
+/// <reference path="curves.js" />
+/* global address, get, make, number, whileShown */
+/* exported markAborted, messageRow */
+
+/** @typedef {{ text?: string, hex?: string, bytes: number }} Data */
+/**
+ * @typedef {{ partition: number, offset: number, at_ms: number, transactional?: boolean,
+ *   key: Data | null, value: Data | null, headers: [string, Data | null][] }} Message
+ */
+
+/** @type {(data: Data) => Uint8Array} */
+const bytesOf = ({ text, hex }) => text === undefined
+  ? Uint8Array.from(hex?.match(/../g) ?? [], (pair) => parseInt(pair, 16))
+  : new TextEncoder().encode(text)
+
+/** @type {(bytes: Uint8Array, between: string) => string} */
+const digits = (bytes, between) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(between)
+
+/** `null` for bytes that are no text, or have control characters. @type {(bytes: Uint8Array, isCut: boolean) => string | null} */
+function textOf(bytes, isCut) {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut })
+    return /[^\P{Cc}\t\r\n]/u.test(text) ? null : text
+  } catch {
+    return null
+  }
+}
+
+/** One line. Four or eight bytes are mostly a number of Java's serializers. @type {(data: Data | null) => string} */
+function inBrief(data) {
+  if (data === null) return 'null'
+  const bytes = bytesOf(data)
+  const text = textOf(bytes, bytes.length < data.bytes)
+  if (text !== null) return text
+  const numbers = new DataView(bytes.buffer)
+  const asNumber = data.bytes === 8 ? `${numbers.getBigInt64(0)} = ` : data.bytes === 4 ? `${numbers.getInt32(0)} = ` : ''
+  return `${asNumber}0x${digits(bytes.subarray(0, 256), '')}`
+}
+
+/** Rows of sixteen bytes, with their position and their letters. @type {(bytes: Uint8Array) => string} */
+const hexDump = (bytes) => Array.from({ length: Math.ceil(bytes.length / 16) }, (_, row) => {
+  const part = bytes.subarray(16 * row, 16 * row + 16)
+  const letters = String.fromCharCode(...part.map((byte) => byte >= 32 && byte < 127 ? byte : 46))
+  return `${(16 * row).toString(16).padStart(6, '0')}  ${digits(part, ' ').padEnd(47)}  ${letters}`
+}).join('\n')
+
+/** JSON gets line breaks; other text stays as it is. @type {(text: string) => string} */
+function pretty(text) {
+  // Numbers keep their digits. A browser without rawJSON shows the text as it is.
+  const json = /** @type {any} */ (JSON)
+  /** @type {(key: string, value: unknown, read: { source: string }) => unknown} */
+  const keep = (_, value, read) => typeof value === 'number' ? json.rawJSON(read.source) : value
+  try {
+    return JSON.stringify(json.parse(text, keep), null, 2)
+  } catch {
+    return text
+  }
+}
+
+/**
+ * A key or a value, with the ways to see more of it.
+ * @type {(title: string, data: Data, path: string, file: string) => HTMLElement}
+ */
+function dataView(title, data, path, file) {
+  let bytes = bytesOf(data)
+  const [size, body] = [make('span', {}), make('pre', {})]
+  const asHex = make('input', { type: 'checkbox', checked: textOf(bytes, bytes.length < data.bytes) === null })
+  const all = make('button', { className: 'quiet' }, 'Show all')
+  const draw = () => {
+    all.hidden = bytes.length >= data.bytes
+    size.textContent = `${all.hidden ? '' : `the first ${number(bytes.length)} of `}${number(data.bytes)} bytes`
+    body.textContent = asHex.checked ? hexDump(bytes) : pretty(new TextDecoder().decode(bytes))
+  }
+  asHex.onchange = draw
+  all.onclick = async () => {
+    const response = await fetch(path)
+    if (!response.ok) return size.replaceChildren(await response.text())
+    bytes = new Uint8Array(await response.arrayBuffer())
+    draw()
+  }
+  draw()
+  const tools = [make('b', {}, title), size, all, make('label', {}, asHex, 'hex'), make('a', { href: path, download: file }, 'Download')]
+  return make('div', { className: `part ${title}-part` }, make('div', { className: 'tools' }, ...tools), body)
+}
+
+/** @type {(topic: string, message: Message) => HTMLElement} */
+function messageRow(topic, { partition, offset, at_ms: at, transactional, key, value, headers }) {
+  /** @type {(className: string, text: string) => HTMLElement} */
+  const cell = (className, text) => make('span', { className }, text)
+  const date = new Date(at)
+  const isToday = date.toDateString() === new Date().toDateString()
+  const time = make('span', { className: 'time', title: date.toLocaleString('sv-SE') },
+    at < 0 ? '–' : isToday ? date.toLocaleTimeString('en-GB') : date.toLocaleDateString('sv-SE'))
+  const row = make('details', {}, make('summary', {}, time, cell('place', `${partition}:${offset}`),
+    key === null ? cell('key none', 'no key') : cell('key', inBrief(key)),
+    value === null ? cell('value none', 'tombstone') : cell('value', inBrief(value)), cell('fate', '')))
+  if (transactional) row.dataset.undecided = `${partition}:${offset}`
+  /** @type {(name: string, data: Data) => HTMLElement} */
+  const part = (name, data) =>
+    dataView(name, data, address('topics', topic, 'messages', partition, offset, name), `${topic}-${partition}-${offset}.${name}`)
+  row.ontoggle = () => {
+    if (row.childElementCount > 1) return
+    row.append(...key ? [part('key', key)] : [],
+      value ? part('value', value) : make('p', {}, 'A tombstone: its value is null, which deletes its key from a compacted topic.'),
+      make('ul', {}, ...headers.map(([name, header]) => make('li', {}, `${name}: ${inBrief(header)}`))),
+      make('p', {}, at < 0 ? 'no timestamp' : `written at ${date.toJSON() ?? at}`))
+  }
+  return row
+}
+
+/**
+ * Marks the rows of aborted and open transactions, while the list is shown. The function that it returns does so at once.
+ * @type {(topic: string, list: HTMLElement) => () => Promise<void>}
+ */
+function markAborted(topic, list) {
+  let isAsking = false
+  const look = async () => {
+    const rows = /** @type {HTMLElement[]} */ ([...list.querySelectorAll('[data-undecided]')]).slice(-300)
+    if (!rows.length || isAsking) return
+    isAsking = true
+    const fates = await get(`${address('topics', topic, 'fates')}?at=${rows.map((row) => row.dataset.undecided).join(',')}`) ?? {}
+    isAsking = false
+    for (const row of rows) {
+      const fate = fates[row.dataset.undecided ?? '']
+      row.querySelector('.fate')?.replaceChildren(fate === 'aborted' ? fate : fate === 'undecided' ? 'not yet committed' : '')
+      row.classList.toggle('aborted', fate === 'aborted')
+      if (fate && fate !== 'undecided') delete row.dataset.undecided
+    }
+  }
+  whileShown(list, look)
+  return look
+}
