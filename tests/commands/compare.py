@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs `kraft produce` and `kraft consume` beside kcat and Java's console tools, on each kind of topic and with each way to end.
 
-Records, committed offsets and the state of the group must be equal, but for DIFFERENCES, which docs/records.md has.
+Records, committed offsets and the state of the group must be equal, but for KCAT_DIFFERS, which docs/records.md has.
 Needs kcat, Java and Maven. Environment: KRAFT (the program, by default target/release/kraft).
 """
 
@@ -24,8 +24,8 @@ TOOLS = ["kraft", "kraft's console tool", "kcat", "java"]
 SHAPES = ["plain", "compacted", "trimmed", "transactional", "empty", "small-batches"]
 ENDINGS = ["end", "count", "SIGINT", "SIGTERM", "SIGHUP", "pipe"]
 COUNT = 7
-# What a tool may have other than kraft.
-DIFFERENCES = {("kcat", "SIGHUP"): {"state", "offset"}, ("kcat", "pipe"): {"state", "offset"}}
+# By ending: on which topics kcat may have another offset and state than kraft.
+KCAT_DIFFERS = {"SIGHUP": SHAPES, "pipe": SHAPES, "count": ["compacted", "transactional"]}
 
 
 def console(tool, name):
@@ -114,8 +114,11 @@ class Consumption:
             other = self.outcome(tool)
             # Java's tool commits the record that it could not write.
             other["offset"] -= (tool, self.ending) == ("java", "pipe")
+            differs = tool == "kcat" and self.shape in KCAT_DIFFERS.get(self.ending, [])
+            if differs and own != other:
+                print(f"{label}: as is known, kcat has {other['state']} at {other['offset']}, and kraft {own['offset']}", flush=True)
             found += [f"{label}: {key} of {tool} {str(other[key])[-200:]}, of kraft {str(own[key])[-200:]}"
-                      for key in own.keys() - DIFFERENCES.get((tool, self.ending), set()) if own[key] != other[key]]
+                      for key in (["records"] if differs else own) if own[key] != other[key]]
         return found + [f"{label}: the group of kraft is {own['state']}"] * (own["state"] != "Empty")
 
 

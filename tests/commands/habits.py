@@ -87,7 +87,7 @@ def a_dump_decodes_the_records_that_kraft_writes(outer):
                      for it in cluster.dir.rglob(f"{log}-*/*.log") if it.stat().st_size]
             return "\n".join(it["value"] for line in "".join(dumps).splitlines() for it in json.loads(line)["records"])
         assert values("dumped") == "a\nABORT, coordinator epoch 0"
-        for log, words in [("__consumer_offsets", ['"readers"', '"workers"', "Offset(2)"]), ("__transaction_state", ["PrepareAbort"])]:
+        for log, words in [("__consumer_offsets", ['"readers"', '"workers"', "offset: 2"]), ("__transaction_state", ["Prepare(Abort)"])]:
             text = values(log)
             assert all(it in text for it in words) and "unreadable" not in text and "\0" not in text, text
 

@@ -82,7 +82,7 @@ def each_option_refuses_an_endless_file_within_a_gigabyte(kraft):
             file.truncate(8 << 30)
     limited = [
         f"produce {topic} -f %", f"produce {topic} --json -f huge", f"produce {topic} --csv -f %", "fixture load lines",
-        "fixture load table", "crash-test --input in=huge -- true", "topics list --command-config %",
+        "fixture load table", "crash-test --input in=huge --output-topic out -- true", "topics list --command-config %",
         "users add ann --password-file %", "users add ann", "partitions move --file %", "partitions move --file -",
         "node --config %", "node --config huge.toml", "storage info --config %", "check --replay %", "trace show %",
         "log dump 00000000000000000000.index", f"kafka-console-producer --topic {topic}",

@@ -38,7 +38,7 @@ const localTime = (page, ms) => page.evaluate((it) => new Date(it).toLocaleStrin
 async function searchAndReset(page, url, kraft) {
   await page.goto(`${url}/#topics/paged/search`)
   const find = async (label, text, result) => {
-    await page.getByLabel(label).fill(text)
+    await page.locator('form.search').getByLabel(label).fill(text)
     await press(page, 'Search')
     await page.getByText(result).waitFor()
   }

@@ -62,7 +62,7 @@ fn blank_lines_of_json_are_skipped_and_an_unknown_field_is_named_once() {
 
 #[test]
 fn the_records_before_a_bad_line_are_written() {
-    let input = b"{\"value\":\"1\"}\n\n{\"value\":\"2\"}\n{\"value\":3}\n{\"value\":\"4\"}\n";
+    let input = b"{\"value\":\"1\"}\n\n{\"value\":\"2\"}\n{\"value\":x}\n{\"value\":\"4\"}\n";
     let (succeeded, said) = produce(shared(), "bad-line", &["--json"], input);
     assert!(!succeeded && said.contains("line 4 is not a record"), "{said}");
     assert!(!said.contains("line 1"), "{said}");

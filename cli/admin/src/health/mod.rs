@@ -70,6 +70,17 @@ pub async fn health(client: &Client) -> Result<Health, Failure> {
     health.check_partitions(&survey);
     health.healthy = health.problems.is_empty();
     health.check_placement(&survey, throttled.len());
+    if survey.without_configs > 0 {
+        let what = format!(
+            "min.insync.replicas of {} is not checked",
+            counted(survey.without_configs, "topic")
+        );
+        health.hints.push(finding(
+            "unchecked-topics",
+            what,
+            "ask for the permission DescribeConfigs",
+        ));
+    }
     Ok(health)
 }
 

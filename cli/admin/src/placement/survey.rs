@@ -13,6 +13,8 @@ use crate::report::{Context, Failure};
 
 #[derive(Debug, Default)]
 pub struct Survey {
+    /// The topics whose configurations the client may not see. Their `min.insync.replicas` counts as 1.
+    pub without_configs: usize,
     /// Those that are registered or have replicas.
     pub brokers: BTreeMap<i32, Broker>,
     pub partitions: BTreeMap<PartitionName, Partition>,
@@ -89,7 +91,9 @@ impl Survey {
         let mut moves = client.reassignments().await.doing(failed)?;
         let topics = client.metadata(None).await.doing(failed)?.topics;
         let names: Vec<_> = topics.keys().map(String::as_str).collect();
-        let min_isrs = client.topic_values(&names, MIN_INSYNC_REPLICAS).await.doing(failed)?;
+        let min_isrs =
+            client.permitted_topic_values(&names, MIN_INSYNC_REPLICAS).await.doing(failed)?;
+        survey.without_configs = names.len() - min_isrs.len();
         survey.disks = Disks::of(client, survey.alive()).await;
         for (id, broker) in
             survey.brokers.iter_mut().filter(|(id, _)| survey.disks.dirs.contains_key(id))

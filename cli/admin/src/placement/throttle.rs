@@ -140,8 +140,9 @@ pub async fn clear(
 pub async fn topics_of_moves(client: &Client) -> Result<BTreeSet<String>, ClientError> {
     let (topics, mut found) = (client.metadata(None).await?.topics, BTreeSet::new());
     for key in REPLICAS {
-        let values =
-            client.topic_values(&Vec::from_iter(topics.keys().map(String::as_str)), key).await?;
+        let values = client
+            .permitted_topic_values(&Vec::from_iter(topics.keys().map(String::as_str)), key)
+            .await?;
         found.extend(
             values.into_iter().filter(|(_, value)| value.contains(':')).map(|(topic, _)| topic),
         );

@@ -77,6 +77,24 @@ impl Client {
         topics: &[&str],
         key: &str,
     ) -> Result<BTreeMap<String, String>, ClientError> {
+        self.values_unless(topics, key, ErrorCode::UnknownTopicOrPartition).await
+    }
+
+    /// The same without the topics whose configurations the client may not describe.
+    pub async fn permitted_topic_values(
+        &self,
+        topics: &[&str],
+        key: &str,
+    ) -> Result<BTreeMap<String, String>, ClientError> {
+        self.values_unless(topics, key, ErrorCode::TopicAuthorizationFailed).await
+    }
+
+    async fn values_unless(
+        &self,
+        topics: &[&str],
+        key: &str,
+        skipped: ErrorCode,
+    ) -> Result<BTreeMap<String, String>, ClientError> {
         let mut values = BTreeMap::new();
         for topics in topics.chunks(TOPICS_PER_REQUEST) {
             let resources = topics.iter().map(|name| {
@@ -87,7 +105,9 @@ impl Client {
             });
             let request = DescribeConfigsRequest::default().with_resources(resources.collect());
             for result in self.call_any(&request).await?.results {
-                if result.error_code != ErrorCode::UnknownTopicOrPartition.code() {
+                if ![ErrorCode::UnknownTopicOrPartition.code(), skipped.code()]
+                    .contains(&result.error_code)
+                {
                     ClientError::check(
                         ApiKey::DescribeConfigs,
                         result.error_code,
