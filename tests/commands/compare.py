@@ -97,7 +97,8 @@ class Consumption:
             return process.communicate(timeout=120)[0]
         printed = b""
         while printed.count(b"\n") < expected:
-            assert select.select([process.stdout], [], [], 120)[0] and (more := os.read(process.stdout.fileno(), 1 << 16)), name
+            more = select.select([process.stdout], [], [], 120)[0] and os.read(process.stdout.fileno(), 1 << 16)
+            assert more, f"{name} has printed too little"
             printed += more
         eventually("it has joined", lambda: self.group(name)["state"] == "Stable")
         if self.ending == "pipe":

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Writes a transaction to partition 0: transaction.py TOPIC VALUE commit|abort|open. The cluster is that of KRAFT_DIR."""
+"""Writes a transaction to partition 0: transaction.py SERVERS TOPIC VALUE commit|abort|open."""
 
-import json
 import sys
 import time
 
-from harness import KRAFT, eventually, run
+from harness import eventually
 from harness.batches import TRANSACTIONAL, Producer, batch, record
 from harness.protocol import Connection
 
@@ -40,5 +39,4 @@ def transact(servers, topic, values, end):
 
 
 if __name__ == "__main__":
-    brokers = json.loads(run(KRAFT, "brokers", "list", "--output", "json"))
-    transact(",".join(f"{it['host']}:{it['port']}" for it in brokers), sys.argv[1], [sys.argv[2]], sys.argv[3])
+    transact(sys.argv[1], sys.argv[2], [sys.argv[3]], sys.argv[4])

@@ -93,10 +93,10 @@ async function bytesAndLargeValues(page, url, kraft, produce) {
   assert.equal(kraft('consume', 'odd', '-o', '-1', '-e', '-f', '%k %V'), 'gone -1')
 }
 
-async function transactions(page, url, kraft, dir) {
+async function transactions(page, url, kraft, servers) {
   kraft('topics', 'create', 'fated', '-p1')
   const script = new URL('../commands/transaction.py', import.meta.url).pathname
-  const write = (value, end) => execFileSync('python3', [script, 'fated', value, end], { env: { ...process.env, KRAFT_DIR: dir } })
+  const write = (value, end) => execFileSync('python3', [script, servers, 'fated', value, end])
   write('first', 'commit')
   write('second', 'abort')
   write('third', 'open')
@@ -108,10 +108,10 @@ async function transactions(page, url, kraft, dir) {
   await row(page, 'third').getByText('aborted').waitFor()
 }
 
-export async function records(page, url, kraft, produce, dir) {
+export async function records(page, url, kraft, produce, servers) {
   await paging(page, url, kraft, produce)
   await searchAndReset(page, url, kraft)
   await bytesAndLargeValues(page, url, kraft, produce)
-  await transactions(page, url, kraft, dir)
+  await transactions(page, url, kraft, servers)
   await page.close()
 }

@@ -157,10 +157,10 @@ async function onlyLook() {
 
 try {
   const ports = picture ? [] : ['--port', '0', '--ui-port', '0']
-  const { page: url } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
+  const { page: url, bootstrap } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
   await killUnderLoad(url)
   await writeAndRead(url)
-  await records(await open(url), url, kraft, produce, join(work, 'cluster'))
+  await records(await open(url), url, kraft, produce, bootstrap.join(','))
   await onlyLook()
   await travel(url)
   await pauseAndHold(url)
