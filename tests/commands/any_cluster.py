@@ -1,8 +1,11 @@
 """Clusters with tiered storage, and users with few permissions. zookeeper.py has clusters with ZooKeeper."""
 
 import contextlib
+import json
 import socket
 import threading
+import urllib.error
+import urllib.request
 
 from harness import Kraft, KraftUp, free_port
 from harness.protocol import APIS, TAGS, body_of, response
@@ -68,5 +71,13 @@ def a_user_with_few_permissions_gets_what_they_may_see(outer):
         assert [word in warning for word, warning in zip(["'other'", "1 group", "'bare'"], saved["warnings"], strict=True)] == [True] * 3
         assert "TOPIC_AUTHORIZATION_FAILED" in kraft.refusal("fixture", "save", "saved.tar", "--topic", "other", *ann)
         assert kraft.json("groups", "describe", *ann) == [] and "1 group" in kraft.said
+        with kraft.start("ui", "--port", 0, *ann) as ui:
+            try:
+                page = ui.stdout.readline().decode().split()[0].rstrip("/")
+                assert json.load(urllib.request.urlopen(f"{page}/topics/bare"))["configs"] == []
+                with contextlib.suppress(urllib.error.HTTPError):
+                    raise AssertionError(urllib.request.urlopen(f"{page}/topics/other/messages").read())
+            finally:
+                ui.terminate()
         for command in ["health", "partitions list", "topics describe", "brokers list", "consume bare --from-beginning -e"]:
             kraft(*command.split(), *ann)

@@ -78,6 +78,14 @@ def a_closed_or_full_pipe_commits_no_more_than_was_written(kraft):
 
 
 @case
+def a_closed_pipe_ends_the_consumer_of_a_quiet_topic(kraft):
+    kraft.topic(1)
+    consumer = member(kraft, 1)
+    consumer.stdout.close()
+    assert (consumer.wait(60), kraft.group()) == (0, ("Empty", [1]))
+
+
+@case
 def a_second_signal_does_not_wait_for_the_brokers(outer):
     with KraftUp("--combined", 1) as cluster:
         kraft = Shell(cluster, outer.dir, "paused")

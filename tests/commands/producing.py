@@ -28,6 +28,27 @@ def a_line_that_is_too_large_is_named_and_ends_the_writing(kraft):
 
 
 @case
+def a_line_that_the_topic_refuses_is_named_and_ends_the_writing(kraft):
+    keyed = [f"{it},{it},\n" for it in range(1, 30_000)]
+    for at, (bad, cause) in enumerate([(",v,\n", "has no key"), ("k,v,2999-01-01\n", "has the time 2999")]):
+        topic = f"{kraft.name}x{at}"
+        kraft("topics", "create", topic, "-p", 3, "-c", "cleanup.policy=compact")
+        table = "".join(["key,value,timestamp\n", *keyed[:20_000], bad, *keyed[20_000:]])
+        assert f"line 20002 {cause}" in kraft.refusal("produce", topic, "--csv", stdin=table)
+        assert sorted(map(int, kraft.all(topic).split())) == list(range(1, 20_001))
+
+
+@case
+def a_dump_in_reverse_or_of_two_topics_gets_a_warning(kraft):
+    lines = [f'{{"topic": "{topic}", "partition": 0, "offset": {offset}, "value": "v"}}' for topic, offset in ["a2", "a1", "b5"]]
+    kraft("produce", kraft.topic(), "--json", stdin="\n".join(lines))
+    assert "its offsets fall" in kraft.said and "several topics" in kraft.said
+    kraft.file("shop/good.jsonl", '{"value": 1}')
+    kraft.file("shop/bad.csv", "key,value\na,b\nc,d,e\n")
+    assert "line 3" in kraft.refusal("fixture", "load", "shop")
+
+
+@case
 def a_separator_has_escapes_and_one_that_is_in_no_line_is_reported(kraft):
     topic = kraft.topic()
     kraft("produce", topic, "-K", r"\t", "-H", r"app\:kind=order", stdin="\ufeffada\tbooks\r\n")

@@ -44,7 +44,7 @@ async function search(page, produce) {
   await find({ key: 'key-24', value: 'ße 1' }, /^5 messages found in all/)
   await find({ value: 'needle', header: 'trace=a' }, /^1 message found in all/)
   await find({ header: 'trace=b' }, /^0 messages found in all/)
-  await find({ value: 'ße 1' }, /^100 messages found in the oldest/)
+  await find({ value: 'ße 1' }, /^100 messages found in the first/)
   await press(page, 'Search on')
   await page.getByText(/^125 messages found in all 251 records/).waitFor()
   await find({ value: 'GRÖßE 0', key: 'KEY-1' }, /^55 messages found in all/)

@@ -33,6 +33,18 @@ async function paging(page, url, kraft, produce) {
   assert.deepEqual(await allPages(page, 'Newer messages'), ids)
 }
 
+/** The live view gets only the newest of a burst. */
+async function burst(page, url, kraft, produce) {
+  const lines = (first, count) => Array.from({ length: count }, (_, at) => `{"order":{"id":${first + at}}}\n`).join('')
+  kraft('topics', 'create', 'burst', '-p1')
+  produce('burst', lines(0, 150))
+  await page.goto(`${url}/#topics/burst`)
+  await page.getByText('{"order":{"id":149}}').waitFor()
+  produce('burst', lines(150, 600))
+  await page.getByText('{"order":{"id":749}}').waitFor()
+  assert.deepEqual(await allPages(page, 'Older messages'), Array.from({ length: 750 }, (_, id) => id))
+}
+
 const localTime = (page, ms) => page.evaluate((it) => new Date(it).toLocaleString('sv-SE').replace(' ', 'T').replace(/:00$/, ''), ms)
 
 async function searchAndReset(page, url, kraft) {
@@ -110,6 +122,7 @@ async function transactions(page, url, kraft, servers) {
 
 export async function records(page, url, kraft, produce, servers) {
   await paging(page, url, kraft, produce)
+  await burst(page, url, kraft, produce)
   await searchAndReset(page, url, kraft)
   await bytesAndLargeValues(page, url, kraft, produce)
   await transactions(page, url, kraft, servers)

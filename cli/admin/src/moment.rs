@@ -25,8 +25,21 @@ pub fn duration_ms(text: &str) -> Option<i64> {
     number.parse::<i64>().ok()?.checked_mul(unit)
 }
 
-/// For messages about a wrong time.
-pub const EXAMPLES: &str = "-10m, 2026-12-24T01:55+01:00, or seconds or milliseconds since 1970";
+const EXAMPLES: &str = "-10m, 2026-12-24T01:55+01:00, or seconds or milliseconds since 1970";
+
+/// The time in an option.
+pub fn of_option(text: &str) -> Result<i64, String> {
+    let ms = parse(text, now_ms() as i64)
+        .ok_or_else(|| format!("'{text}' is not a time such as {EXAMPLES}"))?;
+    let is_a_date = text.len() == 8 && (19_000_101..22_000_000).contains(&ms);
+    if is_a_date || (15..=19).contains(&text.len()) && text.parse() == Ok(ms) && ms < i64::MAX {
+        crate::output::notice(&format!(
+            "warning: {text} is taken as milliseconds, which is {}",
+            iso(ms)
+        ));
+    }
+    Ok(ms)
+}
 
 /// As [`absolute`], or `-10m` or `10m` for ten minutes ago.
 pub fn parse(text: &str, now_ms: i64) -> Option<i64> {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use kraft_model::ErrorCode;
 
-use kraft_client::ClientError;
+use kraft_client::{ApiKey, ClientError};
 
 use crate::visible::visible;
 
@@ -176,6 +176,11 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
             "check the brokers ('kraft status', 'kraft logs')"
         }
         ClientError::UnknownBroker(_) => "list the brokers with 'kraft brokers list'",
+        ClientError::UnknownTopic(name)
+            if name.rsplit_once('-').is_some_and(|it| it.1.parse::<u16>().is_ok()) =>
+        {
+            "list the topics with 'kraft topics list'; for a partition, name its topic and pass --partition N"
+        }
         ClientError::UnknownTopic(_) => {
             "list the topics with 'kraft topics list', or create it with 'kraft topics create'"
         }
@@ -184,6 +189,11 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         }
         ClientError::NoLeader { .. } => {
             "all its replicas may be down: 'kraft topics describe TOPIC', 'kraft status'"
+        }
+        ClientError::Response { api: ApiKey::Metadata, code, .. }
+            if *code == ErrorCode::InvalidTopic.code() =>
+        {
+            "a topic's name has only letters, digits, '.', '_' and '-'; a partition is chosen with --partition N"
         }
         ClientError::Response { code, .. } => return advice_on_code(*code),
         ClientError::Version { .. } => "upgrade the broker or this client",
@@ -201,9 +211,13 @@ fn advice_on_code(code: i16) -> Option<&'static str> {
         ErrorCode::InvalidReplicationFactor => {
             "see the brokers with 'kraft brokers list'; fewer replicas need fewer brokers"
         }
+
+        ErrorCode::ClusterAuthorizationFailed => {
+            "you lack a permission for the cluster, such as Describe: an administrator sees them with 'kraft acls list', \
+             and adds one with 'kraft acls allow USER describe --whole-cluster'"
+        }
         ErrorCode::TopicAuthorizationFailed
         | ErrorCode::GroupAuthorizationFailed
-        | ErrorCode::ClusterAuthorizationFailed
         | ErrorCode::TransactionalIdAuthorizationFailed => {
             "you lack a permission: an administrator sees them with 'kraft acls list', and adds \
              one with 'kraft acls allow'"
@@ -226,7 +240,6 @@ fn advice_on_code(code: i16) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kraft_client::ApiKey;
 
     #[test]
     fn a_report_has_the_error_its_cause_and_the_next_step() {

@@ -36,8 +36,8 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
                 .next("run this from outside, with --dir"));
         }
         stop(dir, args.force)?;
-        std::fs::remove_dir_all(whole).doing(failed)?;
-        return line("the cluster is down, and its directory is deleted");
+        std::fs::remove_dir_all(&whole).doing(failed)?;
+        return line(&format!("the cluster is down, and '{}' is deleted", whole.display()));
     }
     let has_run = stop(dir, args.force)?;
     line(if has_run { "the cluster is down" } else { "the cluster is not running" })

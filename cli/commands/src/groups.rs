@@ -84,8 +84,7 @@ struct To {
 }
 
 fn time(text: &str) -> Result<i64, String> {
-    let found = moment::parse(text.strip_prefix('@').unwrap_or(text), moment::now_ms() as i64);
-    found.ok_or_else(|| format!("a time such as {} is expected", moment::EXAMPLES))
+    moment::of_option(text.strip_prefix('@').unwrap_or(text))
 }
 
 /// Kafka's `orders:0,1` names two partitions.

@@ -115,8 +115,21 @@ pub fn run(args: &LogArgs) -> Result<(), Failure> {
     match file.extension().and_then(|extension| extension.to_str()) {
         Some("index") => index(file, *output),
         Some("timeindex") => time_index(file, *output),
+        ending if file.is_dir() || is_of_another_kind(file, ending) => Err(Failure::new(failed(
+            file,
+        ))
+        .because("it is neither a segment nor an index of offsets or times")
+        .next(
+            "name a file that ends in .log, .index or .timeindex, or a .checkpoint of the metadata",
+        )),
         _ => segment(file, *records, *output),
     }
+}
+
+/// The other files in a log directory.
+fn is_of_another_kind(file: &Path, ending: Option<&str>) -> bool {
+    matches!(ending, Some("txnindex" | "snapshot" | "metadata" | "properties"))
+        || file.to_string_lossy().ends_with("-checkpoint")
 }
 
 fn failed(file: &Path) -> String {

@@ -20,13 +20,13 @@ pub(crate) struct TrimArgs {
     dry_run: bool,
 }
 
-fn before(text: &str) -> Result<Before, &'static str> {
+fn before(text: &str) -> Result<Before, String> {
     let place = match text.strip_prefix('@') {
-        Some(time) => moment::parse(time, moment::now_ms() as i64).map(Before::Time),
+        Some(time) => Some(Before::Time(moment::of_option(time)?)),
         None if text == "end" => Some(Before::End),
         None => text.parse().ok().filter(|&offset| offset >= 0).map(Before::Offset),
     };
-    place.ok_or("an offset, @TIME or end is expected")
+    place.ok_or_else(|| "an offset, @TIME or end is expected".to_owned())
 }
 
 impl TrimArgs {

@@ -32,7 +32,14 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
     let site = match &args.target.named_brokers()?[..] {
         [] => {
             let dir = &args.target.dir.dir;
-            Site::local(dir.clone(), Cluster::load(dir)?)
+            match Cluster::load(dir)? {
+                // The page of a local cluster is its super user, and can kill its nodes.
+                cluster if cluster.secure && args.target.has_command_config() => {
+                    let access = args.target.access()?;
+                    Site::remote(None, cluster.options_with(&access).bootstrap, access)
+                }
+                cluster => Site::local(dir.clone(), cluster),
+            }
         }
         brokers => Site::remote(args.target.name(), brokers.to_vec(), args.target.access()?),
     };

@@ -123,6 +123,10 @@ impl Target {
         env::var(name).ok().filter(|value| counts && !value.trim().is_empty())
     }
 
+    pub fn has_command_config(&self) -> bool {
+        self.command_config.is_some()
+    }
+
     /// The settings from `--command-config`.
     pub fn access(&self) -> Result<Access, Failure> {
         self.access_or(Access::default())

@@ -45,6 +45,13 @@ pub(crate) struct Found {
     rest: Option<Rest>,
 }
 
+/// `1.1` for `1.10`. Other text stays.
+fn plain(text: &str) -> &str {
+    let is_fraction =
+        text.contains('.') && !text.contains(['e', 'E']) && text.parse::<f64>().is_ok();
+    if is_fraction { text.trim_end_matches('0').trim_end_matches('.') } else { text }
+}
+
 /// A field of an object, or an element of an array.
 fn member<'a>(json: &'a RawValue, name: &str) -> Option<&'a RawValue> {
     match serde_json::from_str::<BTreeMap<String, &RawValue>>(json.get()) {
@@ -107,9 +114,11 @@ impl Search {
         let Some(written) = found.map(RawValue::get) else { return false };
         let text = serde_json::from_str(written).unwrap_or_else(|_| written.to_owned());
         wanted.is_none_or(|wanted| {
-            [written, &text]
-                .iter()
-                .any(|it| self.folded(it.as_bytes()) == self.folded(wanted.as_bytes()))
+            [written, &text, plain(written)].iter().any(|it| {
+                [wanted, plain(wanted)]
+                    .iter()
+                    .any(|wanted| self.folded(it.as_bytes()) == self.folded(wanted.as_bytes()))
+            })
         })
     }
 
@@ -138,6 +147,9 @@ impl Search {
     /// Retention may have deleted records since the last part.
     async fn rest_in(&self, client: &Client, topic: &str) -> Result<Rest, ClientError> {
         let known = client.existing_topic(topic).await?.partitions;
+        if let Some(partition) = self.partition.filter(|it| !(0..known.len() as i32).contains(it)) {
+            return Err(ClientError::UnknownPartition { topic: topic.to_owned(), partition });
+        }
         let partitions = Vec::from_iter(
             known
                 .iter()

@@ -3,12 +3,14 @@
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::configs::{Config, configs_of};
 use kraft_client::{Client, ResourceKind};
+use kraft_model::ErrorCode;
 use serde::Serialize;
 
 #[derive(Serialize)]
 pub(crate) struct Topic {
     name: String,
     partitions: Vec<Partition>,
+    /// None without the permission.
     configs: Vec<Config>,
 }
 
@@ -34,7 +36,12 @@ pub(crate) async fn topic(client: &Client, name: &str) -> Result<Topic, Failure>
     let end = client.latest_offsets(name, &led).await.doing(failed)?;
     // Other clusters may not permit it.
     let sizes = client.partition_sizes(&topic).await.unwrap_or_default();
-    let configs = configs_of(client, ResourceKind::Topic, name, true).await.doing(failed)?;
+    let configs = match configs_of(client, ResourceKind::Topic, name, true).await {
+        Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed.code()) => {
+            Vec::new()
+        }
+        configs => configs.doing(failed)?,
+    };
     let partitions = topic.partitions.into_iter().map(|it| Partition {
         partition: it.index,
         first: first.get(&it.index).copied(),

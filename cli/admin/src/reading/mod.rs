@@ -46,8 +46,8 @@ async fn print_all(
     let ends = until.ends.as_ref();
     while printer.left > 0 {
         let deadline = until.idle.and_then(|idle| Instant::now().checked_add(idle));
-        let next = printer.signals.unless(subscription.next(deadline, ends)).await;
-        let Some((topic, fetched)) = next.map_err(Stop::Signal)?? else {
+        let next = printer.meanwhile(subscription.next(deadline, ends)).await?;
+        let Some((topic, fetched)) = next? else {
             return if subscription.has_reached(ends) { Ok(()) } else { Err(Stop::Idle) };
         };
         let end_in = |ends: &Offsets| ends.get(&topic)?.get(&fetched.partition).copied();

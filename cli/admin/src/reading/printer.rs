@@ -3,12 +3,15 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
+use std::os::unix::fs::FileTypeExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kraft_client::{ClientError, Fetched};
 use kraft_records::{BatchView, Record};
+use tokio::io::Interest;
+use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 
 use crate::output::stdout_failed;
@@ -60,6 +63,8 @@ pub struct Printer<'a> {
     pub count: u64,
     format: Format<'a>,
     out: Arc<File>,
+    /// The output again, if it is a pipe.
+    watched: Option<pipe::Sender>,
     text: Vec<u8>,
     /// Where each record ends in `text`, and its offset.
     marks: Vec<(usize, i64)>,
@@ -72,18 +77,33 @@ type Printed = (Option<i64>, Result<(), Stop>);
 impl<'a> Printer<'a> {
     pub fn new(format: Format<'a>, most: Option<u64>) -> Result<Printer<'a>, Failure> {
         let out = io::stdout().as_fd().try_clone_to_owned().map_err(stdout_failed)?;
+        let out = Arc::new(File::from(out));
+        let is_pipe = |file: &File| file.metadata().is_ok_and(|it| it.file_type().is_fifo());
+        let watched = out
+            .try_clone()
+            .ok()
+            .filter(is_pipe)
+            .and_then(|it| pipe::Sender::from_file_unchecked(it).ok());
         let (text, marks, scratch) = Default::default();
         let (signals, left) = (Signals::catch()?, most.unwrap_or(u64::MAX));
-        Ok(Printer {
-            signals,
-            left,
-            count: 0,
-            format,
-            out: Arc::new(out.into()),
-            text,
-            marks,
-            scratch,
-        })
+        Ok(Printer { signals, left, count: 0, format, out, watched, text, marks, scratch })
+    }
+
+    /// Does `work` unless a signal comes first, or the reader of the output ends.
+    pub async fn meanwhile<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Stop> {
+        let closed = async {
+            if let Some(pipe) = &self.watched
+                && pipe.ready(Interest::ERROR).await.is_ok()
+            {
+                return;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            done = self.signals.unless(work) => done.map_err(Stop::Signal),
+            () = closed => Err(Stop::Failed(Failure::ClosedPipe)),
+        }
     }
 
     /// Prints the records below `end`.

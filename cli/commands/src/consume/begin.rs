@@ -1,7 +1,7 @@
 //! Where to begin and where to end.
 
 use kraft_admin::moment;
-use kraft_admin::moment::now_ms;
+
 use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
 
@@ -14,20 +14,19 @@ pub(super) enum Begin {
 
 /// Kafka's, kcat's and rpk's words.
 pub(super) fn begin(text: &str) -> Result<Begin, String> {
-    let time = |text: &str| {
-        let known = moment::parse(text, now_ms() as i64).map(Start::Time);
-        known.ok_or_else(|| format!("'{text}' is not a time such as {}", moment::EXAMPLES))
-    };
     Ok(Begin::At(match text {
         "json" => return Ok(Begin::Json),
         "start" | "beginning" | "earliest" | "oldest" => Start::Earliest,
         "end" | "latest" | "newest" => Start::Latest,
         _ => match text.strip_prefix("s@").or_else(|| text.strip_prefix('@')) {
-            Some(text) => time(text)?,
+            Some(text) => Start::Time(moment::of_option(text)?),
             None => match text.parse::<i64>() {
                 Ok(last) if last < 0 => Start::Last(last.saturating_neg()),
                 Ok(offset) => Start::Offset(offset),
-                Err(_) => return Err("start, end, N, -N or @TIME is expected".to_owned()),
+                Err(_) => Start::Time(
+                    moment::of_option(text)
+                        .map_err(|_| "start, end, N, -N or @TIME is expected")?,
+                ),
             },
         },
     }))

@@ -91,7 +91,7 @@ async fn prepare(
 /// Accepts what is printed. Returns whether there were records.
 async fn print_some(consumer: &mut ShareConsumer, printer: &mut Printer<'_>) -> Result<bool, Stop> {
     let most = printer.left.min(RECORDS) as i32;
-    let taken = printer.signals.unless(consumer.take(most)).await.map_err(Stop::Signal)??;
+    let taken = printer.meanwhile(consumer.take(most)).await??;
     // Kafka 4.1 hands out whole batches, whatever the limit is.
     printer.left = printer.left.max(taken.iter().map(|it| it.end.abs_diff(it.fetched.from)).sum());
     let (mut whole, mut printed) = (0, Ok(()));

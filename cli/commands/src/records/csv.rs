@@ -1,6 +1,7 @@
 //! The rows of CSV as records. The header names their fields.
 
 use kraft_admin::input::csv::{CR_ALONE, OPEN_QUOTE, Row};
+use kraft_admin::output::counted;
 use serde_json::value::RawValue;
 
 use super::fields::{bytes, headers};
@@ -22,7 +23,9 @@ enum Column {
     Aborted,
     /// Only Redpanda Console has it.
     ValueSize,
-    /// It says where a record was read, or how it was stored.
+    /// These say where a record was read, or how it was stored.
+    Topic,
+    Offset,
     Description,
     Unnamed,
     Unknown,
@@ -36,13 +39,16 @@ impl Column {
             "value" | "payload" => Column::Value,
             "valuehex" => Column::ValueHex,
             "headers" => Column::Headers,
-            "partition" | "partitionid" if purpose != Purpose::Produce => Column::Partition,
+            "partition" | "partitionid" => Column::Partition,
             "timestampms" => Column::Milliseconds,
             "timestamp" => Column::Time,
             "aborted" if purpose == Purpose::CrashTest => Column::Aborted,
             "valuesize" => Column::ValueSize,
-            "topic" | "partition" | "partitionid" | "offset" | "timestamptype" | "keysize"
-            | "compression" | "istransactional" => Column::Description,
+            "topic" => Column::Topic,
+            "offset" => Column::Offset,
+            "timestamptype" | "keysize" | "compression" | "istransactional" | "exceededfields" => {
+                Column::Description
+            }
             "" => Column::Unnamed,
             _ => Column::Unknown,
         }
@@ -57,6 +63,7 @@ pub(super) struct Table {
     row: Row,
     /// Empty before the header.
     columns: Vec<Column>,
+    header: String,
     delimiter: char,
     /// The header has spaces behind its delimiters, so those of other rows are no data either.
     is_padded: bool,
@@ -83,11 +90,25 @@ impl Table {
             return Ok(None);
         };
         (self.first_line, self.unfinished) = (None, 0);
-        // Spreadsheets write empty rows.
-        if cells.iter().all(|it| it.trim().is_empty()) {
+        // Spreadsheets write empty rows, and files that were joined have several headers.
+        let is_empty = cells.iter().all(|it| it.trim().is_empty())
+            && (self.columns.len() > 1 || !text.contains('"'));
+        if is_empty
+            || self.columns.len() > 1 && text.trim().trim_start_matches('\u{feff}') == self.header
+        {
             return Ok(None);
         }
-        self.record(cells).map(|it| Some(FileRecord { line, ..it })).map_err(|why| (line, why))
+        let cell = |column| {
+            cells.get(self.columns.iter().position(|it| *it == column)?).map(|it| it.trim())
+        };
+        remarks.follow(
+            cell(Column::Topic),
+            cell(Column::Partition).unwrap_or_default(),
+            cell(Column::Offset),
+        );
+        self.record(cells, purpose)
+            .map(|it| Some(FileRecord { line, ..it }))
+            .map_err(|why| (line, why))
     }
 
     pub(super) fn check_end(&self, has_ended: bool) -> Result<(), (usize, String)> {
@@ -125,6 +146,7 @@ impl Table {
                     _ => {}
                 }
             }
+            text.trim().clone_into(&mut self.header);
             let is_padded = names.iter().any(|it| it.starts_with(' '));
             (self.columns, self.delimiter, self.is_padded) = (columns, delimiter, is_padded);
             return Ok(());
@@ -132,14 +154,23 @@ impl Table {
         Err("it is no header with a column \"value\"".to_owned())
     }
 
-    fn record(&self, mut cells: Vec<String>) -> Result<FileRecord, String> {
+    fn record(&self, mut cells: Vec<String>, purpose: Purpose) -> Result<FileRecord, String> {
         while cells.len() > self.columns.len() && cells.pop_if(|it| it.is_empty()).is_some() {}
-        let named =
-            self.columns.iter().rposition(|it| *it != Column::Unnamed).map_or(0, |at| at + 1);
+        let named = self
+            .columns
+            .iter()
+            .rposition(|it| ![Column::Unnamed, Column::Description].contains(it))
+            .map_or(0, |at| at + 1);
         if !(named..=self.columns.len()).contains(&cells.len()) {
-            let (count, delimiter) = (cells.len(), self.delimiter);
+            let cure = if cells.len() > named {
+                format!("a cell with '{}' needs quotes", self.delimiter)
+            } else {
+                "was it cut off?".to_owned()
+            };
             return Err(format!(
-                "it has {count} cells, and the header {named}; a cell with '{delimiter}' needs quotes"
+                "it has {}, and the header {}; {cure}",
+                counted(cells.len(), "cell"),
+                self.columns.len()
             ));
         }
         let mut record = FileRecord { value: Some(Vec::new()), ..FileRecord::default() };
@@ -161,6 +192,7 @@ impl Table {
                         .map_err(|_| r#"its headers are not JSON, such as {"NAME": "TEXT"}"#)?;
                     record.headers = headers(Some(json), &bytes)?;
                 }
+                Column::Partition if purpose == Purpose::Produce => {}
                 Column::Partition => record.partition = Some(record::partition(cell)?),
                 Column::Milliseconds => record.timestamp_ms = Some(record::milliseconds(cell)?),
                 Column::Time => record.timestamp_ms = Some(record::time(cell)?),
@@ -168,7 +200,12 @@ impl Table {
                 Column::Unnamed if self.columns[0] != Column::Unnamed => {
                     return Err(format!("the header has no name for the cell '{cell}'"));
                 }
-                Column::ValueSize | Column::Description | Column::Unnamed | Column::Unknown => {}
+                Column::ValueSize
+                | Column::Topic
+                | Column::Offset
+                | Column::Description
+                | Column::Unnamed
+                | Column::Unknown => {}
             }
         }
         Ok(record)

@@ -12,8 +12,10 @@ use super::remarks::Remarks;
 #[rustfmt::skip]
 const DESCRIPTIONS: &[&str] = &[
     "Offset", "Topic", "tstype", "broker", "compression", "isTransactional", "timestampType", "partition_id",
-    "keySize", "valueSize", "headersSize", "exceededFields", "__confluent_index",
+    "keySize", "valueSize", "headersSize", "exceededFields", "truncated", "__confluent_index",
 ];
+const CUT: &str =
+    "the tool has cut it short or left its value out; 'kraft fixture save' copies whole records";
 /// The tool has decoded the record with a schema.
 const SCHEMA_IDS: [&str; 6] = [
     "key_schema_id",
@@ -70,6 +72,11 @@ impl Tool {
         let data: Data<'_> = if self == Tool::RedpandaConsole { &unwrapped } else { &bytes };
         let names = ["value", "payload", "Value", "Content", "message"];
         let value = names.into_iter().find_map(|name| fields.take(name));
+        if fields.peek(&["truncated"]) == Some("true")
+            || fields.peek(&["exceededFields"]).is_some_and(|it| it.contains('"'))
+        {
+            return Err(CUT.to_owned());
+        }
         fields.take_any(DESCRIPTIONS);
         if SCHEMA_IDS
             .iter()
@@ -103,10 +110,9 @@ impl Tool {
             ..FileRecord::default()
         };
         if value.is_none() {
-            if let Some(other) =
-                fields.names().find(|it| !["topic", "offset", "aborted"].contains(it))
-            {
-                return Err(format!("it has no \"value\" (null deletes the key), but {other}"));
+            fields.take_any(&["topic", "offset"]);
+            if fields.names().any(|it| it != "aborted") {
+                return Err(fields.lack_of_value());
             }
             remarks.warn("records without a value are tombstones");
         }
@@ -135,10 +141,16 @@ fn unwrapped(wrapped: &RawValue) -> Result<Option<Vec<u8>>, String> {
         (field("encoding")?.unwrap_or_default(), field("rawPayload")?, field("payload")?);
     match (&*encoding, raw) {
         _ if field("isPayloadNull")?.is_some_and(|it| it == "true") => Ok(None),
+        _ if field("isPayloadTooLarge")?.is_some_and(|it| it == "true") => Err(CUT.to_owned()),
         (_, Some(raw)) if !raw.is_empty() => {
             STANDARD.decode(raw).map(Some).map_err(|_| "its rawPayload is not Base64".to_owned())
         }
         ("null" | "none", _) => Ok(None),
+        _ if payload.as_deref().is_none_or(str::is_empty)
+            && field("size")?.is_some_and(|it| it != "0") =>
+        {
+            Err(CUT.to_owned())
+        }
         ("text" | "json", _) => Ok(Some(payload.unwrap_or_default().into())),
         _ => Err(format!(
             "its payload was decoded from {encoding}; export it again with \"Include raw data\""

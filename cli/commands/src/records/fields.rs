@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -68,6 +70,24 @@ impl<'a> Fields<'a> {
         self.names().any(|it| it == name)
     }
 
+    pub(super) fn lack_of_value(&self) -> String {
+        match &self.0[..] {
+            [] => "it has no \"value\" (null deletes the key)".to_owned(),
+            [(name, list), ..] if list.get().starts_with('[') => format!(
+                "it has no \"value\"; if \"{name}\" has the records, take them out with jq '.{name}[]'"
+            ),
+            _ => format!(
+                "it has no \"value\", but {}",
+                Vec::from_iter(self.names().take(5)).join(", ")
+            ),
+        }
+    }
+
+    /// The first of these, as it is written.
+    pub(super) fn peek(&self, names: &[&str]) -> Option<&'a str> {
+        self.0.iter().find(|it| names.contains(&&*it.0)).map(|it| it.1.get().trim_matches('"'))
+    }
+
     pub(super) fn take(&mut self, name: &str) -> Option<&'a RawValue> {
         let at = self.names().position(|it| it == name)?;
         Some(self.0.remove(at).1)
@@ -130,6 +150,13 @@ pub(super) fn headers(all: Option<&RawValue>, data: Data<'_>) -> Result<Vec<Head
         let Some(mut fields) = Fields::of(item.get()) else {
             return of_entry(serde_json::from_str(item.get()).map_err(|_| wrong())?);
         };
+        // Go writes the bytes of sarama's headers in Base64, as in the dumps of kaf.
+        if let [Some(Ok(name)), Some(Ok(value))] =
+            ["Key", "Value"].map(|it| fields.peek(&[it]).map(|it| STANDARD.decode(it)))
+            && str::from_utf8(&name).is_ok()
+        {
+            return Ok((name, Some(value).filter(|_| fields.peek(&["Value"]) != Some("null"))));
+        }
         let Some(name) = fields.take_any(&["key", "name", "Key"]) else {
             return of_entry(fields.0.pop().filter(|_| fields.0.is_empty()).ok_or_else(wrong)?);
         };

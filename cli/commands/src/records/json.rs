@@ -24,6 +24,11 @@ pub(super) fn record(
         }
     };
     let mut fields = Fields::of_record(text, line)?;
+    let partition = fields.peek(&["partition", "partitionID", "Partition"]).unwrap_or_default();
+    remarks.follow(fields.peek(&["topic"]), partition, fields.peek(&["offset", "Offset"]));
+    if fields.peek(&["timestamp_ms"]).is_some_and(|it| it.len() == 10) {
+        remarks.warn("a timestamp_ms of ten digits is in January 1970; are these seconds?");
+    }
     let mut record = match Tool::of(&fields) {
         Some(tool) => tool.record(&mut fields, purpose, remarks)?,
         None => own(&mut fields, purpose)?,
@@ -44,9 +49,7 @@ fn own(fields: &mut Fields<'_>, purpose: Purpose) -> Result<FileRecord, String> 
     };
     let key = data("key", "key_hex")?.flatten();
     let Some(value) = data("value", "value_hex")? else {
-        let names = Vec::from_iter(fields.names().take(5)).join(", ");
-        let others = if names.is_empty() { names } else { format!(", but {names}") };
-        return Err(format!("it has no \"value\" (null deletes the key){others}"));
+        return Err(fields.lack_of_value());
     };
     let (text, hex) =
         (fields.take("headers"), fields.take("headers_hex").filter(|it| it.get() != "null"));

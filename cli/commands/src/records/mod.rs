@@ -79,7 +79,7 @@ impl RecordReader {
             syntax,
             purpose,
             table,
-            remarks: Remarks { name },
+            remarks: Remarks::about(name),
             failed,
         })
     }
@@ -161,7 +161,7 @@ impl RecordReader {
         let example = match (&self.syntax, self.purpose) {
             (Syntax::Lines(_), _) => "a line is one record",
             (Syntax::Json, Purpose::Produce) => {
-                r#"a record is like {"key": "a", "value": "b"}; CSV needs --csv"#
+                r#"a record is like {"key": "a", "value": "b"}; for CSV pass --csv, and for whole values neither"#
             }
             (Syntax::Json, _) => {
                 r#"a record is like {"key": "a", "value": {"id": 1}, "headers": {"name": "text"}}"#

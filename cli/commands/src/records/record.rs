@@ -68,7 +68,9 @@ pub(super) fn milliseconds(text: &str) -> Result<i64, String> {
 }
 
 pub(super) fn time(text: &str) -> Result<i64, String> {
-    moment::absolute(text.trim()).ok_or_else(|| {
+    // Such as 20261224, or the day of a spreadsheet.
+    let is_too_short = text.trim().parse::<u64>().is_ok_and(|it| (1..1_000_000_000).contains(&it));
+    moment::absolute(text.trim()).filter(|_| !is_too_short).ok_or_else(|| {
         format!(
             "its timestamp {text} is neither seconds, milliseconds, nor like 2026-12-24T01:55:00Z"
         )

@@ -80,7 +80,11 @@ fn kcat_has_bytes_in_its_strings_and_rpk_leaves_out_a_tombstones_value() {
 
 #[test]
 fn what_is_no_record_is_refused_with_its_line_and_cause() {
-    let cases: [(&str, &[u8], usize, &str); 16] = [
+    let cases: [(&str, &[u8], usize, &str); 20] = [
+        ("t.json", br#"{"records":[{"value":1}]}"#, 1, "jq '.records[]'"),
+        ("t.json", br#"{"partitionID":0,"offset":0,"value":{"payload":null,"encoding":"json","size":70000}}"#, 1, "cut it short"),
+        ("t.json", br#"{"partition":0,"offset":0,"timestamp":1,"value":"a","exceededFields":["value"]}"#, 1, "cut it short"),
+        ("t.csv", b"value,timestamp\na,20261224\n", 2, "20261224"),
         ("t.jsonl", b"{\"value\":1}\n{\"value\":2\n{\"value\":3}\n", 2, "wrong JSON in line 3"),
         ("t.jsonl", b"{\"value\":\"a}\n{\"value\":3}\n", 1, "it has no end"),
         ("t.json", b"[\n{\"value\":1},\n", 3, "the array has no end"),
@@ -111,5 +115,16 @@ fn what_is_no_record_is_refused_with_its_line_and_cause() {
                 && why.contains(cause),
             "{why}"
         );
+    }
+}
+
+#[test]
+fn a_second_header_is_no_record_and_an_empty_value_in_quotes_is_one() {
+    for (table, values) in
+        [("key,value\na,1\nkey,value\nb,2\n", ["1", "2"]), ("value\n\"\"\n\nz\n", ["", "z"])]
+    {
+        let found = read("t.csv", table.as_bytes())
+            .map(|all| Vec::from_iter(all.into_iter().filter_map(|it| it.value)));
+        assert_eq!(found, Ok(Vec::from(values.map(Vec::from))));
     }
 }

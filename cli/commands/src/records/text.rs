@@ -1,5 +1,6 @@
 //! How a line of text becomes a record.
 
+use kraft_admin::input::csv::CR_ALONE;
 use kraft_admin::output::notice;
 
 use super::dumps;
@@ -27,9 +28,11 @@ pub(crate) struct LineForm {
     /// Take the bytes as they are, even if they begin as gzip, UTF-16 or a byte order mark does
     #[arg(long)]
     pub raw: bool,
-    /// `None` before the first line.
     #[arg(skip)]
-    has_had_key: Option<bool>,
+    has_had_key: bool,
+    /// The first line without a key.
+    #[arg(skip)]
+    keyless: Option<usize>,
 }
 
 /// `a=b` as in kcat, or `a:b` as in rpk.
@@ -54,6 +57,17 @@ impl LineForm {
         text: &[u8],
         remarks: &Remarks,
     ) -> Result<FileRecord, String> {
+        if line == 1 && !self.raw {
+            match text {
+                [.., b'\r'] if text[..text.len() - 1].contains(&b'\r') => {
+                    remarks.warn(&format!("it is one record: {CR_ALONE}"))
+                }
+                [1..0x80, 0, 1..0x80, 0, ..] => remarks.warn(
+                    "it looks like UTF-16, but has no byte order mark, and is taken as bytes",
+                ),
+                _ => {}
+            }
+        }
         let text = text.strip_suffix(b"\n").unwrap_or(text);
         let text = text.strip_suffix(b"\r").unwrap_or(text);
         if line == 1 && dumps::is_dumped(text) {
@@ -68,7 +82,8 @@ impl LineForm {
         if self.needs_key && key.is_none() {
             return Err("it has no key separator".to_owned());
         }
-        *self.has_had_key.get_or_insert(false) |= key.is_some();
+        self.has_had_key |= key.is_some();
+        self.keyless = self.keyless.or(key.is_none().then_some(line));
         let headers =
             self.header.iter().map(|(key, value)| (key.clone().into(), Some(value.clone().into())));
         Ok(FileRecord {
@@ -82,12 +97,14 @@ impl LineForm {
 
     /// After the last line.
     pub(super) fn review(&self, remarks: &Remarks) {
-        if let (Some(separator), Some(false)) = (&self.key_separator, self.has_had_key) {
-            remarks.warn(&format!(
-                "no line has the separator '{}', so no record has a key",
-                separator.0.escape_ascii()
-            ));
-        }
+        let (Some(separator), Some(line)) = (&self.key_separator, self.keyless) else { return };
+        let separator = separator.0.escape_ascii();
+        remarks.warn(&match self.has_had_key {
+            true => format!(
+                "lines without the separator '{separator}' have no key; the first is line {line}"
+            ),
+            false => format!("no line has the separator '{separator}', so no record has a key"),
+        });
     }
 }
 

@@ -63,13 +63,16 @@ function openMessages(topic, content) {
     closeMessages()
     read(true)
   }
-  const begin = () => {
+  const clear = () => {
     round += 1
     older.hidden = newer.hidden = true
     ids.clear()
-    closeMessages()
     seen.clear()
     list.replaceChildren()
+  }
+  const begin = () => {
+    closeMessages()
+    clear()
     if (!live.checked) return read()
     following = new EventSource(`${address('topics', topic, 'live')}?partition=${partition.value}`)
     // The first event says that nothing is missed from now on.
@@ -77,6 +80,11 @@ function openMessages(topic, content) {
     following.addEventListener('problem', ({ data }) => { closeMessages(); notify(JSON.parse(data)) })
     following.addEventListener('messages', ({ data }) => {
       const [arrived, newest] = JSON.parse(data)
+      // Older rows would be behind a gap.
+      if (arrived > newest.length) {
+        clear()
+        older.hidden = false
+      }
       show(newest)
       if (arrived > newest.length) note.textContent = `${number(arrived * 5)} a second; only some are shown`
     })

@@ -92,8 +92,7 @@ function messageRow(topic, { partition, offset, at_ms: at, transactional, key, v
   const cell = (className, text) => make('span', { className }, text)
   const date = new Date(at)
   const isToday = date.toDateString() === new Date().toDateString()
-  const time = make('span', { className: 'time', title: date.toLocaleString('sv-SE') },
-    at < 0 ? '–' : isToday ? date.toLocaleTimeString('en-GB') : date.toLocaleDateString('sv-SE'))
+  const time = cell('time', at < 0 ? '–' : isToday ? date.toLocaleTimeString('en-GB') : date.toLocaleString('sv-SE'))
   const row = make('details', {}, make('summary', {}, time, cell('place', `${partition}:${offset}`),
     key === null ? cell('key none', 'no key') : cell('key', inBrief(key)),
     value === null ? cell('value none', 'tombstone') : cell('value', inBrief(value)), cell('fate', '')))

@@ -25,6 +25,7 @@ function openSearch(topic, content) {
     event.preventDefault()
     const texts = { key: key.value, value: value.value, header: header.value, field: field.value, ignore_case: !exact.checked }
     const place = { partition: numberIn(partition), [`from_${unit.value}`]: bound(from, 0), [`until_${unit.value}`]: bound(until, 999) }
+    if ((bound(from, 0) ?? -Infinity) > (bound(until, 999) ?? Infinity)) return results.replaceChildren('The range ends before it begins.')
     search(topic, { ...texts, ...place }, results)
   }
   content.append(form, results)
@@ -48,7 +49,7 @@ function search(topic, texts, results) {
       searched += found.searched
       list.append(...found.messages.map((message) => messageRow(topic, message)))
       markFates()
-      note.textContent = `${count(list.childElementCount, 'message')} found in ${rest ? 'the oldest' : 'all'} ${count(searched, 'record')}`
+      note.textContent = `${count(list.childElementCount, 'message')} found in ${rest ? 'the first' : 'all'} ${count(searched, 'record')}`
     } while (rest && list.isConnected && list.childElementCount < enough)
   }
   more.onclick = async () => {

@@ -245,10 +245,10 @@ fn plan(file: &Path, group: &str) -> Result<Offsets, Failure> {
     for (text, number) in read_text(file, FileLimit::LISTS).doing(failed)?.lines().zip(1..) {
         let wrong = |why| {
             Failure::usage(failed())
-                .because(format!("line {number} is not TOPIC,PARTITION,OFFSET{why}"))
+                .because(format!("line {number} is not TOPIC,PARTITION,OFFSET with commas and whole numbers{why}: {}", text.chars().take(100).collect::<String>()))
         };
         let cells = Row::default().push(text, ',').and_then(|it| it.ok_or(OPEN_QUOTE));
-        let cells = cells.map_err(|why| wrong(format!(": {why}")))?;
+        let cells = cells.map_err(|why| wrong(format!(" ({why})")))?;
         if cells.iter().all(|it| it.trim().is_empty()) {
             continue;
         }
