@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::ErrorCode;
 use proto_kafka::messages::consumer_group_describe_response::{Assignment, DescribedGroup, Member};
 use proto_kafka::messages::{ApiKey, ConsumerGroupDescribeRequest, GroupId};
 
@@ -11,8 +12,8 @@ use crate::fields::{first, text};
 use crate::group::Partitions;
 use crate::routing::Client;
 
-/// GROUP_ID_NOT_FOUND: there is no such group, or it is one of the classic protocol.
-const NOT_FOUND: i16 = 69;
+/// There is no such group, or it is one of the classic protocol. Kafka 3.9 with ZooKeeper lists the request and refuses it.
+const ABSENT: [ErrorCode; 2] = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
 
 /// How far the members of a group have got towards their target assignment.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,7 +78,7 @@ impl Client {
             }
             let response = connection.call(&request, timeout).await?;
             let found = first(API, "the group", response.groups)?;
-            if found.error_code == NOT_FOUND {
+            if ABSENT.map(ErrorCode::code).contains(&found.error_code) {
                 return Ok(None);
             }
             ClientError::check(API, found.error_code, found.error_message.as_deref())?;
