@@ -47,5 +47,5 @@ fn an_endless_line_is_refused_in_linear_time() {
     let mut child = produce.stderr(Stdio::piped()).spawn().expect("kraft starts");
     eventually("it gives up", || child.try_wait().expect("our child"));
     let message = child.wait_with_output().expect("it has ended").stderr;
-    assert!(String::from_utf8_lossy(&message).contains("a line has more than"));
+    assert!(String::from_utf8_lossy(&message).contains("it has more than 100 MiB"));
 }
