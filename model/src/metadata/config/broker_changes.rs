@@ -51,3 +51,22 @@ pub fn check_broker_change(
         format!("{name} cannot be changed to {value} while the broker runs; expected {expected}");
     Err(Refusal::new(ErrorCode::InvalidRequest, message))
 }
+
+/// Checks a new value of a key for logins. `broker` is empty for the default of all brokers.
+///
+/// # Errors
+/// INVALID_REQUEST
+pub fn check_login_change(broker: &str, name: &str, value: &str) -> Result<(), Refusal> {
+    let Some(key) = super::alterable(name).filter(|_| name.starts_with("sasl.")) else {
+        return Ok(());
+    };
+    let has_gap = !value.trim().is_empty() && value.split(',').any(|it| it.trim().is_empty());
+    let message = if broker.is_empty() {
+        format!("{name} cannot be changed for all brokers at once; name a broker's id")
+    } else if key.kind.is_list() && has_gap {
+        format!("{name} must not have an empty element")
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(ErrorCode::InvalidRequest, message))
+}

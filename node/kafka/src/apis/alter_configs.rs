@@ -4,7 +4,9 @@
 use std::collections::HashSet;
 
 use kraft_config::{HIDDEN, is_secret};
-use kraft_model::metadata::config::{check_broker_change, check_group, is_foreign, without_effect};
+use kraft_model::metadata::config::{
+    check_broker_change, check_group, check_login_change, is_foreign, without_effect,
+};
 use kraft_model::metadata::{ConfigChange, ConfigOp, Refusal, ResourceKind};
 use proto_kafka::messages::{
     AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest,
@@ -178,6 +180,11 @@ fn check_broker(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refus
     let (cluster, resource) = (call.cluster(), change.resource.as_str());
     if !resource.is_empty() {
         check_own(call, resource)?;
+    }
+    for (name, op) in &change.ops {
+        if let ConfigOp::Set(value) | ConfigOp::Append(value) = op {
+            check_login_change(resource, name, value)?;
+        }
     }
     let stored = |of, key: &str| cluster.configs(change).image.config(change.kind, of, key);
     let present = |key: &str| {
