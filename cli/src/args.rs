@@ -12,8 +12,8 @@ use kraft_admin::report::Failure;
 use kraft_commands::{
     acls, balance, bench, brokers, check, clock, completion, configs, consume, control, crash_test,
     down, faults, features, fixture, groups, health, log_dump, logs, partitions, produce, quorum,
-    quotas, report, roll, run, scale, sim, status, storage, topics, trace, transactions, ui, up,
-    users, version, wait, watch,
+    quotas, report, roll, run, scale, schemas, sim, status, storage, topics, trace, transactions,
+    ui, up, users, version, wait, watch,
 };
 
 use crate::node::{self, NodeArgs};
@@ -78,6 +78,8 @@ pub enum Command {
     Produce(produce::ProduceArgs),
     #[command(alias = "tail")]
     Consume(consume::ConsumeArgs),
+    #[command(alias = "schema")]
+    Schemas(schemas::SchemasArgs),
     Log(log_dump::LogArgs),
     Check(check::CheckArgs),
     Trace(trace::TraceArgs),
@@ -164,6 +166,7 @@ impl Command {
             Command::Features(args) => features::run(args),
             Command::Produce(args) => produce::run(args),
             Command::Consume(args) => consume::run(args),
+            Command::Schemas(args) => schemas::run(args),
             Command::Log(args) => log_dump::run(args),
             Command::Check(args) => check::run(args),
             Command::Trace(args) => trace::run(args),
@@ -204,6 +207,8 @@ mod tests {
             "run --combined 1 pytest -x --verify",
             "topics create --topic t -c retention.ms=1d -b h:1",
             "topics ls",
+            "schemas check new.avsc --against a.avsc b.avsc --level full",
+            "produce t --schema a.proto --generate 5 --seed 1 --schema-registry http://h:1",
             "consume -t t --topic=u -c 5 -K :",
             "produce t --csv -Z",
             "groups describe --group g",

@@ -3,7 +3,7 @@
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
 //! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
 //! [`placement`] plans and moves replicas, and [`health`] finds what is wrong. [`input`] reads files, and [`reading`]
-//! topics.
+//! topics. [`registry`] asks a schema registry.
 
 #![warn(unreachable_pub)]
 
@@ -16,9 +16,11 @@ pub mod input;
 pub mod moment;
 pub mod output;
 pub mod pattern;
+pub mod percent;
 pub mod placement;
 pub mod quorum;
 pub mod reading;
+pub mod registry;
 pub mod report;
 pub mod requests;
 pub mod signals;

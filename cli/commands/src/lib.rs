@@ -41,6 +41,7 @@ pub mod report;
 pub mod roll;
 pub mod run;
 pub mod scale;
+pub mod schemas;
 mod select;
 #[cfg(feature = "checker")]
 pub mod sim;

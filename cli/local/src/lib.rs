@@ -18,7 +18,7 @@ pub mod format;
 mod founding;
 pub mod joining;
 pub mod named_clusters;
-pub mod percent;
+
 pub mod status;
 pub mod storage;
 pub mod target;

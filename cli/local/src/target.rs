@@ -91,7 +91,8 @@ impl Target {
         }
     }
 
-    fn properties(&self) -> Result<&[(String, String)], Failure> {
+    /// Those of `--command-config`.
+    pub fn properties(&self) -> Result<&[(String, String)], Failure> {
         if let Some(path) = self.command_config.as_ref().filter(|_| self.properties.get().is_none())
         {
             let read = properties(path)?;

@@ -8,7 +8,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-check", "kraft-records", "kraft-sasl", "kraft-tls"],
     &["kraft-storage", "kraft-client"],
     &["kraft-base", "kraft-tests"],
-    &["kraft-config"],
+    &["kraft-config", "kraft-schemas"],
     &["kraft-peer", "kraft-protocol"],
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::ops::Range;
 use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 
 use crate::output::stdout_failed;
+use crate::registry::Schemas;
 use crate::report::Failure;
 use crate::signals::Signals;
 
@@ -30,6 +32,8 @@ pub struct Origin<'a> {
     pub topic: &'a str,
     pub partition: i32,
     pub batch: &'a BatchView,
+    /// They know the schemas of this batch.
+    pub schemas: Option<&'a Schemas>,
 }
 
 /// Appends the text of a record.
@@ -61,6 +65,7 @@ pub struct Printer<'a> {
     /// The records that it may still print.
     pub left: u64,
     pub count: u64,
+    pub schemas: Option<Schemas>,
     format: Format<'a>,
     out: Arc<File>,
     /// The output again, if it is a pipe.
@@ -86,7 +91,18 @@ impl<'a> Printer<'a> {
             .and_then(|it| pipe::Sender::from_file_unchecked(it).ok());
         let (text, marks, scratch) = Default::default();
         let (signals, left) = (Signals::catch()?, most.unwrap_or(u64::MAX));
-        Ok(Printer { signals, left, count: 0, format, out, watched, text, marks, scratch })
+        Ok(Printer {
+            signals,
+            left,
+            count: 0,
+            schemas: None,
+            format,
+            out,
+            watched,
+            text,
+            marks,
+            scratch,
+        })
     }
 
     /// Does `work` unless a signal comes first, or the reader of the output ends.
@@ -108,9 +124,15 @@ impl<'a> Printer<'a> {
 
     /// Prints the records below `end`.
     pub async fn print(&mut self, topic: &str, fetched: &Fetched, end: i64) -> Printed {
+        if let Some(schemas) = &mut self.schemas {
+            let learnt = self.signals.unless(schemas.learn(fetched)).await.map_err(Stop::Signal);
+            if let Err(stop) = learnt.and_then(|it| it.map_err(Stop::Failed)) {
+                return (Some(fetched.from), Err(stop));
+            }
+        }
         for (index, batch) in fetched.batches.iter().enumerate() {
-            let origin = Origin { topic, partition: fetched.partition, batch };
-            let (rest, gathered) = self.gather(&origin, fetched.from, end);
+            let (rest, gathered) =
+                self.gather((topic, fetched.partition), batch, fetched.from..end);
             if rest.is_some() || self.text.len() >= BUFFER || index + 1 == fetched.batches.len() {
                 let (unwritten, written) = self.write().await;
                 let following = fetched.batches.get(index + 1).map(|_| batch.end_offset());
@@ -123,10 +145,16 @@ impl<'a> Printer<'a> {
         (None, Ok(()))
     }
 
-    fn gather(&mut self, origin: &Origin<'_>, from: i64, end: i64) -> Printed {
-        let Printer { left, count, format, text, marks, scratch, .. } = self;
-        let (mut next, mut rest, mut result) = (from.max(origin.batch.header.base.0), None, Ok(()));
-        let read = origin.batch.for_each_record(scratch, |record| {
+    fn gather(
+        &mut self,
+        (topic, partition): (&str, i32),
+        batch: &BatchView,
+        Range { start: from, end }: Range<i64>,
+    ) -> Printed {
+        let Printer { left, count, format, text, marks, scratch, schemas, .. } = self;
+        let origin = &Origin { topic, partition, batch, schemas: schemas.as_ref() };
+        let (mut next, mut rest, mut result) = (from.max(batch.header.base.0), None, Ok(()));
+        let read = batch.for_each_record(scratch, |record| {
             let (offset, length) = (record.offset.0, text.len());
             if offset < from || rest.is_some() {
                 return;
@@ -146,9 +174,8 @@ impl<'a> Printer<'a> {
         });
         match read {
             Err(error) if rest.is_none() => {
-                let (topic, partition) = (origin.topic.to_owned(), origin.partition);
-                let error = ClientError::Records { topic, partition, error };
-                (Some(next), Err(Stop::Damage(error, (partition, origin.batch.end_offset()))))
+                let error = ClientError::Records { topic: topic.to_owned(), partition, error };
+                (Some(next), Err(Stop::Damage(error, (partition, batch.end_offset()))))
             }
             _ => (rest, result),
         }

@@ -1,11 +1,15 @@
 //! Records as lines.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use kraft_admin::moment::iso;
 use kraft_admin::output::{Format, hex};
+use kraft_admin::registry::Decoded;
 use kraft_records::Record;
+use kraft_schemas::wire::SchemaId;
 use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 
 use super::template::{Template, template, write_headers};
 use crate::escapes::{Unescaped, separator};
@@ -64,6 +68,31 @@ struct JsonRecord<'a> {
     value: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     value_hex: Option<String>,
+    /// Such as `value_decoded`.
+    #[serde(flatten)]
+    decoded: BTreeMap<String, Box<RawValue>>,
+}
+
+fn decoded_fields(
+    parts: &[Option<Decoded>; 2],
+) -> serde_json::Result<BTreeMap<String, Box<RawValue>>> {
+    let mut fields = BTreeMap::new();
+    for (part, decoded) in ["key", "value"].into_iter().zip(parts) {
+        let Some(Decoded { id, json }) = decoded else { continue };
+        let id = if let SchemaId::Number(number) = id {
+            to_raw_value(number)
+        } else {
+            to_raw_value(&id.to_string())
+        };
+        fields.insert(format!("{part}_schema_id"), id?);
+        match json {
+            Ok(json) => {
+                fields.insert(format!("{part}_decoded"), RawValue::from_string(json.clone())?)
+            }
+            Err(why) => fields.insert(format!("{part}_error"), to_raw_value(why)?),
+        };
+    }
+    Ok(fields)
 }
 
 /// Either a text, or the bytes in hexadecimal digits.
@@ -80,6 +109,7 @@ fn write_json(
     topic: &str,
     partition: i32,
     record: &Record<'_>,
+    decoded: &[Option<Decoded>; 2],
 ) -> io::Result<()> {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let headers = record.headers().map(|(key, value)| (text(key), value.map(text)));
@@ -100,6 +130,7 @@ fn write_json(
         key_hex,
         value,
         value_hex,
+        decoded: decoded_fields(decoded)?,
     };
     serde_json::to_writer(&mut *out, &json)?;
     out.write_all(b"\n")
@@ -108,15 +139,18 @@ fn write_json(
 pub(super) fn write_line(
     out: &mut impl Write,
     format: &LineFormat,
-    topic: &str,
-    partition: i32,
+    (topic, partition): (&str, i32),
     record: &Record<'_>,
+    decoded: &[Option<Decoded>; 2],
 ) -> io::Result<()> {
-    if let Some(template) = &format.format {
-        return template.write(out, topic, partition, record, format.null.as_deref());
+    if format.output == Format::Json && format.format.is_none() {
+        return write_json(out, topic, partition, record, decoded);
     }
-    if format.output == Format::Json {
-        return write_json(out, topic, partition, record);
+    let ([key, value], mut record) =
+        (decoded.each_ref().map(|it| Some(it.as_ref()?.json.as_ref().ok()?.as_bytes())), *record);
+    (record.key, record.value) = (key.or(record.key), value.or(record.value));
+    if let Some(template) = &format.format {
+        return template.write(out, topic, partition, &record, format.null.as_deref());
     }
     let null = format.null.as_deref().unwrap_or("-").as_bytes();
     if format.print_timestamp {
@@ -129,7 +163,7 @@ pub(super) fn write_line(
         write!(out, "{}\t", record.offset)?;
     }
     if format.print_headers {
-        write_headers(out, record, null)?;
+        write_headers(out, &record, null)?;
         out.write_all(b"\t")?;
     }
     if format.print_key || format.key_separator.is_some() {
@@ -152,7 +186,8 @@ mod tests {
         let sealed = builder.seal(Codec::None, Identity::NONE).expect("nothing is compressed");
         for batch in BatchIter::new(sealed.bytes) {
             let print = |record: Record<'_>| {
-                write_line(&mut out, format, "t", 3, &record).expect("memory takes it")
+                write_line(&mut out, format, ("t", 3), &record, &[None, None])
+                    .expect("memory takes it")
             };
             batch.and_then(|it| it.for_each_record(&mut Vec::new(), print)).expect("it is whole");
         }

@@ -6,6 +6,7 @@ mod share;
 mod template;
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io::{self, IsTerminal};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use std::time::Duration;
 use kraft_admin::block_on;
 use kraft_admin::output::{Format, notice, stdout_failed};
 use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
+use kraft_admin::registry::{Decoded, Schemas};
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::signals::INTERRUPTED;
 use kraft_client::{Client, ClientError, ConsumerConfig, Partitions, Start};
@@ -21,7 +23,10 @@ use kraft_records::Record;
 
 use self::begin::{Begin, begin, check_offset, ends};
 use self::line::{LineFormat, write_line};
+use crate::schemas::RegistryArgs;
 
+/// For so many schema ids, the first record that cannot be decoded is reported.
+const WARNINGS: usize = 20;
 /// After this time a person may wonder why nothing is printed.
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -33,6 +38,9 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// JSON, a line for each record: {topic, partition, offset, timestamp_ms, headers: [[key, value]],
 /// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'. If
 /// a header is no text, 'headers_hex' has all headers again. 'kraft produce --json' reads these lines.
+///
+/// With --schema-registry it prints Avro, Protobuf and JSON Schema as plain JSON. Its own JSON then also has
+/// value_schema_id, and value_decoded or value_error; likewise for the key.
 #[derive(Debug, clap::Args)]
 pub struct ConsumeArgs {
     /// Their names
@@ -72,6 +80,8 @@ pub struct ConsumeArgs {
     #[command(flatten)]
     format: LineFormat,
     #[command(flatten)]
+    registry: RegistryArgs,
+    #[command(flatten)]
     target: Target,
 }
 
@@ -93,13 +103,33 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     if args.offset.contains(&Begin::Json) {
         line.output = Format::Json;
     }
+    let (schemas, mut reported) =
+        (args.registry.named(&args.target)?.map(Schemas::of), BTreeSet::new());
     let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
         has_printed.set(true);
-        write_line(out, &line, origin.topic, origin.partition, record).map_err(stdout_failed)
+        let decoded = origin.schemas.map(|it| it.decode(record)).unwrap_or_default();
+        for (part, Decoded { id, json }) in
+            ["key", "value"].iter().zip(&decoded).filter_map(|it| Some((it.0, it.1.as_ref()?)))
+        {
+            if let Err(why) = json
+                && line.output != Format::Json
+                && reported.len() < WARNINGS
+                && reported.insert(*id)
+            {
+                let place =
+                    format!("{}/{} offset {}", origin.topic, origin.partition, record.offset);
+                notice(&format!(
+                    "warning: the {part} of {place} has the schema id {id}, and is printed as bytes: {why}"
+                ));
+            }
+        }
+        write_line(out, &line, (origin.topic, origin.partition), record, &decoded)
+            .map_err(stdout_failed)
     };
     block_on(async {
         let partitions = args.partitions(&client).await?;
         let mut printer = Printer::new(&mut format, args.max_messages)?;
+        printer.schemas = schemas;
         let printed = match &args.share {
             Some(group) => share::consume(args, &client, group, &partitions, &mut printer).await,
             None => tokio::select! {

@@ -1,5 +1,6 @@
 //! `kraft produce`: lines, JSON or CSV as records.
 
+mod encoding;
 mod writer;
 
 use std::path::PathBuf;
@@ -15,6 +16,7 @@ use kraft_client::{Acks, Producer, ProducerConfig};
 use kraft_local::target::Target;
 use kraft_records::Codec;
 
+use self::encoding::SchemaArgs;
 pub(crate) use self::writer::Writer;
 use crate::records::{LineForm, Purpose, RecordReader, Syntax};
 
@@ -40,6 +42,8 @@ pub struct ProduceArgs {
     csv: bool,
     #[command(flatten)]
     options: ProducerArgs,
+    #[command(flatten)]
+    schemas: SchemaArgs,
     #[command(flatten)]
     target: Target,
 }
@@ -119,16 +123,37 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     let (client, failed) =
         (args.target.client()?, || format!("cannot produce to '{}'", args.topic));
     let file = args.file.as_deref().filter(|it| it.as_os_str() != "-");
-    let mut reader = RecordReader::open(file, args.syntax(), Purpose::Produce, failed())?;
+    let open = || RecordReader::open(file, args.syntax(), Purpose::Produce, failed());
+    let mut reader = args.schemas.generate.is_none().then(open).transpose()?;
     block_on(async {
         let delivery_timeout = client.options().total_timeout;
         let config = ProducerConfig { delivery_timeout, ..args.options.config() };
         let producer = Producer::open(&client, &args.topic, config).await.doing(failed)?;
+        let mut encoder = args.schemas.encoder(&args.topic, &args.target).await?;
         let (mut writer, mut signals) =
             (Writer::new(&client, &args.topic, failed()), Signals::catch()?);
         let sending = async {
-            while let Some(record) = reader.next().await? {
+            for number in 0..args.schemas.generate.unwrap_or(0) {
+                let record = encoder
+                    .generate(number + 1)
+                    .map_err(|why| Failure::new(failed()).because(why))?;
                 writer.write(&producer, &record).await?;
+            }
+            while let Some(reader) = &mut reader
+                && let Some(mut record) = reader.next().await?
+            {
+                let is_blank = !args.json
+                    && !args.csv
+                    && record.key.is_none()
+                    && record.value.as_ref().is_some_and(|it| it.trim_ascii().is_empty());
+                if !(is_blank && encoder.has_schema_of_values()) {
+                    encoder.encode(&mut record).map_err(|why| {
+                        Failure::new(failed())
+                            .because(why)
+                            .next("all records before it are written")
+                    })?;
+                    writer.write(&producer, &record).await?;
+                }
             }
             Ok(())
         };

@@ -5,8 +5,11 @@ use super::fields::{Fields, bytes, headers, optional};
 use super::record::{self, FileRecord, Header, Purpose, from_hex};
 use super::remarks::Remarks;
 
-/// These say where a record was read.
-const PLACE: [&str; 3] = ["topic", "partition", "offset"];
+/// These say where a record was read, and what its bytes mean.
+#[rustfmt::skip]
+const DESCRIPTIONS: &[&str] = &[
+    "topic", "partition", "offset", "key_schema_id", "key_decoded", "key_error", "value_schema_id", "value_decoded", "value_error",
+];
 
 /// The error says why the object is no record.
 pub(super) fn record(
@@ -36,7 +39,10 @@ pub(super) fn record(
     if purpose == Purpose::CrashTest {
         record.is_aborted = optional(fields.take("aborted"), record::is_aborted)?.unwrap_or(false);
     }
-    fields.names().filter(|it| !PLACE.contains(it)).for_each(|name| remarks.ignore("field", name));
+    fields
+        .names()
+        .filter(|it| !DESCRIPTIONS.contains(it))
+        .for_each(|name| remarks.ignore("field", name));
     Ok(FileRecord { line, ..record })
 }
 

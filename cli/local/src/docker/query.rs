@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::percent::decode;
+use kraft_admin::percent::decode;
 
 pub(super) struct Query(BTreeMap<String, String>);
 

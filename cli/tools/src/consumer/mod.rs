@@ -117,7 +117,7 @@ impl Args {
         origin: &Origin<'_>,
         record: &Record<'_>,
     ) -> Result<(), Failure> {
-        let (Origin { topic, partition, batch }, length) = (origin, out.len());
+        let (Origin { topic, partition, batch, .. }, length) = (origin, out.len());
         let Err(why) = formatter.write(out, *partition, &batch.header, record) else {
             return Ok(());
         };

@@ -1,5 +1,17 @@
 //! Percent-encoding in the paths and queries of HTTP requests.
 
+/// A name as one part of a path.
+pub fn encode(name: &str) -> String {
+    let each = |byte: u8| {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
+    };
+    name.bytes().map(each).collect()
+}
+
 /// `%2F` is a slash within a name.
 pub fn decode(part: &str) -> String {
     let mut bytes = Vec::new();

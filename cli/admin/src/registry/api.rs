@@ -1,0 +1,206 @@
+//! The requests to a registry.
+
+use kraft_schemas::wire::SchemaId;
+use kraft_schemas::{Format, Import, Level, Schema};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::files::SchemaFile;
+use super::http::Registry;
+use crate::percent::encode;
+use crate::report::Failure;
+
+/// With those of its references. Real schemas have some tens.
+const REFERENCES: usize = 500;
+
+/// A version of a subject, with the registry's names. A schema that is found by its id has no subject.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all(deserialize = "camelCase"))]
+pub struct Entry {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<i32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<i32>,
+    #[serde(default)]
+    pub schema_type: Format,
+    #[serde(default, deserialize_with = "or_empty")]
+    pub references: Vec<Reference>,
+    pub schema: String,
+}
+
+fn or_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> {
+    Ok(Option::deserialize(from)?.unwrap_or_default())
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Reference {
+    pub name: String,
+    pub subject: String,
+    pub version: i32,
+}
+
+fn path_of(subject: &str) -> String {
+    format!("/subjects/{}", encode(subject))
+}
+
+fn unknown(failed: &str, what: &str) -> Failure {
+    Failure::new(failed)
+        .because(format!("the registry has no such {what}"))
+        .next("list the subjects with 'kraft schemas list'")
+}
+
+impl Registry {
+    pub async fn subjects(&self) -> Result<Vec<String>, Failure> {
+        let mut all: Vec<_> = self
+            .call("GET", "/subjects", None, "cannot list the subjects")
+            .await?
+            .unwrap_or_default();
+        all.sort();
+        Ok(all)
+    }
+
+    /// The oldest first. None for a subject that does not exist.
+    pub async fn versions(&self, subject: &str) -> Result<Vec<i32>, Failure> {
+        let failed = format!("cannot list the versions of '{subject}'");
+        let mut all: Vec<_> = self
+            .call("GET", &format!("{}/versions", path_of(subject)), None, &failed)
+            .await?
+            .unwrap_or_default();
+        all.sort();
+        Ok(all)
+    }
+
+    /// By default the latest version. One that is named by its number may be soft-deleted.
+    pub async fn entry(&self, subject: &str, version: Option<i32>) -> Result<Entry, Failure> {
+        let failed = format!(
+            "cannot read {} of '{subject}'",
+            version.map_or("the latest version".to_owned(), |it| format!("version {it}"))
+        );
+        let path = format!(
+            "{}/versions/{}",
+            path_of(subject),
+            version.map_or("latest".to_owned(), |it| format!("{it}?deleted=true"))
+        );
+        self.call("GET", &path, None, &failed)
+            .await?
+            .ok_or_else(|| unknown(&failed, "subject or version"))
+    }
+
+    pub async fn by_id(&self, id: SchemaId) -> Result<Option<Entry>, Failure> {
+        let kind = if matches!(id, SchemaId::Number(_)) { "ids" } else { "guids" };
+        self.call(
+            "GET",
+            &format!("/schemas/{kind}/{id}"),
+            None,
+            &format!("cannot read the schema {id}"),
+        )
+        .await
+    }
+
+    /// That of the subject, or else the registry's.
+    pub async fn level(&self, subject: &str) -> Result<Level, Failure> {
+        let failed = format!("cannot read the compatibility level of '{subject}'");
+        for path in
+            [format!("/config/{}?defaultToGlobal=true", encode(subject)), "/config".to_owned()]
+        {
+            let config: Value = self.call("GET", &path, None, &failed).await?.unwrap_or_default();
+            if let Some(name) = config["compatibilityLevel"].as_str() {
+                return name.parse().map_err(|why| Failure::new(&failed).because(why));
+            }
+        }
+        Ok(Level::default())
+    }
+
+    /// With all that it refers to. The inner error is the reason why kraft cannot parse it.
+    pub async fn parsed(&self, entry: &Entry) -> Result<Result<Schema, String>, Failure> {
+        let (mut imports, mut begun) = (Vec::new(), Vec::new());
+        // A reference with its text is complete when it comes up again.
+        let mut due = Vec::from_iter(entry.references.iter().rev().map(|it| (it.clone(), None)));
+        while let Some((reference, text)) = due.pop() {
+            if let Some(text) = text {
+                imports.push(Import { name: reference.name, text });
+            } else if begun.len() >= REFERENCES {
+                return Ok(Err(format!(
+                    "it has more than {REFERENCES} references, which is the limit"
+                )));
+            } else if !begun.contains(&reference) {
+                let Entry { schema, references, .. } =
+                    self.entry(&reference.subject, Some(reference.version)).await?;
+                begun.push(reference.clone());
+                due.push((reference, Some(schema)));
+                due.extend(references.into_iter().rev().map(|it| (it, None)));
+            }
+        }
+        Ok(Schema::parse(entry.schema_type, &entry.schema, &imports).map_err(|why| why.to_string()))
+    }
+
+    /// Each import becomes a subject of its name, as with Confluent's serializers.
+    pub async fn register(&self, subject: &str, file: &SchemaFile) -> Result<Entry, Failure> {
+        let mut known = Vec::<Reference>::new();
+        let references = |text, known: &[Reference]| {
+            let needed = Schema::needs(file.schema.format(), text).unwrap_or_default();
+            Vec::from_iter(known.iter().filter(|it| needed.contains(&it.name)).cloned())
+        };
+        for Import { name, text } in &file.imports {
+            let entry = self
+                .register_text(name, file.schema.format(), text, references(text, &known))
+                .await?;
+            known.push(Reference {
+                name: name.clone(),
+                subject: name.clone(),
+                version: entry.version.unwrap_or(-1),
+            });
+        }
+        self.register_text(
+            subject,
+            file.schema.format(),
+            &file.text,
+            references(&file.text, &known),
+        )
+        .await
+    }
+
+    async fn register_text(
+        &self,
+        subject: &str,
+        format: Format,
+        text: &str,
+        references: Vec<Reference>,
+    ) -> Result<Entry, Failure> {
+        let (body, path) = (
+            json!({"schemaType": format, "schema": text, "references": references}),
+            path_of(subject),
+        );
+        let failed = format!("cannot register a schema for '{subject}'");
+        // Looking it up needs only the permission to read.
+        if let Some(entry) = self.call("POST", &path, Some(&body), &failed).await? {
+            return Ok(entry);
+        }
+        self.call::<Value>("POST", &format!("{path}/versions"), Some(&body), &failed).await?;
+        self.call("POST", &path, Some(&body), &failed)
+            .await?
+            .ok_or_else(|| unknown(&failed, "schema afterwards"))
+    }
+
+    /// Returns the versions that it has deleted. By default these are all.
+    pub async fn delete(
+        &self,
+        subject: &str,
+        version: Option<i32>,
+        is_permanent: bool,
+    ) -> Result<Vec<i32>, Failure> {
+        let (failed, path) = (
+            format!("cannot delete '{subject}'"),
+            path_of(subject) + &version.map(|it| format!("/versions/{it}")).unwrap_or_default(),
+        );
+        // A permanent deletion needs a soft one before it, which may have been done.
+        let mut deleted: Option<Value> = self.call("DELETE", &path, None, &failed).await?;
+        if is_permanent {
+            deleted = self.call("DELETE", &format!("{path}?permanent=true"), None, &failed).await?;
+        }
+        let deleted = deleted.ok_or_else(|| unknown(&failed, "subject or version"))?;
+        Ok(serde_json::from_value(deleted).unwrap_or(Vec::from_iter(version)))
+    }
+}

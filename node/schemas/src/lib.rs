@@ -1,0 +1,30 @@
+//! Avro, Protobuf and JSON Schema as a schema registry and its clients need them. Everything here is a pure function.
+//!
+//! ```text
+//! text + imports ── parse ──▶ Schema ─┬─ printed                 the text that a registry stores
+//!                                     ├─ problems_reading        compatibility, by a Level
+//!                                     └─ decode, encode, generate  payloads as plain JSON
+//! ```
+//!
+//! [`wire`] finds the schema's id in a record. Schemas and payloads are input: `limits` bounds the work for each.
+
+#![warn(unreachable_pub)]
+
+mod avro;
+mod compatibility;
+mod json;
+mod json_schema;
+mod limits;
+mod problem;
+mod protobuf;
+mod samples;
+mod schema;
+#[cfg(test)]
+mod tests;
+mod varint;
+pub mod wire;
+
+pub use compatibility::Level;
+pub use limits::SCHEMA_BYTES;
+pub use problem::Problem;
+pub use schema::{Format, Import, Schema};

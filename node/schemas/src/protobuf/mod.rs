@@ -1,0 +1,10 @@
+//! Protobuf, by `protox` and `prost-reflect`. As JSON its fields have the names of the `.proto` file.
+
+mod compatibility;
+mod generate;
+mod options;
+mod parse;
+mod payload;
+mod print;
+
+pub(crate) use parse::Protobuf;

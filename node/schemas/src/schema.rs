@@ -1,0 +1,141 @@
+//! A schema of any format.
+
+use fastrand::Rng;
+
+use crate::avro::Avro;
+use crate::json::Json;
+use crate::json_schema::JsonSchema;
+use crate::limits::SCHEMA_BYTES;
+use crate::problem::{Problem, wrong};
+use crate::protobuf::Protobuf;
+use crate::wire::Framed;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Format {
+    #[default]
+    Avro,
+    Protobuf,
+    Json,
+}
+
+impl Format {
+    pub fn name(self) -> &'static str {
+        match self {
+            Format::Avro => "Avro",
+            Format::Protobuf => "Protobuf",
+            Format::Json => "JSON Schema",
+        }
+    }
+}
+
+/// Another schema, which one refers to. Those that it refers to itself come before it in a list.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Import {
+    /// Avro's full name, Protobuf's import, or the `$ref` of JSON Schema.
+    pub name: String,
+    pub text: String,
+}
+
+pub struct Schema(Parsed);
+
+enum Parsed {
+    Avro(Avro),
+    Protobuf(Protobuf),
+    Json(JsonSchema),
+}
+
+impl Schema {
+    /// Protobuf may also be a `FileDescriptorProto` in Base64. Nothing but `imports` is read.
+    pub fn parse(format: Format, text: &str, imports: &[Import]) -> Result<Schema, Problem> {
+        check_size(text)?;
+        imports.iter().try_for_each(|it| check_size(&it.text))?;
+        Ok(Schema(match format {
+            Format::Avro => Parsed::Avro(Avro::parse(text, imports)?),
+            Format::Protobuf => Parsed::Protobuf(Protobuf::parse(text, imports)?),
+            Format::Json => Parsed::Json(JsonSchema::parse(text, imports)?),
+        }))
+    }
+
+    /// The names of the imports that a text needs itself.
+    pub fn needs(format: Format, text: &str) -> Result<Vec<String>, Problem> {
+        check_size(text)?;
+        match format {
+            Format::Avro => Avro::needs(text),
+            Format::Protobuf => Protobuf::needs(text),
+            Format::Json => JsonSchema::needs(text),
+        }
+    }
+
+    pub fn format(&self) -> Format {
+        match self.0 {
+            Parsed::Avro(_) => Format::Avro,
+            Parsed::Protobuf(_) => Format::Protobuf,
+            Parsed::Json(_) => Format::Json,
+        }
+    }
+
+    /// The text that a registry stores. For Avro it is that of Java's `Schema.toString()`.
+    pub fn printed(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.printed().to_string(),
+            Parsed::Protobuf(schema) => schema.printed(),
+            Parsed::Json(schema) => schema.written.to_string(),
+        }
+    }
+
+    /// What this schema cannot read of the data that was written with another one.
+    pub(crate) fn problems_reading(&self, writer: &Schema) -> Vec<Problem> {
+        match (&self.0, &writer.0) {
+            (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.problems_reading(writer),
+            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => reader.problems_reading(writer),
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.problems_reading(writer),
+            _ => vec![Problem::new(format!(
+                "{} cannot read {}",
+                self.format().name(),
+                writer.format().name()
+            ))],
+        }
+    }
+
+    /// The payload as plain JSON, in one line.
+    pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
+        match &self.0 {
+            Parsed::Avro(schema) => Ok(schema.decode(framed.payload)?.to_string()),
+            Parsed::Protobuf(schema) => schema.decode(framed),
+            Parsed::Json(_) => {
+                Ok(Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?.to_string())
+            }
+        }
+    }
+
+    /// What follows the id in a record with this JSON. `message` chooses one of Protobuf's, by default the first.
+    pub fn encode(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, Problem> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.encode(&Json::parse(json)?),
+            Parsed::Protobuf(schema) => schema.encode(json, message),
+            Parsed::Json(schema) => {
+                let value = Json::parse(json)?;
+                schema.validate(&value).map(|()| value.to_string().into())
+            }
+        }
+    }
+
+    /// As [`encode`](Self::encode), for a valid value that `random` chooses.
+    pub fn generate(&self, random: &mut Rng, message: Option<&str>) -> Result<Vec<u8>, Problem> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.encode(&schema.generate(random)?),
+            Parsed::Protobuf(schema) => schema.generate(random, message),
+            Parsed::Json(schema) => Ok(schema.generate(random)?.to_string().into()),
+        }
+    }
+}
+
+fn check_size(text: &str) -> Result<(), Problem> {
+    match text.len() > SCHEMA_BYTES {
+        true => {
+            wrong(format!("it has more than {} MiB, the limit for a schema", SCHEMA_BYTES >> 20))
+        }
+        false => Ok(()),
+    }
+}
