@@ -107,6 +107,10 @@ class Bench:
         code, said = self.refusal("produce", self.topic("orders"), "--schema", "orders.avsc", "--key-schema", "key.avsc", "-K", "|",
                                   stdin='ada|{"to": {"zip": 1}}\n\nbob|{"to": {"zip": "x"}}\n')
         assert code == 1 and "line 3 does not fit its schema: at /to/zip" in said, said
+        for options, line, words in [(["typo.avsc"], "{}", "no file 'typo.avsc'"), (["orders.avsc", "--message", "X"], "{}", "for Protobuf"),
+                                     (["orders.avsc", "--json"], '{"value_hex": "000000000100"}', "encoded already")]:
+            code, said = self.refusal("produce", "orders", "--schema", *options, stdin=line)
+            assert code == 1 and words in said, said
         self.cluster.kraft("produce", "orders", "--json", input=b'{"value_hex": "007fffffff"}\n{"value": "plain"}\n{"value": null}')
         assert self.kraft("consume", "orders", "--from-beginning", "-n1", "-K", "|") == '"ada"|{"to":{"zip":1}}\n'
         lines = self.kraft("consume", "orders", "--from-beginning", "-e", "-o", "json").split("\n")[:-1]

@@ -273,7 +273,9 @@ fn list_table(entries: &[Entry]) -> String {
 fn check_text(Checked { compatible, level, checked, problems }: &Checked) -> String {
     match (compatible, checked.is_empty()) {
         (true, true) => {
-            format!("compatible: there is no earlier version that {level} would compare it with")
+            format!(
+                "compatible: there is no earlier version that {level} would compare it with. If you expect one, check the subject's name"
+            )
         }
         (true, false) => visible(&format!("compatible ({level}) with {}", checked.join(", "))),
         (false, _) => problems.iter().fold(format!("not compatible ({level})"), |text, it| {

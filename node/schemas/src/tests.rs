@@ -316,3 +316,20 @@ fn what_is_too_deep_or_too_long_is_refused_with_its_limit() {
         "{results:?}"
     );
 }
+
+#[test]
+fn a_union_keeps_its_record_and_its_digits() {
+    let record = |name| {
+        format!(r#"{{"type":"record","name":"{name}","fields":[{{"name":"id","type":"int"}}]}}"#)
+    };
+    let schema = parsed(
+        Format::Avro,
+        &format!(r#"["float","double","long",{},{}]"#, record("Created"), record("Deleted")),
+    );
+    for value in ["9007199254740993", "0.1", r#"{"id":1}"#, r#"{"Deleted":{"id":1}}"#] {
+        assert_eq!(
+            decoded(&schema, &schema.encode(value, None).expect(value)).as_deref(),
+            Ok(value)
+        );
+    }
+}

@@ -6,7 +6,7 @@ use kraft_admin::registry::{Registry, SchemaFile};
 use kraft_admin::report::Failure;
 use kraft_local::target::Target;
 use kraft_schemas::wire::framed;
-use kraft_schemas::{Problem, Schema};
+use kraft_schemas::{Format, Problem, Schema};
 
 use crate::records::FileRecord;
 use crate::schemas::{RegistryArgs, of_subject};
@@ -56,6 +56,11 @@ impl SchemaArgs {
             let Some(source) = source else { continue };
             let (id, schema) =
                 find(&self.registry.any(target)?, source, &format!("{topic}-{name}")).await?;
+            if message.is_some() && schema.format() != Format::Protobuf {
+                let why =
+                    format!("it is for Protobuf, and '{source}' is {}", schema.format().name());
+                return Err(Failure::new("cannot use --message").because(why).next("leave it out"));
+            }
             *part = Some(Part { name, id, schema, message });
         }
         Ok(Encoder {
@@ -70,7 +75,14 @@ async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, 
         let file = SchemaFile::read(Path::new(source))?;
         (registry.register(subject, &file).await?, file.schema)
     } else {
-        of_subject(registry, source, None).await?
+        let failed = |why: Failure| match source.ends_with(".avsc")
+            || source.ends_with(".proto")
+            || source.ends_with(".json")
+        {
+            true => why.next(format!("there is no file '{source}' either; check its path")),
+            false => why,
+        };
+        of_subject(registry, source, None).await.map_err(failed)?
     };
     Ok((
         entry
@@ -94,6 +106,12 @@ impl Encoder {
             let wrong = |why: String| {
                 format!("the {name} in line {} does not fit its schema: {why}", record.line)
             };
+            if bytes.first() == Some(&0) {
+                return Err(wrong(
+                    "it is encoded already, as in a dump; leave out the option for its schema"
+                        .to_owned(),
+                ));
+            }
             let text = str::from_utf8(bytes).map_err(|_| wrong("it is not JSON".to_owned()))?;
             // A string has lost its quotes in a record of JSON or CSV.
             let as_string = |why: Problem| {

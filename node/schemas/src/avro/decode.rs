@@ -48,14 +48,29 @@ impl<'a> Decoder<'a> {
                 let key = it.text()?;
                 Ok((key.to_owned(), it.value(values).map_err(|it| it.within(key))?))
             })?),
-            Kind::Union(branches) => {
-                let branch = self.one_of(branches, "branch")?;
-                self.value(branch)?
-            }
+            Kind::Union(branches) => self.union(branches)?,
             Kind::Named(at) => self.named(&self.avro.named[*at])?,
         };
         self.budget.leave();
         Ok(value)
+    }
+
+    /// A record or a map is wrapped in its name if it would be taken for an earlier branch.
+    fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
+        let branch = self.one_of(branches, "branch")?;
+        let value = self.value(branch)?;
+        let mut earlier = branches
+            .iter()
+            .take_while(|it| !std::ptr::eq(*it, branch))
+            .filter(|it| matches!(it.kind, Kind::Named(_) | Kind::Map(_)));
+        let is_ambiguous = matches!(value, Json::Object(_))
+            && earlier.any(|it| self.avro.fits(it, &value, &mut self.budget));
+        self.budget.check()?;
+        Ok(if is_ambiguous {
+            Json::Object(vec![(self.copy(self.avro.name_of(branch))?, value)])
+        } else {
+            value
+        })
     }
 
     fn primitive(

@@ -32,6 +32,19 @@ impl Avro {
         }
         Ok(bytes.to_vec())
     }
+
+    /// Whether the value could be written as this type.
+    pub(super) fn fits(&self, of: &Type, value: &Json, budget: &mut Budget) -> bool {
+        let mut encoder = Encoder {
+            avro: self,
+            out: Vec::new(),
+            budget: std::mem::take(budget),
+            is_in_default: false,
+        };
+        let fits = encoder.value(of, value).is_ok();
+        *budget = encoder.budget;
+        fits
+    }
 }
 
 impl Encoder<'_> {
@@ -159,7 +172,15 @@ impl Encoder<'_> {
     fn union(&mut self, branches: &[Type], value: &Json) -> Option<Result<(), Problem>> {
         let mut plain =
             Vec::from_iter(branches.iter().enumerate().map(|(index, of)| (index, of, value)));
-        plain.sort_by_key(|it| it.1.is(Primitive::Float) || it.1.is(Primitive::Bytes));
+        let is_huge = value
+            .as_number::<i64>()
+            .is_some_and(|it| it.unsigned_abs() > 1 << f64::MANTISSA_DIGITS);
+        plain.sort_by_key(|(_, of, _)| {
+            (
+                of.is(Primitive::Float) || of.is(Primitive::Bytes),
+                is_huge && of.is(Primitive::Double),
+            )
+        });
         let avro = self.avro;
         let wrapped = branches.iter().enumerate().filter_map(|(index, of)| match value.members() {
             [(name, inner)] if [avro.name_of(of), split(avro.name_of(of)).1].contains(&&**name) => {
