@@ -12,6 +12,7 @@
 
 mod avro;
 mod compatibility;
+mod import;
 mod json;
 mod json_schema;
 mod limits;
@@ -25,6 +26,7 @@ mod varint;
 pub mod wire;
 
 pub use compatibility::Level;
+pub use import::Import;
 pub use limits::SCHEMA_BYTES;
 pub use problem::Problem;
-pub use schema::{Format, Import, Schema};
+pub use schema::{Format, Schema};

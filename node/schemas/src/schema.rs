@@ -3,6 +3,7 @@
 use fastrand::Rng;
 
 use crate::avro::Avro;
+use crate::import::Import;
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
 use crate::limits::SCHEMA_BYTES;
@@ -27,14 +28,6 @@ impl Format {
             Format::Json => "JSON Schema",
         }
     }
-}
-
-/// Another schema, which one refers to. Those that it refers to itself come before it in a list.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Import {
-    /// Avro's full name, Protobuf's import, or the `$ref` of JSON Schema.
-    pub name: String,
-    pub text: String,
 }
 
 pub struct Schema(Parsed);

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
+use crate::import::Import;
 use crate::json::{Json, Members};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
-use crate::schema::Import;
 
 /// The attributes that are no properties.
 const OF_TYPES: &[&str] = &[

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::keywords::{TYPES, types};
+use crate::import::Import;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
-use crate::schema::Import;
 
 /// The keywords whose value is a schema or a list of them, and those with schemas by name.
 #[rustfmt::skip]

@@ -10,8 +10,8 @@ use prost_reflect::{FileDescriptor, MessageDescriptor};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
 
+use crate::import::Import;
 use crate::problem::{Problem, wrong};
-use crate::schema::Import;
 
 const BUILT_IN: &str = include_str!("built_in.txt");
 /// The name of the schema's own file.
