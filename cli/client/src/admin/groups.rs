@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::ErrorCode;
 use proto_kafka::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -67,6 +68,13 @@ pub struct CommittedOffset {
     pub partition: i32,
     pub offset: i64,
     pub metadata: String,
+}
+
+/// Whether this error means that there is no share group or streams group of the name, or that the brokers have none.
+pub(super) fn is_absent(code: i16) -> bool {
+    let absent =
+        [ErrorCode::GroupIdNotFound, ErrorCode::InvalidGroupId, ErrorCode::UnsupportedVersion];
+    absent.map(ErrorCode::code).contains(&code)
 }
 
 impl Client {

@@ -11,7 +11,7 @@ use proto_kafka::messages::{
     AlterShareGroupOffsetsRequest, ApiKey, GroupId, ShareGroupDescribeRequest,
 };
 
-use super::groups::{GroupDescription, GroupMember};
+use super::groups::{GroupDescription, GroupMember, is_absent};
 use crate::error::ClientError;
 use crate::fields::{first, text, topic_name};
 use crate::offsets::CommitOffset;
@@ -56,12 +56,7 @@ impl Client {
             }
             let response = connection.call(&request, self.options().request_timeout).await?;
             let found = first(API, "the group", response.groups)?;
-            let absent = [
-                ErrorCode::GroupIdNotFound,
-                ErrorCode::InvalidGroupId,
-                ErrorCode::UnsupportedVersion,
-            ];
-            if absent.map(ErrorCode::code).contains(&found.error_code) {
+            if is_absent(found.error_code) {
                 return Ok(None);
             }
             ClientError::check(API, found.error_code, found.error_message.as_deref())?;

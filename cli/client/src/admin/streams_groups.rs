@@ -6,11 +6,10 @@ use kraft_messages::StreamsGroupDescribeRequest;
 use kraft_messages::streams_group_describe_response::{
     DescribedGroup, Member, Subtopology, TaskIds,
 };
-use kraft_model::ErrorCode;
 use proto_kafka::messages::{ApiKey, GroupId};
 use proto_kafka::protocol::Request;
 
-use super::groups::{GroupDescription, GroupMember};
+use super::groups::{GroupDescription, GroupMember, is_absent};
 use crate::error::ClientError;
 use crate::fields::{first, text};
 use crate::group::Partitions;
@@ -74,12 +73,7 @@ impl Client {
             }
             let response = connection.call_in(0, &request, self.options().request_timeout).await?;
             let found = first(API, "the group", response.groups)?;
-            let absent = [
-                ErrorCode::GroupIdNotFound,
-                ErrorCode::InvalidGroupId,
-                ErrorCode::UnsupportedVersion,
-            ];
-            if absent.map(ErrorCode::code).contains(&found.error_code) {
+            if is_absent(found.error_code) {
                 return Ok(None);
             }
             ClientError::check(API, found.error_code, found.error_message.as_deref())?;
