@@ -39,6 +39,7 @@ pub mod quota;
 pub mod raft;
 pub mod replica;
 pub mod rules;
+pub mod schemas;
 pub mod secret;
 pub mod share;
 pub mod shared_map;

@@ -466,4 +466,22 @@ bugs! {
     MirrorReadsCommitted = "mirror-reads-committed",
     /// M12: a group's offset is at most the end of the copy.
     OffsetBeyondEnd = "offset-beyond-end",
+    /// R1: the next id follows the highest one that was ever given.
+    NextIdFromLiveSchemas = "next-id-from-live-schemas",
+    /// R1: a decision is appended only at the end of the log for which it was made.
+    AppendBehindForeign = "append-behind-foreign",
+    /// R2: the highest id stays in the log when its schema is deleted.
+    HighestIdNotStored = "highest-id-not-stored",
+    /// R3: a schema that is a live version gets no second one.
+    RegisterAgain = "register-again",
+    /// R4: a verdict counts only for the versions and settings that it was made for.
+    StaleVerdict = "stale-verdict",
+    /// R5: a version stays while a live one refers to it.
+    DeleteReferenced = "delete-referenced",
+    /// R6: a new leader answers when the records of earlier leaders are committed.
+    ReadBeforeCatchingUp = "read-before-catching-up",
+    /// R6: a leader answers when other replicas confirm its epoch.
+    ReadFromDeposed = "read-from-deposed",
+    /// R7: each spelling of a key gets a tombstone.
+    TombstoneOfOwnKey = "tombstone-of-own-key",
 }

@@ -45,6 +45,7 @@ pub mod quorum;
 pub mod quorum_abstract;
 mod replay;
 pub mod replica;
+pub mod schemas;
 mod search;
 pub mod share;
 mod shared;
@@ -279,6 +280,7 @@ pub fn models() -> Vec<Configuration> {
         cleaner::configurations(),
         share::configurations(),
         streams::configurations(),
+        schemas::configurations(),
     ];
     families.into_iter().flatten().collect()
 }
@@ -302,6 +304,7 @@ pub fn mutations() -> Vec<Mutation> {
         cleaner::mutations(),
         share::mutations(),
         streams::mutations(),
+        schemas::mutations(),
     ];
     families.into_iter().flatten().collect()
 }

@@ -6,7 +6,8 @@ use crate::metadata::{IsrProposal, LogReport, View};
 use crate::mirror::IdRange;
 use crate::producer::TransactionVersion;
 use crate::{
-    BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId,
+    BrokerEpoch, Bug, ErrorCode, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch,
+    ProducerId, Rules,
 };
 
 use super::message::{Fetch, FetchOutcome, FetchPosition, Fetched, Objection};
@@ -196,6 +197,19 @@ pub enum Origin {
     Mirror {
         own: IdRange,
     },
+    /// The schema registry, which has decided on the batch in this leader epoch, for a log with this end.
+    Registry {
+        epoch: LeaderEpoch,
+        end: Offset,
+    },
+}
+
+impl Origin {
+    /// R1: other programs may write to the registry's topic too.
+    pub fn may_append_at(self, log_end: Offset, rules: impl Rules) -> bool {
+        !matches!(self, Origin::Registry { end, .. } if end != log_end)
+            || rules.injects(Bug::AppendBehindForeign)
+    }
 }
 
 /// When a produce request is acknowledged.

@@ -37,7 +37,7 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// Checks L7, I5, M1, I4, I2, T23, I3 and T25 in this order, then appends.
+    /// Checks L7, R1, I5, M1, I4, I2, T23, I3 and T25 in this order, then appends.
     fn write<L: DataLog>(
         &mut self,
         log: &mut L,
@@ -48,10 +48,13 @@ impl<R: Rules> Replica<R> {
         if !self.is_leader() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        if let Origin::Coordinator(decided_in) = origin
+        if let Origin::Coordinator(decided_in) | Origin::Registry { epoch: decided_in, .. } = origin
             && !self.rules.injects(Bug::AppendInLaterEpoch)
         {
             self.check_epoch(Some(decided_in))?;
+        }
+        if !origin.may_append_at(log.end(), self.rules) {
+            return Err(ErrorCode::OffsetOutOfRange);
         }
         if acks == Acks::All
             && !self.has_enough_replicas()

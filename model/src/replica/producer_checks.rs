@@ -54,7 +54,13 @@ impl Producers {
             (Origin::Joined { since, version }, BatchKind::Transactional) => {
                 self.check_sequence(rules, batch, Some((since, version)))
             }
-            (Origin::Marker(_) | Origin::Repair { .. } | Origin::Mirror { .. }, _)
+            (
+                Origin::Marker(_)
+                | Origin::Repair { .. }
+                | Origin::Mirror { .. }
+                | Origin::Registry { .. },
+                _,
+            )
             | (_, BatchKind::Marker(_)) => Err(ErrorCode::InvalidRecord),
         }
     }

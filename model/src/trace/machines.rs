@@ -91,6 +91,7 @@ machines! {
     Groups: group::GroupCoordinator<R>, group::Start, group::Event, group::Effect;
     Transactions: transaction::TransactionCoordinator<R>, transaction::Start, transaction::Event, transaction::Effect;
     SharePartition: share::SharePartition<R>, share::Start, share::Event, share::Effect;
+    Schemas: schemas::Registrar<R>, schemas::Start, schemas::Event, schemas::Effect;
 }
 
 /// A machine with the state of its log, which is empty for a machine without one.

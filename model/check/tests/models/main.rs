@@ -66,5 +66,6 @@ families!(
     transactions,
     mirror,
     share,
-    streams
+    streams,
+    schemas
 );

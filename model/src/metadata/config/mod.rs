@@ -34,7 +34,10 @@ pub use group_keys::{
 };
 pub use kind::{Kind, duration_ms, elements, java_double, parse_bool};
 pub use node_keys::NODE_KEYS;
-pub use topic_keys::{HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, TOPIC_KEYS};
+pub use topic_keys::{
+    HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, TOPIC_KEYS,
+    VALUE_VALIDATION,
+};
 
 pub const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// K3: among the values of all brokers once a request has set their [`MIN_INSYNC_REPLICAS`] to 1. Without it a 1 is only

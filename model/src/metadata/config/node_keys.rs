@@ -227,6 +227,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("controller.quorum.fetch.max.wait.ms", Kind::Int(1, INT), "500", "The longest time that a fetch waits for new metadata records at the leader."),
     key("controlled.shutdown.timeout.ms", Kind::Long(0, ANY), "300000", "The longest time that a stopping broker waits for new leaders of its partitions."),
     unset("metrics.listener", Kind::Text, "The address of the metrics and health endpoint: host:port."),
+    unset("schema.registry.listener", Kind::Text, "The address at which a broker serves the schema registry: host:port."),
+    unset("schema.registry.security.listener.name", Kind::Text, "The listener whose TLS and logins the schema registry uses. By default the first with SASL, or else the first with TLS."),
     unset("audit.log.dir", Kind::Text, "The directory for a broker's audit log of logins, denials and changes. If it is unset, there is none."),
     key("audit.log.all", Kind::Bool, "false", "Whether the audit log also contains the allowed operations that read, write or describe."),
     key("audit.log.segment.bytes", Kind::Long(4096, ANY), "67108864", "The size of the audit log, in bytes, after which a new file begins. Nine older files are kept."),

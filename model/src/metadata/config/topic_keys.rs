@@ -50,7 +50,15 @@ const FLUSHES: &str = "log.flush determines whether acknowledgements wait for th
 const NO_TIERS: &str = "there is no tiered storage";
 
 /// The keys that are described only where they are set.
-pub const HIDDEN_TOPIC_KEYS: &[TopicKey] = &[INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE];
+pub const HIDDEN_TOPIC_KEYS: &[TopicKey] =
+    &[INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, KEY_VALIDATION, VALUE_VALIDATION];
+
+#[rustfmt::skip]
+pub const KEY_VALIDATION: TopicKey = key("confluent.key.schema.validation", Kind::Bool, "false", &[],
+    "Refuses records whose key does not fit a schema of the cluster's registry.");
+#[rustfmt::skip]
+pub const VALUE_VALIDATION: TopicKey = key("confluent.value.schema.validation", Kind::Bool, "false", &[],
+    "Refuses records whose value does not fit a schema of the cluster's registry.");
 
 /// M1
 #[rustfmt::skip]

@@ -1,0 +1,80 @@
+//! The model's name, its bounds and its steps in words.
+
+use std::fmt::Write;
+
+use kraft_model::schemas::{Record, Value};
+
+use super::actions::{Action, Wish};
+use super::config::SchemasModel;
+use super::invariants::INVARIANTS;
+use super::state::State;
+use crate::Checked;
+use crate::frame::rule_of;
+
+impl Checked for SchemasModel {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn bounds(&self) -> String {
+        let SchemasModel { clients, changes, failovers, foreign, compactions, .. } = self;
+        format!(
+            "{clients} clients, {changes} changes, {failovers} failovers, {foreign} registrations by another \
+             registry, {compactions} compactions"
+        )
+    }
+
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = sentence(*action);
+        for Record { key, value, .. } in after.log.iter().skip(before.log.len()).flatten() {
+            let _ = match value {
+                Some(Value::Version(it)) => {
+                    let deleted = if it.is_deleted { ", deleted" } else { "" };
+                    write!(
+                        text,
+                        "\nappended {key:?}: id {}, schema {}{deleted}",
+                        it.id, it.schema.guid
+                    )
+                }
+                other => write!(text, "\nappended {key:?}: {other:?}"),
+            };
+        }
+        for (id, schema) in after.told.iter().filter(|it| !before.told.contains_key(it.0)) {
+            let _ = write!(text, "\nacknowledged: schema {schema} has the id {id}");
+        }
+        text
+    }
+
+    fn rule_of(&self, property: &str) -> &'static str {
+        rule_of(INVARIANTS, property)
+    }
+}
+
+fn sentence(action: Action) -> String {
+    match action {
+        Action::Ask(client, wish) => format!("client {client} asks to {}", wanted(wish)),
+        Action::Repeat(client) => format!("the change of client {client} is judged again"),
+        Action::Decide(client) => format!("the leader decides on the change of client {client}"),
+        Action::Append => "the decision reaches the log".to_owned(),
+        Action::Commit => "the log is committed".to_owned(),
+        Action::Failover { keeps_tail: true } => "another broker leads".to_owned(),
+        Action::Failover { .. } => {
+            "another broker leads, without the uncommitted records".to_owned()
+        }
+        Action::ReadFromDeposed => "the old leader answers a read".to_owned(),
+        Action::Foreign => "another registry registers schema 3".to_owned(),
+        Action::Compact => "the log is compacted".to_owned(),
+    }
+}
+
+fn wanted(wish: Wish) -> String {
+    match wish {
+        Wish::Register(schema) => format!("register schema {schema} in address"),
+        Wish::RegisterReferrer => {
+            "register schema 9, which refers to version 1 of address".to_owned()
+        }
+        Wish::DeleteFirstVersion => "delete version 1 of address".to_owned(),
+        Wish::DeleteSubject { is_permanent: false } => "delete address".to_owned(),
+        Wish::DeleteSubject { .. } => "delete address permanently".to_owned(),
+    }
+}
