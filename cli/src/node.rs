@@ -37,6 +37,9 @@ pub struct NodeArgs {
     /// Serve metrics, by default on any port, and write their address there; only for nodes of a local cluster
     #[arg(long, value_name = "FILE", hide = true, requires = "supervisor")]
     pub metrics_address: Option<PathBuf>,
+    /// Serve the schema registry at the listening socket that is standard input; only for nodes of a local cluster
+    #[arg(long, hide = true, requires = "supervisor")]
+    pub registry_socket: bool,
     /// Make no fsync; only for nodes of an ephemeral cluster
     #[arg(long, hide = true, requires = "supervisor")]
     pub no_fsync: bool,
@@ -63,6 +66,7 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
         kraft_node::storage::fs::skip_syncs();
     }
     config.faults.clone_from(&args.faults);
+    config.registry.has_shared_socket = args.registry_socket;
     if let Some(file) = &args.metrics_address {
         config.metrics_listener.get_or_insert_with(|| "127.0.0.1:0".to_owned());
         config.metrics_address_file = Some(file.clone());

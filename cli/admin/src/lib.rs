@@ -16,7 +16,7 @@ pub mod input;
 pub mod moment;
 pub mod output;
 pub mod pattern;
-pub mod percent;
+
 pub mod placement;
 pub mod quorum;
 pub mod reading;
@@ -26,6 +26,7 @@ pub mod requests;
 pub mod signals;
 pub mod visible;
 
+pub use kraft_base::http::percent;
 use std::future::Future;
 
 use futures_util::future::LocalBoxFuture;

@@ -6,6 +6,7 @@ use kraft_admin::output::{counted, line};
 use kraft_admin::placement::Selector;
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold};
+use kraft_base::registry::REGISTRY_ERRORS;
 use kraft_client::Client;
 use kraft_local::cluster;
 use kraft_local::cluster::{cut_off, order};
@@ -46,19 +47,20 @@ pub struct SlowArgs {
 /// Answer requests of clients with an error: kraft answer produce orders/0 NOT_LEADER_OR_FOLLOWER
 ///
 /// Without --executed the request has no other effect. APIs: produce, fetch, list-offsets, share-fetch and share-acknowledge
-/// for a TOPIC[/PARTITION]; join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP.
+/// for a TOPIC[/PARTITION]; join-group, sync-group, heartbeat, offset-commit and offset-fetch for a GROUP;
+/// register-schema for a SUBJECT, and fetch-schema for a SUBJECT or an ID, both also for '*'.
 #[derive(Debug, clap::Args)]
 pub struct AnswerArgs {
     api: FaultyApi,
-    /// TOPIC, TOPIC/PARTITION or GROUP
+    /// TOPIC, TOPIC/PARTITION, GROUP, SUBJECT or ID
     of: String,
-    /// Kafka's name for it
+    /// Kafka's name for it. For schemas 401, 403, 409, 429, 40403, 42201, 50001, 50002 or 50004
     #[arg(value_parser = error_code)]
     error: ErrorCode,
     /// How many requests get this answer
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     times: u32,
-    /// Execute the request first, as if its response were lost. For produce and the APIs of groups
+    /// Execute the request first, as if its response were lost. For produce, and the APIs of groups and schemas
     #[arg(long)]
     executed: bool,
     #[command(flatten)]
@@ -100,7 +102,7 @@ fn delay(text: &str) -> Result<u64, String> {
 fn error_code(name: &str) -> Result<ErrorCode, String> {
     let known = (-1..i16::MAX).filter_map(ErrorCode::from_code);
     let found = known.into_iter().find(|code| code.name().eq_ignore_ascii_case(name));
-    found.ok_or_else(|| format!("'{name}' is no error of Kafka, such as NOT_LEADER_OR_FOLLOWER"))
+    found.or(REGISTRY_ERRORS.iter().find(|it| it.1.to_string() == name).map(|it| it.0)).ok_or_else(|| format!("'{name}' is no error of Kafka, such as NOT_LEADER_OR_FOLLOWER, or of the schema registry, such as 50001"))
 }
 
 pub fn cut(args: &CutArgs) -> Result<(), Failure> {
@@ -144,11 +146,18 @@ pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
 
 pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
     let (api, error, times) = (args.api, args.error, args.times);
-    if args.executed && api != FaultyApi::Produce && !api.is_of_group() {
+    let is_of_registry = FaultyApi::OF_REGISTRY.contains(&api);
+    if is_of_registry && REGISTRY_ERRORS.iter().all(|it| it.0 != error) {
+        let codes = Vec::from_iter(REGISTRY_ERRORS.iter().map(|it| it.1.to_string())).join(", ");
+        return Err(Failure::usage(format!("the schema registry has no error {}", error.name()))
+            .next(format!("use one of {codes}")));
+    }
+    if args.executed && api != FaultyApi::Produce && !api.is_of_group() && !is_of_registry {
         return Err(Failure::usage(format!("--executed does not apply to {}", api.name()))
             .next("leave it out"));
     }
-    let (name, partition) = subject(&args.dir, "answer", &args.of, !api.is_of_group())?;
+    let (name, partition) =
+        subject(&args.dir, "answer", &args.of, !api.is_of_group() && !is_of_registry)?;
     let cluster = args.dir.running()?;
     let mut text = String::new();
     order(&args.dir.dir, &cluster, |orders| {

@@ -4,11 +4,13 @@ use std::path::{Path, PathBuf};
 
 use kraft_admin::config_value;
 use kraft_admin::output::notice;
+use kraft_admin::registry::SchemaFile;
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 
+use crate::schemas::own_registry;
 use crate::{fixture, report};
 
 /// This file in a cluster's directory says that it has its fixture, because a script starts it with the same arguments again.
@@ -43,6 +45,9 @@ pub(crate) struct NewClusterArgs {
     /// Create this topic, if it does not exist; may be repeated
     #[arg(long, value_name = "NAME[:PARTITIONS]", value_parser = topic)]
     topic: Vec<NewTopic>,
+    /// Register this file (.avsc, .proto or .json), and the files that it imports; may be repeated
+    #[arg(long, value_name = "SUBJECT=FILE", value_parser = subject_and_file)]
+    schema: Vec<(String, PathBuf)>,
     /// Start with the topics and groups in this file of 'kraft fixture save', or in this directory of
     /// TOPIC.jsonl files
     #[arg(long, value_name = "FILE")]
@@ -81,7 +86,7 @@ impl NewClusterArgs {
         }
     }
 
-    /// Adds the first users, the fixture, the topics and the observer to a cluster that is ready.
+    /// Adds the first users, the fixture, the schemas, the topics and the observer to a cluster that is ready.
     pub(crate) async fn populate(&self, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
         // --set may have replaced the authorizer or the super users. The cluster works without these users.
         if let Err(failure) = add_first_users(dir, cluster).await {
@@ -91,6 +96,12 @@ impl NewClusterArgs {
         let (lines, saved): (Vec<_>, Vec<_>) = self.fixture.iter().partition(|path| path.is_dir());
         for file in saved {
             self.load(dir, cluster, file).await?;
+        }
+        // After the fixture, whose schemas need their ids.
+        for (subject, file) in &self.schema {
+            let registry = own_registry(dir, cluster)?
+                .ok_or_else(|| Failure::usage("--schema needs a cluster with brokers"))?;
+            registry.register(subject, &SchemaFile::read(file)?).await?;
         }
         let client = Client::new(cluster.client_options());
         for topic in &self.topic {
@@ -109,11 +120,24 @@ impl NewClusterArgs {
             );
             return Ok(());
         }
-        fixture::load(cluster.client_options(), path, self.keep_retention, std::future::pending())
-            .await?;
+        fixture::load(
+            cluster.client_options(),
+            own_registry(dir, cluster)?,
+            path,
+            self.keep_retention,
+            std::future::pending(),
+        )
+        .await?;
         std::fs::write(dir.join(LOADED), "")
             .doing(|| format!("cannot write to '{}'", dir.display()))
     }
+}
+
+fn subject_and_file(text: &str) -> Result<(String, PathBuf), String> {
+    let parts = text.split_once('=').filter(|it| !it.0.is_empty() && !it.1.is_empty());
+    parts
+        .map(|it| (it.0.to_owned(), it.1.into()))
+        .ok_or_else(|| "write SUBJECT=FILE, such as orders-value=order.avsc".to_owned())
 }
 
 /// `orders` or `orders:3`.

@@ -22,6 +22,7 @@ use tokio::task::LocalSet;
 use super::chaos::{self, Chaos, Schedule};
 use super::new_cluster::NewClusterArgs;
 use super::report::{self, VerdictArgs};
+use super::schemas::own_registry;
 use super::up::this_binary;
 use super::{fixture, whole};
 
@@ -43,7 +44,8 @@ pub(crate) const VARIABLES: [&str; 4] = [
 ///
 /// The cluster has three combined nodes, if nothing else is asked for. The command finds the
 /// brokers in KAFKA_BOOTSTRAP_SERVERS, SPRING_KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS and
-/// KAFKA_BROKERS. KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
+/// KAFKA_BROKERS. SCHEMA_REGISTRY_URL and SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL name the schema registry, unless one of
+/// them is set already. KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
 /// code is that of the command. Nothing is left of the cluster, even after kill -9.
 #[derive(Debug, clap::Args)]
 pub struct RunArgs {
@@ -73,7 +75,7 @@ pub struct RunArgs {
     /// Experimental: start no cluster, but take the place of Docker for the command, whose Testcontainers
     /// then run Kafka without containers
     #[arg(long, conflicts_with_all = [
-        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "verify", "keep", "fixture",
+        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "schema", "verify", "keep", "fixture",
         "report", "chaos", "save_on_failure", "strict", "allow", "report_json", "report_junit",
         "require_client"
     ])]
@@ -102,7 +104,9 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let bootstrap = cluster.cluster.bootstrap().join(",");
         let mut command = to_run(&args.command)?;
         REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
-        command.env("KRAFT_DIR", &cluster.dir);
+        command
+            .env("KRAFT_DIR", &cluster.dir)
+            .envs(cluster.cluster.registry_variables(&cluster.dir));
         let is_reported =
             args.new.report || args.chaos || args.require_client || args.verdict.is_given();
         if is_reported {
@@ -176,7 +180,13 @@ async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
     file.parent()
         .map_or(Ok(()), std::fs::create_dir_all)
         .doing(|| format!("cannot write '{}'", file.display()))?;
-    let saved = fixture::save(nodes.client_options(), &Selection::default(), file).await?;
+    let saved = fixture::save(
+        nodes.client_options(),
+        own_registry(&cluster.dir, &nodes)?,
+        &Selection::default(),
+        file,
+    )
+    .await?;
     Ok(format!(
         "saved {}: 'kraft run --fixture {} -- bash' starts from there",
         counted(saved.topics.len(), "topic"),

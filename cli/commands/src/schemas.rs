@@ -7,49 +7,67 @@ use kraft_admin::output::{OutputArgs, list, or_dash, table};
 use kraft_admin::registry::{Entry, Registry, SchemaFile};
 use kraft_admin::report::Failure;
 use kraft_admin::visible::visible;
+use kraft_local::cluster::{Cluster, REGISTRY_VARIABLES};
 use kraft_local::target::Target;
 use kraft_schemas::wire::SchemaId;
 use kraft_schemas::{Format, Level, Schema};
 use serde::Serialize;
 use serde_json::json;
 
-const VARIABLE: &str = "SCHEMA_REGISTRY_URL";
+const VARIABLE: &str = REGISTRY_VARIABLES[0];
 const KEY: &str = "schema.registry.url";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct RegistryArgs {
     /// A schema registry with Confluent's API. --command-config may have its basic.auth.user.info and
-    /// schema.registry.ssl.*
+    /// schema.registry.ssl.* [default: that of the local cluster]
     #[arg(long, global = true, value_name = "URL")]
     schema_registry: Option<String>,
 }
 
 impl RegistryArgs {
-    /// That of the option alone.
-    pub(crate) fn named(&self, target: &Target) -> Result<Option<Registry>, Failure> {
-        self.schema_registry.is_some().then(|| self.any(target)).transpose()
+    /// For reading records: that of the option, or else the local cluster's. The variable may belong to other brokers.
+    pub(crate) fn of_records(&self, target: &Target) -> Result<Option<Registry>, Failure> {
+        match self.schema_registry {
+            Some(_) => self.any(target).map(Some),
+            None => Ok(target.local_registry()?.map(Registry::optional)),
+        }
     }
 
-    /// That of the option, of `--command-config`, or of the variable.
+    /// That of the option, of `--command-config`, of the variable, or of the local cluster.
     pub(crate) fn any(&self, target: &Target) -> Result<Registry, Failure> {
         let properties = target.properties()?;
         let of_file = properties.iter().rfind(|it| it.0 == KEY).map(|it| it.1.clone());
-        let Some(urls) = self
-            .schema_registry
-            .clone()
-            .or(of_file)
-            .or(std::env::var(VARIABLE).ok().filter(|it| !it.is_empty()))
-        else {
-            return Err(Failure::usage("which schema registry?")
-                .next(format!("pass --schema-registry URL, or set {VARIABLE}")));
+        let of_variable =
+            std::env::var(VARIABLE).ok().filter(|it| !it.is_empty() && !target.dir.is_named());
+        let Some(urls) = self.schema_registry.clone().or(of_file).or(of_variable) else {
+            return target.local_registry()?.ok_or_else(|| {
+                Failure::usage("which schema registry?").next(format!(
+                    "start a cluster with 'kraft up', pass --schema-registry URL, or set {VARIABLE}"
+                ))
+            });
         };
-        Registry::at(&urls, properties, target.timeout())
+        let named = Registry::at(&urls, properties, target.timeout())?;
+        // That of a secure cluster needs the files in its directory.
+        let local = || Cluster::load(&target.dir.dir).ok()?.registry_url(&target.dir.dir);
+        match properties.iter().any(|it| it.0.starts_with("schema.registry.ssl."))
+            || local() != Some(urls)
+        {
+            true => Ok(named),
+            false => Ok(target.local_registry()?.unwrap_or(named)),
+        }
     }
+}
+
+/// That of a cluster which this command has started.
+pub(crate) fn own_registry(dir: &Path, cluster: &Cluster) -> Result<Option<Registry>, Failure> {
+    Ok(cluster.registry(dir, None, cluster.client_options().total_timeout)?.map(Registry::optional))
 }
 
 /// List, show, register and delete the schemas of a registry, and check a change
 ///
-/// The registry is that of --schema-registry, of schema.registry.url in --command-config, or of SCHEMA_REGISTRY_URL.
+/// The registry is that of --schema-registry, of schema.registry.url in --command-config, of SCHEMA_REGISTRY_URL,
+/// or of the local cluster.
 ///
 /// JSON: list: [{subject, version, id, schema_type, references: [{name, subject, version}], schema}]; show, register:
 /// one of these; delete: {subject, versions}; check: {compatible, level, checked: [NAME], problems: [TEXT]}.

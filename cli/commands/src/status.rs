@@ -16,7 +16,7 @@ use kraft_storage::Depth;
 ///
 /// The active controller has a star.
 ///
-/// JSON: {cluster_id, bootstrap: [HOST:PORT], page, supervisor_pid, active_controller, partitions:
+/// JSON: {cluster_id, bootstrap: [HOST:PORT], page, schema_registry, supervisor_pid, active_controller, partitions:
 /// {count, waiting: [TEXT], stuck: [TEXT]}, faults: [TEXT], nodes: [{id, roles: [ROLE], pid,
 /// state, network, uptime_ms, listeners: [LISTENER], restarts, last_exit: {at_ms, code, signal, log}}],
 /// verify}. 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
@@ -79,7 +79,12 @@ fn status_text(status: &ClusterStatus) -> String {
     let verified = verified.unwrap_or_default();
     let page = status.page.as_ref().map(|page| format!("\nlive page: {page}")).unwrap_or_default();
     let health = partitions_text(status).map(|text| format!("\n{text}\n")).unwrap_or_default();
-    let head = format!("cluster {} {place}, {supervisor}{page}", status.cluster_id);
+    let registry = status
+        .schema_registry
+        .as_ref()
+        .map(|it| format!("\nschema registry: {it}"))
+        .unwrap_or_default();
+    let head = format!("cluster {} {place}, {supervisor}{page}{registry}", status.cluster_id);
     let faults: String = status.faults.iter().map(|fault| format!("\n{fault}")).collect();
     let faults =
         if faults.is_empty() { faults } else { format!("{faults} ('kraft heal' ends it)\n") };

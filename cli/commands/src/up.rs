@@ -33,7 +33,7 @@ const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
 /// else is asked for. Later starts continue the cluster in it, with its ids and ports. Nodes that
 /// end are restarted. Ctrl-C stops the cluster cleanly (brokers first), a second Ctrl-C kills it.
 ///
-/// JSON, with --detach or --ephemeral, in one line: {dir, cluster_id, page, bootstrap: [HOST:PORT],
+/// JSON, with --detach or --ephemeral, in one line: {dir, cluster_id, page, schema_registry, bootstrap: [HOST:PORT],
 /// controllers: [HOST:PORT], nodes: [{id, roles}]}, host_bootstrap: [HOST:PORT] with --host, and
 /// login_bootstrap: [HOST:PORT] with --secure.
 #[derive(Debug, clap::Args)]
@@ -72,6 +72,9 @@ pub struct UpArgs {
     /// Serve no live page. A secure cluster never has one: use 'kraft ui'
     #[arg(long, conflicts_with = "ui_port")]
     no_ui: bool,
+    /// The port of the schema registry, such as 8081 [default: that of the last start, or 9081; any if that is in use]
+    #[arg(long, value_name = "PORT", conflicts_with = "ephemeral")]
+    schema_registry_port: Option<u16>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -96,6 +99,8 @@ pub struct SuperviseArgs {
     set: Vec<String>,
     #[arg(long)]
     ui_port: Option<u16>,
+    #[arg(long, default_value_t)]
+    schema_registry_port: u16,
 }
 
 /// The answer to `--output json`.
@@ -104,6 +109,7 @@ struct Started {
     dir: PathBuf,
     cluster_id: String,
     page: Option<String>,
+    schema_registry: Option<String>,
     bootstrap: Vec<String>,
     /// For clients in containers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -131,6 +137,7 @@ impl Started {
             dir: dir.to_owned(),
             cluster_id: cluster.cluster_id.clone(),
             page: SupervisorState::load(dir).ok().and_then(|state| state.page()),
+            schema_registry: cluster.registry_url(dir),
             bootstrap: cluster.bootstrap(),
             host_bootstrap: cluster.host_bootstrap(),
             login_bootstrap: cluster.login_bootstrap(),
@@ -163,8 +170,19 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     if cluster.secure && args.ui_port.is_some() {
         output::notice("a secure cluster serves no live page: use 'kraft ui --port'");
     }
+    let registry = cluster::registry_port(
+        &cluster,
+        args.schema_registry_port,
+        before.registry,
+        args.port == Some(0),
+    )?;
+    if let Some(last) =
+        before.registry.filter(|_| registry == 0 && args.schema_registry_port.is_none())
+    {
+        output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
+    }
     let (program, restart) = (this_binary()?, !args.no_restart);
-    let options = SupervisorOptions { dir, program, restart, set, page };
+    let options = SupervisorOptions { dir, program, restart, set, page, registry };
     if args.detach {
         block_on(detach(args, &cluster, &options, began))
     } else {
@@ -307,9 +325,14 @@ fn ready_message(dir: &Path, cluster: &Cluster, began: Instant, page: Option<u16
         none if none.is_empty() => String::new(),
         hosts => format!("\nin containers: {what} {}", hosts.join(",")),
     };
+    let registry =
+        cluster.registry_url(dir).map(|it| format!("\nschema registry: {it}")).unwrap_or_default();
     let ready = duration(began.elapsed());
     let (page, files) = (page.unwrap_or_default(), cluster::how_to_connect(dir, cluster));
-    format!("ready after {ready}: {what} {}{in_containers}{files}{page}", addresses.join(","))
+    format!(
+        "ready after {ready}: {what} {}{in_containers}{files}{registry}{page}",
+        addresses.join(",")
+    )
 }
 
 async fn detach(
@@ -395,6 +418,7 @@ pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
         restart: !args.no_restart,
         set: args.set.clone(),
         page: args.ui_port,
+        registry: args.schema_registry_port,
     };
     let (options, page) = serve_page(&cluster, &options);
     block_on(async {

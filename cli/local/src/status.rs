@@ -31,6 +31,7 @@ pub struct ClusterStatus {
     pub bootstrap: Vec<String>,
     /// The address of the live page.
     pub page: Option<String>,
+    pub schema_registry: Option<String>,
     pub supervisor_pid: Option<i32>,
     /// `None` if no controller has responded yet, or nobody asked.
     pub active_controller: Option<i32>,
@@ -90,6 +91,7 @@ impl ClusterStatus {
             cluster_id: cluster.cluster_id.clone(),
             bootstrap: cluster.bootstrap(),
             page: state.page(),
+            schema_registry: cluster.registry_url(dir),
             supervisor_pid: supervisor.map(|supervisor| supervisor.pid),
             active_controller: None,
             partitions: None,

@@ -12,6 +12,7 @@ use clap::{Arg, ArgMatches, Command};
 use kraft_admin::access::{Access, properties};
 use kraft_admin::delay;
 use kraft_admin::output::notice;
+use kraft_admin::registry::Registry;
 use kraft_admin::report::Failure;
 use kraft_client::{Client, ClientOptions, Delays};
 
@@ -182,6 +183,16 @@ impl Target {
         })
     }
 
+    /// That of the local cluster, unless other brokers are named.
+    pub fn local_registry(&self) -> Result<Option<Registry>, Failure> {
+        if !self.named_brokers()?.is_empty() {
+            return Ok(None);
+        }
+        let Some(cluster) = Cluster::load_if_any(&self.dir.dir)? else { return Ok(None) };
+        self.dir.check_that_it_runs()?;
+        cluster.registry(&self.dir.dir, self.access_of_file()?.as_ref(), self.timeout())
+    }
+
     /// For Kafka's tools, which have options of their own.
     pub fn of(
         brokers: Vec<String>,
@@ -203,6 +214,10 @@ impl Target {
 }
 
 impl Dir {
+    pub fn is_named(&self) -> bool {
+        self.is_named
+    }
+
     /// The place for a new cluster. Like `git init`, `kraft up` does not look above.
     pub fn here(&self) -> &Path {
         if self.is_above { Path::new(DEFAULT_DIR) } else { &self.dir }

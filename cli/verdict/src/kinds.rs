@@ -81,6 +81,9 @@ kinds! {
     DeliveryLimit "delivery-limit" Happened,
         "record" "delivered to a share group up to its limit, and never accepted",
         "acknowledge with ACCEPT after processing, and with REJECT what can never succeed";
+    RefusedSchema "refused-schema" Happened,
+        "registration" "of a schema refused by the registry",
+        "change the schema as the subject's level of compatibility allows; 'kraft schemas check' tries a change";
     WeakAcks "weak-acks" AtRisk,
         "record" "written with acks=0 or acks=1, which a failover can lose",
         "set acks=all";
@@ -105,6 +108,12 @@ kinds! {
     AccidentalTopic "accidental-topic" AtRisk,
         "topic" "created automatically, and not both written and read",
         "check the name; create topics explicitly, and set auto.create.topics.enable=false";
+    UnknownSchemaId "unknown-schema-id" AtRisk,
+        "record" "written with a schema id that the registry lacks, which deserializers refuse",
+        "give the serializer this cluster's registry (SCHEMA_REGISTRY_URL), not a mock or another one";
+    UndecodableRecords "undecodable-records" AtRisk,
+        "record" "written to a topic with a subject, and not decodable by a schema",
+        "use the schema registry's serializer in every producer of the topic";
     Incomplete "incomplete" AtRisk,
         "limit" "of the report reached, so it leaves out the findings that need all events",
         "split the test, or use fewer client ids";

@@ -35,6 +35,8 @@ pub struct Observer {
     auto_created: BTreeMap<String, String>,
     /// The topics to which share groups subscribe.
     shared: BTreeMap<String, ()>,
+    /// Counts and the first evidence, by kind, client, and subject or topic.
+    of_schemas: BTreeMap<(Kind, String, String), (i64, String)>,
 }
 
 impl Observer {
@@ -136,6 +138,14 @@ impl Observer {
                 self.recoveries.fault(entry, what);
             }
             Event::Injected(what) => self.recoveries.injected(node, what),
+            Event::SchemaRefused { subject, why } => {
+                self.of_schema((Kind::RefusedSchema, client, subject), 1, why)?
+            }
+            Event::Misfits { topic, count, has_unknown_id, why } => {
+                let kind =
+                    if *has_unknown_id { Kind::UnknownSchemaId } else { Kind::UndecodableRecords };
+                self.of_schema((kind, client, topic), *count, why)?;
+            }
             Event::Gap => self.has_gap = true,
             Event::Question { has_ended: true, .. } => {
                 groups.end();
@@ -149,6 +159,21 @@ impl Observer {
             | Event::Exchange(_)
             | Event::Held { .. }
             | Event::Ended { .. } => {}
+        }
+        Some(())
+    }
+
+    fn of_schema(
+        &mut self,
+        (kind, client, name): (Kind, &str, &str),
+        count: i64,
+        why: &str,
+    ) -> Option<()> {
+        let (all, evidence) =
+            self.room.entry(&mut self.of_schemas, &(kind, client.to_owned(), name.to_owned()))?;
+        *all = all.saturating_add(count);
+        if evidence.is_empty() {
+            *evidence = format!("{name}: {why}");
         }
         Some(())
     }
@@ -306,6 +331,9 @@ impl Observer {
         self.transactions.judge(&mut findings);
         self.connections.judge(&mut findings);
         self.judge_topics(&mut findings);
+        for ((kind, client, _), (count, evidence)) in &self.of_schemas {
+            findings.add(*kind, (client, ""), *count, evidence.clone());
+        }
         findings.add(
             Kind::Incomplete,
             ("", ""),

@@ -220,7 +220,7 @@ fn a_cut_changed_or_foreign_fixture_is_refused_and_leaves_nothing() {
     }
     refuses(b"", "not a tar archive");
     refuses(&changed("fixture.json", "../../escape"), "not a tar archive");
-    refuses(&changed("\"format\": 1", "\"format\": 2"), "it has format 2");
+    refuses(&changed("\"format\": 1", "\"format\": 3"), "it has format 3");
     refuses(&changed("\"offset\": 17", "\"offset\": 18"), "fixture.json was changed");
     refuses(&changed("stays", "slays"), "table/0 are damaged");
     local.run(&["answer", "offset-commit", "billing", "UNKNOWN_MEMBER_ID"]);

@@ -36,6 +36,7 @@ mod report;
 mod restarts;
 mod restore;
 mod run;
+mod schemas;
 mod secrets;
 mod secure;
 mod seed_flow;

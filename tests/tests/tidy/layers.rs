@@ -9,7 +9,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-storage", "kraft-client"],
     &["kraft-base", "kraft-tests"],
     &["kraft-config", "kraft-schemas"],
-    &["kraft-peer", "kraft-protocol"],
+    &["kraft-peer", "kraft-protocol", "kraft-registry"],
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
     &["kraft-node", "kraft-local", "kraft-verdict"],
@@ -23,6 +23,7 @@ const USERS: &[(&str, &[&str])] = &[
     ("kraft-check", &["kraft-commands", "kraft-simulation"]),
     ("kraft-protocol", &["kraft-node", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
+    ("kraft-registry", &["kraft-node", "kraft-fuzz"]),
     ("kraft-tools", &["kraft"]),
     ("kraft-node", &["kraft", "kraft-simulation"]),
     (

@@ -125,7 +125,8 @@ impl<'a> Printer<'a> {
     /// Prints the records below `end`.
     pub async fn print(&mut self, topic: &str, fetched: &Fetched, end: i64) -> Printed {
         if let Some(schemas) = &mut self.schemas {
-            let learnt = self.signals.unless(schemas.learn(fetched)).await.map_err(Stop::Signal);
+            let learnt =
+                self.signals.unless(schemas.learn(&fetched.batches)).await.map_err(Stop::Signal);
             if let Err(stop) = learnt.and_then(|it| it.map_err(Stop::Failed)) {
                 return (Some(fetched.from), Err(stop));
             }

@@ -23,11 +23,17 @@ pub struct Entry {
     pub version: Option<i32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<i32>,
-    #[serde(default)]
+    #[serde(default, alias = "schema_type")]
     pub schema_type: Format,
     #[serde(default, deserialize_with = "or_empty")]
     pub references: Vec<Reference>,
     pub schema: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guid: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<Value>,
+    #[serde(default, alias = "rule_set", skip_serializing_if = "Option::is_none")]
+    pub rule_set: Option<Value>,
 }
 
 fn or_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> {
@@ -97,6 +103,67 @@ impl Registry {
             &format!("cannot read the schema {id}"),
         )
         .await
+    }
+
+    /// Whether it has no subjects, not even softly deleted ones.
+    pub async fn is_empty(&self) -> Result<bool, Failure> {
+        let any = self.call::<Vec<String>>(
+            "GET",
+            "/subjects?deleted=true&limit=1",
+            None,
+            "cannot list the subjects",
+        );
+        Ok(any.await?.is_none_or(|it| it.is_empty()))
+    }
+
+    /// The subjects and versions with this id, also softly deleted ones.
+    pub async fn places(&self, id: SchemaId) -> Result<Vec<(String, i32)>, Failure> {
+        let failed = format!("cannot find the subjects of the schema {id}");
+        let list = async |path: String| {
+            self.call::<Vec<Value>>("GET", &path, None, &failed)
+                .await
+                .map(Option::unwrap_or_default)
+        };
+        let number = match id {
+            SchemaId::Number(number) => Some(number.into()),
+            SchemaId::Guid(_) => list(format!("/schemas/guids/{id}/ids"))
+                .await?
+                .first()
+                .and_then(|it| it["id"].as_i64()),
+        };
+        let Some(number) = number else { return Ok(Vec::new()) };
+        let place = |it: &Value| {
+            Some((it["subject"].as_str()?.to_owned(), it["version"].as_i64()?.try_into().ok()?))
+        };
+        Ok(list(format!("/schemas/ids/{number}/versions?deleted=true"))
+            .await?
+            .iter()
+            .filter_map(place)
+            .collect())
+    }
+
+    /// Registers an entry of another registry with its id and its version. Its subject is in the mode IMPORT meanwhile.
+    pub async fn import(&self, entry: &Entry) -> Result<(), Failure> {
+        let Entry {
+            id, version, schema_type, references, schema, guid, metadata, rule_set, ..
+        } = entry;
+        let subject = entry.subject.as_deref().unwrap_or_default();
+        let failed =
+            format!("cannot give the id {} to its schema in '{subject}'", id.unwrap_or_default());
+        let call = async |method, path: &str, body: Option<&Value>| {
+            self.call::<Value>(method, path, body, &failed).await
+        };
+        let mode = format!("/mode/{}?force=true", encode(subject));
+        let before = call("GET", &mode, None).await?;
+        call("PUT", &mode, Some(&json!({"mode": "IMPORT"}))).await?;
+        let body = json!({
+            "id": id, "version": version, "guid": guid, "schemaType": schema_type, "schema": schema,
+            "references": references, "metadata": metadata, "ruleSet": rule_set,
+        });
+        let imported = call("POST", &format!("{}/versions", path_of(subject)), Some(&body)).await;
+        let restored =
+            call(if before.is_some() { "PUT" } else { "DELETE" }, &mode, before.as_ref()).await;
+        imported.and(restored).map(drop)
     }
 
     /// That of the subject, or else the registry's.

@@ -26,6 +26,8 @@ pub struct Registry {
     /// The first that answers counts.
     servers: Arc<[Server]>,
     timeout: Duration,
+    /// Nobody has named it, so records that it cannot decode are no reason to fail.
+    is_optional: bool,
 }
 
 struct Server {
@@ -161,7 +163,22 @@ impl Registry {
                 Failure::usage("cannot use the URL of the schema registry").because(why)
             })?,
             timeout,
+            is_optional: false,
         })
+    }
+
+    #[must_use]
+    pub fn optional(self) -> Registry {
+        Registry { is_optional: true, ..self }
+    }
+
+    #[must_use]
+    pub fn required(self) -> Registry {
+        Registry { is_optional: false, ..self }
+    }
+
+    pub fn is_optional(&self) -> bool {
+        self.is_optional
     }
 
     /// `None` if the registry has no such subject, version or schema. `failed` begins the report of any other failure.

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_client::Fetched;
-use kraft_records::Record;
+use kraft_records::{BatchView, Record};
 use kraft_schemas::Schema;
-use kraft_schemas::wire::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER};
+use kraft_schemas::wire::{Framed, SchemaId};
 
 use super::http::Registry;
 use crate::report::Failure;
@@ -15,9 +14,19 @@ const UNKNOWN: usize = 1_000;
 
 pub struct Schemas {
     registry: Registry,
-    /// Or the reason why there is none.
-    known: BTreeMap<SchemaId, Result<Schema, String>>,
+    known: BTreeMap<SchemaId, Known>,
     unknown: usize,
+    /// The last answer was [`Known::NoId`].
+    is_unused: bool,
+}
+
+enum Known {
+    Schema(Schema),
+    /// With the reason.
+    Unusable(String),
+    Missing,
+    /// An optional registry has no schemas at all, so these are bytes of another kind.
+    NoId,
 }
 
 /// A key or a value that names a schema.
@@ -28,21 +37,28 @@ pub struct Decoded {
 }
 
 /// Its key and its value.
-fn framed<'a>(record: &Record<'a>) -> [Option<Framed<'a>>; 2] {
-    [(record.key, KEY_HEADER), (record.value, VALUE_HEADER)].map(|(bytes, name)| {
-        Framed::of(bytes?, record.headers().filter(|it| it.0 == name).last().and_then(|it| it.1))
-    })
+pub fn framed<'a>(record: &Record<'a>) -> [Option<Framed<'a>>; 2] {
+    Framed::of_record([record.key, record.value], record.headers())
 }
 
 impl Schemas {
     pub fn of(registry: Registry) -> Schemas {
-        Schemas { registry, known: BTreeMap::new(), unknown: 0 }
+        Schemas { registry, known: BTreeMap::new(), unknown: 0, is_unused: false }
     }
 
-    /// Asks for the schemas that these records name. It fails if the registry does.
-    pub async fn learn(&mut self, fetched: &Fetched) -> Result<(), Failure> {
+    pub fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
+    /// Those that records have named, and whether the registry has them.
+    pub fn ids(&self) -> impl Iterator<Item = (SchemaId, bool)> {
+        self.known.iter().map(|(id, it)| (*id, !matches!(it, Known::Missing | Known::NoId)))
+    }
+
+    /// Asks for the schemas that these records name. It fails if the registry does, unless that is optional.
+    pub async fn learn(&mut self, batches: &[BatchView]) -> Result<(), Failure> {
         let (mut new, mut scratch) = (BTreeSet::new(), Vec::new());
-        for batch in &fetched.batches {
+        for batch in batches.iter().filter(|it| !it.header.is_control()) {
             // Whoever reads the records reports damage.
             let _ = batch.for_each_record(&mut scratch, |record| {
                 new.extend(
@@ -58,32 +74,57 @@ impl Schemas {
             if self.unknown >= UNKNOWN {
                 break;
             }
-            let schema = match self.registry.by_id(id).await? {
-                Some(entry) => self
-                    .registry
-                    .parsed(&entry)
-                    .await?
-                    .map_err(|why| format!("its schema cannot be parsed: {why}")),
-                None => Err("the registry has no schema with this id".to_owned()),
+            let known = match self.ask(id).await {
+                Err(failure) if self.registry.is_optional() => {
+                    // Each further question could take as long.
+                    self.unknown = UNKNOWN;
+                    Known::Unusable(failure.reason().to_owned())
+                }
+                known => known?,
             };
-            self.unknown += usize::from(schema.is_err());
-            self.known.insert(id, schema);
+            self.is_unused = matches!(known, Known::NoId);
+            self.unknown += usize::from(!matches!(known, Known::Schema(_)));
+            self.known.insert(id, known);
         }
         Ok(())
     }
 
+    async fn ask(&self, id: SchemaId) -> Result<Known, Failure> {
+        Ok(match self.registry.by_id(id).await? {
+            Some(entry) => match self.registry.parsed(&entry).await? {
+                Ok(schema) => Known::Schema(schema),
+                Err(why) => Known::Unusable(format!("its schema cannot be parsed: {why}")),
+            },
+            None if self.registry.is_optional() && self.registry.is_empty().await? => Known::NoId,
+            None => Known::Missing,
+        })
+    }
+
+    /// After [`learn`](Self::learn). The error says why there is none.
+    pub fn schema(&self, framed: &Framed<'_>) -> Result<&Schema, String> {
+        match self.known.get(&framed.id) {
+            Some(Known::Schema(schema)) => Ok(schema),
+            Some(Known::Unusable(why)) => Err(why.clone()),
+            Some(Known::Missing | Known::NoId) => {
+                Err("the registry has no schema with this id".to_owned())
+            }
+            None => Err(format!(
+                "the registry has failed or lacked {UNKNOWN} ids, and is not asked any more"
+            )),
+        }
+    }
+
     /// Its key and its value, after [`learn`](Self::learn).
     pub fn decode(&self, record: &Record<'_>) -> [Option<Decoded>; 2] {
+        let has_id = |it: &Framed<'_>| {
+            self.known.get(&it.id).map_or(!self.is_unused, |it| !matches!(it, Known::NoId))
+        };
         let decoded = |framed: Framed<'_>| {
-            let json = match self.known.get(&framed.id) {
-                Some(Ok(schema)) => schema.decode(&framed).map_err(|why| why.to_string()),
-                Some(Err(why)) => Err(why.clone()),
-                None => {
-                    Err(format!("the registry has lacked {UNKNOWN} ids, and is not asked any more"))
-                }
-            };
+            let json = self
+                .schema(&framed)
+                .and_then(|it| it.decode(&framed).map_err(|why| why.to_string()));
             Decoded { id: framed.id, json }
         };
-        framed(record).map(|it| it.map(decoded))
+        framed(record).map(|it| it.filter(has_id).map(decoded))
     }
 }

@@ -32,14 +32,15 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Print the records of topics, a line each
 ///
-/// Without options it prints new records until Ctrl-C. Values are raw bytes. A member of a group commits
+/// Without options it prints new records until Ctrl-C.  A member of a group commits
 /// what it has printed and leaves, also at SIGTERM and when its output is closed.
 ///
 /// JSON, a line for each record: {topic, partition, offset, timestamp_ms, headers: [[key, value]],
 /// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'. If
 /// a header is no text, 'headers_hex' has all headers again. 'kraft produce --json' reads these lines.
 ///
-/// With --schema-registry it prints Avro, Protobuf and JSON Schema as plain JSON. Its own JSON then also has
+/// It prints Avro, Protobuf and JSON Schema as plain JSON, by the local cluster's registry or that of --schema-registry.
+/// Other values are raw bytes. Its own JSON then also has
 /// value_schema_id, and value_decoded or value_error; likewise for the key.
 #[derive(Debug, clap::Args)]
 pub struct ConsumeArgs {
@@ -79,6 +80,9 @@ pub struct ConsumeArgs {
     isolation_level: IsolationLevel,
     #[command(flatten)]
     format: LineFormat,
+    /// Print the bytes of records with a schema, and not their JSON
+    #[arg(long, conflicts_with = "schema_registry")]
+    raw: bool,
     #[command(flatten)]
     registry: RegistryArgs,
     #[command(flatten)]
@@ -103,8 +107,10 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     if args.offset.contains(&Begin::Json) {
         line.output = Format::Json;
     }
-    let (schemas, mut reported) =
-        (args.registry.named(&args.target)?.map(Schemas::of), BTreeSet::new());
+    let (schemas, mut reported) = (
+        args.registry.of_records(&args.target)?.filter(|_| !args.raw).map(Schemas::of),
+        BTreeSet::new(),
+    );
     let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
         has_printed.set(true);
         let decoded = origin.schemas.map(|it| it.decode(record)).unwrap_or_default();

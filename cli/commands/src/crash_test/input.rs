@@ -139,7 +139,14 @@ impl Input {
         let running =
             Ephemeral::start(&this_binary()?, NewCluster::of(Shape::Combined(1)), false).await?;
         let options = running.cluster.client_options();
-        let loaded = fixture::load(options.clone(), file, false, std::future::pending()).await?;
+        let loaded = fixture::load(
+            options.clone(),
+            crate::schemas::own_registry(&running.dir, &running.cluster)?,
+            file,
+            false,
+            std::future::pending(),
+        )
+        .await?;
         let (client, mut all) = (Client::new(options), Vec::new());
         for topic in loaded.topics.iter().filter(|it| !outputs.contains(&it.name) && it.records > 0)
         {

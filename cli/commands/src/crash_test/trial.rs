@@ -82,6 +82,7 @@ impl<'a> Trial<'a> {
             [("KRAFT_DIR", &dir), ("KRAFT_SCRATCH", &scratch)]
                 .map(|(name, path)| (name, path.display().to_string())),
         );
+        variables.extend(cluster.cluster.registry_variables(&dir));
         let environment = Environment { dir, variables, limit: 2 * args.patience };
         if let Some(reset) = &args.reset {
             let printed = environment.shell("--reset", reset)?.wait().await?;

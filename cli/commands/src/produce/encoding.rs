@@ -14,7 +14,7 @@ use crate::schemas::{RegistryArgs, of_subject};
 #[derive(Debug, clap::Args)]
 pub(super) struct SchemaArgs {
     /// Each value is plain JSON, and is written with this schema: a subject's latest one, or a file, which is registered
-    /// as TOPIC-value. The registry may also be that of SCHEMA_REGISTRY_URL
+    /// as TOPIC-value. The registry is that of --schema-registry, of SCHEMA_REGISTRY_URL, or the local cluster's
     #[arg(long, value_name = "FILE|SUBJECT")]
     schema: Option<String>,
     /// The same for keys, with TOPIC-key
@@ -41,7 +41,7 @@ struct Part {
     message: Option<String>,
 }
 
-pub(super) struct Encoder {
+pub(crate) struct Encoder {
     /// Of the key and of the value.
     parts: [Option<Part>; 2],
     random: fastrand::Rng,
@@ -93,12 +93,32 @@ async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, 
 }
 
 impl Encoder {
+    /// With the files of keys and of values, which are registered for the topic. Without a registry it only serves to
+    /// check records.
+    pub(crate) async fn of_files(
+        registry: Option<&Registry>,
+        topic: &str,
+        files: [Option<SchemaFile>; 2],
+    ) -> Result<Encoder, Failure> {
+        let mut parts = [None, None];
+        for ((part, name), file) in parts.iter_mut().zip(["key", "value"]).zip(files) {
+            let Some(file) = file else { continue };
+            let id = match registry {
+                Some(registry) => registry.register(&format!("{topic}-{name}"), &file).await?.id,
+                None => None,
+            };
+            *part =
+                Some(Part { name, id: id.unwrap_or_default(), schema: file.schema, message: None });
+        }
+        Ok(Encoder { parts, random: fastrand::Rng::new() })
+    }
+
     pub(super) fn has_schema_of_values(&self) -> bool {
         self.parts[1].is_some()
     }
 
     /// Null stays null. The error names the line and the field.
-    pub(super) fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
+    pub(crate) fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
         for (part, bytes) in self.parts.iter().zip([&mut record.key, &mut record.value]) {
             let (Some(Part { name, id, schema, message }), Some(bytes)) = (part, bytes) else {
                 continue;

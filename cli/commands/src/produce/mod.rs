@@ -1,6 +1,6 @@
 //! `kraft produce`: lines, JSON or CSV as records.
 
-mod encoding;
+pub(crate) mod encoding;
 mod writer;
 
 use std::path::PathBuf;

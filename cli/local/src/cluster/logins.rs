@@ -31,6 +31,11 @@ fn profiles(dir: &Path, user: &str) -> [PathBuf; 2] {
     ["properties", "conf"].map(|kind| secure::dir(dir).join(format!("{user}.{kind}")))
 }
 
+/// `None` for a cluster of a release without logins.
+pub(super) fn of_admin(dir: &Path) -> Option<Access> {
+    Access::read(&profiles(dir, ADMIN)[0]).ok()
+}
+
 /// Chooses the passwords, and writes them into the profiles.
 pub(super) fn save_profiles(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     let bootstrap = cluster.login_bootstrap().join(",");

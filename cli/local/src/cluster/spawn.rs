@@ -2,6 +2,8 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom};
+use std::net::TcpListener;
+use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -27,6 +29,8 @@ pub struct Options {
     pub set: Vec<String>,
     /// The port of the live page.
     pub page: Option<u16>,
+    /// That of the schema registry. 0: any.
+    pub registry: u16,
 }
 
 impl Options {
@@ -65,7 +69,11 @@ pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
 }
 
 /// Starts a node in a process group of its own: Ctrl-C at the terminal reaches the supervisor only.
-pub(super) fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
+pub(super) fn spawn(
+    options: &Options,
+    node: &Node,
+    registry: &TcpListener,
+) -> Result<Child, Failure> {
     let failed = || format!("cannot start node {}", node.id);
     let path = node.log(&options.dir);
     let log = OpenOptions::new().create(true).append(true).open(&path).doing(failed)?;
@@ -82,7 +90,11 @@ pub(super) fn spawn(options: &Options, node: &Node) -> Result<Child, Failure> {
         command.arg("--metrics-address").arg(metrics);
     }
     options.pass_settings(&mut command);
-    command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
+    command.stdin(Stdio::null());
+    if node.broker_port.is_some() {
+        command.arg("--registry-socket").stdin(OwnedFd::from(registry.try_clone().doing(failed)?));
+    }
+    command.stdout(log).stderr(errors).process_group(0);
     command.spawn().doing(failed)
 }
 

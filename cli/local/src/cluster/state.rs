@@ -24,6 +24,9 @@ pub struct SupervisorState {
     /// The port of the live page.
     #[serde(default)]
     pub page: Option<u16>,
+    /// The port of the schema registry.
+    #[serde(default)]
+    pub registry: Option<u16>,
     pub nodes: Vec<NodeState>,
 }
 
@@ -74,6 +77,7 @@ impl SupervisorState {
         SupervisorState {
             supervisor: Some(supervisor),
             page: None,
+            registry: None,
             nodes: cluster.nodes.iter().map(NodeState::new).collect(),
         }
     }

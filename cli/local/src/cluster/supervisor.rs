@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::fs::{File, OpenOptions};
+use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, ExitStatus};
@@ -66,6 +67,8 @@ struct Supervisor<'a> {
     is_saved: bool,
     is_stopping: bool,
     watcher: &'a mut dyn FnMut(&SupervisorState, Notice),
+    /// All brokers accept from it.
+    registry: TcpListener,
     _lock: File,
 }
 
@@ -97,7 +100,8 @@ pub async fn supervise(
     };
     let lock = lock(&options.dir)?;
     let mut state = SupervisorState::new(ProcessId::of(std::process::id()), cluster);
-    state.page = options.page;
+    let (registry, port) = super::registry::bind(cluster, options.registry)?;
+    (state.page, state.registry) = (options.page, Some(port));
     let count = cluster.nodes.len();
     let mut supervisor = Supervisor {
         options,
@@ -108,6 +112,7 @@ pub async fn supervise(
         is_saved: true,
         is_stopping: false,
         watcher,
+        registry,
         _lock: lock,
     };
     let result = supervisor.run(&mut signals).await;
@@ -186,7 +191,7 @@ impl Supervisor<'_> {
 
     fn start(&mut self, index: usize) -> Result<(), Failure> {
         let node = &self.cluster.nodes[index];
-        let child = spawn(self.options, node)?;
+        let child = spawn(self.options, node, &self.registry)?;
         let process = ProcessId::of(child.id());
         let state = &mut self.state.nodes[index];
         state.process = Some(process);

@@ -11,7 +11,7 @@ fn sleeping_cluster(dir: &Path) -> (Cluster, Options) {
     let shape = crate::cluster::Shape::Combined(1);
     let new = crate::cluster::NewCluster::of(shape);
     let cluster = crate::cluster::create(&dir, new);
-    let options = Options { dir, program, restart: true, set: vec![], page: None };
+    let options = Options { dir, program, restart: true, set: vec![], page: None, registry: 0 };
     (cluster.expect("the directory is empty"), options)
 }
 

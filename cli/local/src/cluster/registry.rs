@@ -1,0 +1,97 @@
+//! The one address of a cluster's schema registry.
+//!
+//! The supervisor binds the socket, and all brokers accept from it. So a broker that is killed or paused takes no new
+//! connection, and none is refused while a broker starts again.
+
+use std::env;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
+use std::time::Duration;
+
+use kraft_admin::access::{Access, properties};
+use kraft_admin::registry::Registry;
+use kraft_admin::report::{Context, Failure};
+
+use super::layout::{Cluster, Node};
+use super::ports::{Ports, in_use_by};
+use super::state::SupervisorState;
+use super::{logins, secure};
+
+/// Not 8081, which a registry beside kraft may want.
+const DEFAULT_PORT: u16 = 9_081;
+
+/// The names under which applications look for their registry.
+pub const REGISTRY_VARIABLES: [&str; 2] =
+    ["SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL"];
+
+/// The port for the next start: `given`, which must be free, or that of the last start.
+pub fn registry_port(
+    cluster: &Cluster,
+    given: Option<u16>,
+    last: Option<u16>,
+    wants_any: bool,
+) -> Result<u16, Failure> {
+    let ports = Ports::apart_from(cluster.nodes.iter().flat_map(Node::ports));
+    let wanted = given.or(last).unwrap_or(if wants_any { 0 } else { DEFAULT_PORT });
+    match (wanted == 0 || ports.is_free(wanted), given) {
+        (true, _) => Ok(wanted),
+        (false, None) => Ok(0),
+        (false, Some(_)) => Err(Failure::new("cannot serve the schema registry")
+            .because(in_use_by(wanted))
+            .next("stop that process, or choose another --schema-registry-port")),
+    }
+}
+
+/// Any free port, if another process has taken `port` meanwhile.
+pub(super) fn bind(cluster: &Cluster, port: u16) -> Result<(TcpListener, u16), Failure> {
+    let host = if cluster.host.is_some() { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
+    let socket = TcpListener::bind((host, port)).or_else(|_| TcpListener::bind((host, 0)));
+    let bound = socket.and_then(|socket| socket.local_addr().map(|at| (socket, at.port())));
+    bound.doing(|| "cannot listen for the schema registry".to_owned())
+}
+
+impl Cluster {
+    /// `None` unless it runs, with brokers. `host` is this machine's name for the client.
+    pub fn registry_url_for(&self, dir: &Path, host: &str) -> Option<String> {
+        let state = SupervisorState::load(dir).ok()?;
+        let port = state.running().and(self.brokers().next()).and(state.registry)?;
+        Some(format!("{}://{host}:{port}", if self.secure { "https" } else { "http" }))
+    }
+
+    pub fn registry_url(&self, dir: &Path) -> Option<String> {
+        self.registry_url_for(dir, "127.0.0.1")
+    }
+
+    /// For kraft's own commands. In a secure cluster they log in as `user` does with SASL, or else as the super user.
+    pub fn registry(
+        &self,
+        dir: &Path,
+        user: Option<&Access>,
+        timeout: Duration,
+    ) -> Result<Option<Registry>, Failure> {
+        let Some(url) = self.registry_url(dir) else { return Ok(None) };
+        let mut all = Vec::new();
+        if self.secure {
+            let of_tls = properties(&secure::client_properties(dir))?.into_iter();
+            all.extend(of_tls.map(|(key, value)| (format!("schema.registry.{key}"), value)));
+            let admin = logins::of_admin(dir);
+            all.extend(
+                user.and_then(Access::login).or(admin.as_ref().and_then(Access::login)).map(|it| {
+                    let password = String::from_utf8_lossy(it.password.expose());
+                    ("basic.auth.user.info".to_owned(), format!("{}:{password}", it.user))
+                }),
+            );
+        }
+        Registry::at(&url, &all, timeout).map(Some)
+    }
+
+    /// For an application. None if its user has set one, and so has a registry of their own.
+    pub fn registry_variables(&self, dir: &Path) -> Vec<(&'static str, String)> {
+        // That of a `kraft run` around this one.
+        let outer = env::var_os("KRAFT_DIR")
+            .and_then(|dir| Cluster::load(dir.as_ref()).ok()?.registry_url(dir.as_ref()));
+        let is_set = |name: &&str| env::var(name).is_ok_and(|it| Some(it) != outer);
+        let url = self.registry_url(dir).filter(|_| !REGISTRY_VARIABLES.iter().any(is_set));
+        url.into_iter().flat_map(|url| REGISTRY_VARIABLES.map(|name| (name, url.clone()))).collect()
+    }
+}
