@@ -2,6 +2,7 @@
 //! stand-in for Docker use [`serve`].
 
 mod logins;
+pub mod percent;
 mod routes;
 mod service;
 

@@ -19,6 +19,7 @@ pub mod mailbox;
 pub mod partitions;
 pub mod quorum_view;
 pub mod rarely;
+pub mod registry;
 pub mod reload;
 pub mod secure;
 pub mod shares;

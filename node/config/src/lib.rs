@@ -24,6 +24,7 @@ mod load;
 mod peer_listeners;
 mod properties;
 mod reader;
+mod registry;
 mod sasl;
 mod secrets;
 mod source;
@@ -54,6 +55,7 @@ pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
 pub use peer_listeners::PeerListener;
 pub use properties::{parse_properties, read as read_properties};
+pub use registry::RegistryConfig;
 pub use sasl::OwnLogin;
 pub use secrets::HIDDEN;
 pub use secrets::is_secret;
@@ -168,6 +170,7 @@ pub struct NodeConfig {
     pub faults: Option<PathBuf>,
     /// Where the node writes the address of its metrics. No key sets it: only `kraft up` does.
     pub metrics_address_file: Option<PathBuf>,
+    pub registry: RegistryConfig,
     /// `trace.dir` and its limits, if the machines are recorded.
     pub trace: Option<TraceConfig>,
     /// The defaults of topic settings by their topic-level names (`retention.ms`,

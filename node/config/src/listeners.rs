@@ -14,7 +14,7 @@ use super::tls::{self, ListenerTls, PeerTls};
 use super::{Roles, Voter};
 
 /// Why a listener that other hosts can reach is refused.
-const EXPOSED: &str = "other hosts could reach this without encryption; bind a loopback address (127.0.0.1, [::1], \
+pub(super) const EXPOSED: &str = "other hosts could reach this without encryption; bind a loopback address (127.0.0.1, [::1], \
      localhost), or set allow.plaintext=true";
 
 /// The listeners of a node with these roles.

@@ -86,6 +86,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
     let listeners = listeners::read(reader, roles);
     listeners.check_hosts(reader, &voters, &bootstrap_servers);
     let access = access::read(reader);
+    let registry = super::registry::read(reader, &listeners);
     let peer_listeners = peer_listeners::read(reader, roles, &listeners, access.as_ref());
     // Their present values are read while the node runs.
     kraft_model::metadata::config::node_keys()
@@ -170,6 +171,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         open_files: reader.count("open.files"),
         faults: None,
         metrics_address_file: None,
+        registry,
         trace: trace(reader),
         audit: access::audit(reader),
         topic_defaults: topic_defaults(reader),

@@ -1,6 +1,8 @@
 //! What the configuration of a topic requires of produced batches.
 
-use kraft_model::metadata::config::{INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE};
+use kraft_model::metadata::config::{
+    INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, VALUE_VALIDATION, parse_bool,
+};
 use kraft_records::{Codec, Compression};
 
 /// The rules of a topic's configuration for clients' batches.
@@ -17,6 +19,8 @@ pub struct TopicRules {
     pub compression: Option<Compression>,
     /// M1
     pub is_mirror: bool,
+    /// Whether keys, and values, must fit a registered schema.
+    pub needs_schemas: [bool; 2],
 }
 
 impl TopicRules {
@@ -36,6 +40,8 @@ impl TopicRules {
                 .parse()
                 .unwrap_or(number("segment.bytes")),
             is_mirror: !text(MIRROR_SOURCE.name).is_empty(),
+            needs_schemas: [KEY_VALIDATION, VALUE_VALIDATION]
+                .map(|key| parse_bool(&text(key.name)) == Some(true)),
             is_compacted: text("cleanup.policy").contains("compact"),
             has_append_time: text("message.timestamp.type") == "LogAppendTime",
             before_max_ms: number("message.timestamp.before.max.ms"),

@@ -4,6 +4,7 @@ use std::future::ready;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
@@ -14,6 +15,7 @@ use kraft_base::partitions::{
     ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::registry::{Checked, Misfit};
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::group::GroupService;
@@ -142,6 +144,16 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>>;
+
+    /// The keys and values of a batch for this topic that fit no schema of the registry.
+    fn misfits(
+        &self,
+        _topic: &str,
+        _batch: Bytes,
+        _: Checked,
+    ) -> LocalBoxFuture<'static, Result<Vec<Misfit>, ErrorCode>> {
+        Box::pin(ready(Ok(Vec::new())))
+    }
 
     /// This broker's share sessions and share partitions.
     fn shares(&self) -> Option<&Shares> {

@@ -12,6 +12,7 @@ use kraft_model::{
 use serde::{Deserialize, Serialize};
 
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
 use kraft_base::shares::AtLeader;
 use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
@@ -48,7 +49,7 @@ pub enum Message {
         id: u64,
         found: Vec<(TopicPartition, Offset)>,
     },
-    /// A question about transactions or share groups. The response is [`Message::TransactionAnswer`].
+    /// A question about transactions, share groups or schemas. The response is [`Message::TransactionAnswer`].
     Transaction {
         id: u64,
         question: TransactionQuestion,
@@ -100,6 +101,10 @@ impl Message {
                     | TransactionAnswer::Standings(_),
                 ..
             } => FormatLevel::SHARE_GROUPS,
+            Message::Transaction { question: TransactionQuestion::Registry(_), .. }
+            | Message::TransactionAnswer { answer: TransactionAnswer::Registry(_), .. } => {
+                FormatLevel::PEER_LOGINS
+            }
             Message::Quorum(_)
             | Message::ReplicaFetch(_)
             | Message::ReplicaFetched(_)
@@ -248,7 +253,7 @@ impl<B> Repair<B> {
     }
 }
 
-/// The questions that brokers ask each other about transactions and share groups.
+/// The questions that brokers ask each other about transactions, share groups and schemas.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TransactionQuestion {
     /// For the coordinator of this partition of `__transaction_state`.
@@ -262,6 +267,7 @@ pub enum TransactionQuestion {
         group: String,
         question: ShareQuestion,
     },
+    Registry(RegistryQuestion),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -284,6 +290,7 @@ pub enum TransactionAnswer {
     Stored(Result<(), ErrorCode>),
     /// Partitions that the sender does not lead are missing.
     Standings(Vec<AtLeader>),
+    Registry(RegistryAnswer),
 }
 
 /// A transaction has ended, and this partition needs its marker (T24).

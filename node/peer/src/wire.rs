@@ -1,6 +1,7 @@
 //! Encodes messages as frames: record batches are replaced by an index, and follow as attachments.
 
 use bytes::{Bytes, BytesMut};
+use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
 use kraft_model::metadata::{Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica;
@@ -67,10 +68,12 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
         Message::HighWatermarksFound { id, found } => {
             Outgoing::new(FrameKind::HighWatermarksFound, &(id, found), attachments)
         }
-        Message::Transaction { id, question } => {
+        Message::Transaction { id, mut question } => {
+            attachments.extend(body_of_question(&mut question).map(std::mem::take));
             Outgoing::new(FrameKind::Transaction, &(id, question), attachments)
         }
-        Message::TransactionAnswer { id, answer } => {
+        Message::TransactionAnswer { id, mut answer } => {
+            attachments.extend(body_of_answer(&mut answer).map(std::mem::take));
             Outgoing::new(FrameKind::TransactionAnswer, &(id, answer), attachments)
         }
         Message::DescribeQuorum { id } => {
@@ -132,11 +135,11 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
             Ok(Message::HighWatermarksFound { id, found })
         }
         FrameKind::Transaction => {
-            let (id, question) = plain::<(u64, TransactionQuestion)>(frame)?;
+            let (id, question) = with_body(frame, body_of_question)?;
             Ok(Message::Transaction { id, question })
         }
         FrameKind::TransactionAnswer => {
-            let (id, answer) = plain::<(u64, TransactionAnswer)>(frame)?;
+            let (id, answer) = with_body(frame, body_of_answer)?;
             Ok(Message::TransactionAnswer { id, answer })
         }
         FrameKind::DescribeQuorum => plain(frame).map(|id| Message::DescribeQuorum { id }),
@@ -174,6 +177,30 @@ fn repair(frame: &Incoming) -> Result<Message, FrameError> {
 pub(super) fn plain<T: serde::de::DeserializeOwned>(frame: &Incoming) -> Result<T, FrameError> {
     let (body, attachments) = frame.read()?;
     Attachments::new(attachments).done(body)
+}
+
+/// The body of HTTP, which can be larger than a frame's header may be.
+fn body_of_question(question: &mut TransactionQuestion) -> Option<&mut Bytes> {
+    let TransactionQuestion::Registry(RegistryQuestion::Forward(it)) = question else {
+        return None;
+    };
+    Some(&mut it.body)
+}
+
+fn body_of_answer(answer: &mut TransactionAnswer) -> Option<&mut Bytes> {
+    let TransactionAnswer::Registry(RegistryAnswer::Response(Ok(it))) = answer else { return None };
+    Some(&mut it.body)
+}
+
+fn with_body<T: serde::de::DeserializeOwned + serde::Serialize>(
+    frame: &Incoming,
+    body_of: fn(&mut T) -> Option<&mut Bytes>,
+) -> Result<(u64, T), FrameError> {
+    let ((id, mut content), mut attachments) = frame.read::<(u64, T)>()?;
+    if let Some(body) = body_of(&mut content) {
+        *body = attachments.pop().unwrap_or_default();
+    }
+    Attachments::new(attachments).done((id, content))
 }
 
 /// Moves records to the attachments. No records and an empty batch are the same to a receiver.

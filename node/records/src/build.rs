@@ -209,7 +209,7 @@ fn field_size(field: Option<&[u8]>) -> usize {
     }
 }
 
-fn put_field(out: &mut BytesMut, field: Option<&[u8]>) {
+pub(super) fn put_field(out: &mut BytesMut, field: Option<&[u8]>) {
     match field {
         Some(bytes) => {
             varint::put(out, bytes.len() as i64);

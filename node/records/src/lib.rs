@@ -34,5 +34,5 @@ pub use codec::{Codec, Compression, InflateError, UnknownCodec};
 pub use inspect::{Fault, Inspection, Reason, RecordRules, Refused};
 pub use read::{MAX_INFLATED, RecordError, RecordReader, USUAL_INFLATED, records, values};
 pub use record::Record;
-pub use retain::Retained;
+pub use retain::{Retained, Rewritten};
 pub use view::{BatchIter, BatchView};

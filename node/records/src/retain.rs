@@ -5,6 +5,7 @@ use bytes::{BufMut, BytesMut};
 use kraft_model::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use super::batch::{CRC_FROM, HEADER, LENGTH_END, RecordBatch, TRANSACTIONAL};
+use super::build::put_field;
 use super::codec::{Codec, Compression};
 use super::read::{MAX_INFLATED, RecordError, RecordReader, Step};
 use super::record::Record;
@@ -21,6 +22,14 @@ pub enum Retained {
     /// The batch with the other records.
     Some(Vec<u8>),
     None,
+}
+
+/// The new contents of a record.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Rewritten {
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
+    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
 /// Records of a batch, not compressed.
@@ -154,6 +163,34 @@ impl RecordBatch {
     ) -> Result<Vec<u8>, RecordError> {
         let all = self.collect(bytes, scratch, &mut |_| true)?;
         self.pack(&all, compression)
+    }
+
+    /// The batch at the start of `bytes`, whose header this is, with other contents. Offsets and times stay.
+    ///
+    /// # Errors
+    /// If the records cannot be read or compressed again.
+    pub fn rewrite(
+        &self,
+        bytes: &[u8],
+        scratch: &mut Vec<u8>,
+        mut change: impl FnMut(&Record<'_>) -> Rewritten,
+    ) -> Result<Vec<u8>, RecordError> {
+        let mut records = BytesMut::new();
+        let all = self.collect(bytes, scratch, &mut |record| {
+            let (Rewritten { key, value, headers }, mut body) =
+                (change(record), BytesMut::from(&[0][..]));
+            varint::put(&mut body, record.timestamp_ms.wrapping_sub(self.base_timestamp));
+            varint::put(&mut body, record.offset.since(self.base));
+            [key, value].iter().for_each(|it| put_field(&mut body, it.as_deref()));
+            varint::put(&mut body, headers.len() as i64);
+            for (name, value) in headers {
+                [Some(name), value].iter().for_each(|it| put_field(&mut body, it.as_deref()));
+            }
+            varint::put(&mut records, body.len() as i64);
+            records.put_slice(&body);
+            true
+        })?;
+        self.pack(&Collected { bytes: records, ..all }, self.codec()?.into())
     }
 
     fn collect(

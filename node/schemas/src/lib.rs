@@ -15,6 +15,7 @@ mod compatibility;
 mod import;
 mod json;
 mod json_schema;
+mod leaves;
 mod limits;
 mod problem;
 mod protobuf;
@@ -27,6 +28,7 @@ pub mod wire;
 
 pub use compatibility::Level;
 pub use import::Import;
+pub use leaves::{Leaf, Replace, replace_leaves};
 pub use limits::SCHEMA_BYTES;
 pub use problem::Problem;
 pub use schema::{Format, Schema};

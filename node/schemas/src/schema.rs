@@ -6,6 +6,7 @@ use crate::avro::Avro;
 use crate::import::Import;
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
+use crate::leaves::{Replace, replaced};
 use crate::limits::SCHEMA_BYTES;
 use crate::problem::{Problem, wrong};
 use crate::protobuf::Protobuf;
@@ -77,6 +78,51 @@ impl Schema {
         }
     }
 
+    /// [`printed`](Self::printed), and for Avro with the types of its imports.
+    pub fn inlined(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.inlined().to_string(),
+            _ => self.printed(),
+        }
+    }
+
+    /// One text for schemas that differ only in their spelling. Messages, and Avro's fields, keep their order.
+    pub fn normalized(&self) -> Result<String, Problem> {
+        Ok(match &self.0 {
+            Parsed::Avro(schema) => schema.normalized()?.to_string(),
+            Parsed::Protobuf(schema) => schema.normalized().printed(),
+            Parsed::Json(schema) => schema.written.clone().sorted().to_string(),
+        })
+    }
+
+    /// Protobuf's `FileDescriptorProto` in Base64, or else the printed text.
+    pub fn serialized(&self) -> String {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.serialized(),
+            _ => self.printed(),
+        }
+    }
+
+    /// Whether its record, its object or one of its outermost messages has this field.
+    pub fn has_field(&self, name: &str) -> bool {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.has_field(name),
+            Parsed::Protobuf(schema) => schema.has_field(name),
+            Parsed::Json(schema) => {
+                schema.written.get("properties").and_then(|it| it.get(name)).is_some()
+            }
+        }
+    }
+
+    /// Whether the payload is a value of this schema.
+    pub fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
+        match &self.0 {
+            Parsed::Json(schema) => schema
+                .validate(&Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?),
+            _ => self.decode(framed).map(drop),
+        }
+    }
+
     /// What this schema cannot read of the data that was written with another one.
     pub(crate) fn problems_reading(&self, writer: &Schema) -> Vec<Problem> {
         match (&self.0, &writer.0) {
@@ -100,6 +146,27 @@ impl Schema {
                 Ok(Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?.to_string())
             }
         }
+    }
+
+    /// `bytes`, of which `framed` was made, with other values in its JSON.
+    pub fn rewrite(
+        &self,
+        bytes: &[u8],
+        framed: &Framed<'_>,
+        replace: Replace<'_>,
+    ) -> Result<Vec<u8>, Problem> {
+        let text = match &self.0 {
+            Parsed::Json(_) => str::from_utf8(framed.payload).map_err(Problem::new)?.to_owned(),
+            _ => self.decode(framed)?,
+        };
+        let Some(json) = replaced(&text, replace)? else { return Ok(bytes.to_vec()) };
+        let payload = match &self.0 {
+            Parsed::Protobuf(schema) => schema.encode_like(&json, framed),
+            _ => self.encode(&json, None),
+        };
+        let payload = payload
+            .map_err(|why| Problem::new(format!("its schema refuses the new value: {why}")))?;
+        Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat())
     }
 
     /// What follows the id in a record with this JSON. `message` chooses one of Protobuf's, by default the first.

@@ -21,6 +21,20 @@ pub struct Framed<'a> {
 }
 
 impl<'a> Framed<'a> {
+    /// Those of a record's key and value.
+    pub fn of_record(
+        parts: [Option<&'a [u8]>; 2],
+        headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
+    ) -> [Option<Framed<'a>>; 2] {
+        let mut ids = [None; 2];
+        for (name, value) in headers {
+            if let Some(part) = [KEY_HEADER, VALUE_HEADER].iter().position(|it| *it == name) {
+                ids[part] = value;
+            }
+        }
+        [0, 1].map(|part| Framed::of(parts[part]?, ids[part]))
+    }
+
     /// `None` if it names no schema. `header` is the last one with the name for this part of the record.
     pub fn of(bytes: &'a [u8], header: Option<&'a [u8]>) -> Option<Framed<'a>> {
         match header.and_then(split) {

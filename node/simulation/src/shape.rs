@@ -13,6 +13,8 @@ use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, form
 
 use crate::setup::Setup;
 
+pub(crate) const REGISTRY_PORT: u16 = 8_081;
+
 /// The directory of a node's metadata and logs.
 pub(crate) const HOME: &str = "/data";
 
@@ -141,6 +143,7 @@ impl Shape {
             "min.insync.replicas=2".to_owned(),
             "controller.listener.names=CONTROLLER".to_owned(),
             "allow.plaintext=true".to_owned(),
+            format!("schema.registry.listener={at}:{REGISTRY_PORT}"),
         ];
         set.extend(self.limits.iter().cloned());
         if id == *self.brokers.end() {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::controller_requests;
@@ -14,6 +15,7 @@ use kraft_base::partitions::{
     ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::registry::{Checked, Misfit};
 use kraft_base::shares::Shares;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::Partitions;
@@ -52,6 +54,7 @@ pub(crate) struct BrokerBackend {
     pub coordinators: CoordinatorRoutes,
     pub transactions: TransactionCoordinators,
     pub shares: Shares,
+    pub registry: super::registry::RegistryJobs,
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub audit: Audit,
@@ -182,6 +185,15 @@ impl Backend for BrokerBackend {
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>> {
         Box::pin(self.partitions.delete_records(partition, before))
+    }
+
+    fn misfits(
+        &self,
+        topic: &str,
+        batch: Bytes,
+        checked: Checked,
+    ) -> LocalBoxFuture<'static, Result<Vec<Misfit>, ErrorCode>> {
+        Box::pin(self.registry.misfits(topic, batch, checked))
     }
 
     fn shares(&self) -> Option<&Shares> {

@@ -5,4 +5,5 @@ pub(crate) mod local;
 pub(crate) mod metadata;
 pub(crate) mod peers;
 pub(crate) mod quorum;
+pub(crate) mod registry;
 pub(crate) mod shards;

@@ -19,7 +19,7 @@ use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, 
 use kraft_model::{BrokerEpoch, Incarnation, Offset};
 use kraft_peer::{Guard, Links, witness};
 use kraft_protocol::quota::Usage;
-use kraft_protocol::{ConnectionLimits, Connections, RecentlyFenced};
+use kraft_protocol::{ConnectionLimits, Connections, Encryption, RecentlyFenced};
 use kraft_storage::DirectoryState;
 use kraft_tls::Server;
 use tokio::sync::{Mutex, mpsc, watch};
@@ -31,6 +31,7 @@ use super::children::Children;
 use super::failures::ShardEvents;
 use super::identity::Identity;
 use super::listeners::{self, Bound};
+use super::registry::{self, RegistryParts};
 use super::watchdog::Threads;
 use super::workers::Worker;
 use super::{NodeError, Stop, seed, stops_by};
@@ -40,6 +41,7 @@ use crate::monitoring::metrics::Metrics;
 use crate::routing::clients::BrokerBackend;
 use crate::routing::local::FaultyBackend;
 use crate::routing::metadata::MetadataRoutes;
+use crate::routing::registry::RegistryJobs;
 use crate::routing::shards::{PeerLinks, ShardController};
 
 /// The parts of a broker.
@@ -112,6 +114,7 @@ pub(super) async fn start_broker(
         controller: controller.clone(),
     };
     children.spawn("the reporter of disk space", reports.run());
+    let (registry, jobs) = RegistryJobs::new(&partitions);
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
@@ -122,6 +125,7 @@ pub(super) async fn start_broker(
         broker_epoch: epoch_seen,
         partitions: partitions.clone(),
         shares: transactions.shares(),
+        registry,
         coordinators,
         transactions,
         controller: controller.clone(),
@@ -137,9 +141,21 @@ pub(super) async fn start_broker(
     let advertised = listeners::advertised(&config, &bound);
     let (listening, ends) = watch::channel(());
     let connections = parts.connections.clone();
-    let service =
-        Service { backend, links, connections: parts.connections, metrics: metrics.clone(), ends };
-    service.serve(bound, &workers, &children)?;
+    let service = Service {
+        backend: backend.clone(),
+        links,
+        connections: parts.connections,
+        metrics: metrics.clone(),
+        ends: ends.clone(),
+    };
+    let security = service.serve(bound, &workers, &children)?;
+    if let (Some(security), Some(worker)) = (security, workers.last()) {
+        registry::start(
+            RegistryParts { backend, origin: identity.origin(), jobs, security, ends },
+            worker,
+            &children,
+        )?;
+    }
     // Only the controller knows the port that the system has chosen for it.
     for endpoint in advertised.iter().filter(|at| at.port != 0) {
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
@@ -292,13 +308,14 @@ impl Service {
     }
 
     /// Serves each listener on every worker thread. A connection stays on the thread that accepts
-    /// it.
+    /// it. Returns the security of the listener that the schema registry follows.
     fn serve(
         self,
         bound: Vec<Bound>,
         workers: &[Worker],
         children: &Children,
-    ) -> Result<(), NodeError> {
+    ) -> Result<Option<(Encryption, Option<Logins>)>, NodeError> {
+        let mut of_registry = None;
         // All listeners and threads share one budget for the memory of requests.
         let limits = ConnectionLimits::of(&self.backend.config);
         witness::with(|witness| {
@@ -319,6 +336,9 @@ impl Service {
                 let (place, holder) = (at.listener.clone(), Holder::Listener(server));
                 let name = format!("the watcher of the certificate of {place}");
                 children.spawn(name, certificates::follow(place, holder, self.metrics.clone()));
+            }
+            if at.listener == self.backend.config.registry.secured_like {
+                of_registry = Some((encryption.clone(), logins.clone()));
             }
             let links = self.links_of(&at.listener, encryption.server.clone(), &failures);
             info!(listener = %at.listener, host = %at.host, port = at.port, "listens for clients and brokers");
@@ -341,6 +361,6 @@ impl Service {
                 });
             }
         }
-        Ok(())
+        Ok(of_registry)
     }
 }

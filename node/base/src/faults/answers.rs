@@ -92,7 +92,7 @@ impl Faults {
         self.take(api, false, is_it)
     }
 
-    fn take(
+    pub(super) fn take(
         &self,
         api: FaultyApi,
         is_executed: bool,

@@ -16,6 +16,7 @@ mod local;
 mod maintenance;
 mod members;
 mod orders;
+mod registry;
 mod stream;
 
 use std::collections::BTreeSet;

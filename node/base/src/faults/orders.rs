@@ -12,6 +12,7 @@ use kraft_model::{ErrorCode, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 
 use super::{Hold, MaintenanceRequest};
+use crate::registry::REGISTRY_ERRORS;
 use crate::tap::TapKind;
 
 const FILE: &str = "orders.json";
@@ -75,6 +76,8 @@ pub enum FaultyApi {
     OffsetFetch,
     ShareFetch,
     ShareAcknowledge,
+    RegisterSchema,
+    FetchSchema,
 }
 
 impl FaultyApi {
@@ -93,6 +96,8 @@ impl FaultyApi {
     pub const OF_SHARE_GROUPS: [FaultyApi; 2] =
         [FaultyApi::ShareFetch, FaultyApi::ShareAcknowledge];
 
+    pub const OF_REGISTRY: [FaultyApi; 2] = [FaultyApi::RegisterSchema, FaultyApi::FetchSchema];
+
     pub fn name(self) -> &'static str {
         match self {
             FaultyApi::Produce => "produce",
@@ -105,6 +110,8 @@ impl FaultyApi {
             FaultyApi::OffsetFetch => "offset-fetch",
             FaultyApi::ShareFetch => "share-fetch",
             FaultyApi::ShareAcknowledge => "share-acknowledge",
+            FaultyApi::RegisterSchema => "register-schema",
+            FaultyApi::FetchSchema => "fetch-schema",
         }
     }
 
@@ -112,6 +119,7 @@ impl FaultyApi {
     pub fn is_of_group(self) -> bool {
         !matches!(self, FaultyApi::Produce | FaultyApi::Fetch | FaultyApi::ListOffsets)
             && !FaultyApi::OF_SHARE_GROUPS.contains(&self)
+            && !FaultyApi::OF_REGISTRY.contains(&self)
     }
 }
 
@@ -122,6 +130,7 @@ impl FromStr for FaultyApi {
         let found = FaultyApi::ALL
             .into_iter()
             .chain(FaultyApi::OF_SHARE_GROUPS)
+            .chain(FaultyApi::OF_REGISTRY)
             .find(|api| api.name() == name);
         found.ok_or_else(|| format!("'{name}' cannot answer with an ordered error"))
     }
@@ -231,7 +240,11 @@ impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Answer { api, name, partition, error, times, .. } = self;
         let partition = partition.map(|index| format!("/{index}")).unwrap_or_default();
-        let (api, error) = (api.name(), error.name());
+        let of_registry = REGISTRY_ERRORS
+            .iter()
+            .find(|it| it.0 == *error && FaultyApi::OF_REGISTRY.contains(api));
+        let (api, error) =
+            (api.name(), of_registry.map_or(error.name().to_owned(), |it| it.1.to_string()));
         write!(f, "{api} of '{name}{partition}' is answered with {error}, {times} times")
     }
 }

@@ -53,6 +53,8 @@ impl<S> Routes<S> {
         Routes { state, handlers: Vec::new() }
     }
 
+    /// The path `*` stands for all that have no handler of their own.
+    ///
     /// # Panics
     /// If the path has a handler already.
     #[must_use]
@@ -72,7 +74,8 @@ impl<S> Routes<S> {
     }
 
     pub(super) async fn respond(&self, request: Request) -> Response {
-        match self.handlers.iter().find(|(path, _)| *path == request.http.uri().path()) {
+        let of = |wanted| self.handlers.iter().find(|(path, _)| *path == wanted);
+        match of(request.http.uri().path()).or(of("*")) {
             Some((_, handler)) => handler(&self.state, request).await,
             None => {
                 let paths = Vec::from_iter(self.handlers.iter().map(|(path, _)| *path));

@@ -134,6 +134,18 @@ pub enum Event {
         commits: bool,
         result: Result<(), ErrorCode>,
     },
+    /// The schema registry has refused a registration.
+    SchemaRefused {
+        subject: String,
+        why: String,
+    },
+    /// So many keys and values of a batch fit no registered schema, although the topic has a subject.
+    Misfits {
+        topic: String,
+        count: i64,
+        has_unknown_id: bool,
+        why: String,
+    },
 }
 
 /// A partition with the name of its topic.

@@ -1,11 +1,10 @@
 //! The records of a coordinator in its partition.
 
-use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_base::limits::CLIENT_FRAME;
 use kraft_base::limits::budget::Budget;
-use kraft_base::limits::{CLIENT_FRAME, COORDINATOR_READ};
-use kraft_base::partitions::{FetchItem, FetchRead, FetchSpec, ListOffset, ListedOffset, Waits};
+use kraft_base::partitions::{FetchRead, ListOffset, ListedOffset};
 use kraft_model::coordinator::RecordOf;
 use kraft_model::shell::coordinator::Chunk;
 use kraft_model::transaction::Producer;
@@ -18,8 +17,6 @@ use tokio::time::Instant;
 use super::kind::{InTransaction, Kind};
 use crate::shard::Partitions;
 
-/// How long a read waits for new committed records before it is repeated.
-const READ_WAIT: Duration = Duration::from_secs(1);
 /// The pause after a failed read.
 const RETRY: Duration = Duration::from_secs(1);
 /// The shortest time between two reads without records. A shard with too many waiting fetches
@@ -47,7 +44,7 @@ pub(super) async fn read<K: Kind>(
 ) -> Option<Chunk<RecordOf<K::Service>>> {
     // A batch is always read completely, whatever its size.
     let memory = Budget::for_large(CLIENT_FRAME);
-    let fetch = async |from| fetch(&partitions, id, epoch, from, &memory).await;
+    let fetch = async |from| Ok(partitions.read_as(id, epoch, from, &memory).await?);
     let start = async || partitions.list_offset(id, Some(epoch), ListOffset::Earliest).await;
     let stall = |at| partitions.metrics().stalls.cannot_read(id, epoch, at);
     read_by::<K, _>(id, from, fetch, start, stall).await
@@ -92,35 +89,6 @@ pub(super) fn is_deposed(code: ErrorCode) -> bool {
         code,
         NotLeaderOrFollower | FencedLeaderEpoch | UnknownLeaderEpoch | UnknownTopicOrPartition
     )
-}
-
-async fn fetch(
-    partitions: &Partitions,
-    partition: TopicPartition,
-    epoch: LeaderEpoch,
-    offset: Offset,
-    memory: &Arc<Budget>,
-) -> Result<FetchRead, ReadError> {
-    let item = FetchItem {
-        partition,
-        offset,
-        leader_epoch: Some(epoch),
-        last_epoch: None,
-        max_bytes: COORDINATOR_READ,
-        from_leader_only: true,
-        only_check: false,
-        committed_only: false,
-    };
-    let spec = FetchSpec {
-        items: vec![item],
-        max_wait: READ_WAIT,
-        min_bytes: 1,
-        max_bytes: COORDINATOR_READ,
-        memory: Arc::clone(memory),
-    };
-    let fetched = partitions.fetch(spec, &Waits::default()).await;
-    let item = fetched.items.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
-    Ok(item.result?)
 }
 
 fn decode<K: Kind>(

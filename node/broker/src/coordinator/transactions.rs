@@ -163,6 +163,10 @@ impl TransactionCoordinators {
             TransactionQuestion::Share { group, question } => {
                 self.brokers.answer_share(group, question).await
             }
+            // The router has passed these elsewhere.
+            TransactionQuestion::Registry(_) => {
+                TransactionAnswer::Coordinator(Err(ErrorCode::NotCoordinator))
+            }
             TransactionQuestion::Write(orders) => {
                 TransactionAnswer::Written(self.brokers.write(&orders).await)
             }

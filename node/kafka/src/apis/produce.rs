@@ -223,6 +223,7 @@ async fn check(
     let (cluster_ms, decompressed_bytes) = (call.now_ms(), call.config().max_decompressed_bytes);
     let checker = Checker { version: call.version, cluster_ms, decompressed_bytes, turns };
     let batch = admit(batch, &rules, room, checker).await?;
+    call.check_schemas(&topic.name, &batch, rules.needs_schemas).await?;
     // The request's memory covers only the batch as it was sent.
     if !call.reserve(batch.len().saturating_sub(size)) {
         let message =

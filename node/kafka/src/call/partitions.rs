@@ -8,6 +8,8 @@ use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
     ProduceOrder, Produced, Trouble, Waits, Watch,
 };
+use kraft_base::registry::{Checked, Misfit};
+use kraft_model::metadata::Refusal;
 use kraft_model::mirror::IdRange;
 use kraft_model::quota::QuotaKind;
 use kraft_model::replica::Acks;
@@ -59,6 +61,37 @@ impl Call {
             self.keep(memory.split(entries * WAITING_ITEM_BYTES + names));
         }
         ProduceOrder::new(place, memory)
+    }
+
+    /// # Errors
+    /// The topic needs a schema for its keys or its values, and a record does not fit one.
+    pub(crate) async fn check_schemas(
+        &self,
+        topic: &str,
+        batch: &bytes::Bytes,
+        [key, value]: [bool; 2],
+    ) -> Result<(), Refusal> {
+        if !key && !value {
+            self.observe_schemas(topic, batch);
+            return Ok(());
+        }
+        let misfits =
+            self.context.backend.misfits(topic, batch.clone(), Checked::Parts { key, value });
+        // Producers repeat their batch after this error.
+        let unavailable = |why| {
+            let message = format!(
+                "the topic validates schemas, and the schema registry does not answer: {why}"
+            );
+            Refusal::new(ErrorCode::RequestTimedOut, message)
+        };
+        let Some(Misfit { why, .. }) = misfits.await.map_err(unavailable)?.into_iter().next()
+        else {
+            return Ok(());
+        };
+        Err(Refusal::new(
+            ErrorCode::InvalidRecord,
+            format!("{why}; the topic validates schemas (confluent.*.schema.validation)"),
+        ))
     }
 
     /// Appends; the results are in the order of `items`.

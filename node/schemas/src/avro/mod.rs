@@ -5,6 +5,7 @@
 
 mod compatibility;
 mod decode;
+mod defaults;
 mod encode;
 mod generate;
 mod logical;

@@ -2,21 +2,60 @@
 
 use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
 use crate::json::{Json, Members};
+use crate::problem::Problem;
 
 struct Printer<'a> {
     avro: &'a Avro,
     /// By place: whether its name is enough.
     is_known: Vec<bool>,
+    /// With full names, and with aliases and other attributes sorted.
+    is_normal: bool,
 }
 
 impl Avro {
     pub(crate) fn printed(&self) -> Json {
-        Printer { avro: self, is_known: self.named.iter().map(|it| it.is_imported).collect() }
+        self.printer(false).of(&self.root, "")
+    }
+
+    pub(crate) fn inlined(&self) -> Json {
+        Printer { is_known: vec![false; self.named.len()], ..self.printer(false) }
             .of(&self.root, "")
+    }
+
+    pub(crate) fn normalized(&self) -> Result<Json, Problem> {
+        self.check_defaults().map(|()| self.printer(true).of(&self.root, ""))
+    }
+
+    fn printer(&self, is_normal: bool) -> Printer<'_> {
+        Printer {
+            avro: self,
+            is_known: self.named.iter().map(|it| it.is_imported).collect(),
+            is_normal,
+        }
     }
 }
 
 impl Printer<'_> {
+    fn properties(&self, all: &Members) -> Members {
+        if self.is_normal {
+            Json::Object(all.clone()).sorted().members().to_vec()
+        } else {
+            all.clone()
+        }
+    }
+
+    fn aliases(&self, all: impl Iterator<Item = Json>) -> Option<Json> {
+        let mut all = Vec::from_iter(all);
+        if self.is_normal {
+            all.sort();
+        }
+        (!all.is_empty()).then_some(Json::Array(all))
+    }
+
+    fn name(&self, name: &str, space: &str) -> Json {
+        if self.is_normal { Json::text(name) } else { relative(name, space) }
+    }
+
     fn of(&mut self, of: &Type, space: &str) -> Json {
         let name = Json::text(self.avro.name_of(of));
         let inner = match &of.kind {
@@ -28,11 +67,13 @@ impl Printer<'_> {
                 return Json::Array(branches.iter().map(|it| self.of(it, space)).collect());
             }
             Kind::Named(at) if std::mem::replace(&mut self.is_known[*at], true) => {
-                return relative(&self.avro.named[*at].name, space);
+                return self.name(&self.avro.named[*at].name, space);
             }
             Kind::Named(at) => return self.definition(&self.avro.named[*at], space),
         };
-        Json::Object([members([("type", Some(name)), inner]), of.properties.clone()].concat())
+        Json::Object(
+            [members([("type", Some(name)), inner]), self.properties(&of.properties)].concat(),
+        )
     }
 
     fn definition(
@@ -56,14 +97,19 @@ impl Printer<'_> {
         };
         let first = members([
             ("type", Some(Json::text(kind))),
-            ("name", Some(Json::text(simple))),
-            ("namespace", (space != outer).then(|| Json::text(space))),
+            ("name", Some(Json::text(if self.is_normal { name } else { simple }))),
+            (
+                "namespace",
+                (space != outer && (space.is_empty() || !self.is_normal))
+                    .then(|| Json::text(space)),
+            ),
             ("doc", doc.as_ref().map(Json::text)),
             content,
             ("default", default),
         ]);
-        let last = members([("aliases", list(aliases.iter().map(|it| relative(it, space))))]);
-        Json::Object([first, properties.clone(), last].concat())
+        let last =
+            members([("aliases", self.aliases(aliases.iter().map(|it| self.name(it, space))))]);
+        Json::Object([first, self.properties(properties), last].concat())
     }
 
     fn field(
@@ -77,18 +123,14 @@ impl Printer<'_> {
             ("doc", doc.as_ref().map(Json::text)),
             ("default", default.clone()),
             ("order", order.as_ref().map(Json::text)),
-            ("aliases", list(aliases.iter().map(Json::text))),
+            ("aliases", self.aliases(aliases.iter().map(Json::text))),
         ]);
-        Json::Object([first, properties.clone()].concat())
+        Json::Object([first, self.properties(properties)].concat())
     }
 }
 
 fn members<const N: usize>(all: [(&str, Option<Json>); N]) -> Members {
     all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
-}
-
-fn list(items: impl Iterator<Item = Json>) -> Option<Json> {
-    Some(Vec::from_iter(items)).filter(|it| !it.is_empty()).map(Json::Array)
 }
 
 /// Without its namespace if that is the one around it, unless the rest is a word of Avro.

@@ -100,6 +100,11 @@ pub(super) fn split(name: &str) -> (&str, &str) {
 }
 
 impl Avro {
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        let Kind::Named(at) = self.root.kind else { return false };
+        matches!(&self.named[at].shape, Shape::Record { fields, .. } if fields.iter().any(|it| it.name == name))
+    }
+
     /// As a union's branch is called.
     pub(super) fn name_of(&self, of: &Type) -> &str {
         match &of.kind {

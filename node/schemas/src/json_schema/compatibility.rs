@@ -16,6 +16,8 @@ const OPEN: &str = "the writer's object is open, so it may have written anything
 /// They may be removed, but neither added nor changed.
 const OPAQUE: [&str; 6] = ["pattern", "contains", "propertyNames", "if", "then", "else"];
 
+const BYTES_OF_STEP: usize = 256;
+
 type Verdict = Result<(), Problem>;
 
 struct Comparison<'a> {
@@ -38,6 +40,15 @@ impl JsonSchema {
     }
 }
 
+/// Roughly those that a copy takes. Definitions are not copied.
+fn bytes(json: &Json) -> usize {
+    let members = json.members().iter().filter(|it| !["$defs", "definitions"].contains(&&*it.0));
+    size_of::<Json>()
+        + json.as_text().map_or(0, str::len)
+        + json.items().iter().map(bytes).sum::<usize>()
+        + members.map(|it| it.0.len() + bytes(&it.1)).sum::<usize>()
+}
+
 /// The schema with another value for a keyword, or without it.
 fn changed(schema: &Json, keyword: &str, value: Option<Json>) -> Json {
     let others = schema
@@ -56,6 +67,8 @@ fn alternatives(schema: &Json) -> Option<(&[Json], Json)> {
 
 impl Comparison<'_> {
     fn fits(&mut self, reader: &Json, writer: &Json) -> Verdict {
+        // A step copies parts of both.
+        self.validator.budget.spend((bytes(reader) + bytes(writer)) / BYTES_OF_STEP);
         self.validator.budget.enter()?;
         let is_recursive = reader.get("$ref").or(writer.get("$ref")).is_some();
         let pair = is_recursive.then(|| [reader, writer].map(|it| changed(it, "", None)));

@@ -6,5 +6,6 @@ mod options;
 mod parse;
 mod payload;
 mod print;
+mod serialized;
 
 pub(crate) use parse::Protobuf;

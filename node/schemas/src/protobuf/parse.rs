@@ -20,12 +20,15 @@ const OWN: &str = "default";
 const NESTING: usize = 64;
 const IMPORTS: usize = 500;
 
+#[derive(Clone)]
 pub(crate) struct Protobuf {
     pub(super) file: FileDescriptor,
     /// By the full name of a field: its type as it was written.
     pub(super) written_types: BTreeMap<String, String>,
     /// The full names of the messages that `map<,>` stands for. The indexes in a record do not count them.
     pub(super) maps: BTreeSet<String>,
+    /// It is printed with full type names, and with its imports and fields sorted.
+    pub(super) is_normal: bool,
 }
 
 struct Files(BTreeMap<String, File>);
@@ -74,7 +77,12 @@ impl Protobuf {
             .descriptor_pool()
             .get_file_by_name(OWN)
             .ok_or_else(|| Problem::new("it has no file"))?;
-        let mut parsed = Protobuf { file, written_types: BTreeMap::new(), maps: BTreeSet::new() };
+        let mut parsed = Protobuf {
+            file,
+            written_types: BTreeMap::new(),
+            maps: BTreeSet::new(),
+            is_normal: false,
+        };
         let written = own.file_descriptor_proto();
         parsed.note(
             written.package(),
@@ -121,6 +129,10 @@ impl Protobuf {
                 is_text,
             );
         }
+    }
+
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        self.file.messages().any(|it| it.get_field_by_name(name).is_some())
     }
 
     /// In their order. `None` stands for the file.

@@ -47,6 +47,19 @@ impl Protobuf {
         Ok(self.with_indexes(&message.map_err(|error| located(json, &error))?))
     }
 
+    /// The same message as in `old`, behind its indexes unless a header has them.
+    pub(crate) fn encode_like(&self, json: &str, old: &Framed<'_>) -> Result<Vec<u8>, Problem> {
+        let name = self
+            .indexed(&mut old.of_header.unwrap_or(old.payload))
+            .map(|it| it.full_name().to_owned());
+        let whole = self.encode(json, name.as_deref())?;
+        let mut payload = &whole[..];
+        if old.of_header.is_some() {
+            self.indexed(&mut payload);
+        }
+        Ok(payload.to_vec())
+    }
+
     /// By its full name, or by the part behind the package.
     pub(super) fn message(&self, name: Option<&str>) -> Result<MessageDescriptor, Problem> {
         let Some(name) = name else {

@@ -67,6 +67,10 @@ impl<'a> Declaration<'a> {
 }
 
 impl Protobuf {
+    pub(crate) fn normalized(&self) -> Protobuf {
+        Protobuf { is_normal: true, ..self.clone() }
+    }
+
     pub(crate) fn printed(&self) -> String {
         let (file, written) = (&self.file, self.file.file_descriptor_proto());
         let syntax =
@@ -81,18 +85,14 @@ impl Protobuf {
                 quoted(name)
             )
         };
+        let mut imports = Vec::from_iter((0..).zip(&written.dependency).map(import));
+        if self.is_normal {
+            imports.sort();
+        }
         let types = self.types(None, file.enums(), file.extensions().collect());
         let services = file.services().flat_map(|it| service(&it)).collect();
         let head = [syntax].into_iter().chain(package).collect();
-        sections([
-            head,
-            (0..).zip(&written.dependency).map(import).collect(),
-            statements(&file.options()),
-            types,
-            services,
-        ])
-        .join("\n")
-            + "\n"
+        sections([head, imports, statements(&file.options()), types, services]).join("\n") + "\n"
     }
 
     fn types(
@@ -142,9 +142,12 @@ impl Protobuf {
 
     fn body(&self, message: &MessageDescriptor) -> Lines {
         let written = message.descriptor_proto();
-        let fields = Vec::from_iter(
+        let mut fields = Vec::from_iter(
             written.field.iter().filter_map(|it| message.get_field_by_name(it.name())),
         );
+        if self.is_normal {
+            fields.sort_by_key(FieldDescriptor::number);
+        }
         let oneof_of =
             |field: &FieldDescriptor| field.containing_oneof().filter(|it| !it.is_synthetic());
         let in_oneof = |oneof| {
@@ -230,7 +233,12 @@ impl Protobuf {
     }
 
     fn type_name(&self, Declaration { full_name, kind, .. }: &Declaration<'_>) -> String {
-        self.written_types.get(*full_name).cloned().unwrap_or_else(|| format!("{kind:?}"))
+        match (self.written_types.get(*full_name), kind) {
+            (Some(written), _) if !self.is_normal => written.clone(),
+            (_, Kind::Message(it)) => format!(".{}", it.full_name()),
+            (_, Kind::Enum(it)) => format!(".{}", it.full_name()),
+            _ => format!("{kind:?}"),
+        }
     }
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod producer;
 mod queue;
 mod recreated_topic;
 mod restarted_producer;
+mod schemas;
 mod shortened_topic;
 mod skipped_time;
 pub(crate) mod transactional;
@@ -45,7 +46,7 @@ pub(crate) const PARTITIONS: i32 = 3;
 pub(crate) const TABLE: &str = "table";
 
 /// The clients that a run may do without.
-pub(crate) const CLIENTS: [&str; 17] = [
+pub(crate) const CLIENTS: [&str; 18] = [
     "balancer",
     "recreated topic",
     "compacted topic",
@@ -63,6 +64,7 @@ pub(crate) const CLIENTS: [&str; 17] = [
     "share group",
     "fixture",
     "skipped time",
+    "schemas",
 ];
 
 /// The state that the clients share with the judge.
@@ -226,6 +228,15 @@ pub(crate) async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, sh
         let skips =
             skipped_time::run(client("skipper"), orders_dir(), shape.nodes(), Rc::clone(&shared));
         start(&shared, skips);
+    }
+    if is_chosen("schemas") {
+        let told = schemas::Told::default();
+        for name in ['a', 'b'] {
+            start(
+                &shared,
+                schemas::run(name, brokers.clone(), Rc::clone(&told), Rc::clone(&shared)),
+            );
+        }
     }
     let group = is_chosen("groups").then(|| groups::start(&client("member"), &shared));
     for broker in &addresses {

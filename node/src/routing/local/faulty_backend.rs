@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
@@ -15,6 +16,7 @@ use kraft_base::partitions::{
     ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::registry::{Checked, Misfit};
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::access::Client;
@@ -186,6 +188,7 @@ impl Backend for FaultyBackend {
         fn end_of_epoch(id: TopicPartition, current: Option<LeaderEpoch>, epoch: LeaderEpoch)
             -> Later<'_, EpochEnd>;
         fn delete_records(id: TopicPartition, before: i64) -> Later<'_, Offset>;
+        fn misfits(topic: &str, batch: Bytes, checked: Checked) -> Later<'static, Vec<Misfit>>;
         fn shares() -> Option<&Shares>;
         fn coordinators() -> &CoordinatorRoutes;
         fn transaction<'a>(from: &'a Requester, id: &'a str, request: transaction::Request)

@@ -5,3 +5,5 @@ mod maintenance;
 
 pub(crate) use faulty_backend::FaultyBackend;
 pub(crate) use maintenance::Maintenance;
+mod registry;
+pub(crate) use registry::LocalRegistry;

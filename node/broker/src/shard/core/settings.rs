@@ -164,7 +164,8 @@ mod tests {
         let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none()).map(|key| key.name);
         assert_eq!(
             asked.into_inner(),
-            used.chain([INTERNAL_SEGMENT_BYTES.name, MIRROR_SOURCE.name]).collect()
+            used.chain(kraft_model::metadata::config::HIDDEN_TOPIC_KEYS.iter().map(|key| key.name))
+                .collect()
         );
     }
 

@@ -19,6 +19,11 @@ impl Partitions {
         let _ = self.0.router.transactions.answering.set(answering);
     }
 
+    /// The same for their questions to the schema registry.
+    pub fn answer_for_registry(&self, answering: Answering) {
+        let _ = self.0.router.transactions.for_registry.set(answering);
+    }
+
     /// Asks another broker. `None` if there is no link to it, or if it closes first.
     pub async fn ask_broker(
         &self,

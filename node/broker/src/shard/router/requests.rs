@@ -1,4 +1,4 @@
-//! Questions between brokers: about transactions, share groups and high watermarks.
+//! Questions between brokers: about transactions, share groups, schemas and high watermarks.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -53,12 +53,17 @@ pub(crate) struct TransactionQuestions {
     pub waiting: PeerRequests<TransactionAnswer>,
     /// There is none until the broker has opened its logs.
     pub answering: OnceLock<Answering>,
+    pub for_registry: OnceLock<Answering>,
 }
 
 impl ReplicationRouter {
     /// Answers another broker.
     pub async fn answer(&self, question: TransactionQuestion) -> TransactionAnswer {
-        match self.transactions.answering.get() {
+        let answering = match question {
+            TransactionQuestion::Registry(_) => &self.transactions.for_registry,
+            _ => &self.transactions.answering,
+        };
+        match answering.get() {
             Some(answering) => answering(question).await,
             // This broker starts, and leads nothing yet.
             None => TransactionAnswer::Coordinator(Err(ErrorCode::NotCoordinator)),

@@ -2,6 +2,7 @@
 //! happened.
 
 mod holds;
+mod misfits;
 mod schemas;
 mod shares;
 #[cfg(test)]

@@ -377,6 +377,7 @@ fn messages() -> Vec<(String, Message)> {
     let quorum = quorum_messages()
         .into_iter()
         .map(|(name, message)| (format!("quorum-{name}"), Message::Quorum(message)));
+    let others = others.into_iter().chain(super::registry::all(ID));
     quorum.chain(others.map(|(name, message)| (name.to_owned(), message))).collect()
 }
 

@@ -2,5 +2,6 @@
 
 mod file;
 mod messages;
+mod registry;
 mod requests;
 mod shares;

@@ -1,0 +1,100 @@
+//! The schema in a request's body.
+
+use std::sync::Arc;
+
+use kraft_model::schemas::{Reference, Registry, Schema};
+use kraft_schemas::{Format, Schema as Parsed};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value as Json};
+
+use super::Answer;
+use super::error::Error;
+use super::imports::parsed;
+use super::route::Call;
+use crate::codec::canonical;
+use crate::identity::{parse_guid, with_guid};
+
+/// Clients send nulls, and members of newer registries.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Body {
+    pub schema: Option<String>,
+    schema_type: Option<String>,
+    references: Option<Vec<Reference>>,
+    metadata: Option<Map<String, Json>>,
+    rule_set: Option<Map<String, Json>>,
+    id: Option<i32>,
+    guid: Option<String>,
+    version: Option<i32>,
+}
+
+pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {
+    let json: Map<String, Json> = serde_json::from_slice(body).map_err(|why| match body {
+        [] => Error::new(422, "The request needs a body: an object of JSON"),
+        _ => Error::new(400, format!("The request's body is no object of JSON: {why}")),
+    })?;
+    T::deserialize(Json::Object(json))
+        .map_err(|why| Error::new(422, format!("The request's body is not valid: {why}")))
+}
+
+pub(super) struct Proposal {
+    /// As it would be stored.
+    pub schema: Arc<Schema>,
+    pub parsed: Parsed,
+    pub is_normalized: bool,
+    pub id: Option<i32>,
+    pub version: Option<i32>,
+}
+
+impl Proposal {
+    pub(super) fn of(
+        registry: &Registry,
+        call: &Call,
+        subject: &str,
+        body: Body,
+    ) -> Answer<Proposal> {
+        let mut schema = Schema {
+            guid: 0,
+            format: body
+                .schema_type
+                .filter(|it| !it.is_empty())
+                .unwrap_or_else(|| "AVRO".to_owned()),
+            text: body
+                .schema
+                .filter(|it| !it.trim().is_empty())
+                .ok_or_else(|| Error::invalid("it is empty"))?,
+            references: body.references.unwrap_or_default(),
+            metadata: body.metadata.map(Json::Object).and_then(canonical),
+            rules: body.rule_set.map(Json::Object).and_then(canonical),
+        };
+        for reference in schema.references.iter_mut().filter(|it| it.version == -1) {
+            let latest = registry.live_versions(&reference.place(subject).0).last();
+            reference.version = latest.map_or(-1, |it| it.0);
+        }
+        let mut parsed = parsed(registry, subject, &schema)?;
+        // Clients send 0 or -1 for none. An import is not normalised.
+        let (id, version) = (body.id.filter(|it| *it > 0), body.version.filter(|it| *it > 0));
+        let is_set = registry.settings(subject).get("normalize").is_some_and(|it| it == "true");
+        let is_normalized = (call.flag("normalize") || is_set) && id.is_none();
+        if is_normalized {
+            schema.references.sort();
+            schema.references.dedup();
+        }
+        schema.text = if is_normalized {
+            parsed.normalized().map_err(Error::invalid)?
+        } else {
+            parsed.printed()
+        };
+        // A descriptor can say what no text can. The text is what readers get.
+        if parsed.format() == Format::Protobuf {
+            parsed = self::parsed(registry, subject, &schema)?;
+        }
+        // Headers of records may have the GUID of another registry's text.
+        let schema = match body.guid.filter(|_| id.is_some()).as_deref().and_then(parse_guid) {
+            Some(guid) => Arc::new(Schema { guid, ..schema }),
+            None => with_guid(schema),
+        };
+        Ok(Proposal { schema, parsed, is_normalized, id, version })
+    }
+}

@@ -1,0 +1,95 @@
+//! The registry's side of its HTTP service: the body, the permission, and the response's headers.
+
+use std::rc::Rc;
+
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use hyper::StatusCode;
+use hyper::body::Body;
+use hyper::header::CONTENT_LENGTH;
+use kraft_base::http::{Request, Response, Routes, response};
+use kraft_base::limits::{REGISTRY_BODIES, REGISTRY_BODY, REGISTRY_CONNECTIONS};
+use kraft_base::registry::{ApiRequest, ApiResponse};
+use kraft_model::access::{Client, Operation};
+use kraft_model::schemas::SCHEMAS_TOPIC;
+use tokio::sync::Semaphore;
+
+use crate::api::{Call, Error, Route};
+use crate::broker::Broker;
+use crate::router::Router;
+
+const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+
+/// What stands between a client and the registry.
+#[expect(async_fn_in_trait, reason = "the registry stays on one thread")]
+pub trait Gate: 'static {
+    /// Whether the client may do this with the topic `_schemas`.
+    fn allows(&self, client: &Client, operation: Operation) -> bool;
+
+    /// The response that the client gets. `execute` gives the registry's.
+    async fn pass(&self, call: &Call, execute: impl Future<Output = ApiResponse>) -> ApiResponse;
+}
+
+struct Server<B, G> {
+    router: Rc<Router<B>>,
+    gate: G,
+    bodies: Semaphore,
+}
+
+pub fn routes<B: Broker, G: Gate>(
+    router: Rc<Router<B>>,
+    gate: G,
+) -> Routes<impl Sized + use<B, G>> {
+    let server = Server { router, gate, bodies: Semaphore::new(REGISTRY_BODIES) };
+    Routes::new(server).route("*", async |server, request| {
+        let ApiResponse { status, body } =
+            server.respond(request).await.unwrap_or_else(Error::into);
+        let (status, length) = (StatusCode::from_u16(status).unwrap_or_default(), body.len());
+        let mut response: Response = response(status, MEDIA_TYPE, vec![body]);
+        response.headers_mut().insert(CONTENT_LENGTH, length.into());
+        response
+    })
+}
+
+impl<B: Broker, G: Gate> Server<B, G> {
+    async fn respond(
+        &self,
+        Request { http, from, principal }: Request,
+    ) -> Result<ApiResponse, Error> {
+        let (head, body) = http.into_parts();
+        // A small body does not wait behind large ones.
+        let announced = body
+            .size_hint()
+            .upper()
+            .map_or(REGISTRY_BODY, |it| it.min(REGISTRY_BODY as u64) as usize);
+        let counted = announced.saturating_sub(REGISTRY_BODIES / REGISTRY_CONNECTIONS);
+        let _memory =
+            if counted > 0 { self.bodies.acquire_many(counted as u32).await.ok() } else { None };
+        // It is read before any refusal, which a client would miss while it still writes.
+        let body =
+            Limited::new(body, REGISTRY_BODY).collect().await.map_err(|why| match why
+                .is::<LengthLimitError>(
+            ) {
+                true => Error::new(
+                    42209,
+                    format!(
+                        "The schema is too large: a request has at most {} MiB",
+                        REGISTRY_BODY >> 20
+                    ),
+                ),
+                false => Error::new(400, format!("The request's body cannot be read: {why}")),
+            })?;
+        let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
+        let request = ApiRequest { method: head.method.to_string(), target, body: body.to_bytes() };
+        let call = Call::of(&request)?;
+        let operation = if call.route.is_change() { Operation::Write } else { Operation::Read };
+        let client = Client { principal, host: from.ip().to_canonical().to_string() };
+        if call.route != Route::Root && !self.gate.allows(&client, operation) {
+            let (user, operation) = (client.principal.as_str(), operation.name());
+            return Err(Error::new(
+                40301,
+                format!("{user} needs an ACL for {operation} on the topic {SCHEMAS_TOPIC}"),
+            ));
+        }
+        Ok(self.gate.pass(&call, self.router.respond(&request)).await)
+    }
+}

@@ -1,0 +1,27 @@
+//! The schema registry, with Confluent's REST API. Every broker serves it, and the leader of `_schemas/0` answers.
+//!
+//! ```text
+//!   client ──▶ http ──▶ router ──(a link, unless this broker leads)──▶ leader ──▶ api: reads, verdicts
+//!                         ▲                                              │
+//!   Produce ──▶ validation┘                                              ▼
+//!                                      _schemas ◀── codec ◀── kraft_model::schemas decides
+//! ```
+//!
+//! All of it runs on one thread, except [`api`], which is pure and runs in the blocking pool. [`Broker`] is what it needs
+//! of the rest of the node.
+
+#![warn(unreachable_pub)]
+
+pub mod api;
+mod broker;
+pub mod codec;
+mod http;
+mod identity;
+mod leader;
+mod router;
+mod validation;
+
+pub use broker::Broker;
+pub use http::{Gate, routes};
+pub use router::Router;
+pub use validation::Validator;
