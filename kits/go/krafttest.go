@@ -20,6 +20,8 @@ type Cluster struct {
 	Dir string `json:"dir"`
 	// Brokers has an address for each broker.
 	Brokers []string `json:"bootstrap"`
+	// SchemaRegistry is the URL of the schema registry. It is empty if the kraft command has none.
+	SchemaRegistry string `json:"schema_registry"`
 }
 
 // Option changes the cluster that Start creates.
@@ -38,6 +40,9 @@ func Config(key, value string) Option { return Option{"--set", key + "=" + value
 
 // Fixture loads a file of Save, or a directory of TOPIC.jsonl files.
 func Fixture(path string) Option { return Option{"--fixture", path} }
+
+// Schema registers a file under this subject at the start.
+func Schema(subject, file string) Option { return Option{"--schema", subject + "=" + file} }
 
 // Report observes the clients, for Findings.
 func Report() Option { return Option{"--report"} }

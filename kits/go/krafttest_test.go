@@ -2,6 +2,8 @@ package krafttest
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +14,7 @@ import (
 )
 
 func TestRecordsSurviveTheDeathOfTheirLeader(t *testing.T) {
-	cluster := Start(t, Topic("orders", 1))
+	cluster := Start(t, Topic("orders", 1), Schema("orders-value", "testdata/order.avsc"))
 	produce := func(value string) {
 		command := exec.Command(binary(), "produce", "orders", "--dir", cluster.Dir)
 		command.Stdin = strings.NewReader(value)
@@ -28,6 +30,14 @@ func TestRecordsSurviveTheDeathOfTheirLeader(t *testing.T) {
 	read := cluster.read("orders")
 	if read != "one\ntwo\n" {
 		t.Fatalf("read %q", read)
+	}
+	response, err := http.Get(cluster.SchemaRegistry + "/subjects")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if subjects, err := io.ReadAll(response.Body); err != nil || string(subjects) != `["orders-value"]` {
+		t.Fatal(string(subjects), err)
 	}
 }
 

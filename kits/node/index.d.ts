@@ -31,10 +31,14 @@ export class Kafka {
     chaos?: boolean
     /** `stop` fails for a finding other than a note. */
     strict?: boolean
+    /** For each subject a file, which is registered at the start. */
+    schemas?: Record<string, string>
   }): Promise<Kafka>
   readonly dir: string
   readonly brokers: string[]
   readonly bootstrap: string
+  /** The URL of the schema registry. Empty if the `kraft` command has none. */
+  readonly schemaRegistry: string
   run(...command: string[]): Promise<string>
   kill(...which: Which[]): Promise<string>
   pause(...which: Which[]): Promise<string>
@@ -42,7 +46,7 @@ export class Kafka {
   restart(...which: Which[]): Promise<string>
   cut(...which: Which[]): Promise<string>
   slow(node: number, delay: string): Promise<string>
-  answer(api: string, of: string, error: string, times?: number): Promise<string>
+  answer(api: string, of: string | number, error: string | number, times?: number): Promise<string>
   hold(api: 'produce' | 'offset-commit' | 'share-acknowledge' | 'end-txn', of: string, options?: { executed?: boolean }): Promise<string>
   heal(): Promise<string>
   add(role?: 'broker' | 'controller' | 'combined'): Promise<number>

@@ -19,11 +19,15 @@ class Kafka {
    * topics: names, or 'NAME:PARTITIONS'. combined: the number of nodes, each broker and controller.
    * fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
    * chaos: break the cluster where the clients work. strict: `stop` fails for a finding other than a note.
+   * schemas: for each subject a file, which is registered at the start.
    */
-  static async start({ topics = [], combined = 3, config = {}, fixture, report = false, chaos = false, strict = false } = {}) {
+  static async start({
+    topics = [], combined = 3, config = {}, fixture, report = false, chaos = false, strict = false, schemas = {}
+  } = {}) {
     const options = ['--combined', String(combined)]
     for (const topic of topics) options.push('--topic', topic)
     for (const [key, value] of Object.entries(config)) options.push('--set', `${key}=${value}`)
+    for (const [subject, file] of Object.entries(schemas)) options.push('--schema', `${subject}=${file}`)
     if (fixture) options.push('--fixture', fixture)
     if (report || strict) options.push('--report')
     if (chaos) options.push('--chaos')
@@ -43,11 +47,13 @@ class Kafka {
   #chaos
   #strict
 
-  constructor(child, { dir, bootstrap }, { chaos = false, strict = false } = {}) {
+  constructor(child, { dir, bootstrap, schema_registry: schemaRegistry }, { chaos = false, strict = false } = {}) {
     this.#chaos = chaos
     this.#strict = strict
     this.child = child
     this.dir = dir
+    /** @type {string} */
+    this.schemaRegistry = schemaRegistry ?? ''
     this.brokers = bootstrap
     this.bootstrap = bootstrap.join(',')
   }
@@ -81,7 +87,7 @@ class Kafka {
   slow(node, delay) { return this.run('slow', String(node), delay) }
 
   /** The next requests get an error: 'produce', 'orders/0', 'NOT_LEADER_OR_FOLLOWER'. */
-  answer(api, of, error, times = 1) { return this.run('answer', api, of, error, '--times', String(times)) }
+  answer(api, of, error, times = 1) { return this.run('answer', api, String(of), String(error), '--times', String(times)) }
 
   /**
    * Requests wait at the brokers until `heal`: 'offset-commit', 'billing'. If `executed`, only their responses do.

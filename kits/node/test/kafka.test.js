@@ -18,7 +18,7 @@ async function read(client, topic, count) {
 }
 
 test('records survive the death of their leader', async () => {
-  const kafka = await Kafka.start({ topics: ['orders:3'] })
+  const kafka = await Kafka.start({ topics: ['orders:3'], schemas: { 'orders-value': join(__dirname, 'order.avsc') } })
   const client = new Client({ brokers: kafka.brokers, logLevel: logLevel.NOTHING })
   const producer = client.producer()
   await producer.connect()
@@ -27,6 +27,7 @@ test('records survive the death of their leader', async () => {
     if (number === 50) await kafka.kill({ leader: 'orders/0' })
   }
   assert.deepEqual(await read(client, 'orders', 100), [...Array(100).keys()])
+  assert.deepEqual(await (await fetch(`${kafka.schemaRegistry}/subjects`)).json(), ['orders-value'])
   await producer.disconnect()
   await kafka.stop()
 })

@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import subprocess
 import sysconfig
+from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from datetime import timedelta
 from typing import Literal
@@ -45,15 +46,18 @@ class Kafka:
 
     def __init__(self, topics=(), combined=3, config=None, *,
                  fixture: str | os.PathLike[str] | None = None, report: bool = False, chaos: bool = False,
-                 strict: bool = False) -> None:
+                 strict: bool = False, schemas: Mapping[str, str | os.PathLike[str]] | None = None) -> None:
         """topics: names, or "NAME:PARTITIONS". combined: the number of nodes, each broker and controller.
         fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
-        chaos: break the cluster where the clients work, until `conclude`. strict: `conclude` fails for a finding."""
+        chaos: break the cluster where the clients work, until `conclude`. strict: `conclude` fails for a finding.
+        schemas: for each subject a file, which is registered at the start."""
         arguments = ["--combined", str(combined)]
         for topic in topics:
             arguments += ["--topic", topic]
         for key, value in (config or {}).items():
             arguments += ["--set", f"{key}={value}"]
+        for subject, file in (schemas or {}).items():
+            arguments += ["--schema", f"{subject}={os.fspath(file)}"]
         if fixture is not None:
             arguments += ["--fixture", os.fspath(fixture)]
         if report or strict:
@@ -68,6 +72,8 @@ class Kafka:
             raise KraftError(self._process.communicate()[1].decode())
         started = json.loads(started)
         self.dir = started["dir"]
+        #: The URL of the schema registry. Empty if the `kraft` command has none.
+        self.schema_registry: str = started.get("schema_registry") or ""
         self.brokers = started["bootstrap"]
         self.bootstrap = ",".join(self.brokers)
 
@@ -105,7 +111,7 @@ class Kafka:
 
     def answer(self, api, of, error, times=1):
         """The next requests get an error: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER"."""
-        self.run("answer", api, of, error, "--times", str(times))
+        self.run("answer", api, str(of), str(error), "--times", str(times))
 
     def hold(self, api: str, of: str, executed: bool = False) -> None:
         """Requests wait at the brokers until `heal`: "offset-commit", "billing". If `executed`, only their responses do."""

@@ -7,7 +7,8 @@ from kraft_kafka import Kafka
 
 def pytest_configure(config):
     config.addinivalue_line("markers",
-                            "kafka(topics, combined, config, fixture, report, chaos, strict): the cluster of the fixture `kafka`")
+                            "kafka(topics, combined, config, fixture, report, chaos, strict, schemas): "
+                            "the cluster of the fixture `kafka`")
 
 
 @pytest.fixture

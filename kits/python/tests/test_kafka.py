@@ -1,6 +1,8 @@
 import json
 import os
 from datetime import timedelta
+from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -44,6 +46,13 @@ def test_a_producer_survives_errors_and_a_slow_network(kafka):
     producer.produce("orders", "0")
     assert producer.flush(10) == 0
     assert read(kafka, "orders", 1) == [0]
+
+
+@pytest.mark.kafka(schemas={"orders-value": Path(__file__).with_name("order.avsc")})
+def test_a_schema_survives_the_death_of_a_broker(kafka: Kafka) -> None:
+    kafka.kill(leader="_schemas")
+    with urlopen(f"{kafka.schema_registry}/subjects", timeout=30) as response:
+        assert json.load(response) == ["orders-value"]
 
 
 def test_a_wrong_setting_is_an_error_with_its_reason():

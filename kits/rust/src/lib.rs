@@ -29,6 +29,9 @@ use serde_json::Value;
 pub struct Kafka {
     /// All brokers, `HOST:PORT,HOST:PORT`.
     pub bootstrap: String,
+    /// The URL of the schema registry. Empty if the `kraft` command has none.
+    /// The argument `--schema SUBJECT=FILE` registers a file at the start.
+    pub schema_registry: String,
     dir: String,
     program: PathBuf,
     process: Child,
@@ -112,7 +115,9 @@ impl Kafka {
             panic!("the cluster does not start: {errors}")
         });
         let dir = started["dir"].as_str().unwrap_or_default().to_owned();
-        Kafka { bootstrap: bootstrap(&started), dir, program, process, has_chaos, is_strict }
+        let schema_registry = started["schema_registry"].as_str().unwrap_or_default().to_owned();
+        let bootstrap = bootstrap(&started);
+        Kafka { bootstrap, schema_registry, dir, program, process, has_chaos, is_strict }
     }
 
     /// The cluster's directory, with a folder for each node.

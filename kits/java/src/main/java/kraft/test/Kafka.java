@@ -28,9 +28,11 @@ public final class Kafka implements AutoCloseable {
     /** In JSON: a name with its string or number, or the end of an object or array. */
     private static final Pattern TOKEN = Pattern.compile("\"(\\w+)\":\\s*(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|(-?\\d+))|[}\\]]");
     private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
+    private static final Pattern REGISTRY = Pattern.compile("\"schema_registry\":\"([^\"]*)\"");
 
     private final Process process;
     private final String dir;
+    private final String schemaRegistry;
     private final boolean chaos;
     private final boolean strict;
     private volatile String bootstrap;
@@ -41,6 +43,8 @@ public final class Kafka implements AutoCloseable {
         this.process = process;
         this.dir = field(started, "\"dir\":\"([^\"]*)\"");
         this.bootstrap = brokers(started);
+        Matcher registry = REGISTRY.matcher(started);
+        this.schemaRegistry = registry.find() ? registry.group(1) : "";
     }
 
     private static String brokers(String answer) {
@@ -66,10 +70,17 @@ public final class Kafka implements AutoCloseable {
      */
     public static Kafka start(int combined, String[] topics, String[] config, Path fixture, boolean report, boolean chaos,
         boolean strict) {
+        return start(combined, topics, config, fixture, report, chaos, strict, new String[0]);
+    }
+
+    /** Schemas are "SUBJECT=FILE", and are registered at the start. */
+    public static Kafka start(int combined, String[] topics, String[] config, Path fixture, boolean report, boolean chaos,
+        boolean strict, String[] schemas) {
         List<String> command = new ArrayList<>(List.of(Program.path(), "up", "--ephemeral", "--output", "json",
             "--combined", String.valueOf(combined)));
         Stream.of(topics).forEach(topic -> command.addAll(List.of("--topic", topic)));
         Stream.of(config).forEach(setting -> command.addAll(List.of("--set", setting)));
+        Stream.of(schemas).forEach(schema -> command.addAll(List.of("--schema", schema)));
         if (fixture != null) {
             command.addAll(List.of("--fixture", fixture.toString()));
         }
@@ -93,6 +104,11 @@ public final class Kafka implements AutoCloseable {
 
     public String bootstrapServers() {
         return bootstrap;
+    }
+
+    /** The URL of the schema registry. Empty if the kraft command has none. */
+    public String schemaRegistryUrl() {
+        return schemaRegistry;
     }
 
     /** Runs a kraft command on this cluster, and returns its output. */

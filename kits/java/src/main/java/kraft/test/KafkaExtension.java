@@ -22,7 +22,7 @@ final class KafkaExtension implements ParameterResolver, AfterEachCallback {
         Path fixture = wanted.fixture().isEmpty() ? null : Path.of(wanted.fixture());
         return test.getStore(CLUSTERS).getOrComputeIfAbsent(test.getUniqueId(),
             id -> Kafka.start(wanted.combined(), wanted.topics(), wanted.config(), fixture, wanted.report(), wanted.chaos(),
-                wanted.strict()), Kafka.class);
+                wanted.strict(), wanted.schemas()), Kafka.class);
     }
 
     @Override

@@ -28,6 +28,9 @@ public @interface KafkaTest {
     /** The path of a file of {@link Kafka#save}, or of a directory of TOPIC.jsonl files. */
     String fixture() default "";
 
+    /** Files that are registered at the start, as "SUBJECT=FILE". */
+    String[] schemas() default {};
+
     /** Observe the clients, for {@link Kafka#findings}. */
     boolean report() default false;
 

@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class KafkaTestTest {
-    @KafkaTest(topics = "orders:3")
+    @KafkaTest(topics = "orders:3", schemas = "orders-value=src/test/order.avsc")
     void recordsSurviveTheDeathOfTheirLeader(Kafka kafka) throws Exception {
         Map<String, Object> address = Map.of("bootstrap.servers", kafka.bootstrapServers());
         try (var producer = new KafkaProducer<>(address, new StringSerializer(), new StringSerializer())) {
@@ -44,6 +46,9 @@ class KafkaTestTest {
             }
         }
         assertEquals(IntStream.range(0, 100).boxed().collect(Collectors.toSet()), read);
+        try (var subjects = URI.create(kafka.schemaRegistryUrl() + "/subjects").toURL().openStream()) {
+            assertEquals("[\"orders-value\"]", new String(subjects.readAllBytes(), StandardCharsets.UTF_8));
+        }
     }
 
     @KafkaTest(topics = "orders:1")
