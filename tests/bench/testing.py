@@ -23,11 +23,11 @@ def seconds(cluster, *command):
     return time.monotonic() - began
 
 
-def compare(name, runs, one, other):
+def compare(name, runs, one, other, unit="s"):
     pairs = [(one(), other()) if run % 2 else (other(), one())[::-1] for run in range(runs)]
     ratios = sorted(first / second for first, second in pairs)
-    times = " s over ".join(f"{statistics.median(side):.2f}" for side in zip(*pairs, strict=True))
-    print(f"{name}: {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f}), {times} s", flush=True)
+    times = f" {unit} over ".join(f"{statistics.median(side):.2f}" for side in zip(*pairs, strict=True))
+    print(f"{name}: {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f}), {times} {unit}", flush=True)
 
 
 def produce(lines, partitions, file=None):

@@ -45,6 +45,7 @@ pub mod schemas;
 mod select;
 #[cfg(feature = "checker")]
 pub mod sim;
+mod started;
 pub mod status;
 pub mod storage;
 pub mod topics;

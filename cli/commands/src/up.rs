@@ -2,27 +2,27 @@
 
 use std::cell::RefCell;
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::{self, OutputArgs, duration, line};
+use kraft_admin::output::{self, OutputArgs, line};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
     self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, READY_LIMIT, Shape,
-    SupervisorOptions, SupervisorState, create, input_closed, lock_directory, page_address,
-    wait_until_ready,
+    SupervisorOptions, SupervisorState, create, input_closed, lock_directory, wait_until_ready,
 };
 use kraft_local::configuration::configuration;
 use kraft_local::target::Dir;
 use kraft_page::{self as ui, Site, Ui};
-use serde::Serialize;
+
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::chaos::{self, Chaos};
 use super::display::Display;
 use super::new_cluster::NewClusterArgs;
 pub use super::program::this_binary;
+use super::started::{Started, ready_message};
 use super::{down, report, whole};
 
 const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
@@ -101,50 +101,6 @@ pub struct SuperviseArgs {
     ui_port: Option<u16>,
     #[arg(long, default_value_t)]
     schema_registry_port: u16,
-}
-
-/// The answer to `--output json`.
-#[derive(Serialize)]
-struct Started {
-    dir: PathBuf,
-    cluster_id: String,
-    page: Option<String>,
-    schema_registry: Option<String>,
-    bootstrap: Vec<String>,
-    /// For clients in containers.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    host_bootstrap: Vec<String>,
-    /// For clients with passwords.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    login_bootstrap: Vec<String>,
-    controllers: Vec<String>,
-    nodes: Vec<StartedNode>,
-}
-
-#[derive(Serialize)]
-struct StartedNode {
-    id: i32,
-    roles: Vec<&'static str>,
-}
-
-impl Started {
-    fn of(dir: &Path, cluster: &Cluster) -> Started {
-        let node = |node: &cluster::Node| StartedNode {
-            id: node.id,
-            roles: node.roles().split(',').collect(),
-        };
-        Started {
-            dir: dir.to_owned(),
-            cluster_id: cluster.cluster_id.clone(),
-            page: SupervisorState::load(dir).ok().and_then(|state| state.page()),
-            schema_registry: cluster.registry_url(dir),
-            bootstrap: cluster.bootstrap(),
-            host_bootstrap: cluster.host_bootstrap(),
-            login_bootstrap: cluster.login_bootstrap(),
-            controllers: cluster.controllers(),
-            nodes: cluster.nodes.iter().map(node).collect(),
-        }
-    }
 }
 
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
@@ -313,26 +269,6 @@ fn serve_page(cluster: &Cluster, options: &SupervisorOptions) -> (SupervisorOpti
     });
     let port = page.as_ref().map(|page| page.port);
     (SupervisorOptions { page: port, ..options.clone() }, page)
-}
-
-fn ready_message(dir: &Path, cluster: &Cluster, began: Instant, page: Option<u16>) -> String {
-    let (what, addresses) = match cluster.bootstrap() {
-        brokers if brokers.is_empty() => ("controllers", cluster.controllers()),
-        brokers => ("bootstrap server", brokers),
-    };
-    let page = page.map(|port| format!("\nsee it and break it: {}", page_address(port)));
-    let in_containers = match cluster.host_bootstrap() {
-        none if none.is_empty() => String::new(),
-        hosts => format!("\nin containers: {what} {}", hosts.join(",")),
-    };
-    let registry =
-        cluster.registry_url(dir).map(|it| format!("\nschema registry: {it}")).unwrap_or_default();
-    let ready = duration(began.elapsed());
-    let (page, files) = (page.unwrap_or_default(), cluster::how_to_connect(dir, cluster));
-    format!(
-        "ready after {ready}: {what} {}{in_containers}{files}{registry}{page}",
-        addresses.join(",")
-    )
 }
 
 async fn detach(

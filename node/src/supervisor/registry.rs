@@ -1,7 +1,7 @@
 //! Starts the schema registry of a broker, and its listener if it has one.
 
 use std::io;
-use std::net::TcpListener;
+
 use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub(super) struct RegistryParts {
 fn socket(config: &NodeConfig) -> Result<Option<Socket>, NodeError> {
     if config.registry.has_shared_socket {
         let shared = io::stdin().as_fd().try_clone_to_owned().map_err(NodeError::Runtime)?;
-        return Ok(Some(TcpListener::from(shared).into()));
+        return Ok(Some(Socket::Tcp(shared.into())));
     }
     let Some((host, port)) = config.registry.listener.clone() else { return Ok(None) };
     let socket = Socket::bind(if host.is_empty() { "0.0.0.0" } else { &host }, port);

@@ -174,17 +174,7 @@ fn a_secure_cluster_asks_for_a_login_and_an_acl() {
     let (schema, app) =
         (file("a.avsc", "\"int\""), secure.join("app.properties").display().to_string());
     local.run(&["schemas", "register", "a", &schema, "--command-config", &app]);
-    local.run(&[
-        "acls",
-        "add",
-        "--user",
-        "app",
-        "--topic",
-        "_schemas",
-        "--operation",
-        "write",
-        "--deny",
-    ]);
+    local.run(&["acls", "deny", "app", "write", "--topic", "_schemas"]);
     assert!(
         local
             .failure(&["schemas", "register", "b", &schema, "--command-config", &app])

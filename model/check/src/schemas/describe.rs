@@ -4,10 +4,11 @@ use std::fmt::Write;
 
 use kraft_model::schemas::{Record, Value};
 
-use super::actions::{Action, Wish};
+use super::actions::Action;
 use super::config::SchemasModel;
 use super::invariants::INVARIANTS;
 use super::state::State;
+use super::wish::Wish;
 use crate::Checked;
 use crate::frame::rule_of;
 

@@ -11,10 +11,12 @@ mod invariants;
 #[cfg(test)]
 mod negative_controls;
 mod state;
+mod wish;
 
-pub use actions::{Action, Wish};
+pub use actions::Action;
 pub use config::{SchemasModel, configurations, mutations};
 pub use state::State;
+pub use wish::Wish;
 
 use crate::frame::{model, properties};
 use invariants::{INVARIANTS, witnesses};

@@ -6,8 +6,8 @@ use kraft_model::coordinator::Fold;
 use kraft_model::schemas::{Change, Record, Registrar, Registry, RegistryService, Standing};
 use kraft_model::{LeaderEpoch, NodeId, Offset};
 
-use super::actions::Wish;
 use super::config::SchemasModel;
+use super::wish::Wish;
 use crate::Mutated;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -42,6 +42,8 @@ pub(super) struct Proposal {
     /// As it would be stored.
     pub schema: Arc<Schema>,
     pub parsed: Parsed,
+    /// Python's client keeps the text of a response, and later takes it for the descriptor that it has sent.
+    pub descriptor: Option<String>,
     pub is_normalized: bool,
     pub id: Option<i32>,
     pub version: Option<i32>,
@@ -73,6 +75,9 @@ impl Proposal {
             reference.version = latest.map_or(-1, |it| it.0);
         }
         let mut parsed = parsed(registry, subject, &schema)?;
+        let descriptor = (parsed.format() == Format::Protobuf
+            && !schema.text.contains([';', '{', ' ']))
+        .then(|| schema.text.clone());
         // Clients send 0 or -1 for none. An import is not normalised.
         let (id, version) = (body.id.filter(|it| *it > 0), body.version.filter(|it| *it > 0));
         let is_set = registry.settings(subject).get("normalize").is_some_and(|it| it == "true");
@@ -95,6 +100,6 @@ impl Proposal {
             Some(guid) => Arc::new(Schema { guid, ..schema }),
             None => with_guid(schema),
         };
-        Ok(Proposal { schema, parsed, is_normalized, id, version })
+        Ok(Proposal { schema, parsed, descriptor, is_normalized, id, version })
     }
 }

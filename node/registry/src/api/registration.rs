@@ -37,15 +37,20 @@ pub(super) fn register(
             && is_same(&it.schema)
     };
     if let Some(known) = registry.live_versions(subject).filter(is_it).last() {
-        return Ok(Plan::Current(ok(&entry(registry, call, subject, known)?)));
+        return Ok(Plan::Current(ok(&as_sent(
+            entry(registry, call, subject, known)?,
+            proposal.descriptor.as_deref(),
+        ))));
     }
     let reserved = reserved_problems(registry, subject, &schema, &proposal.parsed);
     let (basis, name) = (registry.basis(subject, &schema), subject.to_owned());
+    let descriptor = proposal.descriptor.clone();
     let change = Registration { subject: name.clone(), schema: schema.clone(), id, version, basis };
     let plan = changing(registry, Change::Register(change), move |outcome| match outcome {
-        Outcome::Registered { id, version } => {
-            codec::entry(&name, version, &Version { id, schema, is_deleted: false }).into()
-        }
+        Outcome::Registered { id, version } => as_sent(
+            codec::entry(&name, version, &Version { id, schema, is_deleted: false }).into(),
+            descriptor.as_deref(),
+        ),
         _ => Json::Null,
     })?;
     let level = level(registry, subject);
@@ -95,7 +100,15 @@ pub(super) fn look_up(
     };
     let found = candidates.iter().rfind(|it| is_same(&it.1.schema));
     let found = found.or_else(|| candidates.iter().rfind(|it| is_alike(&it.1.schema)));
-    entry(registry, call, subject, *found.ok_or_else(unknown)?)
+    Ok(as_sent(
+        entry(registry, call, subject, *found.ok_or_else(unknown)?)?,
+        proposal.descriptor.as_deref(),
+    ))
+}
+
+fn as_sent(mut entry: Json, descriptor: Option<&str>) -> Json {
+    descriptor.into_iter().for_each(|it| entry["schema"] = it.into());
+    entry
 }
 
 pub(super) fn check(

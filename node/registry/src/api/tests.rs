@@ -19,7 +19,7 @@ impl Story {
     fn store(&mut self, key: &[u8], value: Option<&[u8]>) {
         let offset = self.registry.end();
         match codec::decode(offset, key, value) {
-            Ok(record) => _ = self.registry.replay(offset, &record),
+            Ok(record) => _ = Fold::replay(&mut self.registry, offset, &record),
             Err(_) => self.registry.skip_to(offset.plus(1)),
         }
         self.log.push((key.to_vec(), value.map(<[u8]>::to_vec)));
@@ -191,6 +191,21 @@ fn normalising_gives_one_id_to_all_spellings() {
 }
 
 #[test]
+fn a_descriptor_is_answered_with_itself() {
+    let mut story = Story::default();
+    story
+        .register("a/versions", json!({"schemaType": "PROTOBUF", "schema": "message M {}"}))
+        .expect("it is new");
+    let descriptor = story.ask("GET /schemas/ids/1?format=serialized")["schema"].clone();
+    for request in ["POST /subjects/b/versions", "POST /subjects/b/versions", "POST /subjects/a"] {
+        assert_eq!(
+            story.call(request, json!({"schemaType": "PROTOBUF", "schema": descriptor}))["schema"],
+            descriptor
+        );
+    }
+}
+
+#[test]
 fn metadata_is_inherited_and_reserves_fields() {
     let mut story = Story::default();
     story.call("PUT /config", json!({"compatibility": "NONE", "validateFields": true, "overrideMetadata": {"properties": {"team": "a"}}}));
@@ -199,7 +214,7 @@ fn metadata_is_inherited_and_reserves_fields() {
     story
         .register("a/versions", json!({"schemaType": "JSON", "schema": "{}", "metadata": metadata}))
         .expect("it is new");
-    let with = |name| json!({"schemaType": "JSON", "schema": json!({"properties": {name: {}}}).to_string()});
+    let with = |name: &str| json!({"schemaType": "JSON", "schema": json!({"properties": {name: {}}}).to_string()});
     assert_eq!(
         ["older", "new"].map(|it| story.register("a/versions", with(it))),
         [Err(409), Ok((2, 2))]

@@ -6,7 +6,7 @@ use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 
 impl Avro {
-    pub(super) fn check_defaults(&self) -> Result<(), Problem> {
+    pub(super) fn check_default_values(&self) -> Result<(), Problem> {
         let mut budget = Budget::default();
         for named in self.named.iter().filter(|it| !it.is_imported) {
             let Shape::Record { fields, .. } = &named.shape else { continue };

@@ -23,7 +23,7 @@ impl Avro {
     }
 
     pub(crate) fn normalized(&self) -> Result<Json, Problem> {
-        self.check_defaults().map(|()| self.printer(true).of(&self.root, ""))
+        self.check_default_values().map(|()| self.printer(true).of(&self.root, ""))
     }
 
     fn printer(&self, is_normal: bool) -> Printer<'_> {

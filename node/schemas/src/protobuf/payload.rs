@@ -29,11 +29,13 @@ impl Protobuf {
     fn indexed(&self, bytes: &mut &[u8]) -> Option<MessageDescriptor> {
         let mut found = None;
         for _ in 0..u8::try_from(varint::take(bytes)?).ok()? {
-            found = Some(
-                self.messages_in(found.as_ref())
-                    .get(usize::try_from(varint::take(bytes)?).ok()?)?
-                    .clone(),
-            );
+            let (mut all, at) =
+                (self.messages_in(found.as_ref()), usize::try_from(varint::take(bytes)?).ok()?);
+            // No record is a map's entry. JavaScript's client sends a descriptor, and does not count them.
+            if all.get(at)?.is_map_entry() {
+                all.retain(|it| !it.is_map_entry());
+            }
+            found = Some(all.get(at)?.clone());
         }
         found.or_else(|| self.file.messages().next())
     }
