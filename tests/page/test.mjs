@@ -10,6 +10,7 @@ import { join } from 'node:path'
 
 import { dailyWork } from './daily.mjs'
 import { records } from './records.mjs'
+import { schemas } from './schemas.mjs'
 
 const { KRAFT, CHROMIUM, MODULES } = process.env
 const { chromium } = createRequire(join(MODULES, 'package.json'))('playwright-core')
@@ -155,6 +156,22 @@ async function onlyLook() {
   }
 }
 
+/** With `--bootstrap-server` only a registry that is named counts. */
+async function foreignRegistry(servers, registry) {
+  for (const [options, record, subject] of [[[], '0x00000000020e', 'No schema registry is known'], [['--schema-registry', registry], '{"id":7,', 'typed-key']]) {
+    const ui = spawn(KRAFT, ['ui', '--port', '0', '--bootstrap-server', servers, ...options], { stdio: ['ignore', 'pipe', 'inherit'] })
+    try {
+      const page = await open(`${String(await once(ui.stdout, 'data')).split(' ')[0]}/#topics/typed`)
+      await page.getByText(record).waitFor()
+      await page.getByRole('link', { name: 'Schemas', exact: true }).click()
+      await page.locator('#subject-list').getByText(subject).waitFor()
+      await page.close()
+    } finally {
+      ui.kill()
+    }
+  }
+}
+
 try {
   const ports = picture ? [] : ['--port', '0', '--ui-port', '0']
   const { page: url, bootstrap } = JSON.parse(kraft('up', '--detach', '--report', ...ports, '--set', 'auto.balance.interval.ms=200', '--output', 'json'))
@@ -168,6 +185,8 @@ try {
   assert.deepEqual(errors, [])
   kraft('wait')
   await dailyWork(await open(`${url}/#topics/orders`), url, kraft, produce)
+  await schemas(await open(url), url, kraft, produce, work)
+  await foreignRegistry(bootstrap.join(','), JSON.parse(kraft('status', '--output', 'json')).schema_registry)
   // The browser logs the refusals of wrong input.
   assert.deepEqual(errors.filter((error) => !error.includes('status of 409')), [])
   console.log('the live page works')

@@ -22,7 +22,7 @@ pub(crate) struct RegistryArgs {
     /// A schema registry with Confluent's API. --command-config may have its basic.auth.user.info and
     /// schema.registry.ssl.* [default: that of the local cluster]
     #[arg(long, global = true, value_name = "URL")]
-    schema_registry: Option<String>,
+    pub schema_registry: Option<String>,
 }
 
 impl RegistryArgs {

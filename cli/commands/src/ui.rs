@@ -2,10 +2,13 @@
 
 use kraft_admin::block_on;
 use kraft_admin::output::line;
+use kraft_admin::registry::Registry;
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{Cluster, page_address};
 use kraft_local::target::Target;
 use kraft_page::{DEFAULT_PORT, Site, Ui};
+
+use crate::schemas::RegistryArgs;
 
 /// Serve a live page of a cluster, for the browsers of this machine
 ///
@@ -25,6 +28,8 @@ pub struct UiArgs {
     #[arg(long)]
     read_only: bool,
     #[command(flatten)]
+    registry: RegistryArgs,
+    #[command(flatten)]
     target: Target,
 }
 
@@ -36,15 +41,33 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
                 // The page of a local cluster is its super user, and can kill its nodes.
                 cluster if cluster.secure && args.target.has_command_config() => {
                     let access = args.target.access()?;
-                    Site::remote(None, cluster.options_with(&access).bootstrap, access)
+                    let registry = of_user(&args.target, &cluster)?.map(Registry::optional);
+                    let site = Site::remote(None, cluster.options_with(&access).bootstrap, access);
+                    Site { registry, ..site }
                 }
                 cluster => Site::local(dir.clone(), cluster),
             }
         }
         brokers => Site::remote(args.target.name(), brokers.to_vec(), args.target.access()?),
     };
-    let page = Ui::start(Site { is_read_only: args.read_only, ..site }, args.port)?;
+    let registry = match &args.registry.schema_registry {
+        Some(urls) => Some(Registry::at(urls, args.target.properties()?, args.target.timeout())?),
+        None => site.registry,
+    };
+    let page = Ui::start(Site { is_read_only: args.read_only, registry, ..site }, args.port)?;
     line(&format!("{}{} (Ctrl-C ends it)", page_address(page.port), page.secret_path))?;
     let interrupted = async { tokio::signal::ctrl_c().await.doing(|| "cannot wait".to_owned()) };
     block_on(interrupted)
+}
+
+/// The registry of a secure local cluster, for the user of `--command-config`. One without a login shows their own
+/// certificate, and does not become the super user.
+fn of_user(target: &Target, cluster: &Cluster) -> Result<Option<Registry>, Failure> {
+    let (dir, access, own) = (&target.dir.dir, target.access()?, target.properties()?);
+    if access.login().is_some() {
+        return cluster.registry(dir, Some(&access), target.timeout());
+    }
+    let of_tls = own.iter().map(|(key, value)| (format!("schema.registry.{key}"), value.clone()));
+    let all = Vec::from_iter(of_tls.chain(own.iter().cloned()));
+    cluster.registry_url(dir).map(|url| Registry::at(&url, &all, target.timeout())).transpose()
 }

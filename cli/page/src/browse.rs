@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::time::Instant;
 
 use kraft_client::{Client, ClientError, Consumer};
+use kraft_records::{Record, RecordBatch};
 
+use super::decoder::Decoder;
 use super::limits::{MESSAGES, READING};
-use super::messages::{Message, config, for_each, message, partitions};
+use super::messages::{Message, config, message, partitions};
 
 /// By partition.
 type Places = BTreeMap<i32, i64>;
@@ -24,6 +26,7 @@ pub(crate) enum StartPosition {
 /// At most [`MESSAGES`], the newest first. `shown` has the offsets up to which, or back to which, earlier pages went.
 pub(crate) async fn read(
     client: &Client,
+    decoder: Decoder<'_>,
     (topic, partition): (&str, Option<i32>),
     place: StartPosition,
     shown: &Places,
@@ -45,7 +48,7 @@ pub(crate) async fn read(
             }
         }
     }
-    let reading = Reading { client, topic, ends, deadline: Instant::now() + READING };
+    let mut reading = Reading { client, decoder, topic, ends, deadline: Instant::now() + READING };
     if place == StartPosition::Newest {
         return reading.backwards(&firsts).await;
     }
@@ -56,6 +59,7 @@ pub(crate) async fn read(
 
 struct Reading<'a> {
     client: &'a Client,
+    decoder: Decoder<'a>,
     topic: &'a str,
     ends: Places,
     deadline: Instant,
@@ -63,9 +67,10 @@ struct Reading<'a> {
 
 impl Reading<'_> {
     /// Compaction and transactions leave offsets without records, so it may have to begin earlier.
-    async fn backwards(&self, firsts: &Places) -> Result<Vec<Message>, ClientError> {
+    async fn backwards(&mut self, firsts: &Places) -> Result<Vec<Message>, ClientError> {
+        let ends = self.ends.clone();
         let back =
-            |index: &i32, offsets: i64| self.ends[index].saturating_sub(offsets).max(firsts[index]);
+            |index: &i32, offsets: i64| ends[index].saturating_sub(offsets).max(firsts[index]);
         let mut starts =
             Places::from_iter(firsts.keys().map(|index| (*index, back(index, MESSAGES as i64))));
         let mut runs = self.runs(&starts, true).await?;
@@ -74,7 +79,7 @@ impl Reading<'_> {
             for (index, start) in
                 starts.iter_mut().filter(|it| runs.counts.get(it.0).is_none_or(|it| *it < MESSAGES))
             {
-                *start = back(index, (self.ends[index] - *start).saturating_mul(8));
+                *start = back(index, (ends[index] - *start).saturating_mul(8));
             }
             if starts == before {
                 return Ok(runs.page());
@@ -87,7 +92,7 @@ impl Reading<'_> {
         }
     }
 
-    async fn runs(&self, starts: &Places, keeps_newest: bool) -> Result<Runs, ClientError> {
+    async fn runs(&mut self, starts: &Places, keeps_newest: bool) -> Result<Runs, ClientError> {
         let mut runs = Runs { keeps_newest, ..Runs::default() };
         let mut open = starts.clone();
         open.retain(|index, start| *start < self.ends[index]);
@@ -100,11 +105,12 @@ impl Reading<'_> {
                 let Some(fetched) = consumer.next_before(self.deadline).await? else {
                     return Ok(runs);
                 };
-                for_each(&fetched, |batch, record| {
+                let see = |batch: &RecordBatch, record: &Record<'_>, parts| {
                     if record.offset.0 < self.ends[&fetched.partition] {
-                        runs.add(message(fetched.partition, batch, record));
+                        runs.add(message(fetched.partition, batch, record, parts));
                     }
-                });
+                };
+                self.decoder.for_each(&fetched, see).await;
             }
             open = consumer.returned();
             open.retain(|index, next| *next < self.ends[index] && !runs.closed.contains(index));

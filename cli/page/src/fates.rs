@@ -5,8 +5,9 @@ use std::time::Instant;
 
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig};
 
+use super::decoder::records;
 use super::limits::SEARCHING;
-use super::messages::{config, for_each};
+use super::messages::config;
 
 /// `committed`, `aborted` or `undecided` by `PARTITION:OFFSET`. Those that there was no time for are missing.
 pub(crate) async fn fates(
@@ -33,7 +34,9 @@ pub(crate) async fn fates(
                 if let Some(fetched) =
                     consumer.next_before(Instant::now() + SEARCHING / 100).await?
                 {
-                    for_each(&fetched, |_, record| _ = committed.insert(record.offset.0));
+                    records(&fetched, fetched.from, |_, record| {
+                        _ = committed.insert(record.offset.0)
+                    });
                 }
             }
             read_to = (partition, consumer.returned()[&partition]);

@@ -26,7 +26,12 @@ pub(crate) const READING: Duration = Duration::from_secs(5);
 /// How long a search runs before the page gets what it has found so far.
 pub(crate) const SEARCHING: Duration = Duration::from_secs(2);
 
-/// The time for the lags in the list of groups, and the groups that are asked at once.
+/// How long new messages stay undecoded after the registry has failed, or lacked a schema. Bytes of another kind can
+/// look like an id in every message.
+pub(crate) const ASKING_AGAIN: Duration = Duration::from_secs(2);
+
+/// The time for the lags in the list of groups, and the groups that are asked at once. The same for the details in the
+/// list of subjects.
 pub(crate) const LAGS: Duration = Duration::from_secs(1);
 pub(crate) const LAGS_AT_ONCE: usize = 16;
 

@@ -6,15 +6,16 @@ use std::time::{Duration, Instant};
 use hyper::body::Bytes;
 use kraft_admin::moment::now_ms;
 use kraft_admin::output::hex;
-use kraft_client::{
-    Client, ClientError, Consumer, ConsumerConfig, Fetched, Producer, ProducerConfig,
-};
+use kraft_admin::registry::Decoded;
+use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, Producer, ProducerConfig};
 use kraft_records::{NewRecord, Record, RecordBatch};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
+use super::decoder::{Decoder, Parts, json_of, records};
 use super::feed::{event, json};
 use super::limits::{MESSAGES, READING, VALUE_BYTES};
+use super::site::Site;
 
 /// How often a page gets new messages.
 const FRAME: Duration = Duration::from_millis(200);
@@ -40,6 +41,14 @@ struct Data {
     hex: Option<String>,
     /// Of the whole.
     bytes: usize,
+    /// If it names a schema. Then it also has one of the next two.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schema_id: Option<String>,
+    /// As JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decoded: Option<Box<Data>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
 }
 
 /// A message to write.
@@ -53,9 +62,10 @@ pub(crate) struct NewMessage {
     headers: Vec<(String, String)>,
 }
 
-/// The whole key or value. `None` if there is no such record, or it has none.
+/// The whole key or value; with a `decoder` its JSON. `None` if there is no such record, or it has none.
 pub(crate) async fn bytes(
     client: &Client,
+    decoder: Option<Decoder<'_>>,
     topic: &str,
     (partition, offset): (i32, i64),
     is_key: bool,
@@ -63,11 +73,20 @@ pub(crate) async fn bytes(
     let (mut consumer, mut found) =
         (Consumer::at(client, topic, [(partition, offset)].into(), config()), None);
     if let Some(fetched) = consumer.next_before(Instant::now() + READING).await? {
-        for_each(&fetched, |_, record| {
+        let mut see = |record: &Record<'_>, parts: [Option<&[u8]>; 2]| {
             if record.offset.0 == offset {
-                found = if is_key { record.key } else { record.value }.map(Bytes::copy_from_slice);
+                found = parts[usize::from(!is_key)].map(Bytes::copy_from_slice);
             }
-        });
+        };
+        match decoder {
+            Some(mut decoder) => {
+                let see = |_: &RecordBatch, record: &Record<'_>, parts: Parts| {
+                    see(record, parts.each_ref().map(|it| json_of(it.as_ref())));
+                };
+                decoder.for_each(&fetched, see).await;
+            }
+            None => records(&fetched, offset, |_, it| see(it, [it.key, it.value])),
+        }
     }
     Ok(found)
 }
@@ -89,11 +108,12 @@ pub(crate) async fn partitions(
 /// Sends new messages until the page is closed. If there are many, it gets the newest and the number of
 /// the others.
 pub(crate) async fn follow(
-    client: Client,
+    site: Site,
     topic: String,
     partition: Option<i32>,
     page: &mpsc::Sender<Bytes>,
 ) -> Result<(), ClientError> {
+    let (client, mut decoder) = (site.asking(), Decoder::of(&site));
     let partitions = partitions(&client, &topic, partition).await?;
     let ends = client.latest_offsets(&topic, &partitions).await?;
     let mut consumer = Consumer::at(&client, &topic, ends, config());
@@ -106,11 +126,12 @@ pub(crate) async fn follow(
             fetched = consumer.next_before(deadline) => fetched?,
             () = page.closed() => return Ok(()),
         } {
-            for_each(&fetched, |batch, record| {
+            let see = |batch: &RecordBatch, record: &Record<'_>, parts| {
                 count += 1;
-                newest.push_front(message(fetched.partition, batch, record));
+                newest.push_front(message(fetched.partition, batch, record, parts));
                 newest.truncate(MESSAGES);
-            });
+            };
+            decoder.for_each(&fetched, see).await;
         }
         if count > 0 {
             is_open = page.send(event("messages", &json(&(count, newest)))).await.is_ok();
@@ -143,19 +164,12 @@ pub(crate) async fn write(
     producer.close().await.map(drop)
 }
 
-pub(crate) fn for_each(fetched: &Fetched, mut see: impl FnMut(&RecordBatch, &Record<'_>)) {
-    let mut scratch = Vec::new();
-    for batch in &fetched.batches {
-        // The readable records of a damaged batch are shown.
-        let _ = batch.for_each_record(&mut scratch, |record| {
-            if record.offset.0 >= fetched.from {
-                see(&batch.header, &record);
-            }
-        });
-    }
-}
-
-pub(crate) fn message(partition: i32, batch: &RecordBatch, record: &Record<'_>) -> Message {
+pub(crate) fn message(
+    partition: i32,
+    batch: &RecordBatch,
+    record: &Record<'_>,
+    [key, value]: Parts,
+) -> Message {
     let header = |(key, value): (&[u8], Option<&[u8]>)| {
         (String::from_utf8_lossy(key).into_owned(), value.map(data))
     };
@@ -164,10 +178,16 @@ pub(crate) fn message(partition: i32, batch: &RecordBatch, record: &Record<'_>) 
         offset: record.offset.0,
         at_ms: record.timestamp_ms,
         transactional: batch.is_transactional(),
-        key: record.key.map(data),
-        value: record.value.map(data),
+        key: record.key.map(|it| with_schema(it, key)),
+        value: record.value.map(|it| with_schema(it, value)),
         headers: record.headers().map(header).collect(),
     }
+}
+
+fn with_schema(bytes: &[u8], decoded: Option<Decoded>) -> Data {
+    let Some(Decoded { id, json }) = decoded else { return data(bytes) };
+    let decoded = json.as_ref().ok().map(|it| Box::new(data(it.as_bytes())));
+    Data { schema_id: Some(id.to_string()), decoded, error: json.err(), ..data(bytes) }
 }
 
 fn data(bytes: &[u8]) -> Data {
@@ -185,5 +205,5 @@ fn data(bytes: &[u8]) -> Data {
         Some(text) => (Some(text.to_owned()), None),
         None => (None, Some(hex(shown))),
     };
-    Data { text, hex, bytes: bytes.len() }
+    Data { text, hex, bytes: bytes.len(), schema_id: None, decoded: None, error: None }
 }

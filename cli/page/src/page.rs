@@ -9,7 +9,7 @@ pub(crate) const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline';
 
 const INDEX: &str = include_str!("page/index.html");
 const STYLE: &str = include_str!("page/style.css");
-const SCRIPTS: [&str; 15] = [
+const SCRIPTS: [&str; 17] = [
     include_str!("page/common.js"),
     include_str!("page/chart.js"),
     include_str!("page/matrix.js"),
@@ -24,6 +24,8 @@ const SCRIPTS: [&str; 15] = [
     include_str!("page/curves.js"),
     include_str!("page/brokers.js"),
     include_str!("page/report.js"),
+    include_str!("page/difference.js"),
+    include_str!("page/schemas.js"),
     include_str!("page/live.js"),
 ];
 

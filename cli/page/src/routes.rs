@@ -6,7 +6,8 @@
 //!   GET  /topics/NAME           partitions with their sizes, and the configuration
 //!   GET  /topics/NAME/messages  the newest, or those from ?offset= or ?time= on, maybe of one ?partition=;
 //!                               ?shown=0:120,1:40 goes on behind these offsets of partitions
-//!   GET  /topics/NAME/messages/PARTITION/OFFSET/value   its bytes, or with /key those of its key
+//!   GET  /topics/NAME/messages/PARTITION/OFFSET/value   its bytes, or with /key those of its key;
+//!                               ?decoded has the JSON of one with a schema
 //!   GET  /topics/NAME/fates     whether the transactions of the messages ?at=0:120,1:40 were aborted
 //!   GET  /topics/NAME/live      new messages as they arrive
 //!   POST /topics/NAME/messages  writes one
@@ -14,6 +15,8 @@
 //!   POST /topics/NAME           creates, configures, trims or deletes it
 //!   GET  /groups, /groups/NAME  groups with their lags, or one with its members and lags
 //!   POST /groups/NAME/offsets   resets them
+//!   GET  /schemas               subjects with their formats, levels and versions; null without a registry
+//!   GET  /schemas/SUBJECT       one of them, and with /VERSION its schema
 //!   GET  /brokers               their disks, and the running moves
 //!   GET  /report                what clients do wrong; null without --report
 //!   GET  /metrics               of all nodes, for Prometheus
@@ -40,13 +43,14 @@ use tokio::task::{spawn_blocking, spawn_local};
 
 use super::browse::{self, StartPosition};
 use super::content::{Content, Refusal};
+use super::decoder::Decoder;
 use super::feed::{event, json};
 use super::limits::BODY_BYTES;
 use super::page::document;
 use super::search::Search;
 use super::site::{Fault, Local, Network};
 use super::stage::Stage;
-use super::{actions, brokers, fates, history, messages, metrics, topics};
+use super::{actions, brokers, fates, history, messages, metrics, subjects, topics};
 
 type Answer = Result<Content, Refusal>;
 
@@ -60,9 +64,11 @@ pub(crate) async fn route(stage: &Stage, path: &str, request: Request<Incoming>)
             let query = request.uri().query().unwrap_or_default();
             read(stage, topic, query, *what == "live").await
         }
+        (&Method::GET, ["schemas", rest @ ..]) => schemas(stage, rest).await,
         (&Method::GET, other) => describe(stage, other, request.uri().query()).await,
         (_, ["topics", topic, "search"]) => {
-            let found = body::<Search>(request).await?.run(&stage.site.asking(), topic).await;
+            let search = body::<Search>(request).await?;
+            let found = search.run(&stage.site.asking(), Decoder::of(&stage.site), topic).await;
             Ok(Content::json(&found.doing(|| format!("cannot search '{topic}'")).map_err(failed)?))
         }
         _ if stage.site.is_read_only => Err(read_only()),
@@ -110,7 +116,8 @@ async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
         }
         ["topics", name, "messages", partition, offset, part @ ("key" | "value")] => {
             let place = partition.parse().ok().zip(offset.parse().ok()).ok_or_else(nothing_here)?;
-            let found = messages::bytes(&client, name, place, *part == "key").await;
+            let decoder = (query == Some("decoded")).then(|| Decoder::of(&stage.site));
+            let found = messages::bytes(&client, decoder, name, place, *part == "key").await;
             let found = found.doing(|| format!("cannot read '{name}'")).map_err(failed)?;
             Content::Whole("application/octet-stream", Some(found.ok_or_else(nothing_here)?))
         }
@@ -140,6 +147,24 @@ async fn describe(stage: &Stage, path: &[&str], query: Option<&str>) -> Answer {
     })
 }
 
+async fn schemas(stage: &Stage, path: &[&str]) -> Answer {
+    let Some(registry) = stage.site.registry().map_err(failed)? else {
+        return if path.is_empty() { Ok(Content::json(&())) } else { Err(nothing_here()) };
+    };
+    Ok(match path {
+        [] => match stage.site.registry_in_use().await.map_err(failed)? {
+            Some(registry) => Content::json(&subjects::list(&registry).await.map_err(failed)?),
+            None => Content::json(&[(); 0]),
+        },
+        [name] => Content::json(&subjects::describe(&registry, name).await.map_err(failed)?),
+        [name, version] => {
+            let version = version.parse().map_err(|_| nothing_here())?;
+            Content::json(&registry.entry(name, Some(version)).await.map_err(failed)?)
+        }
+        _ => return Err(nothing_here()),
+    })
+}
+
 fn parameter(query: &str, name: &str) -> Option<String> {
     query.split('&').find_map(|pair| Some(decode(pair.strip_prefix(name)?.strip_prefix('=')?)))
 }
@@ -154,12 +179,11 @@ fn places<T: FromIterator<(i32, i64)>>(query: &str, name: &str) -> T {
 async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer {
     let number = |name| parameter(query, name)?.parse::<i64>().ok();
     let partition = number("partition").and_then(|partition| partition.try_into().ok());
-    let client = stage.site.asking();
     if is_live {
         let (page, stream) = stage.feed.stream();
-        let topic = topic.to_owned();
+        let (site, topic) = (stage.site.clone(), topic.to_owned());
         spawn_local(async move {
-            if let Err(error) = messages::follow(client, topic, partition, &page).await {
+            if let Err(error) = messages::follow(site, topic, partition, &page).await {
                 // The page may be closed.
                 let _ = page.send(event("problem", &json(&error.to_string()))).await;
             }
@@ -171,7 +195,9 @@ async fn read(stage: &Stage, topic: &str, query: &str, is_live: bool) -> Answer 
         (None, Some(at_ms)) => StartPosition::Time(at_ms),
         (None, None) => StartPosition::Newest,
     };
-    let found = browse::read(&client, (topic, partition), place, &places(query, "shown")).await;
+    let (client, decoder) = (stage.site.asking(), Decoder::of(&stage.site));
+    let found =
+        browse::read(&client, decoder, (topic, partition), place, &places(query, "shown")).await;
     let found = found.doing(|| format!("cannot read '{topic}'")).map_err(failed)?;
     Ok(Content::json(&found))
 }

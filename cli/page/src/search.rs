@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig};
-use kraft_records::Record;
+use kraft_records::{Record, RecordBatch};
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::decoder::{Decoder, Parts, json_of};
 use super::limits::{MESSAGES, SEARCHING};
-use super::messages::{Message, for_each, message};
+use super::messages::{Message, message};
 
 /// By partition: the next offset to read, and where the log ended when the search began.
 type Rest = BTreeMap<i32, (i64, i64)>;
 
-/// A message must contain all these texts.
+/// A message must contain all these texts. A key or a value with a schema counts as its JSON.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Search {
@@ -41,6 +42,8 @@ pub(crate) struct Search {
 pub(crate) struct Found {
     messages: Vec<Message>,
     searched: u64,
+    /// Those of them that name a schema, and were searched as bytes.
+    undecoded: u64,
     /// `None` at the end.
     rest: Option<Rest>,
 }
@@ -64,7 +67,9 @@ fn member<'a>(json: &'a RawValue, name: &str) -> Option<&'a RawValue> {
 }
 
 impl Search {
-    fn matches(&self, record: &Record<'_>) -> bool {
+    fn matches(&self, record: &Record<'_>, [key, value]: &Parts) -> bool {
+        let (key, value) =
+            (json_of(key.as_ref()).or(record.key), json_of(value.as_ref()).or(record.value));
         let has = |bytes: Option<&[u8]>, text: &str| {
             text.is_empty()
                 || memmem::find(
@@ -77,10 +82,10 @@ impl Search {
         let mut headers =
             record.headers().map(|(name, value)| [name, b"=", value.unwrap_or_default()].concat());
         times.contains(&record.timestamp_ms)
-            && has(record.key, &self.key)
-            && has(record.value, &self.value)
+            && has(key, &self.key)
+            && has(value, &self.value)
             && (self.header.is_empty() || headers.any(|it| has(Some(&it), &self.header)))
-            && (self.field.is_empty() || self.has_field(record.value.unwrap_or_default()))
+            && (self.field.is_empty() || self.has_field(value.unwrap_or_default()))
     }
 
     fn folded<'a>(&self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
@@ -122,26 +127,34 @@ impl Search {
         })
     }
 
-    pub(crate) async fn run(&self, client: &Client, topic: &str) -> Result<Found, ClientError> {
+    pub(crate) async fn run(
+        &self,
+        client: &Client,
+        mut decoder: Decoder<'_>,
+        topic: &str,
+    ) -> Result<Found, ClientError> {
         let mut rest = self.rest_in(client, topic).await?;
         let (starts, ends) = rest.iter().map(|(&at, &(next, end))| ((at, next), (at, end))).unzip();
         let mut consumer = Consumer::at(client, topic, starts, ConsumerConfig::default());
         let (mut messages, mut searched, deadline) = (Vec::new(), 0, Instant::now() + SEARCHING);
+        let mut undecoded = 0;
         while !consumer.has_reached(&ends) && messages.len() < MESSAGES && Instant::now() < deadline
         {
             let Some(fetched) = consumer.next_before(deadline).await? else { break };
             let Some((next, end)) = rest.get_mut(&fetched.partition) else { continue };
-            for_each(&fetched, |batch, record| {
+            let see = |batch: &RecordBatch, record: &Record<'_>, parts: Parts| {
                 if messages.len() < MESSAGES && record.offset.0 < *end {
-                    messages.extend(
-                        self.matches(record).then(|| message(fetched.partition, batch, record)),
-                    );
+                    undecoded += u64::from(parts.iter().flatten().any(|it| it.json.is_err()));
+                    if self.matches(record, &parts) {
+                        messages.push(message(fetched.partition, batch, record, parts));
+                    }
                     (*next, searched) = (record.offset.0 + 1, searched + 1);
                 }
-            });
+            };
+            decoder.for_each(&fetched, see).await;
         }
         let is_complete = consumer.has_reached(&ends) && messages.len() < MESSAGES;
-        Ok(Found { messages, searched, rest: (!is_complete).then_some(rest) })
+        Ok(Found { messages, searched, undecoded, rest: (!is_complete).then_some(rest) })
     }
 
     /// Retention may have deleted records since the last part.

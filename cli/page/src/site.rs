@@ -3,12 +3,14 @@
 use std::path::PathBuf;
 
 use kraft_admin::access::Access;
+use kraft_admin::registry::Registry;
 use kraft_admin::report::Failure;
-use kraft_client::{Client, ClientOptions};
+use kraft_client::{Client, ClientError, ClientOptions};
 use kraft_local::cluster::{
     Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, note_fault, order,
 };
 use kraft_local::status::ClusterStatus;
+use kraft_model::schemas::SCHEMAS_TOPIC;
 
 use super::limits::{LOCAL_PATIENCE, PATIENCE};
 
@@ -20,6 +22,8 @@ pub struct Site {
     pub bootstrap: Vec<String>,
     pub access: Access,
     pub local: Option<Local>,
+    /// In the place of a local cluster's own. An optional one is that of these brokers.
+    pub registry: Option<Registry>,
 }
 
 /// A cluster on this machine, as its directory describes it.
@@ -57,14 +61,39 @@ impl Site {
         let (bootstrap, access) = (cluster.bootstrap(), cluster.access.clone());
         let place = dir.canonicalize().unwrap_or_else(|_| dir.clone());
         let title = format!("the local cluster in {}", place.display());
-        Site { title, is_read_only: false, bootstrap, access, local: Some(Local { dir, cluster }) }
+        let local = Some(Local { dir, cluster });
+        Site { title, is_read_only: false, bootstrap, access, local, registry: None }
     }
 
     /// `name` is that of `--cluster`.
     pub fn remote(name: Option<String>, bootstrap: Vec<String>, access: Access) -> Site {
         let name = name.map(|name| format!(" '{name}'")).unwrap_or_default();
         let title = format!("the cluster{name} at {}", bootstrap.join(", "));
-        Site { title, is_read_only: false, bootstrap, access, local: None }
+        Site { title, is_read_only: false, bootstrap, access, local: None, registry: None }
+    }
+
+    pub(crate) fn is_secured(&self) -> bool {
+        self.access.is_secured() || self.registry.as_ref().is_some_and(Registry::is_secured)
+    }
+
+    pub(crate) fn registry(&self) -> Result<Option<Registry>, Failure> {
+        Ok(match (&self.registry, &self.local) {
+            (None, Some(it)) => {
+                it.cluster().registry(&it.dir, None, PATIENCE)?.map(Registry::optional)
+            }
+            (given, _) => given.clone().map(|it| it.within(PATIENCE)),
+        })
+    }
+
+    /// The brokers' own one is left alone until it has its topic.
+    pub(crate) async fn registry_in_use(&self) -> Result<Option<Registry>, Failure> {
+        let Some(registry) = self.registry()? else { return Ok(None) };
+        let is_unused = registry.is_optional()
+            && matches!(
+                self.looking().refresh_topic(SCHEMAS_TOPIC).await,
+                Err(ClientError::UnknownTopic(_))
+            );
+        Ok((!is_unused).then_some(registry))
     }
 
     pub fn options(&self) -> ClientOptions {

@@ -148,6 +148,12 @@ fn response(received: &[u8], has_ended: bool) -> Result<Option<(u16, Vec<u8>)>, 
     Ok(None)
 }
 
+impl std::fmt::Debug for Registry {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.servers.iter().map(|it| &it.authority)).finish()
+    }
+}
+
 impl Registry {
     /// `urls` are separated by commas. `properties` are those of a Kafka client, for the login and for TLS.
     pub fn at(
@@ -175,6 +181,17 @@ impl Registry {
     #[must_use]
     pub fn required(self) -> Registry {
         Registry { is_optional: false, ..self }
+    }
+
+    /// With at most this time for a request.
+    #[must_use]
+    pub fn within(self, timeout: Duration) -> Registry {
+        Registry { timeout: timeout.min(self.timeout), ..self }
+    }
+
+    /// Whether the client may have an identity, by a certificate or a login.
+    pub fn is_secured(&self) -> bool {
+        self.servers.iter().any(|it| it.login.is_some() || it.security.tls.is_some())
     }
 
     pub fn is_optional(&self) -> bool {

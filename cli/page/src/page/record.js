@@ -3,9 +3,9 @@
 /// <reference path="views.js" />
 /// <reference path="curves.js" />
 /* global address, get, make, number, whileShown */
-/* exported markAborted, messageRow */
+/* exported markAborted, messageRow, pretty */
 
-/** @typedef {{ text?: string, hex?: string, bytes: number }} Data */
+/** @typedef {{ text?: string, hex?: string, bytes: number, schema_id?: string, decoded?: Data, error?: string }} Data */
 /**
  * @typedef {{ partition: number, offset: number, at_ms: number, transactional?: boolean,
  *   key: Data | null, value: Data | null, headers: [string, Data | null][] }} Message
@@ -32,6 +32,7 @@ function textOf(bytes, isCut) {
 /** One line. Four or eight bytes are mostly a number of Java's serializers. @type {(data: Data | null) => string} */
 function inBrief(data) {
   if (data === null) return 'null'
+  if (data.decoded) return data.decoded.text ?? ''
   const bytes = bytesOf(data)
   const text = textOf(bytes, bytes.length < data.bytes)
   if (text !== null) return text
@@ -61,29 +62,43 @@ function pretty(text) {
 }
 
 /**
- * A key or a value, with the ways to see more of it.
+ * A key or a value, with the ways to see more of it. Hex and the download have the bytes as they are stored.
  * @type {(title: string, data: Data, path: string, file: string) => HTMLElement}
  */
 function dataView(title, data, path, file) {
-  let bytes = bytesOf(data)
+  /** @type {(data: Data, path: string) => { bytes: Uint8Array, whole: number, path: string }} */
+  const formOf = (data, path) => ({ bytes: bytesOf(data), whole: data.bytes, path })
+  const raw = formOf(data, path)
+  const text = data.decoded ? formOf(data.decoded, `${path}?decoded`) : raw
   const [size, body] = [make('span', {}), make('pre', {})]
-  const asHex = make('input', { type: 'checkbox', checked: textOf(bytes, bytes.length < data.bytes) === null })
+  const asHex = make('input', { type: 'checkbox', checked: !data.decoded && textOf(raw.bytes, raw.bytes.length < raw.whole) === null })
   const all = make('button', { className: 'quiet' }, 'Show all')
   const draw = () => {
-    all.hidden = bytes.length >= data.bytes
-    size.textContent = `${all.hidden ? '' : `the first ${number(bytes.length)} of `}${number(data.bytes)} bytes`
-    body.textContent = asHex.checked ? hexDump(bytes) : pretty(new TextDecoder().decode(bytes))
+    const form = asHex.checked ? raw : text
+    all.hidden = form.bytes.length >= form.whole
+    const amount = `${all.hidden ? '' : `the first ${number(form.bytes.length)} of `}${number(form.whole)} bytes${form === raw ? '' : ' of JSON'}`
+    size.textContent = data.schema_id ? `schema ${data.schema_id}, ${amount}` : amount
+    body.textContent = asHex.checked ? hexDump(form.bytes) : pretty(new TextDecoder().decode(form.bytes))
   }
   asHex.onchange = draw
   all.onclick = async () => {
-    const response = await fetch(path)
+    const form = asHex.checked ? raw : text
+    const response = await fetch(form.path)
     if (!response.ok) return size.replaceChildren(await response.text())
-    bytes = new Uint8Array(await response.arrayBuffer())
+    form.bytes = new Uint8Array(await response.arrayBuffer())
     draw()
   }
   draw()
   const tools = [make('b', {}, title), size, all, make('label', {}, asHex, 'hex'), make('a', { href: path, download: file }, 'Download')]
-  return make('div', { className: `part ${title}-part` }, make('div', { className: 'tools' }, ...tools), body)
+  const problem = data.error ? [make('p', { className: 'problem' }, `It cannot be decoded: ${data.error}`)] : []
+  return make('div', { className: `part ${title}-part` }, make('div', { className: 'tools' }, ...tools), ...problem, body)
+}
+
+/** A key or a value in a row, behind the id of its schema. @type {(className: string, data: Data) => HTMLElement} */
+function dataCell(className, data) {
+  const { schema_id: id, error } = data
+  const mark = { className: error ? 'schema undecoded' : 'schema', title: error ? `schema ${id}: ${error}` : `schema ${id}` }
+  return make('span', { className }, id ? make('small', mark, `#${id.length > 10 ? id.slice(0, 8) : id}`) : '', inBrief(data))
 }
 
 /** @type {(topic: string, message: Message) => HTMLElement} */
@@ -94,8 +109,8 @@ function messageRow(topic, { partition, offset, at_ms: at, transactional, key, v
   const isToday = date.toDateString() === new Date().toDateString()
   const time = cell('time', at < 0 ? '–' : isToday ? date.toLocaleTimeString('en-GB') : date.toLocaleString('sv-SE'))
   const row = make('details', {}, make('summary', {}, time, cell('place', `${partition}:${offset}`),
-    key === null ? cell('key none', 'no key') : cell('key', inBrief(key)),
-    value === null ? cell('value none', 'tombstone') : cell('value', inBrief(value)), cell('fate', '')))
+    key === null ? cell('key none', 'no key') : dataCell('key', key),
+    value === null ? cell('value none', 'tombstone') : dataCell('value', value), cell('fate', '')))
   if (transactional) row.dataset.undecided = `${partition}:${offset}`
   /** @type {(name: string, data: Data) => HTMLElement} */
   const part = (name, data) =>

@@ -4,7 +4,7 @@
 /* global address, choose, count, make, markAborted, messageRow, numberIn, send */
 /* exported openSearch */
 
-/** @typedef {{ messages: Message[], searched: number, rest: object | null }} Found */
+/** @typedef {{ messages: Message[], searched: number, undecoded: number, rest: object | null }} Found */
 
 /** @type {(topic: string, content: HTMLElement) => void} */
 function openSearch(topic, content) {
@@ -41,15 +41,17 @@ function search(topic, texts, results) {
   const more = make('button', {}, 'Search on')
   /** @type {object | null} */
   let rest = null
-  let searched = 0
+  let [searched, undecoded] = [0, 0]
   const read = async (/** @type {number} */ enough) => {
     do {
       const found = /** @type {Found} */ (await send(address('topics', topic, 'search'), { ...texts, rest }))
       rest = found.rest
       searched += found.searched
+      undecoded += found.undecoded
       list.append(...found.messages.map((message) => messageRow(topic, message)))
       markFates()
       note.textContent = `${count(list.childElementCount, 'message')} found in ${rest ? 'the first' : 'all'} ${count(searched, 'record')}`
+      if (undecoded) note.append(`; ${count(undecoded, 'record')} could not be decoded`)
     } while (rest && list.isConnected && list.childElementCount < enough)
   }
   more.onclick = async () => {

@@ -1,4 +1,4 @@
-/* The views and their addresses: #live, #topics/NAME/PART, #groups/NAME, #brokers, #history/TIME. */
+/* The views and their addresses: #live, #topics/NAME/PART, #groups/NAME, #schemas/SUBJECT, #brokers, #history/TIME. */
 
 const views = { live: { show() {}, hide() {} } }
 let view = 'live'
