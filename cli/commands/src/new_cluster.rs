@@ -47,11 +47,11 @@ pub(crate) struct NewClusterArgs {
     topic: Vec<NewTopic>,
     /// Register this file (.avsc, .proto or .json), and the files that it imports; may be repeated
     #[arg(long, value_name = "SUBJECT=FILE", value_parser = subject_and_file)]
-    schema: Vec<(String, PathBuf)>,
+    pub schema: Vec<(String, PathBuf)>,
     /// Start with the topics and groups in this file of 'kraft fixture save', or in this directory of
     /// TOPIC.jsonl files
     #[arg(long, value_name = "FILE")]
-    fixture: Option<PathBuf>,
+    pub fixture: Option<PathBuf>,
     /// Let retention and compaction remove the fixture's old records
     #[arg(long, requires = "fixture")]
     keep_retention: bool,

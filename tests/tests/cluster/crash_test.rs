@@ -99,6 +99,26 @@ fn a_result_may_name_the_copy_that_has_made_it() {
 }
 
 #[test]
+fn records_with_schemas_are_compared_by_their_fields_whatever_their_ids() {
+    let local = Local::empty();
+    let order =
+        r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}"#;
+    fs::write(local.dir.path().join("order.avsc"), order).expect("it is ours");
+    // Each start writes with a new schema, and reads all again.
+    let application = "sed s/Order/Order$$/ order.avsc > $$.avsc; kraft schemas register $$ $$.avsc; \
+        kraft consume in --from-beginning | kraft produce out --schema $$";
+    let options = "--topic out --output-topic out --id /id --scenario kill-after-write";
+    let save = "mkdir lines; cp orders.jsonl lines/in.jsonl; cp order.avsc lines/in.avsc; \
+        kraft run --fixture lines -- kraft fixture save saved.tar";
+    assert_eq!(outcome(&local, save).0, Some(0));
+    for input in ["in=orders.jsonl --schema in-value=order.avsc", "lines", "saved.tar"] {
+        let (code, printed) =
+            crash_test(&local, &format!("--input {input} {options}"), application);
+        assert!(code == Some(0) && !printed.contains("not compared"), "{input}: {printed}");
+    }
+}
+
+#[test]
 fn nothing_passes_without_a_test() {
     let local = Local::empty();
     fs::write(local.dir.path().join("bad.jsonl"), "{\"value\": 1}\n{\"id\": 2}\n")

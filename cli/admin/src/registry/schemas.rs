@@ -70,9 +70,14 @@ impl Schemas {
                 );
             });
         }
-        for id in new {
-            if self.unknown >= UNKNOWN {
-                break;
+        self.learn_ids(new).await
+    }
+
+    /// The same for the ids of records.
+    pub async fn learn_ids(&mut self, ids: BTreeSet<SchemaId>) -> Result<(), Failure> {
+        for id in ids {
+            if self.unknown >= UNKNOWN || self.known.contains_key(&id) {
+                continue;
             }
             let known = match self.ask(id).await {
                 Err(failure) if self.registry.is_optional() => {

@@ -30,7 +30,8 @@ use crate::report::kind;
 #[command(verbatim_doc_comment)]
 pub struct CrashTestArgs {
     /// The records to feed: lines as in a fixture, such as {"key": "a", "value": {"id": 1}}. Or a
-    /// fixture's file or directory, without TOPIC=. May be repeated
+    /// fixture's file or directory, without TOPIC=. With --schema TOPIC-value=FILE or TOPIC-key=FILE the
+    /// lines are encoded. May be repeated
     #[arg(long, value_name = "TOPIC=FILE", required_unless_present = "list")]
     pub(super) input: Vec<String>,
     /// The results are the committed records of this topic; may be repeated

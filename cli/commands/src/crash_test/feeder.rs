@@ -1,17 +1,24 @@
 //! Writes the input, little by little.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
 use kraft_admin::moment::now_ms;
+use kraft_admin::registry::Registry;
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic, Producer, ProducerConfig, partition_of_key};
 use kraft_records::NewRecord;
 use kraft_verdict::crash::{Partition, Record};
 
+use super::decoder::Decoder;
 use super::input::{Input, InputRecord};
+use super::schemas::encoded;
+use crate::new_cluster::NewClusterArgs;
+use crate::produce::encoding::Encoder;
+use crate::records::FileRecord;
 
 /// At a steady pace, the whole input takes so long.
 const STEADY: Duration = Duration::from_secs(3);
@@ -29,6 +36,9 @@ pub(super) enum Pace {
 pub(super) struct Feeder<'a> {
     input: &'a Input,
     client: Client,
+    /// For the input's encodings, with the ids of this scenario.
+    encoders: Vec<Encoder>,
+    decoder: Decoder,
     /// The numbers of partitions.
     pub topics: BTreeMap<String, usize>,
     producers: BTreeMap<Partition, Producer>,
@@ -41,8 +51,13 @@ pub(super) struct Feeder<'a> {
 }
 
 impl<'a> Feeder<'a> {
-    /// Creates the topics that do not exist.
-    pub(super) async fn open(client: &Client, input: &'a Input) -> Result<Feeder<'a>, Failure> {
+    /// Creates the topics that do not exist, and registers their schemas.
+    pub(super) async fn open(
+        client: &Client,
+        registry: Option<&Registry>,
+        new: &NewClusterArgs,
+        input: &'a Input,
+    ) -> Result<Feeder<'a>, Failure> {
         let mut counts = BTreeMap::new();
         for (name, &partitions) in &input.topics {
             topics::create(client, &NewTopic { partitions, ..NewTopic::named(name) }, true, false)
@@ -60,8 +75,14 @@ impl<'a> Feeder<'a> {
                 .because(format!("{origin} names a partition beyond its {}", counts[topic]))
                 .next(format!("raise the number in --topic {topic}:{}", counts[topic])));
         }
+        let mut encoders = Vec::new();
+        for encoding in &input.encodings {
+            encoders.push(encoding.encoder(new, registry).await?);
+        }
         Ok(Feeder {
             input,
+            encoders,
+            decoder: Decoder::of(registry),
             client: client.clone(),
             topics: counts,
             producers: BTreeMap::new(),
@@ -116,16 +137,17 @@ impl<'a> Feeder<'a> {
     /// Writes one of the aborted records.
     pub(super) async fn abort(&mut self, index: usize) -> Result<Record, Failure> {
         let record = &self.input.aborted[index];
-        let partition = self.partition(record, index);
+        let content = self.content(record)?;
+        let partition = self.partition(&record.topic, &content, index);
         let write = async |it: &NewRecord<'_>| {
             self.client.write_aborted(TRANSACTIONAL_ID, (&partition.0, partition.1), it).await
         };
-        record
-            .content
+        content
             .send(now_ms() as i64, write)
             .await
             .doing(|| format!("cannot feed {}", record.origin))?;
-        Ok(record.at((partition, -1)))
+        self.decoder.learn(&content, true).await?;
+        Ok(self.decoder.record((partition, -1), &content))
     }
 
     pub(super) async fn flush(&self) -> Result<(), Failure> {
@@ -143,18 +165,26 @@ impl<'a> Feeder<'a> {
         Ok(())
     }
 
+    /// As it is written.
+    fn content(&self, record: &'a InputRecord) -> Result<Cow<'a, FileRecord>, Failure> {
+        let Some(index) = record.encoding else { return Ok(Cow::Borrowed(&record.content)) };
+        encoded(&record.content, &self.encoders[index])
+            .map(Cow::Owned)
+            .map_err(|why| Failure::new(format!("cannot feed {}", record.origin)).because(why))
+    }
+
     /// The same in each scenario, so that each record has the same offset.
-    fn partition(&self, record: &InputRecord, index: usize) -> Partition {
-        let count = self.topics[&record.topic];
-        let chosen =
-            record.content.key.as_ref().map_or(index % count, |key| partition_of_key(key, count));
-        (record.topic.clone(), record.content.partition.unwrap_or(chosen as i32))
+    fn partition(&self, topic: &str, record: &FileRecord, index: usize) -> Partition {
+        let count = self.topics[topic];
+        let chosen = record.key.as_ref().map_or(index % count, |key| partition_of_key(key, count));
+        (topic.to_owned(), record.partition.unwrap_or(chosen as i32))
     }
 
     async fn send(&mut self, index: usize) -> Result<(), Failure> {
         let record = &self.input.records[index];
         let failed = || format!("cannot feed '{}', at or before {}", record.topic, record.origin);
-        let partition = self.partition(record, index);
+        let content = self.content(record)?;
+        let partition = self.partition(&record.topic, &content, index);
         let config = ProducerConfig { partition: Some(partition.1), ..ProducerConfig::default() };
         let producer = match self.producers.entry(partition) {
             Entry::Occupied(open) => open.into_mut(),
@@ -162,10 +192,6 @@ impl<'a> Feeder<'a> {
                 new.insert(Producer::open(&self.client, &record.topic, config).await.doing(failed)?)
             }
         };
-        record
-            .content
-            .send(now_ms() as i64, async |it| producer.send_record(it).await)
-            .await
-            .doing(failed)
+        content.send(now_ms() as i64, async |it| producer.send_record(it).await).await.doing(failed)
     }
 }

@@ -8,12 +8,14 @@ use kraft_admin::input::FileLimit;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, Consumer, ConsumerConfig, Start};
 use kraft_local::cluster::{Ephemeral, NewCluster, Shape};
-
-use kraft_verdict::crash::{Partition, Record};
+use kraft_model::schemas::SCHEMAS_TOPIC;
 
 use super::args::CrashTestArgs;
-use super::results::read_to_end;
+use super::decoder::{Decoder, framed};
+use super::results::{owned, read_to_end};
+use super::schemas::{Encoding, encoded};
 use crate::fixture::{self, lines};
+use crate::produce::encoding::Encoder;
 use crate::program::this_binary;
 use crate::records::{FileRecord, Purpose, RecordReader, Syntax};
 
@@ -27,6 +29,8 @@ pub(super) struct InputRecord {
     pub content: FileRecord,
     /// Such as "line 3 of 'orders.jsonl'".
     pub origin: String,
+    /// One of [`Input::encodings`], if it is plain JSON for a schema.
+    pub encoding: Option<usize>,
 }
 
 #[derive(Default)]
@@ -36,13 +40,9 @@ pub(super) struct Input {
     pub aborted: Vec<InputRecord>,
     /// With the number of partitions that each needs, if the input says it.
     pub topics: BTreeMap<String, Option<i32>>,
-}
-
-impl InputRecord {
-    pub(super) fn at(&self, place: (Partition, i64)) -> Record {
-        let FileRecord { key, value, .. } = &self.content;
-        Record::of_topic(place, key.as_deref(), value.as_deref(), self.content.headers())
-    }
+    pub encodings: Vec<Encoding>,
+    /// The saved fixtures that have schemas.
+    pub with_schemas: Vec<PathBuf>,
 }
 
 impl Input {
@@ -75,7 +75,8 @@ impl Input {
             };
             for (topic, file) in files {
                 if named.is_some() || !args.output_topic.contains(&topic) {
-                    all.push(block_on(of_lines(&topic, &file))?);
+                    let dir = named.is_none().then(|| given.into());
+                    all.push(block_on(input.of_lines(args, Encoding { topic, dir }, &file))?);
                 }
             }
         }
@@ -119,10 +120,19 @@ impl Input {
                 Failure::usage("--id needs results").next("add --output-topic or --output-command")
             );
         }
-        if self.records.iter().all(|it| id.of(&it.at(Default::default())).is_none()) {
+        let has_schemas = !self.with_schemas.is_empty()
+            || !args.new.schema.is_empty()
+            || args.new.fixture.is_some();
+        // The fields of the others show only in a scenario, which has their schemas.
+        let is_plain = |it: &InputRecord| {
+            it.encoding.is_none()
+                && (!has_schemas || framed(&it.content).iter().all(Option::is_none))
+        };
+        let plain = |it: &InputRecord| Decoder::of(None).record(Default::default(), &it.content);
+        if self.records.iter().all(|it| is_plain(it) && id.of(&plain(it)).is_none()) {
             let first = &self.records[0];
             return Err(Failure::new(format!("no record of the input has the id '{id}'"))
-                .because(format!("{} is {}", first.origin, first.at(Default::default())))
+                .because(format!("{} is {}", first.origin, plain(first)))
                 .next("--id is 'key', or a JSON pointer to a string or a number in the value, such as /id"));
         }
         Ok(())
@@ -148,8 +158,11 @@ impl Input {
         )
         .await?;
         let (client, mut all) = (Client::new(options), Vec::new());
-        for topic in loaded.topics.iter().filter(|it| !outputs.contains(&it.name) && it.records > 0)
-        {
+        if loaded.schemas > 0 || loaded.topics.iter().any(|it| it.name == SCHEMAS_TOPIC) {
+            self.with_schemas.push(file.to_owned());
+        }
+        let is_input = |name: &String| !outputs.contains(name) && name != SCHEMAS_TOPIC;
+        for topic in loaded.topics.iter().filter(|it| is_input(&it.name) && it.records > 0) {
             self.topics.insert(topic.name.clone(), Some(topic.partitions as i32));
             let config = ConsumerConfig { committed_only: true, ..ConsumerConfig::default() };
             let mut consumer = Consumer::open(&client, &topic.name, &[], Start::Earliest, config)
@@ -163,22 +176,11 @@ impl Input {
                     it.offset.0,
                     file.display()
                 );
-                let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);
-                let record = FileRecord {
-                    key: owned(it.key),
-                    value: owned(it.value),
-                    headers: it
-                        .headers()
-                        .map(|(name, value)| (name.to_vec(), owned(value)))
-                        .collect(),
-                    timestamp_ms: Some(it.timestamp_ms),
-                    partition: Some(partition),
-                    ..FileRecord::default()
-                };
                 partitions.entry(partition).or_default().push(InputRecord {
                     topic: topic.name.clone(),
-                    content: record,
+                    content: owned(partition, &it),
                     origin,
+                    encoding: None,
                 });
             })
             .await?;
@@ -186,17 +188,27 @@ impl Input {
         }
         running.end().map(|()| all)
     }
-}
 
-async fn of_lines(topic: &str, file: &Path) -> Result<Vec<InputRecord>, Failure> {
-    let failed = || format!("cannot read the input '{}'", file.display());
-    let (mut reader, mut records, mut size) =
-        (RecordReader::of_file(file, Purpose::CrashTest, failed())?, Vec::new(), 0);
-    while let Some(record) = reader.next().await? {
-        let origin = format!("line {} of '{}'", record.line, file.display());
-        size += (record.size() + origin.len()) as u64;
-        LIMIT.check(size).doing(failed)?;
-        records.push(InputRecord { topic: topic.to_owned(), content: record, origin });
+    async fn of_lines(
+        &mut self,
+        args: &CrashTestArgs,
+        schemas: Encoding,
+        file: &Path,
+    ) -> Result<Vec<InputRecord>, Failure> {
+        let failed = || format!("cannot read the input '{}'", file.display());
+        let (topic, files) = (schemas.topic.clone(), schemas.files(&args.new)?);
+        let encoding = files.iter().any(Option::is_some).then_some(self.encodings.len());
+        self.encodings.extend(encoding.map(|_| schemas));
+        let encoder = Encoder::of_files(None, &topic, files).await?;
+        let (mut reader, mut records, mut size) =
+            (RecordReader::of_file(file, Purpose::CrashTest, failed())?, Vec::new(), 0);
+        while let Some(record) = reader.next().await? {
+            let origin = format!("line {} of '{}'", record.line, file.display());
+            size += (record.size() + origin.len()) as u64;
+            LIMIT.check(size).doing(failed)?;
+            encoded(&record, &encoder).map_err(|why| Failure::new(failed()).because(why))?;
+            records.push(InputRecord { topic: topic.clone(), content: record, origin, encoding });
+        }
+        Ok(records)
     }
-    Ok(records)
 }

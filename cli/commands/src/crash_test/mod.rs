@@ -2,13 +2,14 @@
 //!
 //! ```text
 //!   series ──▶ script ──▶ trial ──┬─ copies: the application's processes
-//!     │                           ├─ feeder: writes the input
-//!     ▼                           └─ results: reads the output
+//!     │                           ├─ feeder: writes the input, with its schemas
+//!     ▼                           └─ results: reads the output, through the decoder
 //!   forms, html
 //! ```
 
 mod args;
 mod copies;
+mod decoder;
 mod disturbances;
 mod feeder;
 mod forms;
@@ -16,6 +17,7 @@ mod html;
 mod input;
 mod process;
 mod results;
+mod schemas;
 mod script;
 mod series;
 mod trial;

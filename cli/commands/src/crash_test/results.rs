@@ -1,12 +1,16 @@
 //! Follows topics, and the lines of `--output-command`.
 
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use kraft_admin::registry::Registry;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, Fetched, Start};
-use kraft_verdict::crash::Record;
+use kraft_verdict::crash::{Partition, Record};
 
+use super::decoder::Decoder;
 use super::process::{Environment, Printed, Shell};
+use crate::records::FileRecord;
 
 const OPTION: &str = "--output-command";
 /// The least pause between two looks for a topic that does not exist, and two runs of the command.
@@ -22,6 +26,9 @@ pub(super) struct Topics {
     client: Client,
     consumers: Vec<(String, Option<Consumer>)>,
     next_search: Instant,
+    decoder: Decoder,
+    /// They wait for the registry.
+    undecoded: VecDeque<((Partition, i64), FileRecord)>,
 }
 
 pub(super) struct Lines<'a> {
@@ -33,6 +40,18 @@ pub(super) struct Lines<'a> {
 
 fn failed() -> String {
     "cannot read the records".to_owned()
+}
+
+pub(super) fn owned(partition: i32, record: &kraft_records::Record<'_>) -> FileRecord {
+    let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);
+    FileRecord {
+        key: owned(record.key),
+        value: owned(record.value),
+        headers: record.headers().map(|(name, value)| (name.to_vec(), owned(value))).collect(),
+        timestamp_ms: Some(record.timestamp_ms),
+        partition: Some(partition),
+        ..FileRecord::default()
+    }
 }
 
 fn pass_on(fetched: &Fetched, each: Each<'_>) -> Result<(), Failure> {
@@ -71,9 +90,19 @@ pub(super) async fn read_to_end(consumer: &mut Consumer, each: Each<'_>) -> Resu
 }
 
 impl Topics {
-    pub(super) fn new<'a>(client: &Client, names: impl IntoIterator<Item = &'a String>) -> Topics {
+    pub(super) fn new<'a>(
+        client: &Client,
+        registry: Option<&Registry>,
+        names: impl IntoIterator<Item = &'a String>,
+    ) -> Topics {
         let consumers = names.into_iter().map(|name| (name.clone(), None)).collect();
-        Topics { client: client.clone(), consumers, next_search: Instant::now() }
+        Topics {
+            client: client.clone(),
+            consumers,
+            next_search: Instant::now(),
+            decoder: Decoder::of(registry),
+            undecoded: VecDeque::new(),
+        }
     }
 
     /// Adds the records that have arrived, or all that exist. Returns whether there were any.
@@ -94,18 +123,22 @@ impl Topics {
             }
             let Some(consumer) = consumer else { continue };
             let each: Each<'_> = &mut |partition, it| {
-                records.push(Record::of_topic(
-                    ((name.clone(), partition), it.offset.0),
-                    it.key,
-                    it.value,
-                    it.headers(),
-                ));
+                let place = ((name.clone(), partition), it.offset.0);
+                self.undecoded.push_back((place, owned(partition, &it)));
             };
             if to_end {
                 read_to_end(consumer, each).await?
             } else {
                 read_available(consumer, each).await?
             }
+        }
+        while let Some((place, record)) = self.undecoded.front() {
+            match self.decoder.learn(record, to_end).await {
+                Ok(()) => records.push(self.decoder.record(place.clone(), record)),
+                Err(failure) if to_end => return Err(failure),
+                Err(_) => break,
+            }
+            self.undecoded.pop_front();
         }
         Ok(records.len() > before)
     }

@@ -16,6 +16,7 @@ use kraft_verdict::crash::{
 
 use super::args::{CrashTestArgs, repeating};
 use super::input::Input;
+use super::schemas::populate;
 use super::script::{Plan, Variant, play};
 use super::trial::Trial;
 use crate::chaos;
@@ -352,7 +353,7 @@ fn play_one(args: &CrashTestArgs, scenario: &Scenario, plan: Plan<'_>) -> Played
             Ephemeral::start(&this_binary()?, new.wanted(Shape::Combined(3)), args.keep).await?;
         dir = args.keep.then(|| cluster.dir.clone());
         let run = async {
-            new.populate(&cluster.dir, &cluster.cluster).await?;
+            populate(new, &cluster, &plan.input.with_schemas).await?;
             play(Trial::open(args, &cluster, plan.input, scenario.clone()).await?, plan).await
         };
         let run = run.await;

@@ -22,6 +22,7 @@ use super::input::Input;
 use super::process::{Environment, ProcessGroup, last_lines, last_lines_of};
 use super::results::{Lines, Topics};
 use crate::run::VARIABLES;
+use crate::schemas::own_registry;
 
 const TICK: Duration = Duration::from_millis(15);
 /// More than any `session.timeout.ms`.
@@ -92,7 +93,8 @@ impl<'a> Trial<'a> {
             client_id: LOOKING_CLIENT.to_owned(),
             ..cluster.cluster.client_options()
         });
-        let feeder = Feeder::open(&client, input).await?;
+        let registry = own_registry(&cluster.dir, &cluster.cluster)?;
+        let feeder = Feeder::open(&client, registry.as_ref(), &args.new, input).await?;
         let activity = Activity::new(input.topics.keys().cloned().collect(), now_ms() as i64);
         let mut trial = Trial {
             args,
@@ -107,8 +109,8 @@ impl<'a> Trial<'a> {
             output_changes: 0,
             tap: open_tap(&cluster.dir, &cluster.cluster, REPORT_TAP, TapKind::Conduct)?,
             observer: Observer::default(),
-            inputs: Topics::new(&client, input.topics.keys()),
-            outputs: Topics::new(&client, &args.output_topic),
+            inputs: Topics::new(&client, registry.as_ref(), input.topics.keys()),
+            outputs: Topics::new(&client, registry.as_ref(), &args.output_topic),
             lines: args.output_command.as_deref().map(Lines::new),
             environment,
             client,
