@@ -7,7 +7,7 @@ let chosenTopic = null
 
 views.topics = {
   show(name, part) {
-    const first = matrix.topics().find(([topic]) => topic !== 'kraft-load') ?? matrix.topics()[0]
+    const first = matrix.topics().find(([topic]) => !['kraft-load', '_schemas'].includes(topic)) ?? matrix.topics()[0]
     if (!name && first) return location.replace(link('topics', first[0]))
     chosenTopic = name
     drawTopics()
