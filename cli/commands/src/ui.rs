@@ -41,7 +41,9 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
                 // The page of a local cluster is its super user, and can kill its nodes.
                 cluster if cluster.secure && args.target.has_command_config() => {
                     let access = args.target.access()?;
-                    let registry = of_user(&args.target, &cluster)?.map(Registry::optional);
+                    let registry = cluster
+                        .registry(dir, Some(args.target.properties()?), args.target.timeout())?
+                        .map(Registry::optional);
                     let site = Site::remote(None, cluster.options_with(&access).bootstrap, access);
                     Site { registry, ..site }
                 }
@@ -58,16 +60,4 @@ pub fn run(args: &UiArgs) -> Result<(), Failure> {
     line(&format!("{}{} (Ctrl-C ends it)", page_address(page.port), page.secret_path))?;
     let interrupted = async { tokio::signal::ctrl_c().await.doing(|| "cannot wait".to_owned()) };
     block_on(interrupted)
-}
-
-/// The registry of a secure local cluster, for the user of `--command-config`. One without a login shows their own
-/// certificate, and does not become the super user.
-fn of_user(target: &Target, cluster: &Cluster) -> Result<Option<Registry>, Failure> {
-    let (dir, access, own) = (&target.dir.dir, target.access()?, target.properties()?);
-    if access.login().is_some() {
-        return cluster.registry(dir, Some(&access), target.timeout());
-    }
-    let of_tls = own.iter().map(|(key, value)| (format!("schema.registry.{key}"), value.clone()));
-    let all = Vec::from_iter(of_tls.chain(own.iter().cloned()));
-    cluster.registry_url(dir).map(|url| Registry::at(&url, &all, target.timeout())).transpose()
 }

@@ -190,7 +190,11 @@ impl Target {
         }
         let Some(cluster) = Cluster::load_if_any(&self.dir.dir)? else { return Ok(None) };
         self.dir.check_that_it_runs()?;
-        cluster.registry(&self.dir.dir, self.access_of_file()?.as_ref(), self.timeout())
+        cluster.registry(
+            &self.dir.dir,
+            self.has_command_config().then_some(self.properties()?),
+            self.timeout(),
+        )
     }
 
     /// For Kafka's tools, which have options of their own.

@@ -182,6 +182,13 @@ fn a_secure_cluster_asks_for_a_login_and_an_acl() {
             .contains("403")
     );
     assert_eq!(local.json(&["schemas", "list", "--command-config", &app])[0]["subject"], "a");
+    let with_certificate = secure.join("client.properties").display().to_string();
+    assert!(
+        local
+            .failure(&["schemas", "list", "--command-config", &with_certificate])
+            .1
+            .contains("401")
+    );
     let trust = format!(
         "schema.registry.ssl.truststore.type=PEM\nschema.registry.ssl.truststore.location={}/clients-ca.pem",
         secure.display()

@@ -62,27 +62,30 @@ impl Cluster {
         self.registry_url_for(dir, "127.0.0.1")
     }
 
-    /// For kraft's own commands. In a secure cluster they log in as `user` does with SASL, or else as the super user.
+    /// For kraft's own commands. In a secure cluster they have the certificate and the login in `user`, the properties of a
+    /// client, or else those of the super user.
     pub fn registry(
         &self,
         dir: &Path,
-        user: Option<&Access>,
+        user: Option<&[(String, String)]>,
         timeout: Duration,
     ) -> Result<Option<Registry>, Failure> {
         let Some(url) = self.registry_url(dir) else { return Ok(None) };
-        let mut all = Vec::new();
-        if self.secure {
-            let of_tls = properties(&secure::client_properties(dir))?.into_iter();
-            all.extend(of_tls.map(|(key, value)| (format!("schema.registry.{key}"), value)));
-            let admin = logins::of_admin(dir);
-            all.extend(
-                user.and_then(Access::login).or(admin.as_ref().and_then(Access::login)).map(|it| {
-                    let password = String::from_utf8_lossy(it.password.expose());
-                    ("basic.auth.user.info".to_owned(), format!("{}:{password}", it.user))
-                }),
-            );
-        }
-        Registry::at(&url, &all, timeout).map(Some)
+        let (own, access) = match user {
+            _ if !self.secure => return Registry::at(&url, &[], timeout).map(Some),
+            Some(own) => (own.to_vec(), Some(Access::of(own, "--command-config")?)),
+            None => (properties(&secure::client_properties(dir))?, logins::of_admin(dir)),
+        };
+        let login = access.as_ref().and_then(Access::login).map(|it| {
+            let password = String::from_utf8_lossy(it.password.expose());
+            ("basic.auth.user.info".to_owned(), format!("{}:{password}", it.user))
+        });
+        let of_tls = own
+            .iter()
+            .filter(|it| it.0.starts_with("ssl."))
+            .map(|(key, value)| (format!("schema.registry.{key}"), value.clone()));
+        Registry::at(&url, &Vec::from_iter(of_tls.chain(login).chain(own.iter().cloned())), timeout)
+            .map(Some)
     }
 
     /// For an application. None if its user has set one, and so has a registry of their own.
