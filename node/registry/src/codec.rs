@@ -171,6 +171,8 @@ struct StoredVersion {
 pub fn decode(offset: Offset, bytes: &[u8], value: Option<&[u8]>) -> Result<Record, String> {
     let stored: StoredKey =
         serde_json::from_slice(bytes).map_err(|why| format!("its key: {why}"))?;
+    // Karapace's tombstones are empty.
+    let value = value.filter(|it| !it.is_empty());
     let scope = in_context(".", &stored.subject.unwrap_or_default());
     let key = match (&*stored.keytype, stored.version) {
         _ if value.is_some() && stored.seq.is_some_and(|it| it != offset.0) => Key::Other,

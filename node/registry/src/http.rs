@@ -5,7 +5,7 @@ use std::rc::Rc;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::StatusCode;
 use hyper::body::Body;
-use hyper::header::CONTENT_LENGTH;
+use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, ORIGIN};
 use kraft_base::http::{Request, Response, Routes, response};
 use kraft_base::limits::{REGISTRY_BODIES, REGISTRY_BODY, REGISTRY_CONNECTIONS};
 use kraft_base::registry::{ApiRequest, ApiResponse};
@@ -23,7 +23,7 @@ const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 #[expect(async_fn_in_trait, reason = "the registry stays on one thread")]
 pub trait Gate: 'static {
     /// Whether the client may do this with the topic `_schemas`.
-    fn allows(&self, client: &Client, operation: Operation) -> bool;
+    fn allows(&self, client: &Client, operation: Operation, request: &ApiRequest) -> bool;
 
     /// The response that the client gets. `execute` gives the registry's.
     async fn pass(&self, call: &Call, execute: impl Future<Output = ApiResponse>) -> ApiResponse;
@@ -80,10 +80,22 @@ impl<B: Broker, G: Gate> Server<B, G> {
             })?;
         let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
         let request = ApiRequest { method: head.method.to_string(), target, body: body.to_bytes() };
+        // A page of any site may send a form or plain text without asking.
+        let is_json = head
+            .headers
+            .get(CONTENT_TYPE)
+            .and_then(|it| it.to_str().ok()?.split(';').next())
+            .is_some_and(|it| it.ends_with("json"));
+        if head.headers.contains_key(ORIGIN) && !request.body.is_empty() && !is_json {
+            return Err(Error::new(
+                415,
+                format!("A browser's request needs the Content-Type {MEDIA_TYPE}"),
+            ));
+        }
         let call = Call::of(&request)?;
         let operation = if call.route.is_change() { Operation::Write } else { Operation::Read };
         let client = Client { principal, host: from.ip().to_canonical().to_string() };
-        if call.route != Route::Root && !self.gate.allows(&client, operation) {
+        if call.route != Route::Root && !self.gate.allows(&client, operation, &request) {
             let (user, operation) = (client.principal.as_str(), operation.name());
             return Err(Error::new(
                 40301,

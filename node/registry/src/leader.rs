@@ -12,6 +12,7 @@ use kraft_base::limits::REGISTRY_JOBS;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
 use kraft_base::trace::Recorder;
 use kraft_model::coordinator::Fold;
+use kraft_model::metadata::{Image, ResourceKind};
 use kraft_model::schemas::{
     Change, Effect, Event, Outcome, Record, Refusal, Registrar, Registry, RegistryService,
     SCHEMAS_TOPIC, Standing, Start,
@@ -58,6 +59,15 @@ impl Shell {
 
     fn committed(&self) -> Registry {
         self.machine.as_ref().map(|it| it.1.committed().clone()).unwrap_or_default()
+    }
+}
+
+/// Somebody else may have created the topic, or changed it.
+fn warn_unless_compacted(image: &Image) {
+    if image.config(ResourceKind::Topic, SCHEMAS_TOPIC, "cleanup.policy") != Some("compact") {
+        tracing::warn!(
+            "retention will delete schemas, and their ids will be given again: set cleanup.policy=compact for {SCHEMAS_TOPIC}"
+        );
     }
 }
 
@@ -158,6 +168,7 @@ impl<B: Broker> Leader<B> {
         end: Offset,
     ) -> Result<Registry, ErrorCode> {
         if shell.machine.as_ref().is_none_or(|it| it.0 != leadership) {
+            warn_unless_compacted(&self.broker.images().borrow());
             let recorder = shell.recorder.take().map_or_else(|| self.broker.open_recorder(), Ok);
             let track =
                 shell.recorder.insert(recorder.map_err(storage_error)?).begin(&(), || Start);

@@ -10,6 +10,9 @@ use serde_json::value::RawValue;
 use crate::limits::DEPTH;
 use crate::problem::{Problem, wrong};
 
+/// Begins the name of a member that is no field, but says which branch of a union has its value.
+pub(crate) const BRANCH: &str = "\0branch ";
+
 pub(crate) type Members = Vec<(String, Json)>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

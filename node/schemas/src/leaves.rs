@@ -1,6 +1,6 @@
 //! Replaces the strings, numbers and booleans in JSON, by the names that lead to them.
 
-use crate::json::Json;
+use crate::json::{BRANCH, Json};
 use crate::problem::Problem;
 
 #[derive(Clone, Copy, Debug)]
@@ -51,9 +51,10 @@ fn visit<'a>(
         }
         Json::Object(members) => {
             let each = |(name, value): &'a (String, Json)| {
-                path.push(name);
+                let depth = path.len();
+                path.extend((!name.starts_with(BRANCH)).then_some(name.as_str()));
                 let new = visit(value, path, replace);
-                path.pop();
+                path.truncate(depth);
                 Ok((name.clone(), new?))
             };
             return members.iter().map(each).collect::<Result<_, _>>().map(Json::Object);

@@ -6,6 +6,8 @@ use crate::problem::Problem;
 pub const SCHEMA_BYTES: usize = 8 << 20;
 /// Levels of JSON, of types, or of a value. Each takes some frames of the stack.
 pub(crate) const DEPTH: usize = 200;
+/// A type's name with its namespace, which each of its parts repeats.
+pub(crate) const NAME_BYTES: usize = 512;
 /// Types that are compared, or values that are read or written, in one call. An array of nulls needs no bytes.
 const STEPS: u32 = 5_000_000;
 

@@ -140,7 +140,7 @@ impl Schema {
     /// The payload as plain JSON, in one line.
     pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
         match &self.0 {
-            Parsed::Avro(schema) => Ok(schema.decode(framed.payload)?.to_string()),
+            Parsed::Avro(schema) => Ok(schema.decode(framed.payload, false)?.to_string()),
             Parsed::Protobuf(schema) => schema.decode(framed),
             Parsed::Json(_) => {
                 Ok(Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?.to_string())
@@ -148,7 +148,8 @@ impl Schema {
         }
     }
 
-    /// `bytes`, of which `framed` was made, with other values in its JSON.
+    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
+    /// dropped, because `replace` cannot see them.
     pub fn rewrite(
         &self,
         bytes: &[u8],
@@ -157,9 +158,13 @@ impl Schema {
     ) -> Result<Vec<u8>, Problem> {
         let text = match &self.0 {
             Parsed::Json(_) => str::from_utf8(framed.payload).map_err(Problem::new)?.to_owned(),
-            _ => self.decode(framed)?,
+            Parsed::Avro(schema) => schema.decode(framed.payload, true)?.to_string(),
+            Parsed::Protobuf(schema) => schema.decode(framed)?,
         };
-        let Some(json) = replaced(&text, replace)? else { return Ok(bytes.to_vec()) };
+        let json = match replaced(&text, replace)? {
+            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
+            json => json.unwrap_or(text),
+        };
         let payload = match &self.0 {
             Parsed::Protobuf(schema) => schema.encode_like(&json, framed),
             _ => self.encode(&json, None),

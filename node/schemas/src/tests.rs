@@ -333,3 +333,74 @@ fn a_union_keeps_its_record_and_its_digits() {
         );
     }
 }
+
+#[test]
+fn avro_may_have_comments() {
+    let text = "/* a \" */ {\"type\": \"int\", // b\n \"url\": \"\\\"//c/*\"} // é";
+    let printed = Schema::parse(Format::Avro, text, &[]).map(|it| it.printed());
+    assert_eq!(printed.as_deref(), Ok(r#"{"type":"int","url":"\"//c/*"}"#));
+    assert!(Schema::parse(Format::Avro, "\"int\" /* open", &[]).is_err());
+}
+
+#[test]
+fn a_rewritten_payload_keeps_its_branches_and_loses_unknown_fields() {
+    let rewritten = |format, text: &str, payload: &[u8]| {
+        let (schema, bytes) = (
+            Schema::parse(format, text, &[]).expect("it is valid"),
+            crate::wire::framed(1, payload),
+        );
+        let replace =
+            |path: &[&str], _: crate::Leaf<'_>| (path == ["a"]).then(|| "\"y\"".to_owned());
+        schema
+            .rewrite(&bytes, &crate::wire::Framed::of(&bytes, None).expect("an id"), &replace)
+            .expect("it fits")[5..]
+            .to_vec()
+    };
+    let avro = r#"{"type": "record", "name": "R", "fields": [{"name": "a", "type": ["null", "string"]}, {"name": "b", "type": ["int", "long"]}]}"#;
+    assert_eq!(rewritten(Format::Avro, avro, b"\x02\x02x\x02\x0a"), b"\x02\x02y\x02\x0a");
+    assert_eq!(
+        rewritten(
+            Format::Protobuf,
+            "syntax = 'proto3'; message M { int32 b = 1; }",
+            b"\x00\x08\x05\x12\x01x"
+        ),
+        b"\x00\x08\x05"
+    );
+}
+
+#[test]
+fn an_index_of_javascript_does_not_count_the_entry_of_a_map() {
+    // `message M { map<bool, bool> m = 1; message N { int32 n = 1; } }` as protoc's descriptor, with the entry first.
+    let text = "syntax = 'proto3'; message M { repeated MEntry m = 1; message MEntry { option map_entry = true; bool key = 1; bool value = 2; } message N { int32 n = 1; } }";
+    let descriptor = Schema::parse(Format::Protobuf, text, &[]).expect("it is valid");
+    for indexes in [[4, 0, 0], [4, 0, 2]] {
+        assert_eq!(
+            decoded(&descriptor, &[&indexes[..], &[8, 7]].concat()).as_deref(),
+            Ok(r#"{"n":7}"#)
+        );
+    }
+}
+
+#[test]
+fn protobuf_that_the_libraries_cannot_take_is_refused() {
+    let options = "import 'google/protobuf/descriptor.proto'; message O { optional O a = 1; optional int32 v = 2; } extend google.protobuf.FileOptions { optional O o = 5000; }";
+    for (text, why) in [
+        ("CgF4YghlZGl0aW9ucw==".to_owned(), "editions"),
+        // A message with the name `M {}`.
+        ("IgYKBE0ge30=".to_owned(), "is no name"),
+        (format!("{options} option (o){}.v = 1;", ".a".repeat(1_000)), "16 parts"),
+        (format!("package {}a;", "a.".repeat(1_000)), "512 bytes"),
+        (
+            "message M { message E { option map_entry = true; } repeated E e = 1; }".to_owned(),
+            "entry of a map",
+        ),
+        (
+            "package google.protobuf; message FileOptions { optional int32 a = 1; } option a = 1;"
+                .to_owned(),
+            "descriptor.proto",
+        ),
+    ] {
+        let problem = Schema::parse(Format::Protobuf, &text, &[]).err().map(|it| it.to_string());
+        assert!(problem.as_ref().is_some_and(|it| it.contains(why)), "{text:.60}: {problem:?}");
+    }
+}

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use kraft_base::audit::{Event, Subject};
 use kraft_base::http::{Limits, Service, Users};
 use kraft_base::limits::{REGISTRY_CONNECTION_TIME, REGISTRY_CONNECTIONS};
-use kraft_base::registry::ApiResponse;
+use kraft_base::registry::{ApiRequest, ApiResponse};
 use kraft_base::secure::sasl::Logins;
 use kraft_base::trace::Origin;
 use kraft_config::NodeConfig;
-use kraft_model::access::{Client, Operation};
+use kraft_model::access::{Client, Operation, ResourceType};
 use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_platform::Socket;
 use kraft_protocol::{Authorizer, Backend, Encryption, Resource};
@@ -128,7 +128,7 @@ struct Guard {
 }
 
 impl Gate for Guard {
-    fn allows(&self, client: &Client, operation: Operation) -> bool {
+    fn allows(&self, client: &Client, operation: Operation, request: &ApiRequest) -> bool {
         let is_allowed = self.backend.allows(client, operation, Resource::Topic(SCHEMAS_TOPIC));
         let event = match (is_allowed, operation) {
             (false, _) => Event::Denied,
@@ -137,8 +137,14 @@ impl Gate for Guard {
         };
         if let Ok(address) = client.host.parse() {
             let subject = Subject { principal: &client.principal, address, listener: NAME };
-            let details =
-                || vec![("operation", operation.name().into()), ("resource", SCHEMAS_TOPIC.into())];
+            let details = || {
+                vec![
+                    ("api", format!("{} {:.300}", request.method, request.target).into()),
+                    ("operation", operation.name().into()),
+                    ("resource_type", ResourceType::Topic.name().into()),
+                    ("resource", SCHEMAS_TOPIC.into()),
+                ]
+            };
             self.backend.audit.record(event, subject, details);
         }
         is_allowed

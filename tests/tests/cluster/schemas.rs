@@ -228,9 +228,9 @@ fn masked_fields_still_join_and_nothing_else_changes() {
     let email = "ada@example.org";
     for (name, text) in [
         ("customers.avsc", CUSTOMER.to_owned()),
-        ("customers.jsonl", json!({"key": "7", "value": {"id": 7, "email": email, "city": "Turin"}, "timestamp_ms": 5}).to_string()),
+        ("customers.jsonl", json!({"key": "70007", "value": {"id": 70007, "email": email, "city": "Turin"}, "timestamp_ms": 5}).to_string()),
         ("orders.proto", ORDER.to_owned()),
-        ("orders.jsonl", json!({"value": {"id": 7, "buyer": {"email": email}}}).to_string()),
+        ("orders.jsonl", json!({"value": {"id": 70007, "buyer": {"email": email}}}).to_string()),
         ("visits.schema.json", r#"{"required": ["email"]}"#.to_owned()),
         ("visits.jsonl", json!({"value": {"email": [email]}}).to_string()),
         ("plain.jsonl", format!("{}\n{}", json!({"value": {"email": email}, "headers": [["user", email]]}), json!({"key": "gone", "value": null}))),
@@ -250,6 +250,7 @@ fn masked_fields_still_join_and_nothing_else_changes() {
             .1
             .contains("cannot mask 'emial'")
     );
+    assert!(source.local.json(&save[..7])["warnings"].to_string().contains("add --mask @user"));
     source.local.run(&save);
     assert!(!String::from_utf8_lossy(&fs::read(&tar).expect("it is saved")).contains(email));
 
@@ -257,7 +258,7 @@ fn masked_fields_still_join_and_nothing_else_changes() {
     let [customer, order, visit, plain] =
         ["customers", "orders", "visits", "plain"].map(|it| masked.read(it, &["--output", "json"]));
     let (id, email) = (&customer[0]["value_decoded"]["id"], &customer[0]["value_decoded"]["email"]);
-    assert!(id != 7 && email.as_str().is_some_and(|it| it.ends_with("@example.com")));
+    assert!(id != 70007 && email.as_str().is_some_and(|it| it.ends_with("@example.com")));
     assert_eq!(customer[0]["value_decoded"], json!({"id": id, "email": email, "city": "Turin"}));
     assert_eq!(
         (&customer[0]["key"], &customer[0]["timestamp_ms"]),

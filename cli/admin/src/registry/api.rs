@@ -51,9 +51,9 @@ fn path_of(subject: &str) -> String {
     format!("/subjects/{}", encode(subject))
 }
 
-fn unknown(failed: &str, what: &str) -> Failure {
+fn unknown(registry: &Registry, failed: &str, what: &str) -> Failure {
     Failure::new(failed)
-        .because(format!("the registry has no such {what}"))
+        .because(format!("the registry has no such {what} ({})", registry.address()))
         .next("list the subjects with 'kraft schemas list'")
 }
 
@@ -91,7 +91,7 @@ impl Registry {
         );
         self.call("GET", &path, None, &failed)
             .await?
-            .ok_or_else(|| unknown(&failed, "subject or version"))
+            .ok_or_else(|| unknown(self, &failed, "subject or version"))
     }
 
     pub async fn by_id(&self, id: SchemaId) -> Result<Option<Entry>, Failure> {
@@ -248,7 +248,7 @@ impl Registry {
         self.call::<Value>("POST", &format!("{path}/versions"), Some(&body), &failed).await?;
         self.call("POST", &path, Some(&body), &failed)
             .await?
-            .ok_or_else(|| unknown(&failed, "schema afterwards"))
+            .ok_or_else(|| unknown(self, &failed, "schema afterwards"))
     }
 
     /// Returns the versions that it has deleted. By default these are all.
@@ -267,7 +267,7 @@ impl Registry {
         if is_permanent {
             deleted = self.call("DELETE", &format!("{path}?permanent=true"), None, &failed).await?;
         }
-        let deleted = deleted.ok_or_else(|| unknown(&failed, "subject or version"))?;
+        let deleted = deleted.ok_or_else(|| unknown(self, &failed, "subject or version"))?;
         Ok(serde_json::from_value(deleted).unwrap_or(Vec::from_iter(version)))
     }
 }

@@ -194,6 +194,11 @@ impl Registry {
         self.servers.iter().any(|it| it.login.is_some() || it.security.tls.is_some())
     }
 
+    /// Without a login.
+    pub(super) fn address(&self) -> &str {
+        self.servers.first().map_or("", |it| &it.authority)
+    }
+
     pub fn is_optional(&self) -> bool {
         self.is_optional
     }
@@ -244,6 +249,10 @@ fn understood<T: DeserializeOwned>(
             "put USER:PASSWORD@ into the URL, or {} into --command-config",
             USER_KEYS[1]
         ))),
+        (409, Some(code), Some(message)) => Err(refusal(format!(
+            "the registry answers {code}: {message}"
+        ))
+        .next("change the schema, or use another subject; 'kraft schemas check' tries a change")),
         (_, Some(code), Some(message)) => {
             Err(refusal(format!("the registry answers {code}: {message}")))
         }

@@ -13,9 +13,13 @@ use kraft_model::metadata::Image;
 use kraft_sasl::Mechanism;
 use tokio::sync::watch;
 
-use super::routes::{Response, line};
+use super::routes::{Response, response};
 use crate::audit::{Audit, Event, Subject};
 use crate::secure::sasl::{Exchange, Logins, Passwords, Progress};
+
+/// As the clients of a schema registry read it.
+const REFUSAL: &str =
+    r#"{"error_code":401,"message":"Unauthorized: log in with a right password or token"}"#;
 
 /// Who may log in at a service: the same users as at a listener with these [`Logins`].
 #[derive(Clone)]
@@ -71,7 +75,8 @@ impl Users {
 
     /// The same for all causes, so that a client does not learn whether a user exists.
     pub(super) fn refusal(&self) -> Response {
-        let mut response = line(StatusCode::UNAUTHORIZED, "log in with a password or a token");
+        let mut response =
+            response(StatusCode::UNAUTHORIZED, "application/json", vec![REFUSAL.into()]);
         for offer in
             self.schemes().flat_map(|it| format!("{it} realm=\"kraft\"").parse::<HeaderValue>())
         {

@@ -1,12 +1,13 @@
 //! The schema in a request's body.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_model::schemas::{Reference, Registry, Schema};
 use kraft_schemas::{Format, Schema as Parsed};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Map, Value as Json};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json, json};
 
 use super::Answer;
 use super::error::Error;
@@ -22,11 +23,30 @@ pub(super) struct Body {
     pub schema: Option<String>,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
-    metadata: Option<Map<String, Json>>,
-    rule_set: Option<Map<String, Json>>,
+    metadata: Option<Metadata>,
+
+    rule_set: Option<RuleSet>,
     id: Option<i32>,
     guid: Option<String>,
     version: Option<i32>,
+}
+
+/// Typed clients could not read other forms.
+#[derive(Serialize, Deserialize)]
+struct Metadata {
+    tags: Option<BTreeMap<String, Vec<String>>>,
+    properties: Option<Map<String, Json>>,
+    sensitive: Option<Vec<String>>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RuleSet {
+    migration_rules: Option<Vec<Map<String, Json>>>,
+    domain_rules: Option<Vec<Map<String, Json>>>,
+    encoding_rules: Option<Vec<Map<String, Json>>>,
+    #[serde(flatten)]
+    others: Map<String, Json>,
 }
 
 pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {
@@ -67,8 +87,8 @@ impl Proposal {
                 .filter(|it| !it.trim().is_empty())
                 .ok_or_else(|| Error::invalid("it is empty"))?,
             references: body.references.unwrap_or_default(),
-            metadata: body.metadata.map(Json::Object).and_then(canonical),
-            rules: body.rule_set.map(Json::Object).and_then(canonical),
+            metadata: canonical(json!(body.metadata)),
+            rules: canonical(json!(body.rule_set)),
         };
         for reference in schema.references.iter_mut().filter(|it| it.version == -1) {
             let latest = registry.live_versions(&reference.place(subject).0).last();

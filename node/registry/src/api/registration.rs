@@ -91,9 +91,9 @@ pub(super) fn look_up(
     let mut candidates = Vec::from_iter(candidates);
     candidates.sort_by_key(|it| (!it.1.is_deleted, has_same_metadata(own, &it.1.schema)));
     let is_same = same_text(registry, subject, &proposal, forms);
-    // A file of Protobuf and its descriptor differ until they are normalised.
+    // A file of Protobuf and its descriptor differ until they are normalised, and Karapace stores JSON sorted.
     let is_alike = |schema: &Schema| {
-        (proposal.is_normalized || proposal.parsed.format() == Format::Protobuf)
+        (proposal.is_normalized || proposal.parsed.format() != Format::Avro)
             && has_same_references(own, schema)
             && parsed(registry, subject, schema)
                 .is_ok_and(|it| it.normalized() == proposal.parsed.normalized())

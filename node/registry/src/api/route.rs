@@ -188,13 +188,13 @@ fn route(method: &str, parts: &[&str], context: &str) -> Result<Option<Route>, E
 
 fn scope(name: &str, context: &str) -> Result<String, Error> {
     let scope = in_context(context, name);
-    match scope.contains(char::is_control)
+    match scope.contains(|it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER)
         || ["__GLOBAL", "__EMPTY"].contains(&split_context(&scope).1)
     {
         true => Err(Error::new(
             42208,
             format!(
-                "The specified subject {name:?} is not valid: it is reserved, or has a control character"
+                "The specified subject {name:?} is not valid: it is reserved, no UTF-8, or has a control character"
             ),
         )),
         false => Ok(scope),

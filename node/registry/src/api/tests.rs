@@ -269,6 +269,8 @@ fn the_records_of_other_registries_are_read_and_deleted_for_good() {
     );
     assert_eq!(story.ask("GET /schemas/ids/5")["schema"], r#"{ "type": "int" }"#);
     assert_eq!([r#""int""#, r#""long""#].map(|it| story.avro("a", it)), [Ok((5, 1)), Err(409)]);
+    story.store(br#"{"keytype":"CONFIG","magic":0}"#, Some(b""));
+    assert_eq!(story.ask("GET /config")["compatibilityLevel"], "BACKWARD");
     story.ask("DELETE /subjects/a");
     story.ask("DELETE /subjects/a?permanent=true");
     assert_eq!(story.compacted().ask("GET /subjects/a/versions?deleted=true")["error_code"], 40401);
@@ -282,6 +284,13 @@ fn bad_input_gets_confluents_code() {
         ("POST /subjects/a/versions", json!({"schema": 1}), 422),
         ("POST /subjects/a/versions", json!({"schema": "[".repeat(100_000)}), 42201),
         ("POST /subjects/a/versions", json!({"schema": "{}", "schemaType": "XML"}), 42201),
+        (
+            "POST /subjects/a/versions",
+            json!({"schema": "\"int\"", "ruleSet": {"domainRules": [5]}}),
+            422,
+        ),
+        ("POST /subjects/a/versions", json!({"schema": "\"int\"", "metadata": {"tags": "a"}}), 422),
+        ("POST /subjects/a%ff/versions", json!({}), 42208),
         ("POST /subjects/a%00/versions", json!({}), 42208),
         ("POST /subjects/:.test:/versions", json!({}), 42208),
         ("GET /subjects/a/versions/0", json!({}), 42202),

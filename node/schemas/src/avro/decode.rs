@@ -2,7 +2,7 @@
 
 use super::logical::Logical;
 use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type};
-use crate::json::Json;
+use crate::json::{BRANCH, Json};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 use crate::varint;
@@ -16,16 +16,23 @@ struct Decoder<'a> {
     rest: &'a [u8],
     budget: Budget,
     names: usize,
+    names_branches: bool,
 }
 
 impl Avro {
-    pub(crate) fn decode(&self, payload: &[u8]) -> Result<Json, Problem> {
+    /// With `names_branches` the value of each union is wrapped in [`BRANCH`] and its index, so it is encoded as it was.
+    pub(crate) fn decode(&self, payload: &[u8], names_branches: bool) -> Result<Json, Problem> {
         // Serializers write these without their length.
         if self.root.is(Primitive::Bytes) {
             return Ok(of_bytes(payload, Logical::of("bytes", &self.root.properties)));
         }
-        let mut decoder =
-            Decoder { avro: self, rest: payload, budget: Budget::default(), names: 0 };
+        let mut decoder = Decoder {
+            avro: self,
+            rest: payload,
+            budget: Budget::default(),
+            names: 0,
+            names_branches,
+        };
         let value = decoder.value(&self.root).or_else(|it| decoder.budget.check().and(Err(it)))?;
         match decoder.rest.len() {
             0 => Ok(value),
@@ -59,6 +66,11 @@ impl<'a> Decoder<'a> {
     fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
         let branch = self.one_of(branches, "branch")?;
         let value = self.value(branch)?;
+        if let Some(index) =
+            branches.iter().position(|it| self.names_branches && std::ptr::eq(it, branch))
+        {
+            return Ok(Json::Object(vec![(format!("{BRANCH}{index}"), value)]));
+        }
         let mut earlier = branches
             .iter()
             .take_while(|it| !std::ptr::eq(*it, branch))

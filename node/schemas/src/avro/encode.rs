@@ -2,7 +2,7 @@
 
 use super::logical::Logical;
 use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
-use crate::json::{Json, Members};
+use crate::json::{BRANCH, Json, Members};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 use crate::varint;
@@ -170,6 +170,12 @@ impl Encoder<'_> {
     /// The first branch that fits, with those last that lose digits or take any text for bytes. Avro's own JSON, which
     /// names the branch, is accepted too.
     fn union(&mut self, branches: &[Type], value: &Json) -> Option<Result<(), Problem>> {
+        if let [(name, inner)] = value.members()
+            && let Some(index) = name.strip_prefix(BRANCH).and_then(|it| it.parse::<usize>().ok())
+        {
+            varint::put(&mut self.out, index as i64);
+            return Some(self.value(branches.get(index)?, inner));
+        }
         let mut plain =
             Vec::from_iter(branches.iter().enumerate().map(|(index, of)| (index, of, value)));
         let is_huge = value

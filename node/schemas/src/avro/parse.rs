@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::value::RawValue;
+
 use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
 use crate::import::Import;
 use crate::json::{Json, Members};
-use crate::limits::Budget;
+use crate::limits::{Budget, NAME_BYTES};
 use crate::problem::{Problem, wrong};
 
 /// The attributes that are no properties.
@@ -78,7 +80,7 @@ impl Avro {
 
 impl Parser {
     fn document(&mut self, text: &str) -> Result<Type, Problem> {
-        let mut json = Json::parse(text)?;
+        let mut json = Json::parse(&without_comments(text))?;
         json.each(&as_java_prints_it);
         self.of(&json, "")
     }
@@ -153,6 +155,11 @@ impl Parser {
         );
         let ((space, simple), at) = (split(&name), self.place_of(name.clone()));
         check_name(simple)?;
+        if name.len() > NAME_BYTES {
+            return wrong(format!(
+                "a full name has more than {NAME_BYTES} bytes, which is the limit"
+            ));
+        }
         let known = &mut self.named[at];
         if Primitive::named(&name).is_some()
             || !matches!(known.shape, Shape::Undefined) && !known.is_imported
@@ -230,6 +237,28 @@ impl Parser {
             properties,
         })
     }
+}
+
+/// Java's parser allows `//` and `/* */`. They become spaces, so that errors keep their positions.
+fn without_comments(text: &str) -> String {
+    let (mut kept, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(at) = rest.find(['"', '/']) {
+        let (before, from) = rest.split_at(at);
+        let behind = |end: &str| from[2..].find(end).map(|it| 2 + it + end.len());
+        let comment = match from.as_bytes() {
+            [b'/', b'/', ..] => Some(behind("\n").unwrap_or(from.len())),
+            [b'/', b'*', ..] => behind("*/"),
+            _ => None,
+        };
+        let string =
+            || serde_json::Deserializer::from_str(from).into_iter::<&RawValue>().next()?.ok();
+        let (token, following) =
+            from.split_at(comment.or_else(|| Some(string()?.get().len())).unwrap_or(from.len()));
+        kept.push_str(before);
+        kept.extend(token.chars().map(|it| if comment.is_none() || it == '\n' { it } else { ' ' }));
+        rest = following;
+    }
+    kept + rest
 }
 
 fn symbols(json: &Json) -> Result<Shape, Problem> {

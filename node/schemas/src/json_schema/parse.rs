@@ -7,6 +7,9 @@ use crate::import::Import;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
 
+/// Each schema below it has a copy.
+const PLACE_BYTES: usize = 8_192;
+
 /// The keywords whose value is a schema or a list of them, and those with schemas by name.
 #[rustfmt::skip]
 const WITH_SCHEMAS: &[&str] = &[
@@ -168,6 +171,11 @@ fn survey(
         let address = joined(&place.base, id.trim_end_matches('#'));
         addresses.entry(address.clone()).or_insert((place.document, place.pointer.clone()));
         place.base = address.split('#').next().unwrap_or_default().to_owned();
+    }
+    if place.pointer.len() + place.base.len() > PLACE_BYTES {
+        return wrong(format!(
+            "a path with its $id has more than {PLACE_BYTES} bytes, which is the limit"
+        ));
     }
     let below = |steps: String| Place {
         document: place.document,

@@ -40,7 +40,7 @@ impl<'a> Validator<'a> {
         verdict
     }
 
-    fn itself(&self, schema: &Json, value: &Json) -> Result<(), Problem> {
+    fn itself(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
         let fails = |what: String| wrong(format!("{} {what}", value.brief()));
         if *schema == Json::Bool(false) {
             return wrong("the schema allows nothing here");
@@ -48,9 +48,7 @@ impl<'a> Validator<'a> {
             types(schema).filter(|all| !all.iter().any(|it| is_of(type_of(value), it)))
         {
             return fails(format!("is no {}", allowed.join(" or ")));
-        } else if let Some(allowed) =
-            values(schema).filter(|all| !all.iter().map(canonical).any(|it| it == canonical(value)))
-        {
+        } else if let Some(allowed) = values(schema).filter(|all| !self.is_among(all, value)) {
             return fails(format!("is none of {}", Json::Array(allowed.to_vec()).brief()));
         }
         if let Some(number) = value.as_number::<f64>() {
@@ -165,5 +163,15 @@ impl<'a> Validator<'a> {
             .get("if")
             .and_then(|it| schema.get(if self.check(it, value).is_ok() { "then" } else { "else" }));
         branch.map_or(Ok(()), |it| self.check(it, value))
+    }
+
+    fn is_among(&mut self, all: &[Json], value: &Json) -> bool {
+        let wanted = canonical(value);
+        let found = all
+            .iter()
+            .position(|it| it == value)
+            .or_else(|| all.iter().position(|it| canonical(it) == wanted));
+        self.budget.spend(found.unwrap_or(all.len()) / 16);
+        found.is_some()
     }
 }

@@ -1,5 +1,6 @@
 //! Protobuf, by `protox` and `prost-reflect`. As JSON its fields have the names of the `.proto` file.
 
+mod checks;
 mod compatibility;
 mod generate;
 mod options;

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use prost_reflect::prost::encoding::string;
-use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto};
+use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 use prost_reflect::{FileDescriptor, MessageDescriptor};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
 
+use super::checks::{EDITIONS, check_file, check_options};
 use crate::import::Import;
 use crate::problem::{Problem, wrong};
 
@@ -19,6 +20,8 @@ const OWN: &str = "default";
 /// The libraries follow brackets and imports by recursion.
 const NESTING: usize = 64;
 const IMPORTS: usize = 500;
+/// Up to so many declarations an error has its line.
+const LOCATED: usize = 1_000;
 
 #[derive(Clone)]
 pub(crate) struct Protobuf {
@@ -68,15 +71,16 @@ impl Protobuf {
             .iter()
             .filter(|it| !it.name.starts_with("google/protobuf/") || !is_built_in(&it.name))
         {
-            files.insert(name.clone(), file(name, text)?);
+            files.insert(name.clone(), checked(file(name, text)?)?);
         }
-        files.insert(OWN.to_owned(), own.clone());
+        files.insert(OWN.to_owned(), checked(own.clone())?);
         let mut compiler = Compiler::with_file_resolver(Files(files));
         compiler.open_file(OWN).map_err(problem)?;
         let file = compiler
             .descriptor_pool()
             .get_file_by_name(OWN)
             .ok_or_else(|| Problem::new("it has no file"))?;
+        check_options(&file)?;
         let mut parsed = Protobuf {
             file,
             written_types: BTreeMap::new(),
@@ -159,12 +163,22 @@ fn file(name: &str, text: &str) -> Result<File, Problem> {
     }
     File::from_source(name, text).map_err(|error| {
         match text.lines().any(|it| it.trim_start().starts_with("edition")) {
-            true => {
-                Problem::new("editions of Protobuf are not supported; write syntax = \"proto3\"")
-            }
+            true => Problem::new(EDITIONS),
             false => problem(error),
         }
     })
+}
+
+/// The library searches a file's positions for each of its errors, so a large file is linked without them.
+fn checked(file: File) -> Result<File, Problem> {
+    let descriptor = file.file_descriptor_proto();
+    if check_file(descriptor, file.source().is_some())? <= LOCATED || file.source().is_none() {
+        return Ok(file);
+    }
+    Ok(File::from_file_descriptor_proto(FileDescriptorProto {
+        source_code_info: None,
+        ..descriptor.clone()
+    }))
 }
 
 fn problem(error: Error) -> Problem {
