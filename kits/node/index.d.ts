@@ -46,7 +46,7 @@ export class Kafka {
   restart(...which: Which[]): Promise<string>
   cut(...which: Which[]): Promise<string>
   slow(node: number, delay: string): Promise<string>
-  answer(api: string, of: string | number, error: string | number, times?: number): Promise<string>
+  answer(api: string, of: string, error: string, times?: number): Promise<string>
   hold(api: 'produce' | 'offset-commit' | 'share-acknowledge' | 'end-txn', of: string, options?: { executed?: boolean }): Promise<string>
   heal(): Promise<string>
   add(role?: 'broker' | 'controller' | 'combined'): Promise<number>

@@ -273,6 +273,8 @@ fn the_shells_make_events_and_run_effects_and_step_machines_through_the_recorder
     let shell = read("model/src/shell/coordinator/mod.rs");
     assert_eq!(shell.matches("Coordinator::of(").count(), 1);
     made += sources.iter().map(|(_, text)| text.matches("\nimpl Kind for ").count()).sum::<usize>();
+    // The schema registry has a shell of its own.
+    made += sources.iter().map(|(_, text)| text.matches("Registrar::of(").count()).sum::<usize>();
     assert!(made >= 5, "{made} machines are made");
     assert_eq!(places.len(), made, "one place steps each machine: {places:?}");
 }

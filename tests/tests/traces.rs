@@ -212,8 +212,10 @@ fn a_flipped_byte_is_found_at_its_entry() {
         .find(|path| path.to_string_lossy().contains("_quorum_"))
         .expect("the quorum's trace");
     let mut bytes = fs::read(&file).expect("a trace");
+    // A length that grows beyond the file's end would look like an entry that a kill has cut off.
     let middle = bytes.len() / 2;
-    bytes[middle] ^= 0x20;
+    let byte = bytes[middle..].iter_mut().find(|it| **it != 0).expect("an entry");
+    *byte &= *byte - 1;
     fs::write(&file, bytes).expect("a trace");
     let output = kraft(&["trace", "replay", "--output", "json"], &traces, "");
     assert_eq!(output.status.code(), Some(3));

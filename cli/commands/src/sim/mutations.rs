@@ -25,7 +25,7 @@ const HARMLESS: [&str; 6] = [
 ];
 
 /// Only these models are known to find their bugs, by the beginnings of their names.
-const ONLY_MODELS: [&str; 14] = [
+const ONLY_MODELS: [&str; 15] = [
     "balancer",
     "broker",
     "cleaner",
@@ -37,13 +37,15 @@ const ONLY_MODELS: [&str; 14] = [
     "mirror",
     "replica-successor",
     "replica-transaction",
+    "schemas",
     "share",
     "streams",
     "transactions",
 ];
 
 /// The bugs of those models that simulated clusters find too.
-const ALSO_SIMULATED: [&str; 2] = ["loss-of-whole-broker", "shorter-log-leads"];
+const ALSO_SIMULATED: [&str; 3] =
+    ["loss-of-whole-broker", "shorter-log-leads", "next-id-from-live-schemas"];
 
 #[derive(Debug, Serialize)]
 struct Searched {
