@@ -29,7 +29,7 @@ import orders
 # The command, and whom it hits: the leader of _schemas, a follower, the active controller, or all brokers.
 FAULTS = [("kill", "leader"), ("pause", "leader"), ("cut", "leader"), ("kill", "follower"), ("pause", "follower"), ("cut", "follower"),
           ("cut --clients", "leader"), ("kill", "controller"), ("kill", "all")]
-SHORT_FAULTS = FAULTS[:3]
+SHORT_FAULTS = [("kill", "leader"), ("kill", "follower"), ("kill", "controller")]
 SHORT_SETTINGS = {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 300}
 # The registrations of each client that are under way at once, not counting those that have waited for a second.
 AT_ONCE = 3

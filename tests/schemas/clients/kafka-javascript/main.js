@@ -10,7 +10,8 @@ const serdes = require("@confluentinc/schemaregistry")
 
 const [bootstrap, url, transport] = process.argv.slice(2)
 const { VALUE } = serdes.SerdeType
-const registry = new serdes.SchemaRegistryClient({ baseURLs: [url] })
+// By default it waits for ever, and with a lock, for a broker that is paused in the middle of a request.
+const registry = new serdes.SchemaRegistryClient({ baseURLs: [url], createAxiosDefaults: { timeout: 15000 } })
 
 const isNative = transport !== "kafkajs"
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = isNative ? require(transport).KafkaJS : require(transport)
