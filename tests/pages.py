@@ -17,7 +17,6 @@ PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md", "node/simulation/defec
 
 # The examples that do not run here, and why: a command as a pattern, or a section of a page.
 NOT_RUN = {
-    "kraft * --schema-registry *": "tests/schemas/run.py does it with a registry",
     "kraft run -- pytest": "kits/test.sh runs pytest on a cluster",
     "kraft crash-test * python app.py": "tests/crashes/run.py runs such applications",
     "kraft crash-test *": "it ends with 3; tests/tests/cluster/crash_test.rs runs it",
