@@ -33,12 +33,10 @@ public final class Kafka implements AutoCloseable {
     private final Process process;
     private final String dir;
     private final String schemaRegistry;
-    private final boolean chaos;
     private final boolean strict;
     private volatile String bootstrap;
 
-    private Kafka(Process process, String started, boolean chaos, boolean strict) {
-        this.chaos = chaos;
+    private Kafka(Process process, String started, boolean strict) {
         this.strict = strict;
         this.process = process;
         this.dir = field(started, "\"dir\":\"([^\"]*)\"");
@@ -76,19 +74,32 @@ public final class Kafka implements AutoCloseable {
     /** Schemas are "SUBJECT=FILE", and are registered at the start. */
     public static Kafka start(int combined, String[] topics, String[] config, Path fixture, boolean report, boolean chaos,
         boolean strict, String[] schemas) {
-        List<String> command = new ArrayList<>(List.of(Program.path(), "up", "--ephemeral", "--output", "json",
-            "--combined", String.valueOf(combined)));
+        List<String> command = new ArrayList<>(List.of("--combined", String.valueOf(combined)));
         Stream.of(topics).forEach(topic -> command.addAll(List.of("--topic", topic)));
         Stream.of(config).forEach(setting -> command.addAll(List.of("--set", setting)));
         Stream.of(schemas).forEach(schema -> command.addAll(List.of("--schema", schema)));
         if (fixture != null) {
             command.addAll(List.of("--fixture", fixture.toString()));
         }
-        if (report || strict) {
+        if (report) {
             command.add("--report");
+        }
+        if (strict) {
+            command.add("--strict");
         }
         if (chaos) {
             command.add("--chaos");
+        }
+        return up(command.toArray(String[]::new));
+    }
+
+    /** Starts a cluster with any arguments of {@code kraft up --ephemeral}, and "--strict". */
+    public static Kafka up(String... arguments) {
+        List<String> command = new ArrayList<>(List.of(Program.path(), "up", "--ephemeral", "--output", "json"));
+        command.addAll(List.of(arguments));
+        boolean strict = command.remove("--strict");
+        if (strict && !command.contains("--report")) {
+            command.add("--report");
         }
         try {
             Process process = new ProcessBuilder(command).start();
@@ -96,7 +107,7 @@ public final class Kafka implements AutoCloseable {
             if (started == null) {
                 throw new IllegalStateException(text(process.getErrorStream().readAllBytes()));
             }
-            return new Kafka(process, started, chaos, strict);
+            return new Kafka(process, started, strict);
         } catch (IOException error) {
             throw new UncheckedIOException("cannot start kraft: install it, or set KRAFT to its path", error);
         }
@@ -255,18 +266,30 @@ public final class Kafka implements AutoCloseable {
         run("status", "--verify");
     }
 
-    /** Ends the cluster, after a last {@link #verify}. */
+    /** Ends a test: ends all faults, starts the nodes that are down, verifies, and gives the strict verdict. */
+    public void conclude() {
+        run("heal", "--chaos");
+        verify();
+        if (strict) {
+            run("report", "--strict");
+        }
+    }
+
+    /** The text for a failed test: the nodes' last log lines, and the findings. */
+    public String diagnosis() {
+        String logs = run("logs", "--lines", "30");
+        try {
+            return logs + run("report");
+        } catch (AssertionError notObserved) {
+            return logs;
+        }
+    }
+
+    /** Ends the cluster, after {@link #conclude}. */
     @Override
     public void close() {
         try {
-            if (chaos) {
-                run("heal", "--chaos");
-            }
-            heal();
-            verify();
-            if (strict) {
-                run("report", "--strict");
-            }
+            conclude();
         } finally {
             try {
                 process.getOutputStream().close();
