@@ -54,8 +54,8 @@ pub struct UpArgs {
     #[arg(long, short)]
     detach: bool,
     /// Run it in a temporary directory until this command's standard input closes, then delete it.
-    /// For test kits: the cluster ends with the process that has started it
-    #[arg(long, conflicts_with_all = ["detach", "port", "host", "no_restart"])]
+    /// For test kits: the cluster ends with the process that has started it. Without --port it takes any free ports
+    #[arg(long, conflicts_with_all = ["detach", "host", "no_restart"])]
     ephemeral: bool,
     /// With --ephemeral: inject the faults of 'kraft run --chaos' until 'kraft heal --chaos'. Includes --report
     #[arg(long, requires = "ephemeral")]
@@ -321,7 +321,11 @@ async fn end_of_input() -> Result<(), Failure> {
 /// Runs a new cluster until standard input closes.
 async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     kraft_storage::fs::skip_syncs();
-    let running = Ephemeral::start(&this_binary()?, args.new.wanted(DEFAULT_SHAPE), false).await?;
+    if args.dir.is_named() {
+        output::notice("warning: --dir has no effect with --ephemeral: set TMPDIR instead");
+    }
+    let new = NewCluster { port: args.port.or(Some(0)), ..args.new.wanted(DEFAULT_SHAPE) };
+    let running = Ephemeral::start(&this_binary()?, new, false).await?;
     args.new.populate(&running.dir, &running.cluster).await?;
     let chaos = args.chaos.then(|| {
         report::start(&running.dir)?;

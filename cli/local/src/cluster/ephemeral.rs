@@ -21,6 +21,9 @@ use super::spawn::Options;
 use super::state::{NodeState, SupervisorState};
 use super::supervisor::{Notice, supervise};
 
+/// A port that is taken so often in a row is one that the settings name, and will stay taken.
+const ATTEMPTS: u32 = 3;
+
 /// Dropping it ends the cluster, as [`Ephemeral::end`] does, but without waiting for the end.
 #[derive(Debug)]
 pub struct Ephemeral {
@@ -30,13 +33,15 @@ pub struct Ephemeral {
 }
 
 impl Ephemeral {
-    /// A ready cluster in a new temporary directory, on free ports.
+    /// A ready cluster in a new temporary directory.
     pub async fn start(
         program: &Path,
         new: NewCluster<'_>,
         keep: bool,
     ) -> Result<Ephemeral, Failure> {
+        let mut attempt = 0;
         loop {
+            attempt += 1;
             let mut supervisor = Background::temporary(program, keep)?;
             let dir = supervisor.dir().to_owned();
             let begun = create(&dir, new).and_then(|cluster| supervisor.begin().map(|()| cluster));
@@ -51,7 +56,7 @@ impl Ephemeral {
             match supervisor.ready(&cluster).await {
                 Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor }),
                 // Another process has taken a port in between.
-                Err(_) if supervisor.lacks_a_port() => supervisor.end()?,
+                Err(_) if attempt < ATTEMPTS && supervisor.lacks_a_port() => supervisor.end()?,
                 Err(failure) => return supervisor.end().and(Err(failure)),
             }
         }
