@@ -1,0 +1,38 @@
+package kraft.test.spring;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.springframework.core.Ordered;
+import org.springframework.test.annotation.DirtiesContext.HierarchyMode;
+import org.springframework.test.context.TestContext;
+import org.springframework.test.context.TestExecutionListener;
+
+/** Tells the cluster of a context when tests end. Spring makes one listener for each test class. */
+final class ClusterListener implements TestExecutionListener, Ordered {
+    /** With DirtiesContext a class has several. */
+    private final Set<Cluster> used = ConcurrentHashMap.newKeySet();
+
+    /** After a test the last listener is the first, so this one comes before DirtiesContext. */
+    @Override
+    public int getOrder() {
+        return LOWEST_PRECEDENCE;
+    }
+
+    @Override
+    public void afterTestMethod(TestContext test) {
+        if (test.hasApplicationContext() && test.getApplicationContext().containsBean(ClusterBeans.CLUSTER)) {
+            Cluster cluster = test.getApplicationContext().getBean(ClusterBeans.CLUSTER, Cluster.class);
+            used.add(cluster);
+            cluster.afterTest(test.getTestException());
+        }
+    }
+
+    @Override
+    public void afterTestClass(TestContext test) {
+        if (used.stream().anyMatch(Cluster::isForOneClass)) {
+            test.markApplicationContextDirty(HierarchyMode.EXHAUSTIVE);
+        }
+        // Spring only logs what a context throws while it closes.
+        used.forEach(Cluster::throwVerdict);
+    }
+}
