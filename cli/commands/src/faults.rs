@@ -1,5 +1,7 @@
 //! `kraft cut`, `slow`, `answer`, `hold`, `heal`: faults inside the nodes, without root and iptables.
 
+mod healing;
+
 use kraft_admin::block_on;
 use kraft_admin::moment::duration_ms;
 use kraft_admin::output::{counted, line};
@@ -8,13 +10,12 @@ use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold};
 use kraft_base::registry::REGISTRY_ERRORS;
 use kraft_client::Client;
-use kraft_local::cluster;
 use kraft_local::cluster::{cut_off, order};
 use kraft_local::target::Dir;
 use kraft_model::ErrorCode;
 
 use super::select::Select;
-use super::{chaos, whole};
+pub use healing::{HealArgs, heal};
 
 /// Cut all links of a node, or those between two: kraft cut 4; kraft cut 4 5
 ///
@@ -80,16 +81,6 @@ pub struct HoldArgs {
     /// Execute the request first, and hold its response
     #[arg(long)]
     executed: bool,
-    #[command(flatten)]
-    dir: Dir,
-}
-
-/// End all faults of 'kraft cut', 'slow', 'answer' and 'hold', and resume paused nodes
-#[derive(Debug, clap::Args)]
-pub struct HealArgs {
-    /// First end the chaos of 'kraft up --chaos' or 'kraft run --chaos', and afterwards wait for all nodes
-    #[arg(long)]
-    chaos: bool,
     #[command(flatten)]
     dir: Dir,
 }
@@ -216,16 +207,4 @@ async fn check_topic(
         ))),
         None => Ok(()),
     }
-}
-
-pub fn heal(args: &HealArgs) -> Result<(), Failure> {
-    let cluster = args.dir.running()?;
-    if args.chaos {
-        chaos::end_in(&args.dir.dir)?;
-        block_on(whole::restore(&args.dir.dir, &cluster))?;
-    }
-    for (id, process) in cluster::heal(&args.dir.dir, &cluster)? {
-        line(&format!("node {id} (pid {}) is resumed", process.pid))?;
-    }
-    line("there are no ordered faults any more")
 }

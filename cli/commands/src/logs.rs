@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use kraft_admin::moment::now_ms;
@@ -18,6 +18,8 @@ use super::select::node;
 const TAIL_BYTES: u64 = 4 * 1024 * 1024;
 const POLL: Duration = Duration::from_millis(100);
 const LINES: usize = 100;
+/// Of each node, for a failed test.
+const LAST_LINES: usize = 10;
 /// `2026-12-24T01:55:02.123`; more digits may follow.
 const TIME: usize = 23;
 
@@ -89,6 +91,18 @@ pub fn run(args: &LogsArgs) -> Result<(), Failure> {
         std::thread::sleep(POLL);
         print(&new_lines(&mut logs)?)?;
     }
+}
+
+/// Prints the end of each node's log. That of a node that is down may be much older than the others.
+pub(crate) fn print_ends(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    output::line("\nthe last log lines of each node:")?;
+    for node in &cluster.nodes {
+        let mut log = Log::new(node.id, node.log(dir));
+        log.position = log.end()?.saturating_sub(TAIL_BYTES);
+        let lines = log.new_lines()?;
+        print(&lines[lines.len().saturating_sub(LAST_LINES)..])?;
+    }
+    Ok(())
 }
 
 fn new_lines(logs: &mut [Log]) -> Result<Vec<Line>, Failure> {

@@ -1,16 +1,23 @@
 //! `kraft status`.
 
+mod properties;
+
+use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, duration, or_dash, table};
+use kraft_admin::output::{OutputArgs, duration, line, or_dash, table};
 use kraft_admin::report::Failure;
 use kraft_admin::visible::visible;
-use kraft_local::cluster::{Cluster, LastExit};
+use kraft_local::cluster::{Cluster, LastExit, ask_report, has_report};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::Dir;
 use kraft_local::verify::{ClusterRef, verify};
 use kraft_storage::Depth;
+
+use crate::chaos::{self, Schedule};
+use crate::{logs, report};
+use properties::Dialect;
 
 /// Show the nodes of the cluster in --dir: their state, their uptime, and the reason if one is down
 ///
@@ -38,6 +45,15 @@ pub struct StatusArgs {
     /// As --verify, and also check the checksum of every record batch
     #[arg(long)]
     verify_checksums: bool,
+    /// For a failed test: add each node's last log lines and the findings, always as text. Ends the chaos, to list its faults
+    #[arg(long, conflicts_with_all = ["verify", "verify_checksums"])]
+    diagnose: bool,
+    /// Print only the properties with which such a client connects. JSON: {KEY: VALUE}
+    #[arg(long, value_name = "CLIENT", conflicts_with_all = ["verify", "verify_checksums", "diagnose"])]
+    properties: Option<Dialect>,
+    /// The user of these properties in a secure cluster, such as app [default: the super user, with a certificate]
+    #[arg(long, value_name = "NAME", requires = "properties")]
+    user: Option<String>,
     #[command(flatten)]
     dir: Dir,
     #[command(flatten)]
@@ -46,12 +62,20 @@ pub struct StatusArgs {
 
 pub fn run(args: &StatusArgs) -> Result<(), Failure> {
     let cluster = Cluster::load(&args.dir.dir)?;
+    if let Some(dialect) = args.properties {
+        let properties = dialect.properties(&args.dir.dir, &cluster, args.user.as_deref())?;
+        return args.output.answer(&properties, |properties| dialect.text(properties));
+    }
     let mut status = ClusterStatus::of(&args.dir.dir, &cluster)?;
     if status.supervisor_pid.is_some() {
         block_on(async {
             status.ask(&cluster).await;
             Ok(())
         })?;
+    }
+    if args.diagnose {
+        line(status_text(&status).trim_end())?;
+        return diagnose(&args.dir.dir, &cluster);
     }
     if args.verify || args.verify_checksums {
         let local = ClusterRef { dir: &args.dir.dir, cluster: &cluster };
@@ -63,6 +87,23 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
         Some(report) if report.is_violated() => Err(Failure::Violation),
         _ => Ok(()),
     }
+}
+
+fn diagnose(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    logs::print_ends(dir, cluster)?;
+    if !has_report(dir) {
+        return line("\nthe clients were not observed: the option 'report' finds their mistakes");
+    }
+    let found = serde_json::from_slice(&ask_report(dir, false)?);
+    let found = found.map_err(|why| Failure::new("cannot read the report").because(why))?;
+    line(&format!("\n{}", report::text(&found).trim_end()))?;
+    print_chaos(dir)
+}
+
+/// Prints the seed and the faults of the chaos, if there is one. They are known only when it has ended.
+pub(crate) fn print_chaos(dir: &Path) -> Result<(), Failure> {
+    chaos::end_in(dir)?;
+    Schedule::load(dir).map_or(Ok(()), |it| line(&format!("\n{}", it.text(true).trim_end())))
 }
 
 fn status_text(status: &ClusterStatus) -> String {

@@ -1,11 +1,13 @@
 //! `kraft wait`: for scripts and tests, which then need no sleep.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
 use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
 use kraft_admin::requests::topics::{self, Waiting};
+use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Target;
 
@@ -28,34 +30,41 @@ pub struct WaitArgs {
 }
 
 pub fn run(args: &WaitArgs) -> Result<(), Failure> {
-    block_on(settle(args))
+    let WaitArgs { topics, led, target } = args;
+    block_on(async {
+        let client = target.client()?;
+        let dir = target.named_brokers()?.is_empty().then_some(target.dir.dir.as_path());
+        settle(&client, dir, topics, *led, target.timeout()).await
+    })
 }
 
-async fn settle(args: &WaitArgs) -> Result<(), Failure> {
-    let client = args.target.client()?;
-    let is_local = args.target.named_brokers()?.is_empty();
+/// `dir` is that of a local cluster.
+pub(crate) async fn settle(
+    client: &Client,
+    dir: Option<&Path>,
+    topics: &[String],
+    only_led: bool,
+    limit: Duration,
+) -> Result<(), Failure> {
     let began = Instant::now();
     let mut is_silent = true;
     loop {
-        let local = match is_local {
-            true => SupervisorState::load(&args.target.dir.dir)?,
-            false => SupervisorState::default(),
-        };
+        let local = dir.map(SupervisorState::load).transpose()?.unwrap_or_default();
         // All brokers of a local cluster may be starting again.
-        let is_patient = local.running().is_some() && began.elapsed() < args.target.timeout();
+        let is_patient = local.running().is_some() && began.elapsed() < limit;
         if is_patient && client.refresh(Some(&[])).await.is_err_and(|error| error.is_retriable()) {
             tokio::time::sleep(POLL).await;
             continue;
         }
         let down = local.nodes.iter().filter(|node| node.running().is_none()).map(|node| node.id);
         let down = down.collect();
-        let waiting = topics::waiting(&client, &args.topics, args.led, &down).await?;
+        let waiting = topics::waiting(client, topics, only_led, &down).await?;
         let may_change = local.has_just_lost_a_node();
         if waiting.is_empty() && !may_change {
             return Ok(());
         }
         let text = || waiting.iter().map(Waiting::to_string).collect::<Vec<_>>().join("; ");
-        if began.elapsed() >= args.target.timeout() {
+        if began.elapsed() >= limit {
             return Err(Failure::new("the partitions are not in sync")
                 .because(text())
                 .next("see 'kraft status' for nodes that are down, and 'kraft topics describe'"));

@@ -1,0 +1,86 @@
+//! `kraft heal`, with which the test kits also end a test.
+
+use std::path::Path;
+use std::time::Duration;
+
+use kraft_admin::block_on;
+use kraft_admin::output::line;
+use kraft_admin::report::Failure;
+use kraft_local::cluster::{self, Cluster};
+use kraft_local::target::Dir;
+use kraft_local::verify::{ClusterRef, verify};
+use kraft_storage::Depth;
+
+use crate::chaos::{self, Schedule};
+use crate::report::{self, VerdictArgs};
+use crate::{logs, status, wait, whole};
+
+/// The time for partitions to recover when all nodes run, as in `kraft wait`.
+const RECOVERY: Duration = Duration::from_secs(30);
+
+/// End all faults of 'kraft cut', 'slow', 'answer' and 'hold', and resume paused nodes
+///
+/// A test can end with 'kraft heal --chaos --verify --strict', as those of the kits do. If that fails, it prints the nodes' last
+/// log lines.
+#[derive(Debug, clap::Args)]
+pub struct HealArgs {
+    /// First end the chaos of 'kraft up --chaos' or 'kraft run --chaos', and afterwards wait for all nodes
+    #[arg(long)]
+    chaos: bool,
+    /// Also start the nodes that are held down, and wait until all replicas are in sync
+    #[arg(long)]
+    all: bool,
+    /// Also start the nodes that are held down, and check that no acknowledged record is lost. The exit code is 3 if one is
+    #[arg(long)]
+    verify: bool,
+    #[command(flatten)]
+    verdict: VerdictArgs,
+    #[command(flatten)]
+    dir: Dir,
+}
+
+pub fn heal(args: &HealArgs) -> Result<(), Failure> {
+    let (dir, cluster) = (&args.dir.dir, args.dir.running()?);
+    if args.chaos {
+        chaos::end_in(dir)?;
+    }
+    if args.chaos || args.all || args.verify {
+        block_on(whole::restore(dir, &cluster))?;
+    }
+    for (id, process) in cluster::heal(dir, &cluster)? {
+        line(&format!("node {id} (pid {}) is resumed", process.pid))?;
+    }
+    match block_on(recover(args, &cluster)).and(judge(&args.verdict, dir)) {
+        Ok(()) => line("there are no ordered faults any more"),
+        Err(failure) => {
+            // The failure matters more than one in its explanation.
+            drop(status::print_chaos(dir).and(logs::print_ends(dir, &cluster)));
+            Err(failure)
+        }
+    }
+}
+
+async fn recover(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
+    let dir = &args.dir.dir;
+    // Logs of nodes that were just killed cannot be checked before they have leaders.
+    if (args.all || args.verify) && cluster.brokers().next().is_some() {
+        wait::settle(&args.dir.client()?, Some(dir), &[], !args.all, RECOVERY).await?;
+    }
+    if args.verify {
+        let verified = verify(ClusterRef { dir, cluster }, Depth::Headers).await?;
+        if verified.is_violated() {
+            drop(line(verified.text().trim_end()));
+            return Err(Failure::Violation);
+        }
+    }
+    Ok(())
+}
+
+fn judge(verdict: &VerdictArgs, dir: &Path) -> Result<(), Failure> {
+    if !verdict.is_given() {
+        return Ok(());
+    }
+    let found = verdict.report(dir, false)?;
+    let printed = line(report::text(&found).trim_end());
+    verdict.conclude(&found, Schedule::load(dir).as_ref(), None).and(printed)
+}
