@@ -10,20 +10,43 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use kraft_admin::output;
+use kraft_node::config::Redpanda;
 
 /// The lines of Kafka's log for which tests and scripts wait, Testcontainers among them.
 const KAFKAS_LINES: &str = "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.\n\
                             Kafka Server started";
+const REDPANDAS_LINES: &str = "Started Kafka API server\nSuccessfully started Redpanda!";
 
 pub fn announce(in_container: bool) {
     if in_container {
         // A container whose output is closed works as well.
-        let _ = output::line(KAFKAS_LINES);
+        let _ = output::line(&lines());
     }
     if let Some(socket) = std::env::var_os("NOTIFY_SOCKET")
         && let Err(error) = notify(&socket)
     {
         tracing::warn!("systemd does not learn that this node is ready: {error}");
+    }
+}
+
+/// With those of the image that the variables were written for.
+fn lines() -> String {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    let key = |name| {
+        ["KRAFT", "KAFKA", "KAFKA_CFG"].iter().find_map(|it| variable(&format!("{it}_{name}")))
+    };
+    if variable(Redpanda::VARIABLE).is_some() {
+        format!("{KAFKAS_LINES}\n{REDPANDAS_LINES}")
+    } else if key("ZOOKEEPER_CONNECT").is_some() {
+        let id = key("NODE_ID")
+            .or_else(|| key("BROKER_ID"))
+            .and_then(|id| id.trim().parse::<u32>().ok());
+        format!(
+            "{KAFKAS_LINES}\n[KafkaServer id={}] started (kafka.server.KafkaServer)",
+            id.unwrap_or(1)
+        )
+    } else {
+        KAFKAS_LINES.to_owned()
     }
 }
 

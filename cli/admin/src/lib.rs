@@ -3,7 +3,7 @@
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
 //! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
 //! [`placement`] plans and moves replicas, and [`health`] finds what is wrong. [`input`] reads files, and [`reading`]
-//! topics. [`registry`] asks a schema registry.
+//! topics. [`registry`] asks a schema registry, by [`http`].
 
 #![warn(unreachable_pub)]
 
@@ -11,6 +11,7 @@ pub mod access;
 pub mod delay;
 pub mod fixture;
 pub mod health;
+pub mod http;
 pub mod ids;
 pub mod input;
 pub mod moment;

@@ -9,6 +9,7 @@ use kraft_client::{Client, ClientOptions};
 use kraft_local::target::{Dir, Target, broker_address};
 
 use super::properties::Properties;
+use super::zookeeper::own_broker;
 
 /// `default.api.timeout.ms` of Kafka's clients.
 const TIMEOUT_MS: u64 = 60_000;
@@ -74,10 +75,10 @@ impl Connect {
         cluster: Option<String>,
         timeout_ms: Option<u64>,
     ) -> Result<ClientOptions, Failure> {
-        if !self.zookeeper.is_empty() {
-            return Err(Failure::usage("there is no ZooKeeper, as in Kafka 4")
-                .next("name a broker instead: --bootstrap-server HOST:PORT"));
-        }
+        let brokers = match self.zookeeper[..] {
+            [] => self.bootstrap_server.clone(),
+            _ => vec![own_broker()?],
+        };
         if self.bootstrap_controller.is_some() {
             return Err(Failure::usage("--bootstrap-controller does not work")
                 .because("kraft's controllers do not serve Kafka's protocol")
@@ -86,13 +87,7 @@ impl Connect {
         let timeout_ms = timeout_ms.or(properties.number("default.api.timeout.ms")?);
         let timeout_ms = timeout_ms.unwrap_or(TIMEOUT_MS);
         let all = Vec::from_iter(properties.0.clone());
-        let target = Target::of(
-            self.bootstrap_server.clone(),
-            cluster,
-            self.dir.clone(),
-            timeout_ms,
-            all.clone(),
-        );
+        let target = Target::of(brokers, cluster, self.dir.clone(), timeout_ms, all.clone());
         // Without any, a local cluster is reached with its own certificates.
         let has_security =
             self.command_config.is_some() || properties.get("security.protocol").is_some();

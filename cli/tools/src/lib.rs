@@ -2,6 +2,8 @@
 //! them: `kafka-topics.sh --list` if the binary is linked under this name, or `kraft kafka-topics
 //! --list`. Options, output, streams and exit codes are those of Kafka 4.3.1, because scripts
 //! depend on them. `tests/tools` compares the two.
+//!
+//! Two programs of other images are here, too: Redpanda's `rpk`, and Confluent's `schema-registry-start`.
 
 #![warn(unreachable_pub)]
 
@@ -22,12 +24,14 @@ mod producer;
 mod properties;
 mod reader;
 mod reassign;
-
+mod registry;
+mod rpk;
 mod storage;
 mod topics;
 mod transactions;
 mod versions;
 mod words;
+mod zookeeper;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -58,10 +62,12 @@ enum Tool {
     Transactions,
     Versions,
     RunClass,
+    Rpk,
+    Registry,
 }
 
 /// The image has a link for each of these names.
-const TOOLS: [(&str, Tool); 16] = [
+const TOOLS: [(&str, Tool); 18] = [
     ("kafka-topics", Tool::Topics),
     ("kafka-console-producer", Tool::Producer),
     ("kafka-console-consumer", Tool::Consumer),
@@ -78,6 +84,8 @@ const TOOLS: [(&str, Tool); 16] = [
     ("kafka-transactions", Tool::Transactions),
     ("kafka-broker-api-versions", Tool::Versions),
     ("kafka-run-class", Tool::RunClass),
+    ("rpk", Tool::Rpk),
+    ("schema-registry-start", Tool::Registry),
 ];
 
 /// For `kafka-run-class`, without their packages, which differ between Kafka's releases.
@@ -115,7 +123,7 @@ pub fn run(words: &[OsString]) -> Option<Result<(), Failure>> {
 
 impl Tool {
     fn run(self, words: &[OsString]) -> Result<(), Failure> {
-        if words.iter().any(|word| word == "--version") {
+        if self != Tool::Rpk && words.iter().any(|word| word == "--version") {
             return line(KAFKA_VERSION);
         }
         match self {
@@ -135,6 +143,8 @@ impl Tool {
             Tool::Transactions => parse::<transactions::Args>(words)?.run(),
             Tool::Versions => parse::<versions::Args>(words)?.run(),
             Tool::RunClass => run_class(&words[1..]),
+            Tool::Rpk => rpk::run(&words[1..]),
+            Tool::Registry => registry::run(&words[1..]),
         }
     }
 }
@@ -158,6 +168,11 @@ fn named(word: &OsString) -> Option<Tool> {
     let name = Path::new(word).file_name()?.to_str()?;
     let name = name.strip_suffix(".sh").unwrap_or(name);
     TOOLS.into_iter().find(|(known, _)| *known == name).map(|(_, tool)| tool)
+}
+
+/// In a compose file an empty variable is one that is not set.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.trim().is_empty())
 }
 
 #[cfg(test)]

@@ -53,7 +53,7 @@ impl Args {
             Command::Format { add_scram, .. } if !add_scram.is_empty() => {
                 Err(Failure::usage("--add-scram is not supported")
                     .because("nodes do not log in to each other by SCRAM, so no user is needed before they run")
-                    .next("leave it out, and add the users later: kafka-configs --alter --user NAME --add-config ..."))
+                    .next("leave it out, and add the users later by kafka-configs; in a container set KAFKA_ADD_SCRAM to its value"))
             }
             Command::Format { flags, release_version, feature, .. } => {
                 if release_version.is_some() || !feature.is_empty() {

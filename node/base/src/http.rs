@@ -26,7 +26,7 @@ use tracing::{debug, warn};
 
 pub use logins::Users;
 pub use routes::{Request, Response, Routes, line, response};
-pub use service::Service;
+pub use service::{Opened, Responder, Service, is_request};
 
 /// The pause after a connection could not be accepted for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -49,7 +49,7 @@ use kraft_model::transaction::TransactionConfig;
 use kraft_model::{DirectoryId, NodeId};
 
 pub use cleaner::CleanerConfig;
-pub use container::{Seed, SeedUser};
+pub use container::{HttpApi, HttpPort, Redpanda, Seed, SeedUser};
 pub use coordinators::{CoordinatorKind, CoordinatorTopicConfig};
 pub use endpoint::voter as parse_voter;
 pub use error::{ConfigError, ConfigErrors, Warning};
@@ -182,6 +182,10 @@ pub struct NodeConfig {
     pub given_unused: BTreeMap<String, String>,
     /// The topics and users that the variables of a container ask for.
     pub seed: Seed,
+    /// The listeners for clients also answer the schema registry's HTTP. No key sets it: they do so in a container.
+    pub registry_at_listeners: bool,
+    /// If `rpk redpanda start` has started the node.
+    pub redpanda: Option<Redpanda>,
     /// The log levels that operators have set while the node runs.
     pub loggers: kraft_base::loggers::Loggers,
 }

@@ -14,16 +14,18 @@ use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
-    Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
+    Directories, FlushPolicy, NodeConfig, Redpanda, Roles, Seed, Voter, access, cleaner, container,
     coordinators, endpoint, listeners, peer_listeners,
 };
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let (given, seed) = collect(sources, &mut errors, &mut warnings);
+    let (given, (seed, redpanda)) = collect(sources, &mut errors, &mut warnings);
     let mut reader = Reader::new(given, errors, warnings);
     let config = read(&mut reader);
-    let config = NodeConfig { given: reader.finish(), seed, ..config };
+    let registry_at_listeners = sources.in_container;
+    let config =
+        NodeConfig { given: reader.finish(), seed, registry_at_listeners, redpanda, ..config };
     if reader.errors.is_empty() {
         Ok((config, reader.warnings))
     } else {
@@ -35,13 +37,13 @@ fn collect(
     sources: &Sources,
     errors: &mut Vec<ConfigError>,
     warnings: &mut Vec<Warning>,
-) -> (Layer, Seed) {
+) -> (Layer, (Seed, Option<Redpanda>)) {
     let mut given = source::collect(sources, errors, warnings);
-    let seed = match sources.in_container {
+    let of_container = match sources.in_container {
         true => container::add_defaults(&mut given, &sources.environment, errors, warnings),
-        false => Seed::default(),
+        false => Default::default(),
     };
-    (given, seed)
+    (given, of_container)
 }
 
 /// Reads only the node id and the directories. Other errors do not matter.
@@ -178,6 +180,8 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         given: BTreeMap::new(),
         given_unused: std::mem::take(&mut reader.unused),
         seed: Seed::default(),
+        registry_at_listeners: false,
+        redpanda: None,
         loggers: Default::default(),
     }
 }

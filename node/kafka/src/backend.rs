@@ -9,6 +9,7 @@ use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::faults::{Faults, FaultyApi};
+use kraft_base::http::Opened;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
@@ -16,6 +17,7 @@ use kraft_base::partitions::{
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
+use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::group::GroupService;
@@ -59,6 +61,9 @@ pub trait Backend: Authorizer {
     }
 
     fn audit(&self) -> &Audit;
+
+    /// Takes over a connection that has begun with HTTP, at a listener with these logins.
+    fn serve_http(&self, _connection: Opened, _logins: Option<Logins>) {}
 
     /// `None` unless this is a node of a local cluster.
     fn faults(&self) -> Option<&Faults> {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use kraft_base::audit::{Event, Subject};
 use kraft_base::faults::{Faults, Faulty};
+use kraft_base::http;
 use kraft_base::secure::sasl::{Logins, Session};
 use kraft_config::effective::Effective;
 use kraft_model::access::Principal;
@@ -109,6 +110,11 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             tracing::warn!(listener = %name, %address, "too many connections: the new one is closed");
             return;
         };
+        if backend.config().registry_at_listeners && http::is_request(&first) {
+            let (first, from) = (first.into(), address);
+            let opened = http::Opened { stream, first, from, principal, users: None };
+            return backend.serve_http(opened, self.logins.clone());
+        }
         if timeout_at(answers_by, backend.ready()).await.is_err() {
             tracing::debug!(listener = %name, %address, "this broker cannot serve clients yet");
             return;

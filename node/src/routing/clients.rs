@@ -9,6 +9,7 @@ use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::controller_requests;
 use kraft_base::coordinators::CoordinatorRoutes;
+use kraft_base::http::{Opened, Users};
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
@@ -16,6 +17,7 @@ use kraft_base::partitions::{
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
+use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::Partitions;
@@ -33,7 +35,7 @@ use kraft_model::{
 use kraft_protocol::quota::Usage;
 use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, RequestMetrics, Resource};
 use kraft_storage::{VoterEndpoint, file_system_size};
-use tokio::sync::{Mutex, watch};
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::timeout_at;
 
 /// The timeout for a description of the quorum, and for the allocation of producer ids.
@@ -55,11 +57,20 @@ pub(crate) struct BrokerBackend {
     pub transactions: TransactionCoordinators,
     pub shares: Shares,
     pub registry: super::registry::RegistryJobs,
+    /// To the schema registry.
+    pub http: mpsc::Sender<Opened>,
     pub controller: ControllerClient,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub audit: Audit,
     pub usage: Arc<Usage>,
     pub requests: Option<RequestMetrics>,
+}
+
+impl BrokerBackend {
+    /// Who may log in by HTTP.
+    pub(crate) fn users(&self, logins: Logins) -> Users {
+        Users { logins, images: self.image.clone(), audit: self.audit.clone() }
+    }
 }
 
 /// Without `authorizer.class.name` every client is authorized for everything.
@@ -81,6 +92,11 @@ impl Authorizer for BrokerBackend {
 impl Backend for BrokerBackend {
     fn config(&self) -> &NodeConfig {
         &self.config
+    }
+
+    fn serve_http(&self, connection: Opened, logins: Option<Logins>) {
+        // If as many wait as the registry can serve, this one is closed.
+        let _ = self.http.try_send(Opened { users: logins.map(|it| self.users(it)), ..connection });
     }
 
     fn ready(&self) -> LocalBoxFuture<'_, ()> {

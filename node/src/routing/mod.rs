@@ -5,5 +5,7 @@ pub(crate) mod local;
 pub(crate) mod metadata;
 pub(crate) mod peers;
 pub(crate) mod quorum;
+pub(crate) mod redpanda;
 pub(crate) mod registry;
 pub(crate) mod shards;
+pub(crate) mod users;

@@ -49,6 +49,22 @@ pub(super) fn bind(endpoint: &Endpoint) -> Result<Bound, NodeError> {
     Ok(Bound { endpoint: Endpoint { port, ..endpoint.clone() }, socket })
 }
 
+/// Binds the port of the HTTP service with this name.
+pub(super) fn bind_http(name: &str, host: &str, port: u16) -> Result<Socket, NodeError> {
+    let host = if host.is_empty() { "0.0.0.0" } else { host };
+    let fault = |source| NodeError::Bind {
+        listener: name.to_owned(),
+        host: host.to_owned(),
+        port,
+        source,
+        hint: "",
+    };
+    let socket = Socket::bind(host, port).map_err(fault)?;
+    let port = socket.local_addr().map_err(fault)?.port();
+    tracing::info!(listener = %name, %host, port, "listens for HTTP");
+    Ok(socket)
+}
+
 fn hint(failure: &std::io::Error) -> &'static str {
     match failure.kind() {
         std::io::ErrorKind::AddrInUse => {

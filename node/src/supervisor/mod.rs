@@ -27,6 +27,7 @@ mod others;
 mod own_files;
 mod panics;
 mod peer_logins;
+mod redpanda;
 mod registry;
 mod run;
 mod seed;

@@ -1,4 +1,4 @@
-//! Starts the schema registry of a broker, and its listener if it has one.
+//! Starts the schema registry of a broker, and the HTTP ports on its thread.
 
 use std::io;
 
@@ -6,8 +6,10 @@ use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
+use futures_util::future::select_all;
 use kraft_base::audit::{Event, Subject};
-use kraft_base::http::{Limits, Service, Users};
+use kraft_base::http::{Limits, Opened, Responder, Routes, Service};
 use kraft_base::limits::{REGISTRY_CONNECTION_TIME, REGISTRY_CONNECTIONS};
 use kraft_base::registry::{ApiRequest, ApiResponse};
 use kraft_base::secure::sasl::Logins;
@@ -21,19 +23,27 @@ use kraft_registry::api::Call;
 use kraft_registry::{Gate, Router, routes};
 use tokio::sync::{mpsc, watch};
 
-use super::NodeError;
 use super::children::Children;
+use super::redpanda::{self, Port};
 use super::workers::Worker;
+use super::{NodeError, listeners};
 use crate::routing::clients::BrokerBackend;
 use crate::routing::local::LocalRegistry;
 use crate::routing::registry::{Job, RegistryBroker, do_jobs};
 
 const NAME: &str = "schema.registry.listener";
+const LIMITS: Limits = Limits {
+    connections: REGISTRY_CONNECTIONS,
+    head_time: None,
+    total_time: Some(REGISTRY_CONNECTION_TIME),
+};
 
 pub(super) struct RegistryParts {
     pub backend: BrokerBackend,
     pub origin: Origin,
     pub jobs: mpsc::UnboundedReceiver<Job>,
+    /// The connections that have begun with HTTP at a listener for clients.
+    pub handed: mpsc::Receiver<Opened>,
     /// That of the listener which the configuration names.
     pub security: (Encryption, Option<Logins>),
     /// Dropping its sender closes the listener.
@@ -45,16 +55,8 @@ fn socket(config: &NodeConfig) -> Result<Option<Socket>, NodeError> {
         let shared = io::stdin().as_fd().try_clone_to_owned().map_err(NodeError::Runtime)?;
         return Ok(Some(Socket::Tcp(shared.into())));
     }
-    let Some((host, port)) = config.registry.listener.clone() else { return Ok(None) };
-    let socket = Socket::bind(if host.is_empty() { "0.0.0.0" } else { &host }, port);
-    tracing::info!(host, port, "serves the schema registry");
-    socket.map(Some).map_err(|source| NodeError::Bind {
-        listener: NAME.to_owned(),
-        host,
-        port,
-        source,
-        hint: "",
-    })
+    let listener = config.registry.listener.as_ref();
+    listener.map(|(host, port)| listeners::bind_http(NAME, host, *port)).transpose()
 }
 
 /// Also a broker without a listener may lead `_schemas`, or validate records.
@@ -63,8 +65,9 @@ pub(super) fn start(
     worker: &Worker,
     children: &Children,
 ) -> Result<(), NodeError> {
-    let RegistryParts { backend, origin, jobs, security, mut ends } = parts;
+    let RegistryParts { backend, origin, jobs, handed, security, mut ends } = parts;
     let socket = socket(&backend.config)?;
+    let ports = redpanda::bind(&backend)?;
     children.spawn_on("the schema registry", &worker.arbiter, move || async move {
         let router = Rc::new(Router::new(RegistryBroker {
             config: Arc::clone(&backend.config),
@@ -74,10 +77,22 @@ pub(super) fn start(
             partitions: backend.partitions.clone(),
             controller: backend.controller.clone(),
         }));
+        let routes = |has_acls| {
+            let local = LocalRegistry::of(&backend.partitions);
+            routes(Rc::clone(&router), Guard { backend: backend.clone(), local, has_acls })
+        };
+        let mut services =
+            vec![Responder::new(NAME, routes(true), LIMITS).take_over(handed).boxed_local()];
+        services
+            .extend(socket.map(|it| serve(|| routes(true), &backend, it, security).boxed_local()));
+        if let Some(redpanda) = &backend.config.redpanda {
+            let serve =
+                |port: Port| port.serve(&backend, redpanda, routes(false), LIMITS).boxed_local();
+            services.extend(ports.into_iter().map(serve));
+        }
         let serves = async {
-            let Some(socket) = socket else { return std::future::pending().await };
             tokio::select! {
-                () = serve(&router, &backend, socket, security) => {}
+                _ = backend.ready().then(|()| select_all(services)) => {}
                 _ = ends.changed() => std::future::pending().await,
             }
         };
@@ -89,47 +104,39 @@ pub(super) fn start(
     Ok(())
 }
 
-async fn serve(
-    router: &Rc<Router<RegistryBroker>>,
+async fn serve<S: 'static>(
+    routes: impl Fn() -> Routes<S>,
     backend: &BrokerBackend,
     socket: Socket,
     (encryption, logins): (Encryption, Option<Logins>),
 ) {
-    backend.ready().await;
-    let local = LocalRegistry::of(&backend.partitions);
     let accept = async || {
-        let users =
-            |logins| Users { logins, images: backend.image.clone(), audit: backend.audit.clone() };
         let service = Service {
             name: NAME,
-            routes: routes(
-                Rc::clone(router),
-                Guard { backend: backend.clone(), local: local.clone() },
-            ),
-            limits: Limits {
-                connections: REGISTRY_CONNECTIONS,
-                head_time: None,
-                total_time: Some(REGISTRY_CONNECTION_TIME),
-            },
+            routes: routes(),
+            limits: LIMITS,
             tls: encryption.server.clone().map(|server| (server, encryption.principals.clone())),
-            users: logins.clone().map(users),
+            users: logins.clone().map(|it| backend.users(it)),
         };
         match socket.try_clone().and_then(Socket::listen) {
             Ok(listener) => service.serve(listener).await,
             Err(error) => tracing::error!(%error, "{NAME} cannot accept connections"),
         }
     };
-    local.while_reachable(accept).await;
+    LocalRegistry::of(&backend.partitions).while_reachable(accept).await;
 }
 
 struct Guard {
     backend: BrokerBackend,
     local: LocalRegistry,
+    /// Redpanda's registry does not ask Kafka's ACLs.
+    has_acls: bool,
 }
 
 impl Gate for Guard {
     fn allows(&self, client: &Client, operation: Operation, request: &ApiRequest) -> bool {
-        let is_allowed = self.backend.allows(client, operation, Resource::Topic(SCHEMAS_TOPIC));
+        let is_allowed = !self.has_acls
+            || self.backend.allows(client, operation, Resource::Topic(SCHEMAS_TOPIC));
         let event = match (is_allowed, operation) {
             (false, _) => Event::Denied,
             (true, Operation::Write) => Event::Allowed,

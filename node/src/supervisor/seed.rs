@@ -1,21 +1,17 @@
 //! Creates the topics and users that the variables of a container ask for.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use kraft_base::controller_requests;
 use kraft_config::{Seed, SeedUser};
 use kraft_controller::client::ControllerClient;
-use kraft_model::metadata::{AlterUsers, Image, NewTopic, UserChange};
-use kraft_model::{ErrorCode, Secret};
-use kraft_sasl::scram::{self, MIN_ITERATIONS};
+use kraft_model::ErrorCode;
+use kraft_model::metadata::{Image, NewTopic, ScramMechanism, UserChange};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
-use uuid::Uuid;
 
-/// For the controller's response, and for its records to arrive here.
-const PATIENCE: Duration = Duration::from_secs(10);
+use crate::routing::users::{self, PATIENCE};
 
 /// Starts the work. The result is true once `serves` is, and clients can see what could be created at once.
 pub(super) fn plant(
@@ -41,12 +37,12 @@ pub(super) fn plant(
         loop {
             let image = images.borrow_and_update().clone();
             topics.retain(|topic| image.topic_named(&topic.name).is_none());
-            let has_new_users = create_users(&controller, &mut users).await;
+            let new_users = create_users(&controller, &mut users).await;
             let created = create_topics(&controller, &mut topics, !*planted.borrow()).await;
             let mut arrivals = images.clone();
             let arrived = arrivals.wait_for(|image| {
                 created.iter().all(|name| image.topic_named(name).is_some())
-                    && !(has_new_users && image.users.is_empty())
+                    && new_users.iter().all(|user| image.users.get(user).is_some())
             });
             // Clients must not wait for ever, whatever has happened to the records.
             let _ = timeout(PATIENCE, arrived).await;
@@ -60,30 +56,27 @@ pub(super) fn plant(
     seen
 }
 
-/// Returns whether one was created. `users` is empty afterwards, unless no controller has answered.
-async fn create_users(controller: &ControllerClient, users: &mut Vec<SeedUser>) -> bool {
-    let mut has_created = false;
+/// Returns those that were created. `users` is empty afterwards, unless no controller has answered.
+async fn create_users(
+    controller: &ControllerClient,
+    users: &mut Vec<SeedUser>,
+) -> Vec<(String, ScramMechanism)> {
+    let mut created = Vec::new();
     // A request can name a user only once.
     while let Some(SeedUser { name, mechanism, password }) = users.last().cloned() {
-        let salt = Uuid::new_v4().into_bytes().to_vec();
-        let salted = scram::salt_password(mechanism, &password, &salt, MIN_ITERATIONS);
-        let credential = Some(scram::credential(mechanism, &salted, salt, MIN_ITERATIONS));
-        let changes = vec![UserChange { user: name, mechanism, credential }];
-        let salt_secret =
-            Secret::new([Uuid::new_v4(), Uuid::new_v4()].map(Uuid::into_bytes).concat());
-        let request = controller_requests::alter_users(AlterUsers { changes, salt_secret });
-        let Ok(results) = controller.call(request, PATIENCE).await else {
-            break;
-        };
-        for (user, result) in results {
-            match result {
-                Ok(()) => has_created = true,
-                Err(why) => warn!(?user, "KAFKA_CLIENT_USERS: not created: {}", why.message),
+        let credential = Some(users::credential(mechanism, &password));
+        match users::change(controller, UserChange { user: name.clone(), mechanism, credential })
+            .await
+        {
+            Some(Ok(())) => created.push((name, mechanism)),
+            Some(Err(why)) => {
+                warn!(user = ?name, "a user of the variables is not created: {}", why.message)
             }
+            None => break,
         }
         users.pop();
     }
-    has_created
+    created
 }
 
 /// Returns the names of those that exist now. Those that wait for more brokers or a controller stay in `topics`.

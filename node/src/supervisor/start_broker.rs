@@ -7,6 +7,7 @@ use kraft_base::audit::Audit;
 use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::failed_logins::FailedLogins;
+use kraft_base::limits::REGISTRY_CONNECTIONS;
 use kraft_base::secure::sasl::Logins;
 use kraft_base::trace::Recorder;
 use kraft_broker::coordinator::{GroupCoordinators, Surroundings, TransactionCoordinators};
@@ -115,6 +116,7 @@ pub(super) async fn start_broker(
     };
     children.spawn("the reporter of disk space", reports.run());
     let (registry, jobs) = RegistryJobs::new(&partitions);
+    let (http, handed) = mpsc::channel(REGISTRY_CONNECTIONS);
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
@@ -126,6 +128,7 @@ pub(super) async fn start_broker(
         partitions: partitions.clone(),
         shares: transactions.shares(),
         registry,
+        http,
         coordinators,
         transactions,
         controller: controller.clone(),
@@ -151,7 +154,7 @@ pub(super) async fn start_broker(
     let security = service.serve(bound, &workers, &children)?;
     if let (Some(security), Some(worker)) = (security, workers.last()) {
         registry::start(
-            RegistryParts { backend, origin: identity.origin(), jobs, security, ends },
+            RegistryParts { backend, origin: identity.origin(), jobs, handed, security, ends },
             worker,
             &children,
         )?;

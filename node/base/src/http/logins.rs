@@ -32,7 +32,7 @@ pub struct Users {
 
 impl Users {
     /// `None` unless the request has a right password or token. A wrong one is logged, and refused late.
-    pub(super) async fn log_in(
+    pub async fn log_in(
         &self,
         service: &str,
         address: IpAddr,
@@ -74,7 +74,7 @@ impl Users {
     }
 
     /// The same for all causes, so that a client does not learn whether a user exists.
-    pub(super) fn refusal(&self) -> Response {
+    pub fn refusal(&self) -> Response {
         let mut response =
             response(StatusCode::UNAUTHORIZED, "application/json", vec![REFUSAL.into()]);
         for offer in

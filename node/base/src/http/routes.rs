@@ -8,7 +8,7 @@ use std::vec;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::{self, Iter};
-use http_body_util::StreamBody;
+use http_body_util::{BodyExt, Limited, StreamBody};
 use hyper::StatusCode;
 use hyper::body::{Frame, Incoming};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
@@ -20,6 +20,13 @@ pub struct Request {
     pub from: SocketAddr,
     /// The user who has logged in. At a service without logins: that of the client's certificate, or `ANONYMOUS`.
     pub principal: Principal,
+}
+
+impl Request {
+    /// `None` if it is longer, or breaks off.
+    pub async fn body(self, most_bytes: usize) -> Option<Bytes> {
+        Some(Limited::new(self.http.into_body(), most_bytes).collect().await.ok()?.to_bytes())
+    }
 }
 
 pub type Response =

@@ -5,6 +5,7 @@
 mod bitnami;
 mod ports;
 mod quorum;
+mod redpanda;
 mod seed;
 mod settings;
 mod stores;
@@ -15,6 +16,7 @@ mod zookeeper;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+pub use self::redpanda::{HttpApi, HttpPort, Redpanda};
 pub use self::seed::{Seed, SeedUser};
 use self::settings::Settings;
 use super::endpoint;
@@ -43,7 +45,7 @@ pub(super) fn add_defaults(
     environment: &[(String, String)],
     errors: &mut Vec<ConfigError>,
     warnings: &mut Vec<Warning>,
-) -> Seed {
+) -> (Seed, Option<Redpanda>) {
     // `KAFKA_A=${A:-}` in a compose file leaves an empty value, which means the default.
     given.retain(|key, given| !given.value.trim().is_empty() || key.ends_with(HOST_CHECK));
     let settings = &mut Settings { given, environment, errors, warnings };
@@ -53,7 +55,7 @@ pub(super) fn add_defaults(
     for name in OF_OTHERS {
         settings.variable(name);
     }
-    let mut seed = Seed { topics: seed::topics(settings), users: Vec::new() };
+    let mut seed = Seed { topics: seed::topics(settings), users: seed::users(settings) };
     if is_bitnami {
         bitnami::add_older_names(settings);
     }
@@ -73,14 +75,14 @@ pub(super) fn add_defaults(
     stores::add_jaas_file(settings);
     stores::add_from_secrets(settings);
     if is_bitnami {
-        seed.users = bitnami::add_security(settings);
+        seed.users.extend(bitnami::add_security(settings));
     }
     if !settings.has("log.dir") {
         settings.add("log.dirs", data_directory(has_zookeeper, is_in_volume));
     }
     // Only the container's own network reaches its listeners, and the ports that its user publishes.
     settings.add("allow.plaintext", "true");
-    seed
+    (seed, Redpanda::read(settings))
 }
 
 /// The data belongs where the compose file has mounted a volume.

@@ -55,3 +55,50 @@ fn topic(entry: &str) -> Option<NewTopic> {
     let (assignments, configs) = (Vec::new(), configs.into_iter().collect());
     Some(NewTopic { name, partitions, replication_factor, assignments, configs })
 }
+
+/// Each line of `KAFKA_ADD_SCRAM` is a value of `kafka-storage format --add-scram`.
+pub(super) fn users(settings: &mut Settings) -> Vec<SeedUser> {
+    const LIST: &str = "KAFKA_ADD_SCRAM";
+    let (list, mut users) = (settings.variable(LIST).unwrap_or_default(), Vec::new());
+    for (number, line) in (1..).zip(list.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+        match user(line.trim()) {
+            Some(user) => users.push(user),
+            // The message must not repeat the password.
+            None => settings.refuse(
+                LIST,
+                format!("line {number}: expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or SCRAM-SHA-512"),
+            ),
+        }
+    }
+    users
+}
+
+fn user(text: &str) -> Option<SeedUser> {
+    let (mechanism, options) = text.split_once('=')?;
+    let mut rest = options.strip_prefix('[')?.strip_suffix(']')?;
+    let (mut name, mut password) = (None, None);
+    while !rest.is_empty() {
+        let (key, behind) = rest.split_once('=')?;
+        // A value in quotes can contain commas.
+        let (value, behind) = match behind.strip_prefix('"') {
+            Some(quoted) => {
+                quoted.split_once("\",").or_else(|| Some((quoted.strip_suffix('"')?, "")))?
+            }
+            None => behind.split_once(',').unwrap_or((behind, "")),
+        };
+        match key.trim() {
+            _ if value.is_empty() => return None,
+            "name" => name = Some(value.to_owned()),
+            "password" => password = Some(Secret::new(value)),
+            // They make no difference to a login.
+            "iterations" | "salt" => {}
+            _ => return None,
+        }
+        rest = behind;
+    }
+    Some(SeedUser {
+        name: name?,
+        mechanism: ScramMechanism::from_name(mechanism)?,
+        password: password?,
+    })
+}

@@ -10,6 +10,7 @@ use futures_util::future::LocalBoxFuture;
 use kraft_base::audit::Audit;
 use kraft_base::coordinators::CoordinatorRoutes;
 use kraft_base::faults::{Faults, FaultyApi};
+use kraft_base::http::Opened;
 use kraft_base::limits::fair_queue::Requester;
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FetchedItem, FileRanges, ListOffset, ListedOffset, LogDirInfo,
@@ -17,6 +18,7 @@ use kraft_base::partitions::{
 };
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
+use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::access::Client;
@@ -178,6 +180,7 @@ impl Backend for FaultyBackend {
         fn is_listed(broker: &Broker) -> bool;
         fn usage() -> &Arc<Usage>;
         fn request_metrics() -> Option<&RequestMetrics>;
+        fn serve_http(connection: Opened, logins: Option<Logins>) -> ();
         fn audit() -> &Audit;
         fn now_ms() -> i64;
         fn cluster_id() -> ClusterId;

@@ -1,0 +1,102 @@
+//! `rpk cluster` and `rpk security user create`.
+
+use std::time::Duration;
+
+use kraft_admin::output::{line, table};
+use kraft_admin::report::{Context, Failure};
+use kraft_admin::visible::visible;
+use serde_json::{Value, json};
+
+use super::flags::Flags;
+use super::target::Target;
+use super::topic::{overview, section};
+use super::yaml::{self, text, texts};
+use super::{missing, properties};
+
+/// Between two looks at the health.
+const PAUSE: Duration = Duration::from_millis(250);
+
+pub(super) async fn health(target: &Target, mut flags: Flags) -> Result<(), Failure> {
+    let waits = flags.switch(&["--exit-when-healthy", "-e"]);
+    let watches = flags.switch(&["--watch", "-w"]);
+    flags.finish()?;
+    let mut shown = Value::Null;
+    loop {
+        let health = target.admin("GET", "/v1/cluster/health_overview", "").await?;
+        if health != shown {
+            section("CLUSTER HEALTH OVERVIEW", &describe_health(&health))?;
+        }
+        match health["is_healthy"] == true {
+            true if waits || !watches => return Ok(()),
+            false if !waits && !watches => return Err(Failure::Command(1)),
+            _ => tokio::time::sleep(PAUSE).await,
+        }
+        shown = health;
+    }
+}
+
+fn describe_health(health: &Value) -> String {
+    const ROWS: [(&str, &str); 5] = [
+        ("Healthy:", "is_healthy"),
+        ("All nodes:", "all_nodes"),
+        ("Nodes down:", "nodes_down"),
+        ("Leaderless partitions:", "leaderless_count"),
+        ("Under-replicated partitions:", "under_replicated_count"),
+    ];
+    ROWS.map(|(title, key)| format!("{title:34}{}\n", health[key]).replace(',', " ")).concat()
+}
+
+pub(super) async fn info(target: &Target, flags: Flags) -> Result<(), Failure> {
+    flags.finish()?;
+    let cluster = target.client().await?.metadata(None).await;
+    let cluster = cluster.doing(|| "cannot describe the cluster".to_owned())?;
+    section("CLUSTER", &(visible(cluster.cluster_id.as_deref().unwrap_or_default()) + "\n"))?;
+    let brokers = cluster.brokers.values().map(|it| {
+        let mark = if cluster.controller == Some(it.id) { "*" } else { "" };
+        vec![format!("{}{mark}", it.id), it.host.clone(), it.port.to_string()]
+    });
+    section("BROKERS", &table(&["id", "host", "port"], Vec::from_iter(brokers)))?;
+    if cluster.topics.is_empty() { Ok(()) } else { section("TOPICS", &overview(&cluster.topics)) }
+}
+
+/// Init containers often set what is in force anyway, or what means nothing to kraft.
+pub(super) async fn config(target: &Target, mut flags: Flags) -> Result<(), Failure> {
+    flags.switch(&["--no-confirm"]);
+    let words = flags.arguments()?;
+    let (key, wanted) = match Vec::from_iter(words.iter().flat_map(|word| word.splitn(2, '=')))[..]
+    {
+        ["get", key] => (key, None),
+        ["set", key, value] => (key, Some(value)),
+        _ => return Err(missing(&format!("cluster config {}", words.first().map_or("", |it| it)))),
+    };
+    let present = &target.admin("GET", "/v1/cluster_config", "").await?[key];
+    match wanted {
+        None => {
+            line(&visible(&text(present).ok_or_else(|| Failure::new(format!("{key} is not set")))?))
+        }
+        Some(_) if !properties::has_effect(key) => {
+            properties::warn_of(key);
+            Ok(())
+        }
+        Some(value) if yaml::parse(value).is_ok_and(|it| texts(&it) == texts(present)) => {
+            line("The configuration has this value already.")
+        }
+        Some(value) => Err(Failure::new(format!("cannot change {key}"))
+            .because("kraft reads Redpanda's properties only when a node starts")
+            .next(format!("add --set redpanda.{key}={value} to 'redpanda start'"))),
+    }
+}
+
+pub(super) async fn create_user(target: &Target, mut flags: Flags) -> Result<(), Failure> {
+    let password = flags.value(&["-p", "--new-password"])?;
+    let mechanism = flags.value(&["--mechanism"])?;
+    let mechanism = mechanism.as_deref().unwrap_or("SCRAM-SHA-256").to_ascii_uppercase();
+    let names = flags.arguments()?;
+    let ([name], Some(password)) = (&names[..], password.as_deref().or(target.spare_password()))
+    else {
+        return Err(Failure::usage("expected: rpk security user create NAME -p PASSWORD"));
+    };
+    let user = json!({"username": name, "password": password, "algorithm": mechanism});
+    target.admin("POST", "/v1/security/users", &user.to_string()).await?;
+    line(&format!("Created user {name:?}."))
+}
