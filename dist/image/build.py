@@ -25,7 +25,8 @@ ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 USER = 1000
 OF_USER = ["etc/confluent/docker", "etc/kafka", "etc/kafka/docker", "home/appuser", "mnt/shared/config", "opt/kafka",
            "etc/kafka/secrets", "opt/kafka/config", "opt/bitnami/kafka", "opt/bitnami/kafka/config", "bitnami", "bitnami/kafka",
-           "bitnami/kafka/data", "data", "kafka", "var/lib/kafka", "var/lib/kafka/data", "var/log/kafka"]
+           "bitnami/kafka/data", "data", "kafka", "var/lib/kafka", "var/lib/kafka/data", "var/log/kafka",
+           "etc/redpanda", "var/lib/redpanda", "var/lib/redpanda/data"]
 # The names by which compose files start the broker in each of Kafka's images.
 STARTS = ["opt/bitnami/scripts/kafka/run.sh", "run.sh", "usr/bin/start-kafka.sh"]
 ENTRYPOINTS = ["opt/bitnami/scripts/kafka/entrypoint.sh", "entrypoint.sh", "__cacert_entrypoint.sh"]
@@ -99,6 +100,9 @@ def file_system(kraft):
         layer.link(f"usr/bin/{tool}", "kraft")  # as in Confluent's
     for name in ["opt/kafka/bin/kafka-server-start.sh", "usr/bin/kafka-server-start"]:
         layer.link(name, "/usr/lib/kraft/kafka-server-start")
+    for tool in ["rpk", "schema-registry-start"]:
+        layer.link(f"usr/bin/{tool}", "kraft")
+    layer.link("opt/kafka/bin/zookeeper-server-start.sh", "/usr/bin/zookeeper-server-start")
     layer.link("opt/bitnami/kafka/bin", "/opt/kafka/bin")
     for name in STARTS:
         layer.link(name, "/usr/lib/kraft/start")
@@ -123,7 +127,8 @@ def image(layer):
         "os": "linux",
         "created": "1970-01-01T00:00:00Z",
         "config": {
-            "Cmd": ["/usr/lib/kraft/start"],
+            "Entrypoint": ["/usr/lib/kraft/entrypoint"],
+            "Cmd": ["/usr/lib/kraft/default"],
             "Env": ["PATH=/opt/kafka/bin:/usr/sbin:/usr/bin", "KAFKA_HOME=/opt/kafka", "KRAFT_BOOTSTRAP_SERVER=localhost:9092"],
             # No "ExposedPorts": podman lists them as bindings, and Testcontainers for Node.js waits for all of these.
             "Labels": {"org.opencontainers.image.title": "kraft", "org.opencontainers.image.version": VERSION},

@@ -83,4 +83,34 @@ start "$secrets" "--volume=$files/bitnami:/bitnami/kafka" --user=1001 KAFKA_TLS_
   KAFKA_INITIAL_CONTROLLERS=0@box:9093:TWtVM09FVkJOVGN3TlRKRQ -- /opt/bitnami/scripts/kafka/{entrypoint,run}.sh
 admits_only_known
 grep -q directory.id=TWtVM09FVkJOVGN3TlRKRQ "$files/bitnami/data/meta.properties"
+
+echo "the users and the ZooKeeper of Testcontainers' scripts"
+start $zookeeper KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://box:9092 -- sh -c 'zookeeper-server-start missing.properties &
+  echo "kafka-storage format -t a --add-scram SCRAM-SHA-256=[name=eve,password=fern] -c /etc/kafka/kafka.properties" >> /etc/confluent/docker/configure
+  /etc/confluent/docker/run'
+inside 'cub zk-ready box 20; kafka-configs --zookeeper box:2181 --describe --entity-type users | grep -q eve'
+
+echo "Redpanda without a command, and curl"
+start --volume=/var/lib/redpanda/data
+# shellcheck disable=SC2016
+inside 'rpk cluster info > /dev/null
+  [ "$(curl -sSf -m5 http://localhost:9644/v1/status/ready)" = "{\"status\":\"ready\"}" ]
+  [ "$(curl -so /dev/null -w "%{http_code}" box:8082/topics)" = 501 ]
+  [ "$(curl -sf box:9644/ || echo $?) $(curl -s box:1 || echo $?)" = "22 7" ]'
+
+echo "Redpanda with TLS, and a registry with TLS on both sides"
+keys='{enabled: true, cert_file: /etc/kafka/secrets/box.pem, key_file: /etc/kafka/secrets/key.pem}'
+start "$secrets" -- /entrypoint.sh redpanda start --advertise-kafka-addr box:9092 --set "redpanda.kafka_api_tls=$keys" \
+  --set "redpanda.admin_api_tls=$keys" --set "schema_registry.schema_registry_api_tls=$keys"
+fails 'curl box:9644/v1/status/ready || curl box:8081 || curl box:9092'
+# shellcheck disable=SC2016
+inside 'cd /etc/kafka/secrets; exec > /dev/null
+  rpk cluster health -X admin.hosts=box -X admin.tls.ca=box.pem; rpk topic create a -X brokers=box -X tls.ca=box.pem
+  printf "%s\n" listeners=https://box:8085 ssl.keystore.{location=box.p12,password=heather} \
+    kafkastore.{bootstrap.servers=box:9092,security.protocol=SSL,ssl.truststore.location=box.pem} > /tmp/registry
+  schema-registry-start /tmp/registry 2>&1 &
+  dub wait box 8085 20
+  for port in 8081 8085; do
+    kraft schemas list --schema-registry https://box:$port --command-config <(echo schema.registry.ssl.truststore.location=box.pem)
+  done'
 podman rm --force --time 0 --volumes broker > /dev/null

@@ -87,6 +87,7 @@ compose() {
 images() {
   engine
   "$here/images.sh"
+  "$here/stand-ins.sh"
 }
 
 # The modules find podman by the same interface as Docker.
