@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Tests the kits as their users install them: kits/test.sh [python] [node] [go] [java]. The one for Rust is tested by
-# `cargo test --workspace`. KRAFT is the kraft binary, by default that of the last debug build.
+# Tests the kits as their users install them: kits/test.sh [python] [node] [go] [java] [rust]. Each runs its own tests,
+# its column of the table in docs/kits.md, and the examples of its page.
+# KRAFT is the kraft binary, by default that of the last debug build.
 set -euo pipefail
 cd "$(dirname "$0")"
 export KRAFT=${KRAFT:-$PWD/../target/debug/kraft}
@@ -21,9 +22,15 @@ node() {
 }
 go() { (cd go && command go test -count=1 ./... && command go -C clienttest test -count=1 ./...); }
 java() { mvn -q -B -f java/pom.xml "-DbuildDirectory=$work/java" test; }
+# `cargo test --workspace` has its own tests.
+rust() { :; }
 
-[ $# -gt 0 ] || set -- python node go java
-for kit in "$@"; do
-  printf '== %s\n' "$kit"
-  "$kit"
-done
+if [ $# = 1 ]; then
+  printf '== %s\n' "$1"
+  "$1"
+  python3 -B tests/features.py "$1"
+else
+  [ $# -gt 0 ] || set -- java python node go rust
+  # Two at a time, because they often wait. Each one's output stays together.
+  printf '%s\n' "$@" | xargs -n 1 -P 2 sh -c './test.sh "$1" > "$0/$1.txt" 2>&1; code=$?; cat "$0/$1.txt"; exit $code' "$work"
+fi

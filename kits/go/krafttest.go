@@ -2,7 +2,6 @@
 package krafttest
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -15,7 +14,8 @@ import (
 
 // Cluster is a running cluster. It ends with its test.
 type Cluster struct {
-	t testing.TB
+	t       testing.TB
+	verdict verdict
 	// Dir is the directory of the cluster.
 	Dir string `json:"dir"`
 	// Brokers has an address for each broker.
@@ -24,7 +24,7 @@ type Cluster struct {
 	SchemaRegistry string `json:"schema_registry"`
 }
 
-// Option changes the cluster that Start creates.
+// Option changes the cluster that Start or Main creates. It may have any arguments of `kraft up`.
 type Option []string
 
 // Topic creates a topic with this number of partitions.
@@ -50,8 +50,17 @@ func Report() Option { return Option{"--report"} }
 // Chaos breaks the cluster where the clients work, until the test ends.
 func Chaos() Option { return Option{"--chaos"} }
 
+// Seed chooses the order of the faults of Chaos.
+func Seed(seed uint64) Option { return Option{"--seed", fmt.Sprint(seed)} }
+
 // Strict fails the test at its end if the report has a finding other than a note.
 func Strict() Option { return Option{"--strict"} }
+
+// Allow makes findings of this kind notes, such as "weak-acks".
+func Allow(kind string) Option { return Option{"--allow", kind} }
+
+// Secure encrypts all connections, and accepts only clients with Properties or ClientConfig.
+func Secure() Option { return Option{"--secure"} }
 
 // Level says how serious a finding is.
 type Level string
@@ -82,52 +91,6 @@ func Leader(partition string) Which    { return Which{"--leader", partition} }
 func Controller() Which                { return Which{"--controller"} }
 func CoordinatorOf(group string) Which { return Which{"--coordinator", group} }
 
-// Start starts a cluster. When the test ends, the test fails if the cluster has lost an acknowledged record.
-//
-// The kraft command is the one that KRAFT names, or the one on the PATH.
-func Start(t testing.TB, options ...Option) *Cluster {
-	t.Helper()
-	arguments := []string{"up", "--ephemeral", "--output", "json"}
-	if !has(options, "--combined") {
-		arguments = append(arguments, "--combined", "3")
-	}
-	for _, option := range options {
-		if option[0] != "--strict" && option[0] != "--report" {
-			arguments = append(arguments, option...)
-		}
-	}
-	if has(options, "--strict") || has(options, "--report") {
-		arguments = append(arguments, "--report")
-	}
-	command := exec.Command(binary(), arguments...)
-	var errors bytes.Buffer
-	command.Stderr = &errors
-	input, _ := command.StdinPipe()
-	output, _ := command.StdoutPipe()
-	if err := command.Start(); err != nil {
-		t.Fatalf("cannot start kraft: %v. Install it, or set KRAFT to its path", err)
-	}
-	cluster := &Cluster{t: t}
-	line, _ := bufio.NewReader(output).ReadBytes('\n')
-	if json.Unmarshal(line, cluster) != nil {
-		_ = command.Wait()
-		t.Fatal(errors.String())
-	}
-	t.Cleanup(func() {
-		if has(options, "--chaos") {
-			cluster.Run("heal", "--chaos")
-		}
-		cluster.Heal()
-		cluster.Verify()
-		if has(options, "--strict") {
-			cluster.Run("report", "--strict")
-		}
-		_ = input.Close()
-		_ = command.Wait()
-	})
-	return cluster
-}
-
 // Run runs a kraft command on this cluster, and returns its output. The test fails if the command does.
 func (c *Cluster) Run(command ...string) string {
 	c.t.Helper()
@@ -138,8 +101,39 @@ func (c *Cluster) Run(command ...string) string {
 	return string(output)
 }
 
+// output returns what a command prints, without its notices.
+func (c *Cluster) output(command ...string) ([]byte, error) {
+	var notices bytes.Buffer
+	run := exec.Command(binary(), append(command, "--dir", c.Dir)...)
+	run.Stderr = &notices
+	output, err := run.Output()
+	if err != nil {
+		return nil, fmt.Errorf("kraft %s: %w\n%s%s", strings.Join(command, " "), err, output, &notices)
+	}
+	return output, nil
+}
+
+// decode reads the JSON of a command. If it cannot, it fails the test and returns false.
+func (c *Cluster) decode(into any, command ...string) bool {
+	c.t.Helper()
+	output, err := c.output(append(command, "--output", "json")...)
+	if err == nil {
+		err = json.Unmarshal(output, into)
+	}
+	if err != nil {
+		c.t.Errorf("%v", err)
+	}
+	return err == nil
+}
+
 // Kill ends nodes as kill -9 does. They start again.
 func (c *Cluster) Kill(which ...Which) { c.t.Helper(); c.Run(selected("kill", which)...) }
+
+// KillStayDown ends nodes, which stay down until Restart.
+func (c *Cluster) KillStayDown(which ...Which) {
+	c.t.Helper()
+	c.Run(append(selected("kill", which), "--stay-down")...)
+}
 
 // Pause makes nodes stop responding. They keep their connections.
 func (c *Cluster) Pause(which ...Which) { c.t.Helper(); c.Run(selected("pause", which)...) }
@@ -150,13 +144,28 @@ func (c *Cluster) Resume() { c.t.Helper(); c.Run("resume") }
 // Restart stops nodes in order, and starts them.
 func (c *Cluster) Restart(which ...Which) { c.t.Helper(); c.Run(selected("restart", which)...) }
 
+// Roll restarts all nodes, one after the other.
+func (c *Cluster) Roll() { c.t.Helper(); c.Run("roll") }
+
 // Cut delivers nothing any more: between this node and the others, or between two nodes.
 func (c *Cluster) Cut(which ...Which) { c.t.Helper(); c.Run(selected("cut", which)...) }
+
+// CutWithClients cuts a node off from the others, and from clients.
+func (c *Cluster) CutWithClients(which Which) {
+	c.t.Helper()
+	c.Run(append([]string{"cut", "--clients"}, which...)...)
+}
 
 // Slow lets everything arrive later at the node.
 func (c *Cluster) Slow(node int, delay time.Duration) {
 	c.t.Helper()
-	c.Run("slow", fmt.Sprint(node), fmt.Sprintf("%dms", delay.Milliseconds()))
+	c.SlowAt(Node(node), delay)
+}
+
+// SlowAt is Slow for a node with a role.
+func (c *Cluster) SlowAt(which Which, delay time.Duration) {
+	c.t.Helper()
+	c.Run(append(selected("slow", []Which{which}), fmt.Sprintf("%dms", delay.Milliseconds()))...)
 }
 
 // Answer gives an error to the next requests: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER".
@@ -165,8 +174,17 @@ func (c *Cluster) Answer(api, of, error string, times int) {
 	c.Run("answer", api, of, error, "--times", fmt.Sprint(times))
 }
 
+// AnswerExecuted lets the next requests take effect, and gives them an error as if their responses were lost.
+func (c *Cluster) AnswerExecuted(api, of, error string, times int) {
+	c.t.Helper()
+	c.Run("answer", api, of, error, "--times", fmt.Sprint(times), "--executed")
+}
+
 // Hold lets requests wait at the brokers until Heal: "offset-commit", "billing".
 func (c *Cluster) Hold(api, of string) { c.t.Helper(); c.Run("hold", api, of) }
+
+// HoldAll lets all requests of an API wait at the brokers until Heal.
+func (c *Cluster) HoldAll(api string) { c.t.Helper(); c.Run("hold", api) }
 
 // HoldExecuted lets requests take effect, and their responses wait until Heal.
 func (c *Cluster) HoldExecuted(api, of string) { c.t.Helper(); c.Run("hold", api, of, "--executed") }
@@ -189,9 +207,7 @@ func (c *Cluster) scale(command ...string) int {
 		ID        int
 		Bootstrap []string
 	}
-	// Notices come before the JSON. Without it, Run has failed the test.
-	lines := strings.Split(strings.TrimSpace(c.Run(append(command, "--output", "json")...)), "\n")
-	if json.Unmarshal([]byte(lines[len(lines)-1]), &answer) == nil {
+	if c.decode(&answer, command...) {
 		c.Brokers = answer.Bootstrap
 	}
 	return answer.ID
@@ -213,11 +229,7 @@ func (c *Cluster) Save(file string) { c.t.Helper(); c.Run("fixture", "save", fil
 func (c *Cluster) Findings() []Finding {
 	c.t.Helper()
 	var report struct{ Findings []Finding }
-	// Notices come before the JSON.
-	_, rest, _ := strings.Cut(c.Run("report", "--output", "json"), "{")
-	if err := json.Unmarshal([]byte("{"+rest), &report); err != nil && !c.t.Failed() {
-		c.t.Errorf("cannot read the report: %v", err)
-	}
+	c.decode(&report, append([]string{"report"}, c.verdict.allow...)...)
 	return report.Findings
 }
 
@@ -245,13 +257,4 @@ func selected(command string, which []Which) []string {
 		arguments = append(arguments, one...)
 	}
 	return arguments
-}
-
-func has(options []Option, name string) bool {
-	for _, option := range options {
-		if option[0] == name {
-			return true
-		}
-	}
-	return false
 }

@@ -2,10 +2,14 @@
 'use strict'
 
 const { execFile, spawn } = require('node:child_process')
-const { existsSync } = require('node:fs')
+const { existsSync, readFileSync } = require('node:fs')
 const { join } = require('node:path')
 const { createInterface } = require('node:readline')
 const { promisify } = require('node:util')
+
+const OPTIONS = [
+  'topics', 'combined', 'config', 'fixture', 'report', 'chaos', 'seed', 'strict', 'allow', 'secure', 'schemas', 'arguments'
+]
 
 /** The `kraft` command: KRAFT, the one of this package, or the one on the PATH. */
 function binary() {
@@ -19,18 +23,25 @@ class Kafka {
    * topics: names, or 'NAME:PARTITIONS'. combined: the number of nodes, each broker and controller.
    * fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
    * chaos: break the cluster where the clients work. strict: `stop` fails for a finding other than a note.
-   * schemas: for each subject a file, which is registered at the start.
+   * schemas: for each subject a file, which is registered at the start. seed: the order of the chaos's faults.
+   * allow: kinds of findings that become notes. secure: TLS and logins, see `properties`. arguments: more of `kraft up`.
    */
-  static async start({
-    topics = [], combined = 3, config = {}, fixture, report = false, chaos = false, strict = false, schemas = {}
-  } = {}) {
-    const options = ['--combined', String(combined)]
-    for (const topic of topics) options.push('--topic', topic)
+  static async start(wanted = {}) {
+    const {
+      topics = [], combined, config = {}, fixture, report, chaos, seed, strict, allow = [], secure, schemas = {}, arguments: more = []
+    } = checked(wanted, OPTIONS)
+    const options = [more].flat()
+    if (combined !== undefined || !options.some(it => /^--(combined|brokers|controllers)/.test(it))) {
+      options.push('--combined', String(combined ?? 3))
+    }
+    for (const topic of typeof topics === 'string' ? [topics] : topics) options.push('--topic', topic)
     for (const [key, value] of Object.entries(config)) options.push('--set', `${key}=${value}`)
     for (const [subject, file] of Object.entries(schemas)) options.push('--schema', `${subject}=${file}`)
     if (fixture) options.push('--fixture', fixture)
-    if (report || strict) options.push('--report')
+    if (report || strict || allow.length) options.push('--report')
     if (chaos) options.push('--chaos')
+    if (seed !== undefined) options.push('--seed', String(seed))
+    if (secure) options.push('--secure')
     const child = spawn(binary(), ['up', '--ephemeral', '--output', 'json', ...options])
     let errors = ''
     child.stderr.on('data', text => { errors += text })
@@ -41,14 +52,37 @@ class Kafka {
     })
     // A test that fails does not wait for its cluster, which ends with this process.
     for (const it of [child, ...child.stdio]) it.unref()
-    return new Kafka(child, started, { chaos, strict })
+    return new Kafka(child, started, { strict, allow })
   }
 
-  #chaos
-  #strict
+  /**
+   * Runs a test with a cluster of its own, and stops that. If the test fails, the diagnosis is printed.
+   * @template T
+   * @param {import('./index').Options} options
+   * @param {(kafka: Kafka) => T | Promise<T>} test
+   */
+  static async use(options, test) {
+    const kafka = await Kafka.start(options)
+    return kafka.#test(test, () => kafka.stop())
+  }
 
-  constructor(child, { dir, bootstrap, schema_registry: schemaRegistry }, { chaos = false, strict = false } = {}) {
-    this.#chaos = chaos
+  /**
+   * The cluster of `kraft run -- npm test`. `stop` only restores it.
+   * @returns {Promise<Kafka>}
+   */
+  static async attach() {
+    if (arguments.length) throw new TypeError("attach has no options: give them to 'kraft run'")
+    const dir = process.env.KRAFT_DIR
+    if (!dir) throw new Error("KRAFT_DIR names no cluster: use 'kraft run -- npm test'")
+    return new Kafka(null, { ...JSON.parse(await kraft(dir, ['status', '--output', 'json'])), dir })
+  }
+
+  #allow
+  #strict
+  #isStopped = false
+
+  constructor(child, { dir, bootstrap, schema_registry: schemaRegistry }, { strict = false, allow = [] } = {}) {
+    this.#allow = [allow].flat().map(kind => `--allow=${kind}`)
     this.#strict = strict
     this.child = child
     this.dir = dir
@@ -59,43 +93,94 @@ class Kafka {
   }
 
   /** Runs a `kraft` command on this cluster, and returns its output. */
-  async run(...command) {
+  run(...command) { return kraft(this.dir, command) }
+
+  /**
+   * Runs one of several tests on this cluster, and restores that. If the test fails, the diagnosis is printed.
+   * @template T
+   * @param {(kafka: Kafka) => T | Promise<T>} test
+   */
+  use(test) { return this.#test(test, () => this.restore()) }
+
+  /**
+   * @template T
+   * @param {(kafka: Kafka) => T | Promise<T>} test
+   * @param {() => Promise<unknown>} end
+   */
+  async #test(test, end) {
+    let result
     try {
-      const running = promisify(execFile)(binary(), [...command, '--dir', this.dir], { maxBuffer: Infinity })
-      running.child.stdin.end()
-      return (await running).stdout
-    } catch (error) {
-      throw new Error(`${error.stderr}${error.stdout}` || error.message)
+      result = await test(this)
+    } catch (failure) {
+      console.error(await this.diagnosis())
+      await end().catch(later => console.error(later.message))
+      throw failure
+    }
+    await end()
+    return result
+  }
+
+  /**
+   * All that a client with librdkafka needs to connect.
+   * @param {string} [user] With `secure`, 'app' or 'admin' logs in with a password. The default has the super user's certificate.
+   * @returns {Promise<Record<string, string>>}
+   */
+  async properties(user) {
+    return JSON.parse(await this.run('status', '--properties', 'librdkafka', ...user ? ['--user', user] : [], '--output', 'json'))
+  }
+
+  /**
+   * The same for KafkaJS.
+   * @param {string} [user]
+   * @returns {Promise<import('./index').ClientConfig>}
+   */
+  async clientConfig(user) {
+    const properties = await this.properties(user)
+    const [ca, cert, key] = ['ca', 'certificate', 'key'].map(it => properties[`ssl.${it}.location`])
+      .map(file => file && readFileSync(file, 'utf8'))
+    const { 'sasl.username': username, 'sasl.password': password } = properties
+    return {
+      brokers: properties['bootstrap.servers'].split(','),
+      ...ca && { ssl: { ca, cert, key } },
+      ...username && { sasl: { mechanism: 'scram-sha-512', username, password } }
     }
   }
 
   /** kill -9 of nodes by their ids, or { leader: 'orders/0' }, { controller: true }, { coordinator: 'group' }. */
-  kill(...which) { return this.run('kill', ...select(which)) }
+  kill(...which) { return this.run('kill', ...select(which, 'stayDown')) }
 
   /** The nodes stop responding, and keep their connections. */
   pause(...which) { return this.run('pause', ...select(which)) }
 
-  resume() { return this.run('resume') }
+  resume(...nodes) { return this.run('resume', ...nodes.map(String)) }
 
   /** An orderly stop and a start. */
   restart(...which) { return this.run('restart', ...select(which)) }
 
+  /** Restarts all nodes, one after the other. */
+  roll() { return this.run('roll') }
+
   /** Nothing is delivered any more: between this node and the others, or between these two nodes. */
-  cut(...which) { return this.run('cut', ...select(which)) }
+  cut(...which) { return this.run('cut', ...select(which, 'clients')) }
 
   /** Everything arrives later at the node: '200ms'. */
-  slow(node, delay) { return this.run('slow', String(node), delay) }
+  slow(node, delay) { return this.run('slow', ...select([node]), delay) }
 
   /** The next requests get an error: 'produce', 'orders/0', 'NOT_LEADER_OR_FOLLOWER'. */
-  answer(api, of, error, times = 1) { return this.run('answer', api, String(of), String(error), '--times', String(times)) }
+  answer(api, of, error, times = 1, options = {}) {
+    return this.run('answer', api, String(of), String(error), '--times', String(times), ...flags(options, ['executed']))
+  }
 
   /**
    * Requests wait at the brokers until `heal`: 'offset-commit', 'billing'. If `executed`, only their responses do.
    * @param {string} api
-   * @param {string} of
+   * @param {string} [of]
    * @returns {Promise<string>}
    */
-  hold(api, of, { executed = false } = {}) { return this.run('hold', api, of, ...executed ? ['--executed'] : []) }
+  hold(api, of, options = {}) {
+    if (typeof of === 'object') return this.hold(api, undefined, of)
+    return this.run('hold', api, ...of === undefined ? [] : [of], ...flags(options, ['executed']))
+  }
 
   /** Ends all cuts, delays, holds and ordered answers, and resumes paused nodes. */
   heal() { return this.run('heal') }
@@ -141,7 +226,7 @@ class Kafka {
    * What the clients have done wrong so far. Needs `report: true`.
    * @returns {Promise<import('./index').Finding[]>}
    */
-  async findings() { return JSON.parse(await this.run('report', '--output', 'json')).findings }
+  async findings() { return JSON.parse(await this.run('report', ...this.#allow, '--output', 'json')).findings }
 
   /** Waits until all replicas of these topics are in sync; of all topics if none is named. */
   wait(...topics) { return this.run('wait', ...topics) }
@@ -153,12 +238,24 @@ class Kafka {
     await this.run('status', '--verify')
   }
 
-  /** Ends the cluster, after a last `verify`. */
+  /** Ends all faults, starts the nodes that are down, and waits until all replicas are in sync. */
+  async restore() { await this.run('heal', '--all') }
+
+  /** Ends the chaos and all faults, starts the nodes that are down, verifies, and gives the verdict of `strict`. */
+  async conclude() { await this.run('heal', '--chaos', '--verify', ...this.#allow, ...this.#strict ? ['--strict'] : []) }
+
+  /** The nodes' states and last log lines, and the findings. It ends the chaos, to list its faults. */
+  diagnosis() { return this.run('status', '--diagnose').catch(error => error.message) }
+
+  [Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')]() { return this.stop() }
+
+  /** Ends the cluster, after `conclude`. */
   async stop() {
+    if (!this.child) return this.restore()
+    if (this.#isStopped) return
+    this.#isStopped = true
     try {
-      await this.run('heal', ...this.#chaos ? ['--chaos'] : [])
-      await this.verify()
-      if (this.#strict) await this.run('report', '--strict')
+      await this.conclude()
     } finally {
       if (this.child.exitCode === null && this.child.signalCode === null) {
         this.child.ref()
@@ -170,16 +267,47 @@ class Kafka {
   }
 }
 
-function select(which) {
-  return which.flatMap(it => {
-    if (typeof it !== 'object') return [String(it)]
-    const { leader, controller, coordinator } = it
-    return [
-      ...(leader ? ['--leader', leader] : []),
-      ...(controller ? ['--controller'] : []),
-      ...(coordinator ? ['--coordinator', coordinator] : [])
-    ]
+/**
+ * @param {string} dir
+ * @param {string[]} command
+ * @returns {Promise<string>}
+ */
+async function kraft(dir, command) {
+  try {
+    const running = promisify(execFile)(binary(), [...command, '--dir', dir], { maxBuffer: Infinity })
+    running.child.stdin.end()
+    return (await running).stdout
+  } catch (error) {
+    throw new Error(`${error.stderr}${error.stdout}` || error.message)
+  }
+}
+
+/**
+ * @template T
+ * @param {T} options
+ * @param {string[]} known
+ */
+function checked(options, known) {
+  if (typeof options !== 'object') throw new TypeError(`the options must be an object, with ${known.join(', ')}`)
+  const unknown = Object.keys(options).find(name => !known.includes(name))
+  if (unknown !== undefined) throw new TypeError(`there is no option '${unknown}': use ${known.join(', ')}`)
+  return options
+}
+
+/**
+ * { leader: 'orders', stayDown: true } as --leader=orders --stay-down.
+ * @param {object} options
+ * @param {string[]} known
+ */
+function flags(options, known) {
+  return Object.entries(checked(options, known)).filter(([, value]) => value).map(([name, value]) => {
+    const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`
+    return value === true ? flag : `${flag}=${value}`
   })
+}
+
+function select(which, ...options) {
+  return which.flatMap(it => typeof it === 'object' ? flags(it, ['leader', 'controller', 'coordinator', ...options]) : String(it))
 }
 
 module.exports = { Kafka }

@@ -1,13 +1,12 @@
 const assert = require('node:assert/strict')
-const { mkdtempSync, rmSync } = require('node:fs')
-const { tmpdir } = require('node:os')
+const { spawnSync } = require('node:child_process')
 const { join } = require('node:path')
 const { test } = require('node:test')
 const { Kafka: Client, logLevel } = require('kafkajs')
 const { Kafka } = require('..')
 
 async function read(client, topic, count) {
-  const consumer = client.consumer({ groupId: 'test' })
+  const consumer = client.consumer({ groupId: 'test', maxWaitTimeInMs: 100 })
   await consumer.subscribe({ topics: [topic], fromBeginning: true })
   const values = []
   await new Promise((resolve, reject) => consumer.run({
@@ -51,16 +50,6 @@ test('a wrong setting is an error with its reason', async () => {
   await assert.rejects(Kafka.start({ config: { 'num.partitions': 'four' } }), /num.partitions/)
 })
 
-test('a new broker replaces an old one', async () => {
-  const kafka = await Kafka.start({ topics: ['orders:2'] })
-  const [first] = kafka.brokers
-  assert.equal(await kafka.add('broker'), 4)
-  await kafka.balance()
-  await kafka.remove(1)
-  assert.ok(kafka.brokers.length === 3 && !kafka.bootstrap.includes(first))
-  await kafka.stop()
-})
-
 const oneNode = options => Kafka.start({ combined: 1, topics: ['t:1'], ...options })
 const clientOf = kafka => new Client({ brokers: kafka.brokers, clientId: 'shop', logLevel: logLevel.NOTHING })
 const stored = (kafka, ...options) => kafka.run('consume', 't', '--from-beginning', '--exit-at-end', '--null', 'null', ...options)
@@ -84,27 +73,6 @@ test('records stay for seven days', async () => {
   await kafka.stop()
 })
 
-test('a tombstone is removed', async () => {
-  const kafka = await oneNode({ config: { 'log.cleanup.policy': 'compact' } })
-  await send(kafka, 'old')
-  await send(kafka, null)
-  await kafka.compact('t')
-  assert.equal(await stored(kafka), 'null\n')
-  await kafka.advance('2d')
-  assert.equal(await stored(kafka), '')
-  await kafka.stop()
-})
-
-test('the offsets of a group expire', async () => {
-  const kafka = await oneNode({ config: { 'log.retention.ms': -1 } })
-  await send(kafka, 'one')
-  assert.equal(await stored(kafka, '--group', 'g'), 'one\n')
-  assert.equal(await stored(kafka, '--group', 'g'), '')
-  await kafka.advance('8d')
-  assert.equal(await stored(kafka, '--group', 'g'), 'one\n')
-  await kafka.stop()
-})
-
 test('a transaction times out', async t => {
   const kafka = await oneNode()
   const producer = clientOf(kafka).producer({ transactionalId: 'slow' })
@@ -119,27 +87,6 @@ test('a transaction times out', async t => {
   await kafka.stop()
 })
 
-test('a broker that is cut off is fenced', async () => {
-  const kafka = await Kafka.start()
-  await kafka.cut(3)
-  await kafka.advance('10s')
-  const { brokers } = JSON.parse(await kafka.run('brokers', 'list', '--output', 'json'))
-  assert.deepEqual(brokers.filter(it => it.fenced).map(it => it.id), [3])
-  await kafka.stop()
-})
-
-test('a cluster starts from a saved fixture', async t => {
-  const dir = mkdtempSync(join(tmpdir(), 'fixture-'))
-  t.after(() => rmSync(dir, { recursive: true }))
-  const kafka = await oneNode()
-  await send(kafka, 'one')
-  await kafka.save(join(dir, 'saved'))
-  await kafka.stop()
-  const copy = await Kafka.start({ combined: 1, fixture: join(dir, 'saved') })
-  assert.equal(await stored(copy), 'one\n')
-  await copy.stop()
-})
-
 test('weak acks are a finding', async () => {
   const kafka = await oneNode({ report: true })
   assert.deepEqual(await kafka.findings(), [])
@@ -149,15 +96,26 @@ test('weak acks are a finding', async () => {
   await kafka.stop()
 })
 
-test('a strict cluster fails at its end under chaos', async () => {
-  const kafka = await Kafka.start({ topics: ['t:1'], chaos: true, strict: true })
-  await send(kafka, 'one', 1)
-  await assert.rejects(kafka.stop(), /set acks=all[^]*--chaos --seed/)
+test('an unknown option is an error', async () => {
+  await assert.rejects(Kafka.start({ topic: ['orders:3'] }), /no option 'topic': use topics/)
+  await assert.rejects(Kafka.attach({ strict: true }), /no options/)
+  await Kafka.use({ combined: 1 }, kafka => {
+    assert.throws(() => kafka.pause(1, { stayDown: true }), /no option 'stayDown'/)
+    assert.throws(() => kafka.hold('produce', 't', { execute: true }), /no option 'execute'/)
+  })
 })
 
-test('a hold is in force until heal', async () => {
-  const kafka = await oneNode()
-  await kafka.hold('produce', 't', { executed: true })
-  assert.match(await kafka.run('status'), /produce of 't' is held after/)
-  await kafka.stop()
+test('a client with a certificate is judged when the cluster is disposed of', async () => {
+  const kafka = await oneNode({ secure: true, strict: true })
+  const producer = new Client({ ...await kafka.clientConfig(), logLevel: logLevel.NOTHING }).producer()
+  await producer.connect()
+  await producer.send({ topic: 't', acks: 1, messages: [{ value: 'one' }] }).finally(() => producer.disconnect())
+  await assert.rejects(kafka[Symbol.asyncDispose](), /set acks=all/)
+})
+
+test('the command of a kit from a clone is the installed one', () => {
+  const bin = join(__dirname, '../bin')
+  const version = KRAFT => spawnSync('kraft', ['version'], { env: { KRAFT, PATH: `${bin}:/usr/bin:/bin` }, encoding: 'utf8' })
+  assert.match(version(process.env.KRAFT).stdout, /^kraft/)
+  assert.match(version(join(bin, 'kraft')).stderr, /Install kraft, or set KRAFT/)
 })

@@ -7,8 +7,9 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import sysconfig
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from datetime import timedelta
 from typing import Literal
@@ -44,15 +45,22 @@ class Finding:
 class Kafka:
     """A running cluster. It ends with `stop`, with its `with` block, or with this process."""
 
-    def __init__(self, topics=(), combined=3, config=None, *,
+    def __init__(self, topics=(), combined=None, config=None, *,
                  fixture: str | os.PathLike[str] | None = None, report: bool = False, chaos: bool = False,
-                 strict: bool = False, schemas: Mapping[str, str | os.PathLike[str]] | None = None) -> None:
-        """topics: names, or "NAME:PARTITIONS". combined: the number of nodes, each broker and controller.
+                 strict: bool = False, schemas: Mapping[str, str | os.PathLike[str]] | None = None,
+                 seed: int | None = None, allow: Iterable[str] = (), secure: bool = False,
+                 arguments: Iterable[str] = ()) -> None:
+        """topics: names, or "NAME:PARTITIONS". combined: the number of nodes, each broker and controller (3).
         fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
         chaos: break the cluster where the clients work, until `conclude`. strict: `conclude` fails for a finding.
-        schemas: for each subject a file, which is registered at the start."""
-        arguments = ["--combined", str(combined)]
-        for topic in topics:
+        schemas: for each subject a file, which is registered at the start. seed: the order of the chaos's faults.
+        allow: kinds of findings that become notes. secure: TLS and logins, see `properties`. arguments: more of `kraft up`."""
+        arguments = _listed(arguments)
+        if combined is not None:
+            arguments += ["--combined", str(combined)]
+        elif not any(it.startswith(("--combined", "--brokers", "--controllers")) for it in arguments):
+            arguments += ["--combined", "3"]
+        for topic in _listed(topics):
             arguments += ["--topic", topic]
         for key, value in (config or {}).items():
             arguments += ["--set", f"{key}={value}"]
@@ -60,11 +68,15 @@ class Kafka:
             arguments += ["--schema", f"{subject}={os.fspath(file)}"]
         if fixture is not None:
             arguments += ["--fixture", os.fspath(fixture)]
-        if report or strict:
+        if report or strict or allow:
             arguments.append("--report")
         if chaos:
             arguments.append("--chaos")
-        self._chaos, self._strict = chaos, strict
+        if seed is not None:
+            arguments += ["--seed", str(seed)]
+        if secure:
+            arguments.append("--secure")
+        self._strict, self._allow = strict, [f"--allow={kind}" for kind in _listed(allow)]
         self._process = subprocess.Popen([binary(), "up", "--ephemeral", "--output", "json", *arguments],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         started = self._process.stdout.readline()
@@ -85,6 +97,12 @@ class Kafka:
             raise KraftError(done.stderr + done.stdout)
         return done.stdout
 
+    def properties(self, user: str | None = None) -> dict[str, str]:
+        """All that confluent-kafka needs to connect. With `secure`, the user "app" or "admin" logs in with a password, and
+        the default has the super user's certificate."""
+        login = [] if user is None else ["--user", user]
+        return json.loads(self.run("status", "--properties", "librdkafka", *login, "--output", "json"))
+
     def kill(self, *nodes, stay_down=False, **roles):
         """kill -9. Without `stay_down` the nodes start again."""
         self.run("kill", *_select(nodes, **roles), *["--stay-down"] * stay_down)
@@ -100,22 +118,28 @@ class Kafka:
         """An orderly stop and a start."""
         self.run("restart", *_select(nodes, **roles))
 
+    def roll(self) -> None:
+        """Restarts all nodes, one after the other."""
+        self.run("roll")
+
     def cut(self, *nodes, clients=False, **roles):
         """Nothing is delivered any more: between this node and the others, or between these two nodes. With `clients`
         no client reaches the node either."""
         self.run("cut", *_select(nodes, **roles), *["--clients"] * clients)
 
-    def slow(self, node, delay):
+    def slow(self, node: int | None = None, delay: str | timedelta | None = None, **roles: str | bool) -> None:
         """Everything arrives later at the node: "200ms"."""
-        self.run("slow", str(node), delay)
+        if delay is None:
+            raise TypeError('slow() needs a delay, such as delay="200ms"')
+        self.run("slow", *_select([] if node is None else [node], **roles), _duration(delay))
 
-    def answer(self, api, of, error, times=1):
-        """The next requests get an error: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER"."""
-        self.run("answer", api, str(of), str(error), "--times", str(times))
+    def answer(self, api, of, error, times=1, executed: bool = False):
+        """The next requests get an error: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER". If `executed`, they take effect."""
+        self.run("answer", api, str(of), str(error), "--times", str(times), *["--executed"] * executed)
 
-    def hold(self, api: str, of: str, executed: bool = False) -> None:
+    def hold(self, api: str, of: str | None = None, executed: bool = False) -> None:
         """Requests wait at the brokers until `heal`: "offset-commit", "billing". If `executed`, only their responses do."""
-        self.run("hold", api, of, *["--executed"] * executed)
+        self.run("hold", api, *([] if of is None else [of]), *["--executed"] * executed)
 
     def heal(self):
         """Ends all cuts, delays, holds and ordered answers, and resumes paused nodes."""
@@ -141,7 +165,7 @@ class Kafka:
 
     def advance(self, time: str | timedelta) -> None:
         """Skips time, such as "8d". Returns when all that becomes due is done: retention, compaction, timeouts."""
-        self.run("clock", "advance", time if isinstance(time, str) else f"{time // timedelta(milliseconds=1)}ms")
+        self.run("clock", "advance", _duration(time))
 
     def compact(self, topic: str) -> None:
         """Compacts a topic now. Tombstones stay for their delete.retention.ms."""
@@ -153,7 +177,7 @@ class Kafka:
 
     def findings(self) -> list[Finding]:
         """What the clients have done wrong so far. Needs `report=True`."""
-        found = json.loads(self.run("report", "--output", "json"))["findings"]
+        found = json.loads(self.run("report", *self._allow, "--output", "json"))["findings"]
         return [Finding(*(it[field.name] for field in fields(Finding))) for it in found]
 
     def wait(self, *topics):
@@ -165,12 +189,20 @@ class Kafka:
         self.run("wait", "--led")  # logs of nodes that were just killed cannot be checked yet
         self.run("status", "--verify")
 
+    def restore(self) -> None:
+        """Ends all faults, starts the nodes that are down, and waits until all replicas are in sync."""
+        self.run("heal", "--all")
+
     def conclude(self) -> None:
-        """Ends the chaos and all faults, and verifies. With `strict` it also fails for a finding other than a note."""
-        self.run("heal", *["--chaos"] * self._chaos)
-        self.verify()
-        if self._strict:
-            self.run("report", "--strict")
+        """Ends the chaos and all faults, starts the nodes that are down, verifies, and gives the verdict of `strict`."""
+        self.run("heal", "--chaos", "--verify", *self._allow, *["--strict"] * self._strict)
+
+    def diagnosis(self) -> str:
+        """The nodes' states and last log lines, and the findings. It ends the chaos, to list its faults."""
+        try:
+            return self.run("status", "--diagnose")
+        except KraftError as error:  # it must not hide the failure that it is to explain
+            return str(error)
 
     def stop(self):
         self._process.stdin.close()
@@ -182,10 +214,21 @@ class Kafka:
 
     def __exit__(self, failure, *_):
         try:
-            if self._strict and not failure:
+            if failure and issubclass(failure, Exception):
+                print(self.diagnosis(), file=sys.stderr)
+            elif not failure and self._process.returncode is None:
                 self.conclude()
         finally:
             self.stop()
+
+
+def _listed(values: Iterable[str]) -> list[str]:
+    """A single string is one value, not its letters."""
+    return [values] if isinstance(values, str) else list(values)
+
+
+def _duration(time: str | timedelta) -> str:
+    return time if isinstance(time, str) else f"{time // timedelta(milliseconds=1)}ms"
 
 
 def _select(nodes, leader=None, controller=False, coordinator=None):

@@ -1,13 +1,19 @@
 """The fixture `kafka` for pytest."""
 
+from collections.abc import Generator, Iterator
+from typing import Any, Literal
+
 import pytest
 
 from kraft_kafka import Kafka
 
+#: The running clusters of `shared_kafka`.
+_shared: list[Kafka] = []
+
 
 def pytest_configure(config):
     config.addinivalue_line("markers",
-                            "kafka(topics, combined, config, fixture, report, chaos, strict, schemas): "
+                            "kafka(topics, combined, config, fixture, report, chaos, strict, schemas, seed, allow, secure, arguments): "
                             "the cluster of the fixture `kafka`")
 
 
@@ -21,3 +27,42 @@ def kafka(request):
         cluster.conclude()
     finally:
         cluster.stop()
+
+
+def shared_kafka(scope: Literal["class", "module", "package", "session"], **options: Any) -> Any:
+    """A fixture with one cluster for many tests: `kafka = shared_kafka("module", topics=["orders"])`.
+
+    The cluster is restored after each test, and concluded after the last one. The options are those of `Kafka`."""
+
+    @pytest.fixture(scope=scope)
+    def shared() -> Iterator[Kafka]:
+        with Kafka(**options) as cluster:
+            _shared.append(cluster)
+            yield cluster
+            _shared.remove(cluster)
+
+    return shared
+
+
+def _clusters(test: pytest.Item) -> list[Kafka]:
+    """Those of the test's fixtures, also of the indirect ones."""
+    values = (getattr(test, "funcargs", None) or {}).values()
+    # isinstance would evaluate the lazy objects of other fixtures.
+    return list(dict.fromkeys(it for it in values if issubclass(type(it), Kafka)))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    clusters, marker = _clusters(item), item.get_closest_marker("kafka")
+    shared = [it for it in clusters if it in _shared]
+    for cluster in shared:
+        item.addfinalizer(cluster.restore)
+    if shared and shared == clusters and marker and (marker.args or marker.kwargs):
+        pytest.fail("@pytest.mark.kafka cannot change a shared cluster: give its options to shared_kafka", pytrace=False)
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    if report.failed and report.when != "teardown":
+        report.sections.extend(("kraft", cluster.diagnosis()) for cluster in _clusters(item))

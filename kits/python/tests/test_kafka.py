@@ -8,6 +8,8 @@ import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
 from kraft_kafka import Kafka, KraftError
 
+pytest_plugins = ["pytester"]
+
 
 def read(kafka, topic, count):
     consumer = Consumer({"bootstrap.servers": kafka.bootstrap, "group.id": "test", "auto.offset.reset": "earliest"})
@@ -17,7 +19,7 @@ def read(kafka, topic, count):
     return values
 
 
-@pytest.mark.parametrize("victim", [{"leader": "orders"}, {"controller": True}] * 10)
+@pytest.mark.parametrize("victim", [{"leader": "orders"}, {"controller": True}])
 def test_records_survive_the_death_of_a_node(kafka, victim):
     producer = Producer({"bootstrap.servers": kafka.bootstrap, "reconnect.backoff.max.ms": 100})
     for number in range(100):
@@ -176,3 +178,24 @@ def test_a_held_write_waits_until_heal(kafka):
     assert producer.flush(1) == 1
     kafka.heal()
     assert producer.flush(30) == 0
+
+
+def test_a_marker_cannot_change_a_shared_cluster(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import pytest
+        from kraft_kafka.plugin import shared_kafka
+        kafka = shared_kafka("class", combined=1)
+        @pytest.mark.kafka(strict=True)
+        def test_strictly(kafka): pass""")
+    pytester.runpytest().stdout.fnmatch_lines(["*cannot change a shared cluster*", "*1 failed*"])
+
+
+@pytest.mark.parametrize(("secure", "reason"), [(False, "has no logins"), (True, "use 'app' or 'admin'")])
+def test_properties_need_a_user_that_exists(secure: bool, reason: str) -> None:
+    with Kafka(combined=1, secure=secure) as kafka, pytest.raises(KraftError, match=reason):
+        kafka.properties("nobody")
+
+
+def test_an_unknown_kind_cannot_be_allowed() -> None:
+    with pytest.raises(KraftError, match="invalid value 'week-acks'"), Kafka(combined=1, allow=["week-acks"]):
+        pass

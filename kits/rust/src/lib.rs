@@ -14,15 +14,18 @@
 
 #![warn(unreachable_pub)]
 
-use std::env;
-use std::io::{BufRead, BufReader, Read};
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+mod lifetime;
+mod shared;
+
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread;
+use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
+
+use lifetime::Process;
+pub use shared::{Shared, Turn};
 
 /// A running cluster.
 #[derive(Debug)]
@@ -34,8 +37,10 @@ pub struct Kafka {
     pub schema_registry: String,
     dir: String,
     program: PathBuf,
-    process: Child,
-    has_chaos: bool,
+    /// `None` for the cluster of `kraft run`.
+    process: Option<Process>,
+    /// The arguments `--allow KIND`.
+    allow: Vec<String>,
     is_strict: bool,
 }
 
@@ -48,6 +53,17 @@ pub enum Which<'a> {
     Controller,
     /// The broker that coordinates this consumer group.
     CoordinatorOf(&'a str),
+}
+
+impl Which<'_> {
+    fn argument(&self) -> String {
+        match self {
+            Which::Node(id) => id.to_string(),
+            Which::Leader(partition) => format!("--leader={partition}"),
+            Which::Controller => "--controller".to_owned(),
+            Which::CoordinatorOf(group) => format!("--coordinator={group}"),
+        }
+    }
 }
 
 /// What the brokers have seen a client do wrong.
@@ -68,58 +84,6 @@ pub struct Finding {
 }
 
 impl Kafka {
-    /// Three nodes, each broker and controller.
-    pub fn start() -> Kafka {
-        Kafka::with(&[])
-    }
-
-    /// With more arguments of `kraft up`, such as `--topic orders:3` or `--set log.flush=before-ack`.
-    /// `--chaos` breaks the cluster where the clients work. With `--strict`, the test fails at its end
-    /// for a finding other than a note.
-    ///
-    /// # Panics
-    ///
-    /// If the cluster does not start. The message says why.
-    pub fn with(arguments: &[&str]) -> Kafka {
-        let program = env::var_os("KRAFT").unwrap_or_else(|| "kraft".into());
-        Kafka::run_by(program.into(), arguments)
-    }
-
-    /// As [`with`](Self::with), by the `kraft` command at this path.
-    ///
-    /// # Panics
-    ///
-    /// If the cluster does not start. The message says why.
-    pub fn run_by(program: PathBuf, arguments: &[&str]) -> Kafka {
-        let mut command = Command::new(&program);
-        command.args(["up", "--ephemeral", "--output", "json"]);
-        if !arguments.iter().any(|it| ["--combined", "--brokers", "--controllers"].contains(it)) {
-            command.args(["--combined", "3"]);
-        }
-        let (has_chaos, is_strict) =
-            (arguments.contains(&"--chaos"), arguments.contains(&"--strict"));
-        command.args(arguments.iter().filter(|it| **it != "--strict"));
-        command.args((is_strict && !arguments.contains(&"--report")).then_some("--report"));
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut process = command.spawn().unwrap_or_else(|error| {
-            panic!("cannot start kraft: {error}. Install it, or set KRAFT to its path")
-        });
-        let mut line = String::new();
-        if let Some(output) = process.stdout.take() {
-            // Without a line there is an error, which is printed below.
-            drop(BufReader::new(output).read_line(&mut line));
-        }
-        let started: Value = serde_json::from_str(&line).unwrap_or_else(|_| {
-            let mut errors = String::new();
-            drop(process.stderr.take().map(|mut it| it.read_to_string(&mut errors)));
-            panic!("the cluster does not start: {errors}")
-        });
-        let dir = started["dir"].as_str().unwrap_or_default().to_owned();
-        let schema_registry = started["schema_registry"].as_str().unwrap_or_default().to_owned();
-        let bootstrap = bootstrap(&started);
-        Kafka { bootstrap, schema_registry, dir, program, process, has_chaos, is_strict }
-    }
-
     /// The cluster's directory, with a folder for each node.
     pub fn dir(&self) -> &Path {
         Path::new(&self.dir)
@@ -132,24 +96,61 @@ impl Kafka {
     /// If the command fails. The message is its output.
     #[track_caller]
     pub fn run(&self, command: &[&str]) -> String {
+        match self.try_run(command) {
+            Ok(printed) => printed,
+            Err(said) => panic!("{said}"),
+        }
+    }
+
+    fn try_run(&self, command: &[&str]) -> Result<String, String> {
         let run = Command::new(&self.program).args(command).args(["--dir", &self.dir]).output();
-        let output = run.unwrap_or_else(|error| panic!("cannot run kraft: {error}"));
+        let output = run.map_err(|error| format!("cannot run kraft: {error}"))?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let (printed, errors) = (text(&output.stdout), text(&output.stderr));
-        assert!(output.status.success(), "kraft {}: {printed}{errors}", command.join(" "));
-        printed
+        match output.status.success() {
+            true => Ok(printed),
+            false => Err(format!("kraft {}: {printed}{errors}", command.join(" "))),
+        }
+    }
+
+    #[track_caller]
+    fn json(&self, command: &[&str]) -> Value {
+        let printed = self.run(&[command, &["--output", "json"]].concat());
+        serde_json::from_str(&printed).expect("the command prints JSON")
+    }
+
+    /// All that `rdkafka` needs to connect. With `--secure`, the user `app` or `admin` logs in with a
+    /// password, and `None` has the super user's certificate.
+    #[track_caller]
+    pub fn properties(&self, user: Option<&str>) -> BTreeMap<String, String> {
+        let mut command = vec!["status", "--properties", "librdkafka"];
+        command.extend(user.into_iter().flat_map(|user| ["--user", user]));
+        serde_json::from_value(self.json(&command)).expect("the values are strings")
     }
 
     /// Ends a node as `kill -9` does. It starts again.
     #[track_caller]
     pub fn kill(&self, which: Which<'_>) {
-        self.on("kill", which);
+        self.run(&["kill", &which.argument()]);
+    }
+
+    /// Ends several nodes at once, as a power failure does. They start again.
+    #[track_caller]
+    pub fn kill_together(&self, which: &[Which<'_>]) {
+        let nodes = Vec::from_iter(which.iter().map(Which::argument));
+        self.run(&followed_by(&["kill"], &nodes));
+    }
+
+    /// Ends a node, which stays down until [`restart`](Self::restart).
+    #[track_caller]
+    pub fn kill_stay_down(&self, which: Which<'_>) {
+        self.run(&["kill", &which.argument(), "--stay-down"]);
     }
 
     /// The node stops responding, and keeps its connections, until [`resume`](Self::resume).
     #[track_caller]
     pub fn pause(&self, which: Which<'_>) {
-        self.on("pause", which);
+        self.run(&["pause", &which.argument()]);
     }
 
     /// Resumes all paused nodes.
@@ -161,13 +162,25 @@ impl Kafka {
     /// An orderly stop and a start.
     #[track_caller]
     pub fn restart(&self, which: Which<'_>) {
-        self.on("restart", which);
+        self.run(&["restart", &which.argument()]);
+    }
+
+    /// Restarts all nodes, one after the other.
+    #[track_caller]
+    pub fn roll(&self) {
+        self.run(&["roll"]);
     }
 
     /// Delivers nothing any more between this node and the others.
     #[track_caller]
     pub fn cut(&self, which: Which<'_>) {
-        self.on("cut", which);
+        self.run(&["cut", &which.argument()]);
+    }
+
+    /// Cuts a node off from the others, and from clients.
+    #[track_caller]
+    pub fn cut_with_clients(&self, which: Which<'_>) {
+        self.run(&["cut", &which.argument(), "--clients"]);
     }
 
     /// Delivers nothing any more between two nodes.
@@ -179,7 +192,13 @@ impl Kafka {
     /// Everything arrives later at this node.
     #[track_caller]
     pub fn slow(&self, node: i32, delay: Duration) {
-        self.run(&["slow", &node.to_string(), &format!("{}ms", delay.as_millis())]);
+        self.slow_at(Which::Node(node), delay);
+    }
+
+    /// As [`slow`](Self::slow), for a node with a role.
+    #[track_caller]
+    pub fn slow_at(&self, which: Which<'_>, delay: Duration) {
+        self.run(&["slow", &which.argument(), &format!("{}ms", delay.as_millis())]);
     }
 
     /// The next requests get an error, such as `produce`, `orders/0`, `NOT_LEADER_OR_FOLLOWER`.
@@ -188,10 +207,22 @@ impl Kafka {
         self.run(&["answer", api, of, error, "--times", &times.to_string()]);
     }
 
+    /// The next requests take effect, and get an error as if their responses were lost.
+    #[track_caller]
+    pub fn answer_executed(&self, api: &str, of: &str, error: &str, times: u32) {
+        self.run(&["answer", api, of, error, "--times", &times.to_string(), "--executed"]);
+    }
+
     /// Requests wait at the brokers until [`heal`](Self::heal), such as `offset-commit`, `billing`.
     #[track_caller]
     pub fn hold(&self, api: &str, of: &str) {
         self.run(&["hold", api, of]);
+    }
+
+    /// All requests of an API wait at the brokers until [`heal`](Self::heal).
+    #[track_caller]
+    pub fn hold_all(&self, api: &str) {
+        self.run(&["hold", api]);
     }
 
     /// Requests take effect, and their responses wait until [`heal`](Self::heal).
@@ -226,8 +257,7 @@ impl Kafka {
 
     #[track_caller]
     fn scale(&mut self, command: &[&str]) -> i32 {
-        let printed = self.run(&[command, &["--output", "json"]].concat());
-        let answer: Value = serde_json::from_str(&printed).expect("the command prints JSON");
+        let answer = self.json(command);
         self.bootstrap = bootstrap(&answer);
         answer["id"].as_i64().expect("the command prints the node's id") as i32
     }
@@ -253,8 +283,7 @@ impl Kafka {
     /// The findings so far. The cluster needs the argument `--report`.
     #[track_caller]
     pub fn findings(&self) -> Vec<Finding> {
-        let report: Value = serde_json::from_str(&self.run(&["report", "--output", "json"]))
-            .expect("the command prints JSON");
+        let report = self.json(&followed_by(&["report"], &self.allow));
         let finding = |it: &Value| {
             let fields = ["kind", "level", "client", "group", "what", "evidence", "cure"];
             let [kind, level, client, group, what, evidence, cure] =
@@ -286,39 +315,13 @@ impl Kafka {
         self.run(&["wait", "--led"]);
         self.run(&["status", "--verify"]);
     }
+}
 
-    #[track_caller]
-    fn on(&self, command: &str, which: Which<'_>) {
-        match which {
-            Which::Node(id) => self.run(&[command, &id.to_string()]),
-            Which::Leader(partition) => self.run(&[command, "--leader", partition]),
-            Which::Controller => self.run(&[command, "--controller"]),
-            Which::CoordinatorOf(group) => self.run(&[command, "--coordinator", group]),
-        };
-    }
+fn followed_by<'a>(first: &[&'a str], more: &'a [String]) -> Vec<&'a str> {
+    first.iter().copied().chain(more.iter().map(String::as_str)).collect()
 }
 
 fn bootstrap(answer: &Value) -> String {
     let brokers = answer["bootstrap"].as_array().into_iter().flatten();
     brokers.filter_map(Value::as_str).collect::<Vec<_>>().join(",")
-}
-
-impl Drop for Kafka {
-    fn drop(&mut self) {
-        let verdict = match thread::panicking() {
-            true => Ok(()),
-            false => catch_unwind(AssertUnwindSafe(|| {
-                self.run(if self.has_chaos { &["heal", "--chaos"] } else { &["heal"] });
-                self.verify();
-                if self.is_strict {
-                    self.run(&["report", "--strict"]);
-                }
-            })),
-        };
-        drop(self.process.stdin.take());
-        drop(self.process.wait());
-        if let Err(violation) = verdict {
-            resume_unwind(violation);
-        }
-    }
 }

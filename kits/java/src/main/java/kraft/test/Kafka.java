@@ -26,7 +26,7 @@ public final class Kafka implements AutoCloseable {
         String evidence, String cure) {}
 
     /** In JSON: a name with its string or number, or the end of an object or array. */
-    private static final Pattern TOKEN = Pattern.compile("\"(\\w+)\":\\s*(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|(-?\\d+))|[}\\]]");
+    private static final Pattern TOKEN = Pattern.compile("\"([\\w.]+)\":\\s*(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|(-?\\d+))|[}\\]]");
     private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
     private static final Pattern REGISTRY = Pattern.compile("\"schema_registry\":\"([^\"]*)\"");
 
@@ -34,9 +34,11 @@ public final class Kafka implements AutoCloseable {
     private final String dir;
     private final String schemaRegistry;
     private final boolean strict;
+    private final List<String> allow;
     private volatile String bootstrap;
 
-    private Kafka(Process process, String started, boolean strict) {
+    private Kafka(Process process, String started, boolean strict, List<String> allow) {
+        this.allow = allow;
         this.strict = strict;
         this.process = process;
         this.dir = field(started, "\"dir\":\"([^\"]*)\"");
@@ -93,13 +95,24 @@ public final class Kafka implements AutoCloseable {
         return up(command.toArray(String[]::new));
     }
 
-    /** Starts a cluster with any arguments of {@code kraft up --ephemeral}, and "--strict". */
+    /**
+     * Starts a cluster with any arguments of {@code kraft up --ephemeral}, and with "--strict" and "--allow", KIND. It has
+     * three combined nodes, unless they ask for others.
+     */
     public static Kafka up(String... arguments) {
         List<String> command = new ArrayList<>(List.of(Program.path(), "up", "--ephemeral", "--output", "json"));
-        command.addAll(List.of(arguments));
-        boolean strict = command.remove("--strict");
-        if (strict && !command.contains("--report")) {
+        List<String> allow = new ArrayList<>();
+        String previous = "";
+        for (String word : arguments) {
+            (word.matches("--allow(=.*)?") || previous.equals("--allow") ? allow : command).add(word);
+            previous = word;
+        }
+        boolean strict = command.removeIf("--strict"::equals);
+        if ((strict || !allow.isEmpty()) && !command.contains("--report")) {
             command.add("--report");
+        }
+        if (command.stream().noneMatch(word -> word.matches("--(combined|brokers|controllers)(=.*)?"))) {
+            command.add("--combined=3");
         }
         try {
             Process process = new ProcessBuilder(command).start();
@@ -107,7 +120,7 @@ public final class Kafka implements AutoCloseable {
             if (started == null) {
                 throw new IllegalStateException(text(process.getErrorStream().readAllBytes()));
             }
-            return new Kafka(process, started, strict);
+            return new Kafka(process, started, strict, allow);
         } catch (IOException error) {
             throw new UncheckedIOException("cannot start kraft: install it, or set KRAFT to its path", error);
         }
@@ -120,6 +133,28 @@ public final class Kafka implements AutoCloseable {
     /** The URL of the schema registry. Empty if the kraft command has none. */
     public String schemaRegistryUrl() {
         return schemaRegistry;
+    }
+
+    /** The cluster's directory, with a folder for each node. */
+    public Path dir() {
+        return Path.of(dir);
+    }
+
+    /** All that a client needs to connect, in a new map. In a secure cluster it has the super user's certificate. */
+    public Map<String, Object> properties() {
+        return propertiesIn(run("status", "--properties=java", "--output=json"));
+    }
+
+    /** In a secure cluster, the user "app" or "admin" logs in with a password. */
+    public Map<String, Object> properties(String user) {
+        return propertiesIn(run("status", "--properties=java", "--output=json", "--user", user));
+    }
+
+    private static Map<String, Object> propertiesIn(String json) {
+        Map<String, Object> properties = new HashMap<>();
+        TOKEN.matcher(json).results().filter(it -> it.group(2) != null)
+            .forEach(it -> properties.put(it.group(1), unescaped(it.group(2))));
+        return properties;
     }
 
     /** Runs a kraft command on this cluster, and returns its output. */
@@ -143,6 +178,14 @@ public final class Kafka implements AutoCloseable {
         }
     }
 
+    private String runWith(Stream<String> more, String... command) {
+        return run(Stream.concat(Stream.of(command), more).toArray(String[]::new));
+    }
+
+    private void on(Which[] which, String... command) {
+        runWith(Stream.of(which).map(it -> it.argument), command);
+    }
+
     /** Ends the leader of a partition, such as "orders/0", as kill -9 does. It starts again. */
     public void killLeader(String partition) {
         run("kill", "--leader", partition);
@@ -160,9 +203,33 @@ public final class Kafka implements AutoCloseable {
         run("kill", String.valueOf(node));
     }
 
+    /** Ends these nodes at once. They start again. */
+    public void kill(Which... which) {
+        on(which, "kill");
+    }
+
+    /** Ends nodes, which stay down until {@link #restart}. */
+    public void killStayDown(Which... which) {
+        on(which, "kill", "--stay-down");
+    }
+
+    /** Stops nodes in order and starts them, or starts those that are down. */
+    public void restart(Which... which) {
+        on(which, "restart");
+    }
+
+    /** Restarts all nodes, one after the other. */
+    public void roll() {
+        run("roll");
+    }
+
     /** The node stops responding, and keeps its connections, until {@link #resume}. */
     public void pause(int node) {
         run("pause", String.valueOf(node));
+    }
+
+    public void pause(Which... which) {
+        on(which, "pause");
     }
 
     public void resume() {
@@ -179,9 +246,22 @@ public final class Kafka implements AutoCloseable {
         run("cut", String.valueOf(node), String.valueOf(other));
     }
 
+    public void cut(Which... which) {
+        on(which, "cut");
+    }
+
+    /** Cuts a node off from the others, and from clients. */
+    public void cutWithClients(Which which) {
+        run("cut", which.argument, "--clients");
+    }
+
     /** Everything arrives later at this node. */
     public void slow(int node, Duration delay) {
-        run("slow", String.valueOf(node), delay.toMillis() + "ms");
+        slow(Which.node(node), delay);
+    }
+
+    public void slow(Which which, Duration delay) {
+        run("slow", which.argument, delay.toMillis() + "ms");
     }
 
     /** The next requests get an error: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER". */
@@ -189,9 +269,19 @@ public final class Kafka implements AutoCloseable {
         run("answer", api, of, error, "--times", String.valueOf(times));
     }
 
+    /** The next requests take effect, and get an error as if their responses were lost. */
+    public void answerExecuted(String api, String of, String error, int times) {
+        run("answer", api, of, error, "--times", String.valueOf(times), "--executed");
+    }
+
     /** Requests wait at the brokers until {@link #heal}: "offset-commit", "billing". */
     public void hold(String api, String of) {
         run("hold", api, of);
+    }
+
+    /** All requests of an API wait at the brokers until {@link #heal}. */
+    public void holdAll(String api) {
+        run("hold", api);
     }
 
     /** Requests take effect, and their responses wait until {@link #heal}. */
@@ -238,7 +328,8 @@ public final class Kafka implements AutoCloseable {
 
     /** What the clients have done wrong so far. Needs {@link KafkaTest#report}. */
     public List<Finding> findings() {
-        Matcher token = TOKEN.matcher(field(run("report", "--output", "json"), "(?s)\"findings\":\\s*\\[(.*)"));
+        String report = runWith(allow.stream(), "report", "--output", "json");
+        Matcher token = TOKEN.matcher(field(report, "(?s)\"findings\":\\s*\\[(.*)"));
         List<Finding> findings = new ArrayList<>();
         Map<String, String> fields = new HashMap<>();
         while (token.find() && !token.group().equals("]")) {
@@ -266,22 +357,23 @@ public final class Kafka implements AutoCloseable {
         run("status", "--verify");
     }
 
-    /** Ends a test: ends all faults, starts the nodes that are down, verifies, and gives the strict verdict. */
-    public void conclude() {
-        run("heal", "--chaos");
-        verify();
-        if (strict) {
-            run("report", "--strict");
-        }
+    /** Ends all faults, starts the nodes that are down, and waits until all replicas are in sync. */
+    public void restore() {
+        run("heal", "--all");
     }
 
-    /** The text for a failed test: the nodes' last log lines, and the findings. */
+    /** Ends the chaos and all faults, starts the nodes that are down, verifies, and gives the strict verdict. */
+    public void conclude() {
+        runWith(Stream.concat(allow.stream(), Stream.ofNullable(strict ? "--strict" : null)), "heal", "--chaos", "--verify");
+    }
+
+    /** The nodes' states and last log lines, and the findings. It ends the chaos, to list its faults. */
     public String diagnosis() {
-        String logs = run("logs", "--lines", "30");
         try {
-            return logs + run("report");
-        } catch (AssertionError notObserved) {
-            return logs;
+            return run("status", "--diagnose");
+        } catch (AssertionError error) {
+            // It must not hide the failure that it is to explain.
+            return error.getMessage();
         }
     }
 

@@ -1,6 +1,7 @@
 package kraft.test;
 
 import java.lang.annotation.ElementType;
+import java.lang.annotation.Inherited;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
@@ -10,9 +11,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /**
  * A test with a cluster of its own, which it gets as a parameter of type {@link Kafka}. The test fails if the cluster
  * has lost an acknowledged record.
+ *
+ * <p>On a class, all its tests share one cluster. It is restored after each test, and concluded after the last one.
  */
 @Test
-@Target(ElementType.METHOD)
+@Inherited
+@Target({ElementType.METHOD, ElementType.TYPE})
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(KafkaExtension.class)
 public @interface KafkaTest {
@@ -39,4 +43,19 @@ public @interface KafkaTest {
 
     /** Fail at the end if the report has a finding other than a note. */
     boolean strict() default false;
+
+    /** Chooses the order of the faults of {@link #chaos}. The default is a random one. */
+    long seed() default -1;
+
+    /** Kinds of findings that become notes, such as "weak-acks". */
+    String[] allow() default {};
+
+    /** TLS and logins. Clients connect with {@link Kafka#properties}. */
+    boolean secure() default false;
+
+    /** More arguments of {@code kraft up}. */
+    String[] arguments() default {};
+
+    /** Share the cluster with all tests of this JVM whose annotation is equal. */
+    boolean wholeRun() default false;
 }

@@ -1,6 +1,7 @@
 package kraft.test;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -21,6 +22,8 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -63,51 +66,11 @@ class KafkaTestTest {
         }
     }
 
-    @KafkaTest(topics = "orders:2")
-    void aNewBrokerReplacesAnOldOne(Kafka kafka) {
-        String second = kafka.bootstrapServers().split(",")[1];
-        assertEquals(4, kafka.add("broker"));
-        kafka.balance();
-        kafka.remove(1);
-        assertTrue(kafka.bootstrapServers().startsWith(second), kafka.bootstrapServers());
-    }
-
     @Test
     void aWrongSettingIsAnErrorWithItsReason() {
         var error = assertThrows(IllegalStateException.class,
             () -> Kafka.start(1, new String[0], new String[] {"num.partitions=four"}));
         assertTrue(error.getMessage().contains("num.partitions"), error.getMessage());
-    }
-
-    @KafkaTest(topics = "t:1", combined = 1)
-    void recordsStayForSevenDays(Kafka kafka) throws Exception {
-        send(kafka, "old");
-        kafka.advance(Duration.ofDays(6));
-        assertEquals("old\n", stored(kafka));
-        kafka.advance(Duration.ofDays(2));
-        assertEquals("", stored(kafka));
-        send(kafka, "new");
-        kafka.advance(Duration.ofHours(1));
-        assertEquals("new\n", stored(kafka));
-    }
-
-    @KafkaTest(topics = "t:1", combined = 1, config = "log.cleanup.policy=compact")
-    void aTombstoneIsRemoved(Kafka kafka) throws Exception {
-        send(kafka, "old");
-        send(kafka, null);
-        kafka.compact("t");
-        assertEquals("null\n", stored(kafka, "--null", "null"));
-        kafka.advance(Duration.ofDays(2));
-        assertEquals("", stored(kafka));
-    }
-
-    @KafkaTest(topics = "t:1", combined = 1, config = "log.retention.ms=-1")
-    void theOffsetsOfAGroupExpire(Kafka kafka) throws Exception {
-        send(kafka, "one");
-        assertEquals("one\n", stored(kafka, "--group", "g"));
-        assertEquals("", stored(kafka, "--group", "g"));
-        kafka.advance(Duration.ofDays(8));
-        assertEquals("one\n", stored(kafka, "--group", "g"));
     }
 
     @KafkaTest(topics = "t:1", combined = 1)
@@ -121,14 +84,6 @@ class KafkaTestTest {
             assertEquals("later\n", stored(kafka, "--isolation-level", "read_committed"));
             assertThrows(ProducerFencedException.class, producer::commitTransaction);
         }
-    }
-
-    @KafkaTest
-    void aBrokerThatIsCutOffIsFenced(Kafka kafka) {
-        kafka.cut(3);
-        kafka.advance(Duration.ofSeconds(10));
-        var fenced = kafka.run("brokers", "list").lines().filter(row -> row.contains(" fenced"));
-        assertEquals(List.of("3"), fenced.map(row -> row.split(" ")[0]).toList());
     }
 
     @KafkaTest(fixture = "src/test/fixture", combined = 1)
@@ -160,12 +115,25 @@ class KafkaTestTest {
         assertTrue(said.contains("set acks=all") && said.contains("--chaos --seed"), said);
     }
 
-    @KafkaTest(topics = "t:1", combined = 1, strict = true)
-    void aHoldIsInForceUntilHeal(Kafka kafka) {
-        kafka.hold("produce", "t");
-        kafka.holdExecuted("offset-commit", "g");
-        String status = kafka.run("status");
-        assertTrue(status.contains("'t' is held before") && status.contains("'g' is held after"), status);
+    @Nested
+    @KafkaTest(combined = 1)
+    class OnAClass {
+        private static Kafka shared;
+
+        @BeforeAll
+        static void remember(Kafka kafka) {
+            shared = kafka;
+        }
+
+        @Test
+        void aTestGetsTheClusterOfBeforeAll(Kafka kafka) {
+            assertEquals(shared, kafka);
+        }
+
+        @KafkaTest(combined = 1)
+        void anAnnotatedTestGetsItsOwn(Kafka kafka) {
+            assertNotEquals(shared, kafka);
+        }
     }
 
     private static KafkaProducer<String, String> producer(Kafka kafka, Map<String, Object> settings) {
