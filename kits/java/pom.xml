@@ -9,8 +9,8 @@
     <buildDirectory>target</buildDirectory>
     <!-- A directory with programs for the jar. dist/build.sh sets it. -->
     <programs>src/main/programs</programs>
-    <!-- The oldest line that kraft.test.spring supports. -->
-    <spring.version>6.0.23</spring.version>
+    <!-- The first line with DisabledInAotMode. With 6.0 the JVM skips that annotation. -->
+    <spring.version>6.1.21</spring.version>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
   <dependencies>

@@ -21,3 +21,5 @@ for boot in "$@"; do
   test -s "$project/target/surefire-reports/shop.OrdersTest.txt"
   echo "$(cat "$project"/target/surefire-reports/*.xml | grep -c '<testcase ') tests have passed"
 done
+mvn -q -B -f "$project/pom.xml" "-Dboot=$boot" -Dtest=WithoutKafkaTest \
+  '-Dmaven.test.dependency.excludes=org.springframework.kafka:*,org.apache.kafka:*' surefire:test

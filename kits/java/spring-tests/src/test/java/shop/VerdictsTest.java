@@ -23,6 +23,20 @@ class VerdictsTest {
         }
     }
 
+    @EmbeddedKafka(topics = "orders", strict = true, allow = "weak-acks", count = 3)
+    static class Forgiven extends CarelessInContext {
+        @RepeatedTest(2)
+        void endsWithoutBrokers(@Autowired Kafka kafka) {
+            assertThat(kafka.run("topics", "list")).contains("orders");
+            kafka.run("kill", "1", "2", "3", "--stay-down");
+        }
+    }
+
+    @Test
+    void aStrictClassMayHaveAllowedFindingsAndOutages() {
+        Runs.pass(Forgiven.class);
+    }
+
     @Test
     void theClusterIsRepairedBetweenTests() {
         Runs.pass(Outage.class);
@@ -58,6 +72,14 @@ class VerdictsTest {
             Clients.send(broker, "order", "1");
             throw new AssertionError("its own");
         }
+    }
+
+    @EmbeddedKafka(count = 3, topics = "orders", chaos = true, seed = 424242)
+    static class FailingInChaos extends Failing {}
+
+    @Test
+    void aFailedTestShowsTheSeedOfItsChaos() {
+        assertThat(Runs.errorOutput(() -> Runs.failure(FailingInChaos.class))).contains("424242");
     }
 
     @Test

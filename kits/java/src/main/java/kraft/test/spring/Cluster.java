@@ -9,6 +9,7 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kraft.test.Kafka;
+import org.opentest4j.TestAbortedException;
 
 /** The cluster of one {@link EmbeddedKafka}, from its start to its verdict. */
 final class Cluster {
@@ -97,10 +98,12 @@ final class Cluster {
         if (hasEnded) {
             return;
         }
-        if (failure != null) {
+        if (failure != null && !(failure instanceof TestAbortedException)) {
             System.err.println(kafka.diagnosis());
         }
-        if (isLent && !isForOneClass()) {
+        if (isLent && isForOneClass()) {
+            kafka.restore();
+        } else if (isLent) {
             kafka.conclude();
         }
     }

@@ -8,6 +8,7 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.core.annotation.AliasFor;
+import org.springframework.test.context.aot.DisabledInAotMode;
 
 /**
  * Replaces the annotation of this name in spring-kafka-test, which stays a dependency: change the import.
@@ -18,6 +19,7 @@ import org.springframework.core.annotation.AliasFor;
  */
 @Documented
 @Inherited
+@DisabledInAotMode
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(ClusterExtension.class)
@@ -81,6 +83,12 @@ public @interface EmbeddedKafka {
     /** Break the cluster where the clients work. The context ends with the class. */
     boolean chaos() default false;
 
+    /** Chooses the order of the faults of {@link #chaos}. -1 means a random one. */
+    long seed() default -1;
+
     /** Fail the class if the report has a finding other than a note. The context ends with the class. */
     boolean strict() default false;
+
+    /** Kinds of findings that {@link #strict} accepts, such as "weak-acks". */
+    String[] allow() default {};
 }

@@ -80,6 +80,12 @@ final class Settings {
         if (!wanted.fixture().isEmpty()) {
             arguments.add("--fixture=" + placeholders.apply(wanted.fixture()));
         }
+        for (String kind : wanted.allow()) {
+            arguments.add("--allow=" + placeholders.apply(kind));
+        }
+        if (wanted.seed() != -1) {
+            arguments.add("--seed=" + wanted.seed());
+        }
         if (wanted.report()) {
             arguments.add("--report");
         }
