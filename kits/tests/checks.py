@@ -7,6 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
+from threading import Timer
 from typing import Any
 
 
@@ -127,6 +128,7 @@ CHECKS: dict[str, Callable[[Cluster], object]] = {
     "a key is written twice": write_twice,
     "a record is lost": lose_a_record,
     "a fault comes": await_a_fault,
+    "a node is away for a second": lambda it: (it.run("kill 3 --stay-down"), Timer(1, it.run, ["restart 3"]).start()),
     "an outage": lambda it: it.run(f"kill --stay-down {' '.join(map(str, it.processes()))}"),
     "the options are in force": options_are_in_force,
     "one broker apart": lambda it: same([node["roles"] for node in it.ask("status")["nodes"]][3:], [["broker"]]),

@@ -37,7 +37,8 @@ STORIES = [
         "find the coordinator", "kill a coordinator",
         "find the leader", "kill a leader",
         "find the controller", "kill the controller",
-        "settle", "kill two nodes", "wait until in sync"]),
+        "settle", "a node is away for a second", "wait until in sync",
+        "settle", "kill two nodes"]),
     Story("network", ["topics"], [
         "cut one link", "cut a node off", "heal", "cut clients off, too", "an outage"]),
     Story("requests", SMALL, [
