@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::{Shutdown, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
@@ -282,6 +282,7 @@ fn the_registry_waits_for_its_broker_and_outlives_it() {
     expect(send(&address, REGISTER, ""), 200, r#""id":1"#);
     drop(broker);
     let waiting = send(&address, "GET /subjects", "");
+    waiting.shutdown(Shutdown::Write).expect("it is open");
     let _broker = home.kafka(&listener, &[]);
     expect(waiting, 200, r#"["orders"]"#);
     home.registry(&listener, &[(level.0, "sideways")]).ends(1, "Invalid compatibility level");

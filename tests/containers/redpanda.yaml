@@ -19,7 +19,7 @@ services:
     command: [--node-id 5, --kafka-addr=inside://0.0.0.0:9092, --advertise-kafka-addr, "inside://other:9092", --seeds panda-0]
   topics:
     image: kraft-kafka
-    entrypoint: [bash, -c, "until rpk topic create orders -p 3 -r 3; do sleep 0.2; done"]
+    entrypoint: [bash, -c, "until rpk cluster health && rpk topic create orders -p 3 -r 3; do sleep 0.2; done"]
     environment: {RPK_BROKERS: "panda-0:9092"}
 volumes:
   data:

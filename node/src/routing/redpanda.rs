@@ -75,7 +75,7 @@ impl AdminApi {
     }
 
     fn read(&self, path: &str) -> Option<Value> {
-        let (image, config) = (self.backend.image(), &self.backend.config);
+        let image = self.backend.image();
         let brokers =
             |show: fn(&Broker) -> Value| image.brokers.values().map(|it| show(it)).collect();
         Some(match path.trim_end_matches('/') {
@@ -91,20 +91,29 @@ impl AdminApi {
             "/v1/brokers" => brokers(
                 |it| json!({"node_id": it.id.0, "membership_status": "active", "is_alive": !it.fenced}),
             ),
-            "/v1/node_config" => {
-                let show = |at: &Endpoint| json!({"name": at.listener, "address": at.host, "port": at.port});
-                let of_clients = config
-                    .listeners
-                    .iter()
-                    .filter(|at| !config.controller_listeners.contains(&at.listener));
-                json!({"node_id": config.node_id.0, "kafka_api": Value::from_iter(of_clients.map(show))})
-            }
+            "/v1/node_config" => self.node(),
             USERS => {
                 let names = BTreeSet::from_iter(image.users.keys().map(|(name, _)| name.clone()));
                 names.into_iter().collect()
             }
             _ => return None,
         })
+    }
+
+    fn node(&self) -> Value {
+        let (image, config) = (self.backend.image(), &self.backend.config);
+        let show = |at: &Endpoint| {
+            let registered = &image.broker(config.node_id)?.endpoints;
+            let registered = registered.iter().find(|it| it.listener == at.listener)?;
+            let port = if at.port == 0 { registered.port } else { at.port };
+            Some(json!({"name": at.listener, "address": at.host, "port": port}))
+        };
+        let of_clients = config
+            .listeners
+            .iter()
+            .filter(|at| !config.controller_listeners.contains(&at.listener));
+        let listeners = Value::from_iter(of_clients.filter_map(show));
+        json!({"node_id": config.node_id.0, "kafka_api": listeners})
     }
 
     fn health(&self) -> Value {

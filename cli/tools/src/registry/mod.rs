@@ -18,7 +18,7 @@ use kraft_admin::signals::Signals;
 use kraft_admin::visible::visible;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::target::broker_address;
-use kraft_platform::Socket;
+use kraft_platform::{FileLimit, Socket};
 use serde_json::{Value, json};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::{Instant, sleep};
@@ -27,6 +27,8 @@ use self::relay::{PAUSE, Relay};
 use crate::properties::Properties;
 
 const PREFIX: &str = "SCHEMA_REGISTRY_";
+/// Confluent's image writes this file from the variables.
+const WRITTEN: &str = "/etc/schema-registry/schema-registry.properties";
 const BROKERS: &str = "kafkastore.bootstrap.servers";
 /// The newer name comes first.
 const LEVEL: [&str; 2] = ["schema.compatibility.level", "avro.compatibility.level"];
@@ -44,6 +46,7 @@ pub(crate) fn run(words: &[OsString]) -> Result<(), Failure> {
     let file = match words {
         [] => None,
         [word] if word == "--help" || word == "-h" => return line(HELP),
+        [file] if file == WRITTEN && FileLimit::SETTINGS.open(file).is_err() => None,
         [file] => Some(Path::new(file)),
         _ => return Err(Failure::usage("expected: schema-registry-start [FILE]")),
     };

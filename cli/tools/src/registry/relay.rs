@@ -12,7 +12,7 @@ use kraft_base::limits::{REGISTRY_CONNECTION_TIME, REGISTRY_CONNECTIONS};
 use kraft_platform::{Connection, Listener};
 use kraft_tls::Opening;
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, copy_bidirectional};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, copy, sink, split};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
@@ -90,12 +90,19 @@ impl Relay {
             client.write_all(NO_BROKER.as_bytes()).await?;
             client.shutdown().await?;
             // Unread bytes would reset the connection, and the client would miss the answer.
-            return tokio::io::copy(&mut client, &mut tokio::io::sink()).await.map(drop);
+            return copy(&mut client, &mut sink()).await.map(drop);
         };
         // Of two such headers the broker reads the first.
         head.extend(broker.authorization().bytes());
         stream.write_all(&head).await?;
-        copy_bidirectional(&mut client, &mut stream).await.map(drop)
+        let ((mut request, mut client), (mut response, mut broker)) =
+            (split(client), split(stream));
+        // `nc` closes its half after the request. The broker must not see that, or it would not answer.
+        let (_, answered) = tokio::join!(copy(&mut request, &mut broker), async {
+            let copied = copy(&mut response, &mut client).await;
+            copied.and(client.shutdown().await)
+        });
+        answered
     }
 
     async fn reach(&self) -> (&Server, Connection) {

@@ -88,12 +88,21 @@ impl Target {
         self.get("pass").filter(|_| self.get("user").is_none())
     }
 
-    /// Those of the option, or else the first in the file.
+    /// Those of the option, or else the first in the file. As in rpk, the host of one API is that of the other, too.
     fn addresses(&self, key: &str, kind: &Kind) -> Result<Vec<Address>, Failure> {
         match self.get(key) {
             Some(given) => list(&kind.entries(given)).iter().map(|it| kind.address(it)).collect(),
-            None => Ok(vec![kind.read_or_usual(&self.file)?.remove(0)]),
+            None => self.at_named_host(kind.read_or_usual(&self.file)?.remove(0)),
         }
+    }
+
+    fn at_named_host(&self, mut address: Address) -> Result<Vec<Address>, Failure> {
+        if address.is_wildcard()
+            && let Some(named) = self.get("brokers").or(self.get("admin.hosts"))
+        {
+            address.host = KAFKA.address(&KAFKA.entries(named)[0])?.host;
+        }
+        Ok(vec![address])
     }
 
     /// `prefix`: that of the keys for TLS.
@@ -125,7 +134,7 @@ impl Target {
         if self.get("brokers").is_none()
             && let Ok(node) = self.admin("GET", "/v1/node_config", "").await
         {
-            brokers = vec![KAFKA.address(&node["kafka_api"][0])?];
+            brokers = self.at_named_host(KAFKA.address(&node["kafka_api"][0])?)?;
         }
         let options = self.reach(&brokers, "")?;
         let client_id = "rpk".to_owned();
