@@ -321,6 +321,17 @@ fn http_at_a_listener_for_clients_has_its_logins_and_acls() {
 }
 
 #[test]
+fn a_wrong_user_stops_the_node() {
+    let variables = [
+        ("KAFKA_ADD_SCRAM", "SCRAM-SHA-256=[password=fern]"),
+        ("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0"),
+        ("KAFKA_ZOOKEEPER_CONNECT", "zookeeper"),
+        ("KAFKA_LOG_DIRS", "data"),
+    ];
+    Home::new().ends("node --from-environment", &variables, 1, "KAFKA_ADD_SCRAM: line 1");
+}
+
+#[test]
 fn the_registry_refuses_a_broker_that_answers_no_http() {
     let home = Home::new();
     let file = "process.roles=broker,controller\nnode.id=1\nlog.dirs=data\ncontroller.listener.names=C\n\

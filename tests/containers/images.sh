@@ -98,6 +98,9 @@ inside 'rpk cluster info > /dev/null
   [ "$(curl -so /dev/null -w "%{http_code}" box:8082/topics)" = 501 ]
   [ "$(curl -sf box:9644/ || echo $?) $(curl -s box:1 || echo $?)" = "22 7" ]'
 
+echo "Redpanda as its own seed"
+start --add-host=panda:127.0.0.3 --user=redpanda -- --node-id=0 --seeds=panda
+
 echo "Redpanda with TLS, and a registry with TLS on both sides"
 keys='{enabled: true, cert_file: /etc/kafka/secrets/box.pem, key_file: /etc/kafka/secrets/key.pem}'
 start "$secrets" -- /entrypoint.sh redpanda start --advertise-kafka-addr box:9092 --set "redpanda.kafka_api_tls=$keys" \

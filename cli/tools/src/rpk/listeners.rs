@@ -94,10 +94,15 @@ fn add_quorum(tree: &Value, all: &mut Vec<Listener>, keys: &mut Keys) -> Result<
     let (seeds, rpc) = (SEEDS.read(tree)?, RPC.read_or_usual(tree)?.remove(0));
     let named =
         ADVERTISED_RPC.read(tree)?.pop().or(Some(rpc.clone()).filter(|it| !it.is_wildcard()));
+    let id = text(at(tree, "redpanda.node_id"));
     let is_alone = seeds.is_empty() && named.is_none();
     let (rpc, own) = match named {
         Some(named) => (rpc, named.dialled()),
         None if is_alone => (Address::new("127.0.0.1", 0), Address::new("127.0.0.1", 0)),
+        // A single node may name itself as its seed, by a name that it has nowhere else.
+        None if id.as_deref() == Some("0") && all.iter().all(|it| it.advertised.is_loopback()) => {
+            (rpc, seeds[0].dialled())
+        }
         None => (rpc.clone(), Address::new(&own_host(all, &seeds), rpc.port)),
     };
     let short = |it: &Address| {
@@ -112,7 +117,7 @@ fn add_quorum(tree: &Value, all: &mut Vec<Listener>, keys: &mut Keys) -> Result<
         seed.port == own.port && (seed.is_loopback() || short(seed) == short(&own))
     };
     let controller = seeds.first().filter(|seed| !is_own(seed));
-    let id = match text(at(tree, "redpanda.node_id")) {
+    let id = match id {
         Some(id) => id,
         None if controller.is_none() => "0".to_owned(),
         None => id_in_name(&short(&own))?,
