@@ -51,6 +51,17 @@ pub enum Command {
     Ui(ui::UiArgs),
     #[command(hide = true)]
     Supervise(up::SuperviseArgs),
+    /// Run a command in a container of 'kraft run --docker-api'
+    #[command(hide = true)]
+    ContainerShell {
+        engine: i32,
+        command: Vec<String>,
+    },
+    /// Let real containers reach one of 'kraft run --docker-api'
+    #[command(hide = true)]
+    ContainerRelay {
+        socket: String,
+    },
     Node(NodeArgs),
     Storage(storage::StorageArgs),
     #[command(alias = "topic")]
@@ -149,6 +160,10 @@ impl Command {
             Command::Fixture(args) => fixture::run(args),
             Command::Ui(args) => ui::run(args),
             Command::Supervise(args) => up::supervise(args),
+            Command::ContainerShell { engine, command } => {
+                kraft_docker::run_shell(*engine, command, kraft_tools::is_tool)
+            }
+            Command::ContainerRelay { socket } => kraft_docker::run_relay(socket),
             Command::Node(args) => node::run(args),
             Command::Storage(args) => storage::run(args),
             Command::Topics(args) => topics::run(args),

@@ -62,10 +62,11 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     if in_container {
         container::format_new_directories(&config)?;
     }
-    if args.no_fsync {
+    if args.no_fsync || kraft_docker::is_stand_in() {
         kraft_node::storage::fs::skip_syncs();
     }
     config.faults.clone_from(&args.faults);
+    let _connection = kraft_docker::enlist(&mut config)?;
     config.registry.has_shared_socket = args.registry_socket;
     if let Some(file) = &args.metrics_address {
         config.metrics_listener.get_or_insert_with(|| "127.0.0.1:0".to_owned());

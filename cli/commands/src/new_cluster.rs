@@ -86,6 +86,18 @@ impl NewClusterArgs {
         }
     }
 
+    pub(crate) fn has_content(&self) -> bool {
+        !self.topic.is_empty() || !self.schema.is_empty() || self.fixture.is_some()
+    }
+
+    /// Finds the mistakes that would otherwise show only when the tests start a container.
+    pub(crate) fn check_for_containers(&self) -> Result<(), Failure> {
+        for file in self.fixture.iter().chain(self.schema.iter().map(|it| &it.1)) {
+            file.metadata().doing(|| format!("cannot read '{}'", file.display()))?;
+        }
+        kraft_local::configuration::check_settings(&self.set)
+    }
+
     /// Adds the first users, the fixture, the schemas, the topics and the observer to a cluster that is ready.
     pub(crate) async fn populate(&self, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
         // --set may have replaced the authorizer or the super users. The cluster works without these users.

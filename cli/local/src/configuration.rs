@@ -4,6 +4,7 @@ use std::path::Path;
 
 use kraft_admin::report::Failure;
 use kraft_config::{ConfigErrors, Directories, NodeConfig, Sources, Warning};
+use kraft_model::NodeId;
 
 use crate::container;
 
@@ -25,6 +26,17 @@ fn sources(file: &Path, set: Vec<String>) -> Sources {
 /// The configuration of these sources, and the warnings about it.
 pub fn loaded(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Failure> {
     NodeConfig::load(sources).map_err(cannot_be_used)
+}
+
+/// Checks keys and values for nodes whose listeners are not known yet.
+pub fn check_settings(settings: &[(String, String)]) -> Result<(), Failure> {
+    let pairs = settings
+        .iter()
+        .filter(|it| !it.0.contains("listener"))
+        .map(|(key, value)| (key.as_str(), value.as_str()));
+    NodeConfig::on_loopback(NodeId(1), Path::new("data"), &Vec::from_iter(pairs))
+        .map(drop)
+        .map_err(cannot_be_used)
 }
 
 /// The directories of a configuration. The rest of it may be invalid.

@@ -8,6 +8,7 @@ use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
 use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_model::ReplicaKey;
+use kraft_platform::stand_in::locate;
 use kraft_storage::{VoterEndpoint, VoterNode};
 
 use crate::founding::founding_address;
@@ -28,12 +29,12 @@ const CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
 const CLUSTER_OF_ONE: &str = "m0dVvK3uQZ2xAloneBr1Zw";
 
 fn is_in_image() -> bool {
-    Path::new(START_SCRIPT).exists()
+    locate(START_SCRIPT).exists()
 }
 
 pub fn mounted_configuration() -> Option<PathBuf> {
     let others = MOUNTED_IN_IMAGE.into_iter().filter(|_| is_in_image());
-    std::iter::once(MOUNTED).chain(others).map(PathBuf::from).find(|file| file.exists())
+    std::iter::once(MOUNTED).chain(others).map(PathBuf::from).find(|file| locate(file).exists())
 }
 
 /// Whether a command names a file that Kafka's images bring or write from their variables, and this one lacks.
@@ -41,7 +42,7 @@ pub fn is_written_by_images(file: &Path) -> bool {
     let dirs = ["/etc/kafka", "/opt/kafka/config", "/opt/bitnami/kafka/config"];
     let names = ["server.properties", "kafka.properties", "kraft/server.properties"];
     let is_usual = |dir: &&str| names.iter().any(|name| file == Path::new(dir).join(name));
-    dirs.iter().any(is_usual) && !file.exists() && is_in_image()
+    dirs.iter().any(is_usual) && !locate(file).exists() && is_in_image()
 }
 
 /// Formats the directories that are not formatted yet, with the cluster id of the environment.

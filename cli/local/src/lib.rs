@@ -3,7 +3,6 @@
 //! * [`cluster`] creates and supervises a local cluster, [`status`] describes it, and [`verify`] checks its logs.
 //! * [`target`] finds the cluster that a command means: a local one, or one with an address or a name.
 //! * [`configuration`], [`storage`], [`format`](mod@format), [`joining`] and [`container`] prepare a single node.
-//! * [`docker`] stands in for Docker, with a process for each container.
 //!
 //! A node is always another process, `kraft node`. This crate does not link its code.
 
@@ -12,7 +11,6 @@
 pub mod cluster;
 pub mod configuration;
 pub mod container;
-pub mod docker;
 mod first_voters;
 pub mod format;
 mod founding;

@@ -163,6 +163,11 @@ fn run_class(words: &[OsString]) -> Result<(), Failure> {
     }
 }
 
+/// Whether [`run`] knows this name.
+pub fn is_tool(name: &str) -> bool {
+    named(&name.into()).is_some()
+}
+
 /// `/opt/kafka/bin/kafka-topics.sh` or `kafka-topics`.
 fn named(word: &OsString) -> Option<Tool> {
     let name = Path::new(word).file_name()?.to_str()?;

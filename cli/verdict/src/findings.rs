@@ -10,11 +10,21 @@ use crate::kinds::{Kind, Level};
 /// The pieces of evidence that one finding shows.
 const EVIDENCE: usize = 3;
 
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
     pub findings: Vec<Finding>,
     pub clients: Vec<ClientSummary>,
     pub recoveries: Vec<Recovery>,
+}
+
+impl Report {
+    /// Adds that of another cluster.
+    pub fn add(&mut self, other: Report) {
+        self.findings.extend(other.findings);
+        self.findings.sort_by_key(|it| (it.level, it.kind));
+        self.clients.extend(other.clients);
+        self.recoveries.extend(other.recoveries);
+    }
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

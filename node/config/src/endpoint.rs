@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use kraft_model::NodeId;
+use kraft_platform::stand_in::{StandIn, locate};
 
 use super::Voter;
 
@@ -71,14 +72,15 @@ pub(super) fn is_wildcard(host: &str) -> bool {
     host.is_empty() || host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())
 }
 
-/// The name that the kernel has for this computer or container.
+/// The name of this computer or container.
 pub(super) fn node_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
+    let of_kernel = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+    StandIn::of_this_process().map_or_else(of_kernel, StandIn::host_name)
 }
 
 /// The name by which Kafka advertises a listener without a host. Only `/etc/hosts` is asked for the full name.
 pub(super) fn canonical_host_name() -> String {
-    canonical(&node_name(), &std::fs::read_to_string("/etc/hosts").unwrap_or_default())
+    canonical(&node_name(), &std::fs::read_to_string(locate("/etc/hosts")).unwrap_or_default())
 }
 
 fn canonical(name: &str, hosts: &str) -> String {

@@ -19,6 +19,7 @@ const BITNAMI: &str = "KAFKA_CFG_";
 /// Environment variables of the command line that look like keys, and those of Kafka's images for the
 /// JVM.
 const NO_KEYS: &[&str] = &[
+    kraft_platform::stand_in::StandIn::VARIABLE,
     "KRAFT_LOG",
     "KRAFT_DIR",
     "KRAFT_CONFIG",

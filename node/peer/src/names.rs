@@ -28,6 +28,9 @@ struct Names {
 /// # Errors
 /// The host has no address, or there are too many look-ups.
 pub(super) async fn look_up(host: &str, port: u16) -> Result<Vec<SocketAddr>> {
+    if let Some(found) = kraft_platform::stand_in::route(host, port) {
+        return Ok(vec![found?]);
+    }
     if let Ok(address) = host.parse::<IpAddr>() {
         return Ok(vec![SocketAddr::new(address, port)]);
     }

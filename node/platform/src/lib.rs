@@ -11,6 +11,8 @@ mod jobs;
 mod limited;
 mod listener;
 mod names;
+#[doc(hidden)]
+pub mod stand_in;
 mod worker_pool;
 
 use std::cell::RefCell;

@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use super::stand_in::locate;
+
 /// The largest size of a kind of file.
 #[derive(Clone, Copy, Debug)]
 pub struct FileLimit {
@@ -31,7 +33,7 @@ impl FileLimit {
     }
 
     pub fn open(self, path: impl AsRef<Path>) -> io::Result<File> {
-        let file = File::open(path)?;
+        let file = File::open(locate(path))?;
         self.check(file.metadata()?.len()).map(|()| file)
     }
 

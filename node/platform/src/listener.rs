@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::names::resolve;
+use super::stand_in::StandIn;
 use super::{Connection, replaced};
 
 /// Connections to an address of another platform.
@@ -39,9 +40,10 @@ impl Socket {
             let host = host.parse().map_err(io::Error::other)?;
             platform.bind(SocketAddr::new(host, port))
         });
-        match other {
-            Some(other) => other.map(Socket::Other),
-            None => TcpListener::bind(&resolve(host, port)?[..]).map(Socket::Tcp),
+        match (other, StandIn::of_this_process()) {
+            (Some(other), _) => other.map(Socket::Other),
+            (None, Some(container)) => container.bind(port).map(Socket::Tcp),
+            (None, None) => TcpListener::bind(&resolve(host, port)?[..]).map(Socket::Tcp),
         }
     }
 

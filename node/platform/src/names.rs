@@ -8,6 +8,8 @@ use std::io::{Error, ErrorKind, Result};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::process::{Command, Stdio};
 
+use super::stand_in::route;
+
 const CONTAINS_GLIBC: bool = cfg!(all(target_env = "gnu", target_feature = "crt-static"));
 const SWITCH: &str = "/etc/nsswitch.conf";
 /// Since glibc 2.34 these need no module. `dist/build.sh` refuses an older one.
@@ -30,14 +32,14 @@ pub fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>> {
 
 /// The same for `HOST:PORT`, on another thread.
 pub async fn look_up(address: &str) -> Result<Vec<SocketAddr>> {
-    if let Ok(address) = address.parse() {
-        return Ok(vec![address]);
-    }
     let parts = address.rsplit_once(':');
     let parts = parts.and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)));
     let (host, port) = parts.ok_or_else(|| {
         Error::new(ErrorKind::InvalidInput, format!("'{address}' is not HOST:PORT"))
     })?;
+    if let Some(found) = route(&host, port).or_else(|| address.parse().ok().map(Ok)) {
+        return Ok(vec![found?]);
+    }
     tokio::task::spawn_blocking(move || resolve(&host, port)).await?
 }
 

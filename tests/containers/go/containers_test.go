@@ -1,4 +1,4 @@
-// Package containers runs the Kafka module of Testcontainers for Go with kraft's image.
+// Package containers runs the Kafka module of Testcontainers for Go, with the name of the real image.
 package containers
 
 import (
@@ -15,8 +15,7 @@ func TestTakesThePlaceOfConfluentsImage(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	began := time.Now()
-	// The module reads a release of Confluent's images from the tag.
-	container, err := kafka.Run(ctx, "kraft-kafka:8.3.0")
+	container, err := kafka.Run(ctx, "confluentinc/confluent-local:7.5.0")
 	if err != nil {
 		t.Fatal(err)
 	}

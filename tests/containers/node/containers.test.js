@@ -1,7 +1,8 @@
-// The Kafka module of Testcontainers for Node.js with kraft's image.
+// The modules of Testcontainers for Node.js, with the names of the real images.
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
 const { KafkaContainer } = require('@testcontainers/kafka')
+const { RedpandaContainer } = require('@testcontainers/redpanda')
 const { Kafka, logLevel } = require('kafkajs')
 
 async function producesAndConsumes(bootstrap) {
@@ -22,12 +23,18 @@ async function producesAndConsumes(bootstrap) {
 }
 
 test("takes the place of Confluent's image", { timeout: 60_000 }, async () => {
-  for (const _ of [1, 2]) {
+  for (const tag of ['7.6.0', '8.3.0']) {
     const began = performance.now()
-    // The module reads a release of Confluent's images from the tag.
-    const container = await new KafkaContainer('kraft-kafka:8.3.0').start()
+    // Before 8 the module chooses ZooKeeper's mode.
+    const container = await new KafkaContainer(`confluentinc/cp-kafka:${tag}`).start()
     console.log(`Node.js: ready after ${Math.round(performance.now() - began)} ms`)
     await producesAndConsumes(`${container.getHost()}:${container.getMappedPort(9093)}`)
     await container.stop()
   }
+})
+
+test("takes the place of Redpanda's image", { timeout: 60_000 }, async () => {
+  const container = await new RedpandaContainer('redpandadata/redpanda:v25.2.4').start()
+  await producesAndConsumes(container.getBootstrapServers())
+  await container.stop()
 })

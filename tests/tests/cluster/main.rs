@@ -8,6 +8,7 @@ mod crash_test;
 mod damage;
 mod differing_files;
 mod disks;
+mod docker_api;
 mod failover;
 mod features;
 mod fixtures;

@@ -13,7 +13,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
     &["kraft-node", "kraft-local", "kraft-verdict"],
-    &["kraft-simulation", "kraft-page", "kraft-tools"],
+    &["kraft-simulation", "kraft-docker", "kraft-page", "kraft-tools"],
     &["kraft-commands"],
     &["kraft"],
 ];

@@ -70,7 +70,7 @@ impl Chaos {
             tap: open_tap(dir, cluster, TAP, TapKind::Conduct)?,
             traffic: Traffic::default(),
             stopped,
-            schedule: Schedule { seed, ..Schedule::default() },
+            schedule: Schedule::empty(seed),
             last: None,
         };
         let thread = thread::spawn(move || {
@@ -110,6 +110,19 @@ pub(crate) fn end_in(dir: &Path) -> Result<(), Failure> {
 }
 
 impl Schedule {
+    pub(crate) fn empty(seed: u64) -> Schedule {
+        Schedule { seed, unexercised: Deck::new(seed).unexercised(), ..Schedule::default() }
+    }
+
+    /// Adds the faults of one of several clusters.
+    pub(crate) fn add(&mut self, cluster: &str, other: Schedule) {
+        self.faults += other.faults;
+        self.lines.extend(
+            (other.faults > 0).then(|| format!("# {cluster}")).into_iter().chain(other.lines),
+        );
+        self.unexercised.retain(|it| other.unexercised.contains(it));
+    }
+
     /// That of a chaos that has ended.
     pub(crate) fn load(dir: &Path) -> Option<Schedule> {
         serde_json::from_slice(&fs::read(faults_dir(dir).join(SCHEDULE)).ok()?).ok()

@@ -33,7 +33,7 @@ pub struct ReportArgs {
 }
 
 /// What to do with a report; the same for `kraft run`.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct VerdictArgs {
     /// End with exit code 3 if the report has a finding, other than a note
     #[arg(long)]

@@ -1,4 +1,5 @@
-//! The process that reads a cluster's tap for its report. It outlives `kraft up --detach`, and ends with the supervisor.
+//! The process that reads a cluster's tap for its report. It outlives `kraft up --detach`, and ends with the supervisor
+//! or the directory.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -57,7 +58,7 @@ pub fn observe(args: &ObserveArgs) -> Result<(), Failure> {
     let (mut tap, mut observer) =
         (open_tap(dir, &args.dir.running()?, REPORT_TAP, TapKind::Conduct)?, Observer::default());
     line("ready")?;
-    while supervisor.is_some_and(ProcessId::is_alive) {
+    while supervisor.is_some_and(ProcessId::is_alive) && dir.exists() {
         for entry in tap.read().doing(failed)? {
             observer.see(&entry);
             if let Event::Question { number, .. } = entry.event {

@@ -52,7 +52,7 @@ impl Background {
 
     /// Starts the supervisor of a temporary directory that does not exist yet, so that there is no moment at which
     /// nobody would delete it. It does so when this process ends, and runs no nodes before [`Background::begin`].
-    pub(crate) fn temporary(program: &Path, keep: bool) -> Result<Background, Failure> {
+    pub fn temporary(program: &Path, keep: bool) -> Result<Background, Failure> {
         let failed = || "cannot start the supervisor".to_owned();
         let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
         let mut command = Command::new(program);
@@ -67,7 +67,7 @@ impl Background {
         Ok(Background { supervisor, dir })
     }
 
-    pub(crate) fn dir(&self) -> &Path {
+    pub fn dir(&self) -> &Path {
         &self.dir
     }
 
@@ -78,7 +78,7 @@ impl Background {
     }
 
     /// The temporary directory stays as long as some process has this descriptor.
-    pub(crate) fn lifeline(&self) -> io::Result<OwnedFd> {
+    pub fn lifeline(&self) -> io::Result<OwnedFd> {
         let pipe = self.supervisor.stdin.as_ref().ok_or(io::ErrorKind::BrokenPipe)?;
         pipe.as_fd().try_clone_to_owned()
     }

@@ -56,5 +56,5 @@ pub use registry::{REGISTRY_VARIABLES, registry_port};
 pub use scale::{NewNode, add_node, check_removal, remove_node};
 pub use spawn::{Options as SupervisorOptions, check_ports, faults_dir};
 pub use state::{LastExit, NodeOrder, NodeState, SupervisorState, page_address};
-pub use supervisor::{Notice, supervise};
+pub use supervisor::{Notice, lock as lock_as_supervisor, supervise};
 pub use taps::{answer_path, ask_report, has_report, open_tap};

@@ -138,7 +138,7 @@ impl SupervisorState {
 }
 
 impl NodeState {
-    pub(super) fn new(node: &Node) -> NodeState {
+    pub fn new(node: &Node) -> NodeState {
         NodeState {
             id: node.id,
             process: None,

@@ -121,7 +121,7 @@ pub async fn supervise(
 }
 
 /// One supervisor per directory. The kernel releases the lock when its process ends.
-fn lock(dir: &Path) -> Result<File, Failure> {
+pub fn lock(dir: &Path) -> Result<File, Failure> {
     let path = dir.join(LOCK);
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
     let file = file.doing(|| format!("cannot open {}", path.display()))?;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_model::Secret;
 use kraft_model::metadata::ScramMechanism;
+use kraft_platform::stand_in::locate;
 use kraft_sasl::{Mechanism, PLAIN_MODULE};
 
 use super::seed::SeedUser;
@@ -64,7 +65,7 @@ pub(super) fn add_security(settings: &mut Settings) -> Vec<SeedUser> {
         add_certificates(settings, &dir.join("certs"), &encrypting);
     }
     let (with_logins, jaas) = (settings.listeners_with("SASL"), dir.join("kafka_jaas.conf"));
-    if !with_logins.is_empty() && jaas.exists() {
+    if !with_logins.is_empty() && locate(&jaas).exists() {
         settings.add(JAAS_FILE, jaas.display().to_string());
     }
     let controllers = settings.list("controller.listener.names");
@@ -150,7 +151,7 @@ fn add_certificates(settings: &mut Settings, dir: &Path, listeners: &[String]) {
             settings.add_of("KAFKA_CERTIFICATE_PASSWORD", key, &password);
         }
     }
-    let file = |name: &str| Some(dir.join(name)).filter(|path| path.exists());
+    let file = |name: &str| Some(dir.join(name)).filter(|path| locate(path).exists());
     let pem = file("kafka.keystore.key").zip(file("kafka.keystore.pem"));
     match (file("kafka.keystore.jks"), pem) {
         (Some(store), _) => settings.add("ssl.keystore.location", store.display().to_string()),

@@ -1,6 +1,6 @@
 //! The files with keys and passwords that Apache's and Confluent's images find by variables.
 
-use std::path::Path;
+use kraft_platform::stand_in::locate;
 
 use super::settings::Settings;
 
@@ -51,10 +51,10 @@ pub(super) fn add_from_secrets(settings: &mut Settings) {
             settings.variable(variable).filter(|_| !encrypting.is_empty() && !settings.has(key));
         let Some(name) = name else { continue };
         let inside = format!("{SECRETS}/{name}");
-        let is_elsewhere = name.starts_with('/') && !Path::new(&inside).exists();
+        let is_elsewhere = name.starts_with('/') && !locate(&inside).exists();
         let path = if is_elsewhere { name } else { inside };
         // Nodes use all stores between each other.
-        if !is_needed && !Path::new(&path).is_file() {
+        if !is_needed && !locate(&path).is_file() {
             continue;
         }
         if key.ends_with(".location") {

@@ -14,16 +14,15 @@ import org.junit.jupiter.api.Test;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.kafka.ConfluentKafkaContainer;
 import org.testcontainers.kafka.KafkaContainer;
+import org.testcontainers.redpanda.RedpandaContainer;
 import org.testcontainers.utility.DockerImageName;
 
-/** Testcontainers' own modules with kraft's image. */
+/** Testcontainers' own modules, with the names of the real images. */
 class ContainersTest {
-    private static final DockerImageName IMAGE = DockerImageName.parse("kraft-kafka:latest");
-
     /** The first also loads the classes, so the second has the time of a start. */
     @RepeatedTest(2)
     void takesThePlaceOfApachesImage() {
-        try (KafkaContainer kafka = new KafkaContainer(IMAGE.asCompatibleSubstituteFor("apache/kafka"))) {
+        try (KafkaContainer kafka = new KafkaContainer("apache/kafka:4.1.0")) {
             start(kafka);
             producesAndConsumes(kafka.getBootstrapServers());
         }
@@ -31,10 +30,28 @@ class ContainersTest {
 
     @Test
     void takesThePlaceOfConfluentsImage() {
-        DockerImageName image = IMAGE.asCompatibleSubstituteFor("confluentinc/cp-kafka");
+        DockerImageName image = DockerImageName.parse("confluentinc/cp-kafka:7.6.0");
         try (ConfluentKafkaContainer kafka = new ConfluentKafkaContainer(image)) {
             start(kafka);
             producesAndConsumes(kafka.getBootstrapServers());
+        }
+    }
+
+    @Test
+    @SuppressWarnings("deprecation")
+    void takesThePlaceOfConfluentsImageWithZooKeeper() {
+        DockerImageName image = DockerImageName.parse("confluentinc/cp-kafka:7.6.0");
+        try (var kafka = new org.testcontainers.containers.KafkaContainer(image)) {
+            start(kafka);
+            producesAndConsumes(kafka.getBootstrapServers());
+        }
+    }
+
+    @Test
+    void takesThePlaceOfRedpandasImage() {
+        try (RedpandaContainer redpanda = new RedpandaContainer("redpandadata/redpanda:v25.2.4")) {
+            start(redpanda);
+            producesAndConsumes(redpanda.getBootstrapServers());
         }
     }
 

@@ -1,8 +1,9 @@
 //! `kraft run`: a cluster for the life of one command.
 
+mod containers;
+
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
-use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
@@ -12,10 +13,10 @@ use kraft_admin::fixture::Selection;
 use kraft_admin::output::{counted, notice};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{Cluster, Ephemeral, ProcessId, Shape, Signal, SupervisorState, heal};
-use kraft_local::docker::StandIn;
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
 use kraft_storage::Depth;
+use kraft_verdict::Report;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
@@ -47,7 +48,7 @@ pub(crate) const VARIABLES: [&str; 4] = [
 /// KAFKA_BROKERS. SCHEMA_REGISTRY_URL and SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL name the schema registry, unless one of
 /// them is set already. KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
 /// code is that of the command. Nothing is left of the cluster, even after kill -9.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct RunArgs {
     #[command(flatten)]
     new: NewClusterArgs,
@@ -72,27 +73,30 @@ pub struct RunArgs {
     require_client: bool,
     #[command(flatten)]
     verdict: VerdictArgs,
-    /// Experimental: start no cluster, but take the place of Docker for the command, whose Testcontainers
-    /// then run Kafka without containers
+    /// Start no cluster, but take the place of Docker for the command's Testcontainers: kraft stands in for Kafka,
+    /// Redpanda, ZooKeeper and the schema registry, and passes other images on to DOCKER_HOST
     #[arg(long, conflicts_with_all = [
-        "controllers", "brokers", "combined", "racks", "secure", "set", "topic", "schema", "verify", "keep", "fixture",
-        "report", "chaos", "save_on_failure", "strict", "allow", "report_json", "report_junit",
-        "require_client"
+        "controllers", "brokers", "combined", "racks", "secure", "verify", "keep", "save_on_failure"
     ])]
     docker_api: bool,
+    /// With --docker-api: pass this image on, too, such as zookeeper; may be repeated
+    #[arg(long, value_name = "NAME", requires = "docker_api")]
+    real_image: Vec<String>,
     /// The program and its arguments
     #[arg(trailing_var_arg = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
+impl RunArgs {
+    fn is_reported(&self) -> bool {
+        self.new.report || self.chaos || self.require_client || self.verdict.is_given()
+    }
+}
+
 pub fn run(args: &RunArgs) -> Result<(), Failure> {
     let program = this_binary()?;
     if args.docker_api {
-        return block_on(LocalSet::new().run_until(async {
-            let docker = StandIn::start(&program)?;
-            let mut command = to_run(&args.command)?;
-            passed_on(execute(command.envs(docker.variables())).await?)
-        }));
+        return block_on(LocalSet::new().run_until(containers::run(args, &program)));
     }
     if !args.keep {
         kraft_storage::fs::skip_syncs();
@@ -107,9 +111,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         command
             .env("KRAFT_DIR", &cluster.dir)
             .envs(cluster.cluster.registry_variables(&cluster.dir));
-        let is_reported =
-            args.new.report || args.chaos || args.require_client || args.verdict.is_given();
-        if is_reported {
+        if args.is_reported() {
             report::start(&cluster.dir)?;
         }
         let seed = chaos::seed(args.seed);
@@ -123,17 +125,13 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         }
         let verified = if args.verify { judge(&cluster).await } else { Ok(()) };
         let outcome = passed_on(ended).and(verified);
-        let reported = match is_reported {
-            true => conclude(&cluster, args, schedule.as_ref(), outcome.is_err()).await,
+        let reported = match args.is_reported() {
+            true => last_report(&cluster, args)
+                .await
+                .and_then(|report| conclude(args, &report, schedule.as_ref(), outcome.is_err())),
             false => Ok(()),
         };
-        let outcome = match (outcome, reported) {
-            (Err(first), Err(second @ Failure::Reported(_))) => {
-                notice(&second.to_string());
-                Err(first)
-            }
-            (outcome, reported) => outcome.and(reported),
-        };
+        let outcome = both(outcome, reported);
         if let Some(file) = args.save_on_failure.as_ref().filter(|_| outcome.is_err()) {
             notice(&save(&cluster, file).await.unwrap_or_else(|failure| failure.to_string()));
         }
@@ -145,29 +143,43 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
     })
 }
 
-/// Prints the report, and the faults if they may explain something.
-async fn conclude(
-    cluster: &Ephemeral,
-    args: &RunArgs,
-    chaos: Option<&Schedule>,
-    has_failed: bool,
-) -> Result<(), Failure> {
+/// The first failure. The second one is printed.
+fn both(first: Result<(), Failure>, second: Result<(), Failure>) -> Result<(), Failure> {
+    if let (Err(_), Err(second @ Failure::Reported(_))) = (&first, &second) {
+        notice(&second.to_string());
+    }
+    first.and(second)
+}
+
+async fn last_report(cluster: &Ephemeral, args: &RunArgs) -> Result<Report, Failure> {
     // Brokers that were paused or cut off get the command's last requests, and new leaders show what is lost.
     let nodes = Cluster::load(&cluster.dir)?;
     heal(&cluster.dir, &nodes)?;
     tokio::time::sleep(LAST_REQUESTS).await;
-    let report = args.verdict.report(&cluster.dir, true)?;
-    notice(&format!("\n{}", report::text(&report).trim_end()));
+    args.verdict.report(&cluster.dir, true)
+}
+
+/// Prints the report, and the faults if they may explain something.
+fn conclude(
+    args: &RunArgs,
+    report: &Report,
+    chaos: Option<&Schedule>,
+    has_failed: bool,
+) -> Result<(), Failure> {
+    notice(&format!("\n{}", report::text(report).trim_end()));
     if let Some(schedule) = chaos {
-        notice(&format!("\n{}", schedule.text(has_failed || report::accuses(&report)).trim_end()));
+        notice(&format!("\n{}", schedule.text(has_failed || report::accuses(report)).trim_end()));
     }
     const NOTHING: &str = "no client has produced or fetched, so nothing was tested";
     let error = (args.require_client && report.clients.is_empty()).then_some(NOTHING);
-    let concluded = args.verdict.conclude(&report, chaos, error);
+    let concluded = args.verdict.conclude(report, chaos, error);
     if report.clients.is_empty() {
         if args.require_client {
-            return concluded.and(Err(Failure::new(NOTHING)
-                .next("let the command find the brokers in KAFKA_BOOTSTRAP_SERVERS")));
+            return concluded.and(Err(Failure::new(NOTHING).next(if args.docker_api {
+                "let the command start Kafka with the engine in DOCKER_HOST"
+            } else {
+                "let the command find the brokers in KAFKA_BOOTSTRAP_SERVERS"
+            })));
         }
         notice(&format!("\nwarning: {NOTHING}. --require-client makes this a failure"));
     }
@@ -253,8 +265,7 @@ async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
 
 /// The command's exit code. After a signal it is 128 and the signal's number, as in a shell.
 fn passed_on(ended: ExitStatus) -> Result<(), Failure> {
-    let code = ended.code().or(ended.signal().map(|signal| 128 + signal)).unwrap_or(1);
-    match u8::try_from(code).unwrap_or(1) {
+    match u8::try_from(kraft_docker::exit_code(ended)).unwrap_or(1) {
         0 => Ok(()),
         code => Err(Failure::Command(code)),
     }

@@ -1,0 +1,110 @@
+//! What a command gets from its shell: variables, streams, and the container's files.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind, Write};
+use std::net::TcpStream;
+use std::os::fd::OwnedFd;
+use std::path::PathBuf;
+use std::process::{Command, ExitStatus};
+use std::sync::Arc;
+
+use kraft_platform::stand_in::StandIn;
+
+use crate::files::make_room;
+
+/// An exit code. The shell prints an error, and makes it 1, or 127 for [`unsupported`].
+pub(super) type Status = io::Result<i32>;
+
+#[derive(Clone)]
+pub(super) struct Context {
+    pub container: StandIn,
+    /// All count as exported.
+    pub variables: BTreeMap<String, String>,
+    pub streams: [Arc<File>; 3],
+    /// Whether kraft has a tool of this name.
+    pub is_tool: fn(&str) -> bool,
+}
+
+impl Context {
+    pub(super) fn variable(&self, name: &str) -> &str {
+        self.variables.get(name).map_or("", String::as_str)
+    }
+
+    pub(super) fn set(&mut self, name: &str, value: &str) {
+        self.variables.insert(name.to_owned(), value.to_owned());
+    }
+
+    pub(super) fn print(&self, text: &str) -> Status {
+        (&*self.streams[1]).write_all(text.as_bytes()).map(|()| 0)
+    }
+
+    pub(super) fn complain(&self, text: &str) {
+        // There is no other place for it.
+        let _ = (&*self.streams[2]).write_all(format!("{text}\n").as_bytes());
+    }
+
+    pub(super) fn absolute(&self, name: &str) -> PathBuf {
+        ["/", self.variable("PWD"), name].iter().collect()
+    }
+
+    /// Where a file is on this machine.
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.container.file(self.absolute(name))
+    }
+
+    /// `operator` is that of a redirection.
+    pub(super) fn open(&self, name: &str, operator: &str) -> io::Result<Arc<File>> {
+        if let Some(stream) =
+            ["/dev/stdin", "/dev/stdout", "/dev/stderr"].iter().position(|it| *it == name)
+        {
+            return Ok(Arc::clone(&self.streams[stream]));
+        }
+        let (path, mut options) = (self.path(name), OpenOptions::new());
+        let opened = match name.strip_prefix("/dev/tcp/").and_then(|it| it.split_once('/')) {
+            Some((host, port)) => self.dial(host, port).map(stream),
+            None if name == "/dev/null" => options.read(true).write(true).open(name).map(stream),
+            None if operator == "<" => File::open(path).map(stream),
+            None => {
+                options
+                    .create(true)
+                    .write(true)
+                    .append(operator == ">>")
+                    .truncate(operator != ">>");
+                make_room(&self.container, &path).and_then(|()| options.open(path)).map(stream)
+            }
+        };
+        opened.map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))
+    }
+
+    pub(super) fn dial(&self, host: &str, port: &str) -> io::Result<TcpStream> {
+        let address = self.container.route(host, port.parse().map_err(io::Error::other)?);
+        TcpStream::connect(address.ok_or_else(|| unsupported(&format!("a connection to {host}")))??)
+    }
+
+    /// Runs this program, which is the only one that a container runs.
+    pub(super) fn kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
+        let ([input, output, errors], dir) = (&self.streams, self.path("."));
+        fs::create_dir_all(&dir)?;
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(arguments).current_dir(dir).env_clear().envs(&self.variables);
+        command.env(StandIn::VARIABLE, &self.container.0);
+        command
+            .stdin(input.try_clone()?)
+            .stdout(output.try_clone()?)
+            .stderr(errors.try_clone()?)
+            .status()
+    }
+}
+
+pub(super) fn stream(descriptor: impl Into<OwnedFd>) -> Arc<File> {
+    Arc::new(File::from(descriptor.into()))
+}
+
+pub(super) fn unsupported(what: &str) -> io::Error {
+    let text = format!(
+        "kraft stands in for this container, and does not support {what}. \
+         'kraft run --docker-api --real-image NAME' leaves an image to Docker"
+    );
+    io::Error::new(ErrorKind::Unsupported, text)
+}

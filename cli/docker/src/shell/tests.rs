@@ -1,0 +1,95 @@
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::Command;
+
+use kraft_platform::stand_in::StandIn;
+
+use super::context::{Context, stream};
+use super::interpreter::Shell;
+
+/// The exit code, the output and the errors of a script in the container `dir/c`.
+fn run(dir: &Path, script: &str) -> (i32, String, String) {
+    let container = StandIn(dir.join("c"));
+    container.create("broker", false).expect("it is ours");
+    let [output, errors] = ["output", "errors"].map(|name| dir.join(name));
+    let streams = [File::open("/dev/null"), File::create(&output), File::create(&errors)]
+        .map(|it| stream(it.expect("it opens")));
+    let context = Context { container, variables: [].into(), streams, is_tool: |_| false };
+    let code = Shell::new(context, &[]).execute(&["sh", "-c", script].map(str::to_owned));
+    let [output, errors] = [output, errors].map(|it| fs::read_to_string(it).expect("text"));
+    (code, output, errors)
+}
+
+#[test]
+fn scripts_do_what_they_do_in_bash() {
+    for script in [
+        r#"A='x  y'; B=$A; echo $A "$B" '$A' \$A "" ${C:-"no c"} a#b # comment"#,
+        "export L=A://$(echo 1 2 | cut -d' ' -f1):9092,B://`echo h`; echo $L",
+        "false || echo a && echo b; true || echo c; ! true; echo $?",
+        "while true; do ( true && (grep -i x absent || false) ) && exit 0 || exit 7; done",
+        "(sleep 0.01; echo 'echo $1 $#' > new; cp new s; touch f) & while [ ! -f f ]; do sleep 0.01; done; sh s 'a b' c",
+        "for i in $(seq 5); do if [ $i -eq 2 ]; then continue; elif [ $i -gt 3 ]; then break; else echo $i; fi; done",
+        "set -eu; false && true; if false; then :; fi; echo a; A=$(false); echo b",
+        "echo 'A=1; exit 3' > s; sh s; echo $? $A; . ./s; echo never",
+        "A=1 sh -c 'echo $A \"$@\"' sh a b; echo \\\n  [$A]",
+        "A=1\ncat <<END > f\n\"$A\"\nEND\ncat <<'END' >> f\n$A\nEND\ncat f; cat <<< $A",
+        r"printf '%s=%d\n' a 1 b 2 > f; sed -i '/^a/d' f; sed 's/[0-9]/x/g' f; echo -e 'a\tb' | awk '{print $2}'",
+        r#"echo '{"b":1,"b":2}' | grep -o '"b"' | wc -l; seq 12 | grep -c '1\|2'; seq 12 | grep -vxE '[0-9]' | tail -n 2"#,
+        "while :; do echo y; done | head -2; echo a.c | grep -qF . && echo abc | grep -F .",
+        "{ echo a; echo b >&2; } > f 2>&1; cat f; mkdir -p d/e; cd d; test -d e && rm -rf e absent; test -e e",
+    ] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let bash =
+            Command::new("bash").args(["-c", script]).current_dir(&dir).output().expect("bash");
+        let (code, output, errors) = run(dir.path(), script);
+        let expected = (bash.status.code(), String::from_utf8_lossy(&bash.stdout));
+        assert_eq!((Some(code), output.into()), expected, "{script}: {errors}");
+    }
+}
+
+#[test]
+fn what_is_not_supported_fails_with_the_way_round() {
+    for script in [
+        "java -version",
+        "grep -A1 x",
+        "f() { :; }",
+        "echo $((1))",
+        "echo 'a",
+        "case a in a) ;; esac",
+        "echo ${A%x}",
+        "a |",
+    ] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (code, _, errors) = run(dir.path(), script);
+        assert!(
+            code == 127 && errors.contains(script) && errors.contains("--real-image"),
+            "{script}: {errors}"
+        );
+    }
+}
+
+#[test]
+fn a_script_changes_no_file_of_the_machine_not_even_a_mounted_one() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (mine, root) = (dir.path().join("mine"), dir.path().join("c/root"));
+    fs::write(&mine, "kept").and_then(|()| fs::create_dir_all(&root)).expect("it is ours");
+    std::os::unix::fs::symlink(dir.path(), root.join("mnt")).expect("it is ours");
+    assert_eq!(run(dir.path(), "cat /mnt/mine").1, "kept");
+    for name in [&mine.display().to_string(), "../../mine", "/mnt/mine", "/mnt"] {
+        run(dir.path(), &format!("echo lost > {name}; sed -i s/k/l/ {name}; rm -rf {name}"));
+        assert_eq!(fs::read_to_string(&mine).expect("it is there"), "kept", "{name}");
+    }
+}
+
+#[test]
+fn localhost_is_the_container_and_not_the_machine() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = listener.local_addr().expect("it is bound").port();
+    let probe = |host: &str| {
+        run(dir.path(), &format!("nc -vz -w 1 {host} {port} && </dev/tcp/{host}/{port}")).0
+    };
+    assert_eq!((probe("localhost"), probe("host.docker.internal")), (1, 0));
+    let _inside = StandIn(dir.path().join("c")).bind(port).expect("each container has all ports");
+    assert_eq!(probe("localhost"), 0);
+}
