@@ -24,6 +24,7 @@ NOT_RUN = {
     "kraft crash-test * python app.py": "tests/crashes/run.py runs such applications",
     "README.md#find-your-applications-mistakes": "it ends with 3; tests/tests/cluster/crash_test.rs runs it",
     "kraft * bug.tar *": "tests/interop/fixtures.py does it with Apache Kafka",
+    "kraft run --docker-api *": "tests/containers/run.sh runs the modules of Testcontainers with it",
     "docker run *": "tests/containers/run.sh does it where containers run",
     "pip install ./kits/python*": "kits/test.sh installs it",
     "*cargo *": "compiles for minutes; .ci/run builds the same, and runs these tests",

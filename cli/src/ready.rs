@@ -13,8 +13,10 @@ use kraft_admin::output;
 use kraft_node::config::Redpanda;
 
 /// The lines of Kafka's log for which tests and scripts wait, Testcontainers among them.
-const KAFKAS_LINES: &str = "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.\n\
-                            Kafka Server started";
+const KAFKAS_LINES: &str = "\
+Awaiting socket connections on all listeners.
+The broker has been unfenced. Transitioning from RECOVERY to RUNNING.
+[KafkaRaftServer nodeId={id}] Kafka Server started (kafka.server.KafkaRaftServer)";
 const REDPANDAS_LINES: &str = "Started Kafka API server\nSuccessfully started Redpanda!";
 
 pub fn announce(in_container: bool) {
@@ -35,19 +37,21 @@ fn lines() -> String {
     let key = |name| {
         ["KRAFT", "KAFKA", "KAFKA_CFG"].iter().find_map(|it| variable(&format!("{it}_{name}")))
     };
-    if variable(Redpanda::VARIABLE).is_some() {
-        format!("{KAFKAS_LINES}\n{REDPANDAS_LINES}")
+    let id = key("NODE_ID")
+        .or_else(|| key("BROKER_ID"))
+        .and_then(|id| id.trim().parse::<u32>().ok())
+        .unwrap_or(1);
+    let own = if variable(Redpanda::VARIABLE).is_some() {
+        REDPANDAS_LINES.to_owned()
     } else if key("ZOOKEEPER_CONNECT").is_some() {
-        let id = key("NODE_ID")
-            .or_else(|| key("BROKER_ID"))
-            .and_then(|id| id.trim().parse::<u32>().ok());
         format!(
-            "{KAFKAS_LINES}\n[KafkaServer id={}] started (kafka.server.KafkaServer)",
-            id.unwrap_or(1)
+            "[KafkaServer id={id}] started (kafka.server.KafkaServer)\n[Controller id={id}] Ready to serve as the new controller"
         )
     } else {
-        KAFKAS_LINES.to_owned()
-    }
+        format!("[BrokerServer id={id}] Transition from STARTING to STARTED")
+    };
+    let kafkas = KAFKAS_LINES.replace("{id}", &id.to_string());
+    format!("{kafkas}\n{own}")
 }
 
 /// systemd's protocol for services of `Type=notify`. On Linux, a name that begins with @ is in no

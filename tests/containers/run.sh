@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# tests/containers/run.sh [possible] [single] [compose] [images] [java] [go] [node] [without]
+# tests/containers/run.sh [possible] [single] [compose] [images] [java] [go] [node] [python] [without] [mixed]
 # kraft's container image as others use it: by itself, in a compose file, and in place of Kafka's images in the unmodified
-# modules of Testcontainers; then these modules without containers. Prints how long containers take to start and to stop.
+# modules of Testcontainers; then these modules under --docker-api, without and with an engine.
+# Prints how long containers take to start and to stop.
 # KRAFT is the binary in the image, by default that of dist/build.sh. Installs podman if there is none.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -26,6 +27,8 @@ engine() {
   printf '[storage.options.overlay]\nskip_mount_home = "true"\n' >> storage.conf
   "$top/dist/image/build.py" "$kraft" image.tar
   podman load --quiet --input image.tar > /dev/null
+  podman tag kraft-kafka docker.io/{apache/kafka:4.1.0,redpandadata/redpanda:v25.2.4,library/toolbox:1} \
+    docker.io/confluentinc/{cp-kafka:7.6.0,cp-kafka:8.3.0,confluent-local:7.5.0,cp-schema-registry:7.6.0}
 }
 finish() {
   local result=$?
@@ -94,7 +97,8 @@ images() {
 testcontainers() {
   [ -z "${DOCKER_HOST:-}" ] || return 0
   engine
-  export DOCKER_HOST=unix://$work/docker.sock TESTCONTAINERS_RYUK_DISABLED=true
+  export DOCKER_HOST=unix://$work/docker.sock TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CONNECTION_MODE=docker_host
+  export TESTCONTAINERS_HOST_OVERRIDE=localhost
   rm -f docker.sock
   podman system service --time 0 "$DOCKER_HOST" 2> service.txt &
   await test -S docker.sock
@@ -113,11 +117,25 @@ node() {
   cp "$here"/node/* node
   (cd node && npm install --silent --no-audit --no-fund && npm test --silent)
 }
+python() {
+  testcontainers
+  [ -x venv/bin/pip ] || python3 -m venv venv
+  venv/bin/pip install --quiet --disable-pip-version-check testcontainers==4.15.0 confluent-kafka pytest
+  venv/bin/python -B -m pytest -q -p no:cacheprovider "$here/python"
+}
 
 # The same tests without containers.
-without() { env -u DOCKER_HOST "$kraft" run --docker-api -- "$here/run.sh" java go node; }
+without() {
+  env -u TESTCONTAINERS_CONNECTION_MODE -u TESTCONTAINERS_HOST_OVERRIDE "DOCKER_HOST=unix://$work/absent.sock" \
+    "$kraft" run --docker-api -- "$here/run.sh" java go node python
+}
+# Stand-ins beside containers of podman.
+mixed() {
+  testcontainers
+  REAL_IMAGE=toolbox:1 "$kraft" run --docker-api -- "$here/run.sh" python
+}
 
-[ $# -gt 0 ] || set -- single compose images java go node without
+[ $# -gt 0 ] || set -- single compose images java go node python without mixed
 [ -n "${DOCKER_HOST:-}" ] || {
   rm -f storage.conf
   trap finish EXIT

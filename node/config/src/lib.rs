@@ -184,6 +184,9 @@ pub struct NodeConfig {
     pub seed: Seed,
     /// The listeners for clients also answer the schema registry's HTTP. No key sets it: they do so in a container.
     pub registry_at_listeners: bool,
+    /// A Metadata response has the topics that its request has created. No key sets it: it holds in a container that was
+    /// written for ZooKeeper or Redpanda. These do not call such a topic unknown, and tests with kafkajs rely on that.
+    pub lists_created_topics: bool,
     /// If `rpk redpanda start` has started the node.
     pub redpanda: Option<Redpanda>,
     /// The log levels that operators have set while the node runs.

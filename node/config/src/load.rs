@@ -14,18 +14,25 @@ use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
-    Directories, FlushPolicy, NodeConfig, Redpanda, Roles, Seed, Voter, access, cleaner, container,
+    Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
     coordinators, endpoint, listeners, peer_listeners,
 };
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let (given, (seed, redpanda)) = collect(sources, &mut errors, &mut warnings);
+    let (given, container::Extras { seed, redpanda, has_zookeeper }) =
+        collect(sources, &mut errors, &mut warnings);
     let mut reader = Reader::new(given, errors, warnings);
     let config = read(&mut reader);
     let registry_at_listeners = sources.in_container;
-    let config =
-        NodeConfig { given: reader.finish(), seed, registry_at_listeners, redpanda, ..config };
+    let config = NodeConfig {
+        given: reader.finish(),
+        seed,
+        registry_at_listeners,
+        lists_created_topics: has_zookeeper || redpanda.is_some(),
+        redpanda,
+        ..config
+    };
     if reader.errors.is_empty() {
         Ok((config, reader.warnings))
     } else {
@@ -37,7 +44,7 @@ fn collect(
     sources: &Sources,
     errors: &mut Vec<ConfigError>,
     warnings: &mut Vec<Warning>,
-) -> (Layer, (Seed, Option<Redpanda>)) {
+) -> (Layer, container::Extras) {
     let mut given = source::collect(sources, errors, warnings);
     let of_container = match sources.in_container {
         true => container::add_defaults(&mut given, &sources.environment, errors, warnings),
@@ -181,6 +188,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         given_unused: std::mem::take(&mut reader.unused),
         seed: Seed::default(),
         registry_at_listeners: false,
+        lists_created_topics: false,
         redpanda: None,
         loggers: Default::default(),
     }

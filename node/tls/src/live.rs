@@ -99,7 +99,7 @@ fn load<C>(settings: &Settings, make: Make<C>) -> Result<(C, Option<Facts>), Inv
 
 fn stamps(settings: &Settings) -> Vec<Stamp> {
     let stamp = |path: &PathBuf| {
-        let metadata = std::fs::metadata(path).ok();
+        let metadata = std::fs::metadata(kraft_platform::stand_in::locate(path)).ok();
         (path.clone(), metadata.and_then(|it| Some((it.modified().ok()?, it.len(), it.ino()))))
     };
     settings.files().map(stamp).collect()

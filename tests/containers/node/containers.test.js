@@ -22,6 +22,13 @@ async function producesAndConsumes(bootstrap) {
   assert.deepEqual(received, sent)
 }
 
+// With KRaft the first response is UNKNOWN_TOPIC_OR_PARTITION, which kafkajs does not retry.
+async function subscribesToANewTopic(bootstrap) {
+  const consumer = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING }).consumer({ groupId: 'early' })
+  await consumer.connect()
+  await consumer.subscribe({ topics: ['new'] }).finally(() => consumer.disconnect())
+}
+
 test("takes the place of Confluent's image", { timeout: 60_000 }, async () => {
   for (const tag of ['7.6.0', '8.3.0']) {
     const began = performance.now()
@@ -29,6 +36,7 @@ test("takes the place of Confluent's image", { timeout: 60_000 }, async () => {
     const container = await new KafkaContainer(`confluentinc/cp-kafka:${tag}`).start()
     console.log(`Node.js: ready after ${Math.round(performance.now() - began)} ms`)
     await producesAndConsumes(`${container.getHost()}:${container.getMappedPort(9093)}`)
+    if (tag === '7.6.0') await subscribesToANewTopic(`${container.getHost()}:${container.getMappedPort(9093)}`)
     await container.stop()
   }
 })
@@ -36,5 +44,6 @@ test("takes the place of Confluent's image", { timeout: 60_000 }, async () => {
 test("takes the place of Redpanda's image", { timeout: 60_000 }, async () => {
   const container = await new RedpandaContainer('redpandadata/redpanda:v25.2.4').start()
   await producesAndConsumes(container.getBootstrapServers())
+  await subscribesToANewTopic(container.getBootstrapServers())
   await container.stop()
 })

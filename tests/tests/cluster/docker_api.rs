@@ -87,6 +87,7 @@ fn brokers_of_one_zookeeper_are_a_cluster_with_a_registry_and_survive_the_first(
         ];
         docker.launch(name, &in_network("confluentinc/cp-kafka:7.6.1", &variables));
         docker.wait_for_log(name, "] started");
+        docker.wait_for_log(name, "Ready to serve as the new controller");
     }
     let brokers = "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS=PLAINTEXT://b:9092";
     docker.launch("registry", &in_network("confluentinc/cp-schema-registry:7.6.1", &[brokers]));
@@ -97,6 +98,11 @@ fn brokers_of_one_zookeeper_are_a_cluster_with_a_registry_and_survive_the_first(
         "--schema-registry",
         &format!("http://{}", docker.address("registry", 8081)),
     ]);
+    let probes = "cub kafka-ready -b a:9092 2 60 && ! cub kafka-ready -b a:9092 3 0 && ! curl -f registry:8081/absent";
+    assert_eq!(
+        docker.exec("b", &format!("{probes} && curl -sf http://registry:8081/subjects")),
+        "[]"
+    );
     assert_eq!(docker.exec("b", "echo ruok | nc zookeeper 2181"), "imok");
     docker.exec("b", "kafka-topics --bootstrap-server a:9092 --describe --topic orders | grep 'ReplicationFactor: 2'");
     docker.exec("b", "echo one | kafka-console-producer --bootstrap-server a:9092 --topic orders");
@@ -148,6 +154,22 @@ fn chaos_kills_the_node_and_not_its_container() {
     });
     let (code, said) = docker.end();
     assert!(code == Some(0) && said.contains("kraft kill --leader=orders/"), "{said}");
+}
+
+/// Testcontainers for Node.js copies the file only after the script that starts Redpanda.
+#[test]
+fn redpanda_waits_for_a_configuration_that_is_being_copied() {
+    let (docker, mut redpanda) =
+        (Docker::start(&[], None), in_network("redpandadata/redpanda", &[]));
+    let script = "cd /etc/redpanda; echo 'superusers: []' > .bootstrap.yaml; rpk redpanda start &
+        sleep 0.3; echo 'redpanda: {kafka_api: [{address: 0.0.0.0, port: 7777}]}' > redpanda.yaml; wait";
+    redpanda["Entrypoint"] = json!(["sh", "-c", script]);
+    docker.launch("redpanda", &redpanda);
+    docker.wait_for_log("redpanda", "Successfully started Redpanda!");
+    docker.exec(
+        "redpanda",
+        "nc -z localhost 7777 && sed -i -E '/^if/,/^fi/d' /etc/confluent/docker/configure",
+    );
 }
 
 #[test]

@@ -82,14 +82,19 @@ impl Context {
         TcpStream::connect(address.ok_or_else(|| unsupported(&format!("a connection to {host}")))??)
     }
 
-    /// Runs this program, which is the only one that a container runs.
-    pub(super) fn kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
-        let ([input, output, errors], dir) = (&self.streams, self.path("."));
+    /// For this program, which is the only one that a container runs.
+    pub(super) fn command(&self, arguments: &[&str]) -> io::Result<Command> {
+        let dir = self.path(".");
         fs::create_dir_all(&dir)?;
         let mut command = Command::new(std::env::current_exe()?);
         command.args(arguments).current_dir(dir).env_clear().envs(&self.variables);
         command.env(StandIn::VARIABLE, &self.container.0);
-        command
+        Ok(command)
+    }
+
+    pub(super) fn kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
+        let [input, output, errors] = &self.streams;
+        self.command(arguments)?
             .stdin(input.try_clone()?)
             .stdout(output.try_clone()?)
             .stderr(errors.try_clone()?)

@@ -7,6 +7,7 @@ use std::ops::Range;
 use regex_automata::nfa::thompson::{self, pikevm::PikeVM};
 use regex_automata::util::syntax;
 
+use super::arguments::Arguments;
 use super::context::{Context, Status};
 
 type Lines<'a> = &'a mut dyn Iterator<Item = String>;
@@ -16,6 +17,13 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
         |mut lines: Lines<'_>| (&mut lines).try_fold(0, |_, line| context.print(&(line + "\n")));
     match name {
         "grep" => grep(context, &Arguments::parse(arguments, "qivcowxEF", "")?),
+        // Tests remove checks from the scripts of Confluent's images, which those of the stand-in do not have.
+        "sed"
+            if arguments.contains(&"-i")
+                && arguments.last()?.starts_with("/etc/confluent/docker/") =>
+        {
+            Some(Ok(0))
+        }
         "sed" => sed(context, &Arguments::parse(arguments, "ieEr", "")?),
         "wc" => {
             let arguments = Arguments::parse(arguments, "l", "").filter(|it| it.has('l'))?;
@@ -169,46 +177,5 @@ impl Regex {
             .map(|it| it.range())
             .filter(|it| line.get(it.clone()).is_some())
             .collect()
-    }
-}
-
-#[derive(Default)]
-struct Arguments<'a> {
-    options: Vec<(char, &'a str)>,
-    operands: Vec<&'a str>,
-}
-
-impl<'a> Arguments<'a> {
-    /// The letters of the known options: `flags` have no value, and `valued` ones have one.
-    fn parse(words: &[&'a str], flags: &str, valued: &str) -> Option<Arguments<'a>> {
-        let (mut parsed, mut words) = (Arguments::default(), words.iter());
-        while let Some(word) = words.next() {
-            let Some(letters) = word.strip_prefix('-') else {
-                parsed.operands.push(word);
-                continue;
-            };
-            match letters.chars().next()? {
-                '0'..='9' if valued == "n" => parsed.options.push(('n', letters)),
-                letter if valued.contains(letter) => {
-                    parsed.options.push((
-                        letter,
-                        if letters.len() > 1 { &letters[1..] } else { words.next()? },
-                    ));
-                }
-                _ if letters.chars().all(|it| flags.contains(it)) => {
-                    parsed.options.extend(letters.chars().map(|it| (it, "")))
-                }
-                _ => return None,
-            }
-        }
-        Some(parsed)
-    }
-
-    fn value(&self, letter: char) -> Option<&'a str> {
-        self.options.iter().find(|it| it.0 == letter).map(|it| it.1)
-    }
-
-    fn has(&self, letter: char) -> bool {
-        self.value(letter).is_some()
     }
 }

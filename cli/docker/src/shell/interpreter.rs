@@ -7,7 +7,7 @@ use std::thread::{self, JoinHandle};
 
 use super::context::{Context, Status, stream, unsupported};
 use super::syntax::{Command, Part, Redirect, Word, is_of_name, parse};
-use super::{filters, services, utilities};
+use super::{filters, probes, services, utilities};
 
 #[derive(Clone)]
 pub(super) struct Shell {
@@ -313,7 +313,7 @@ impl Shell {
                 self.assign(assignments);
                 self.call(command)
             }
-            _ => [services::run, utilities::run, filters::run]
+            _ => [services::run, utilities::run, filters::run, probes::run]
                 .into_iter()
                 .find_map(|run| run(&self.context, name, arguments))
                 .unwrap_or_else(|| {

@@ -4,10 +4,12 @@
 //! or `pkill java` for real. So this one has its own few utilities, which see only the container's directory, and the only
 //! program that it starts is kraft.
 
+mod arguments;
 mod context;
 mod filters;
 mod interpreter;
 mod node;
+mod probes;
 mod services;
 mod syntax;
 #[cfg(test)]

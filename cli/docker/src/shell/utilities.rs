@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io;
-use std::net::Shutdown;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -42,6 +41,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
             sleep(Duration::try_from_secs_f64(seconds.trim_end_matches('s').parse().ok()?).ok()?);
             Ok(0)
         }
+        ("id", []) => context.print("uid=1000(appuser) gid=1000(appuser)\n"),
         ("mkdir", _) => each(&|dir| make_room(&context.container, &context.path(dir).join("file"))),
         ("touch", _) => each(&|file| context.open(file, ">>").map(drop)),
         ("rm", _) => each(&|file| {
@@ -56,15 +56,6 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
         ("cat", []) => copy(context, "/dev/stdin", "/dev/stdout").map(|()| 0),
         ("cat", _) if operands == arguments => each(&|file| copy(context, file, "/dev/stdout")),
         ("cp", [from, to]) => copy(context, from, to).map(|()| 0),
-        ("nc", _) => {
-            let [.., host, port] = operands[..] else { return None };
-            netcat(
-                context,
-                host,
-                port,
-                arguments.iter().any(|it| it.starts_with('-') && it.contains('z')),
-            )
-        }
         _ => return None,
     })
 }
@@ -119,15 +110,4 @@ fn formatted(format: &str, values: &[&str]) -> Option<String> {
 
 fn copy(context: &Context, from: &str, to: &str) -> io::Result<()> {
     io::copy(&mut &*context.open(from, "<")?, &mut &*context.open(to, ">")?).map(drop)
-}
-
-fn netcat(context: &Context, host: &str, port: &str, only_connects: bool) -> Status {
-    let mut connection = context.dial(host, port)?;
-    if !only_connects {
-        io::copy(&mut &*context.streams[0], &mut connection)?;
-        // The server may have answered and closed already.
-        let _ = connection.shutdown(Shutdown::Write);
-        io::copy(&mut connection, &mut &*context.streams[1])?;
-    }
-    Ok(0)
 }

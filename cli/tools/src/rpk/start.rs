@@ -3,6 +3,7 @@
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use kraft_admin::input::FileLimit;
 use kraft_admin::report::{Context, Failure};
@@ -51,9 +52,11 @@ const IDLE_OPTIONS: [&str; 16] = [
 pub(super) fn run(mut flags: Flags) -> Result<(), Failure> {
     let named = flags.value(&["--config"])?;
     let file = Path::new(named.as_deref().unwrap_or(CONFIG));
+    let bootstrap = file.with_file_name(".bootstrap.yaml");
+    wait_for_copy(file, &bootstrap);
     let mut tree = yaml::read(file, named.is_some())?;
     apply(flags, &mut tree)?;
-    let bootstrap = yaml::read(&file.with_file_name(".bootstrap.yaml"), false)?;
+    let bootstrap = yaml::read(&bootstrap, false)?;
     let properties = Properties::of(&bootstrap, &tree["redpanda"]);
 
     let mut keys = Keys::new();
@@ -87,6 +90,15 @@ pub(super) fn run(mut flags: Flags) -> Result<(), Failure> {
     );
     // A copy of the program may have the name rpk.
     Err(node.arg0("kraft").args(["node", "--from-environment"]).exec()).doing(failed)
+}
+
+/// Testcontainers for Node.js copies `bootstrap`, starts Redpanda, and only then copies `file`. Redpanda starts slowly enough for that.
+fn wait_for_copy(file: &Path, bootstrap: &Path) {
+    let (began, exists) =
+        (Instant::now(), |path| FileLimit::SETTINGS.read(path).is_ok_and(|it| !it.is_empty()));
+    while exists(bootstrap) && !exists(file) && began.elapsed() < Duration::from_secs(3) {
+        std::thread::sleep(Duration::from_millis(10));
+    }
 }
 
 /// Flags and their variables override the file.

@@ -39,13 +39,21 @@ const OF_OTHERS: [&str; 7] = [
     "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
 ];
 
+/// What the variables of a container say beyond keys.
+#[derive(Default)]
+pub(super) struct Extras {
+    pub seed: Seed,
+    pub redpanda: Option<Redpanda>,
+    pub has_zookeeper: bool,
+}
+
 /// Adds the defaults of a container to the keys that are `given`.
 pub(super) fn add_defaults(
     given: &mut Layer,
     environment: &[(String, String)],
     errors: &mut Vec<ConfigError>,
     warnings: &mut Vec<Warning>,
-) -> (Seed, Option<Redpanda>) {
+) -> Extras {
     // `KAFKA_A=${A:-}` in a compose file leaves an empty value, which means the default.
     given.retain(|key, given| !given.value.trim().is_empty() || key.ends_with(HOST_CHECK));
     let settings = &mut Settings { given, environment, errors, warnings };
@@ -82,7 +90,7 @@ pub(super) fn add_defaults(
     }
     // Only the container's own network reaches its listeners, and the ports that its user publishes.
     settings.add("allow.plaintext", "true");
-    (seed, Redpanda::read(settings))
+    Extras { seed, redpanda: Redpanda::read(settings), has_zookeeper }
 }
 
 /// The data belongs where the compose file has mounted a volume.

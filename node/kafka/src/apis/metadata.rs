@@ -55,13 +55,14 @@ impl Api for MetadataRequest {
             Some(topics) => topics.is_empty() && call.version == 0,
         };
         let wanted = self.topics.unwrap_or_default();
-        // As in Kafka, a topic that this request creates is unknown to its response.
+        // As in Kafka with KRaft, a topic that this request creates is unknown to its response.
         let cluster = call.cluster();
         let refused = if self.allow_auto_topic_creation && call.config().auto_create_topics {
             create_missing(call, &cluster, &wanted).await
         } else {
             BTreeMap::new()
         };
+        let cluster = if call.config().lists_created_topics { call.cluster() } else { cluster };
         let view = View(&cluster);
         let mut topics: Vec<MetadataResponseTopic> = if all {
             cluster.topics().map(|topic| view.topic(topic)).collect()
@@ -144,6 +145,12 @@ async fn create_missing(
     }
     let results = call.create_topics(topics, false, AboveQuota::Refused, AUTO_CREATE_TIME).await;
     for (name, result) in results.unwrap_or_default() {
+        // Another request may have created it, and this broker not know it yet.
+        let exists =
+            result.as_ref().err().is_none_or(|it| it.code == ErrorCode::TopicAlreadyExists);
+        if exists && call.config().lists_created_topics {
+            errors.insert(name.clone(), ErrorCode::LeaderNotAvailable);
+        }
         if result.is_ok() {
             call.observe_auto_creation(&name);
         }

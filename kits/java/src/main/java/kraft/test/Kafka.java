@@ -383,14 +383,19 @@ public final class Kafka implements AutoCloseable {
         try {
             conclude();
         } finally {
-            try {
-                process.getOutputStream().close();
-                process.waitFor();
-            } catch (IOException error) {
-                throw new UncheckedIOException(error);
-            } catch (InterruptedException error) {
-                Thread.currentThread().interrupt();
-            }
+            stop();
+        }
+    }
+
+    /** Ends the cluster without a verdict. */
+    public void stop() {
+        try {
+            process.getOutputStream().close();
+            process.waitFor();
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        } catch (InterruptedException error) {
+            Thread.currentThread().interrupt();
         }
     }
 

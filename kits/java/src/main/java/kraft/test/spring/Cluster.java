@@ -114,7 +114,12 @@ final class Cluster {
         }
         hasEnded = true;
         try {
-            kafka.close();
+            if (isLent || isForOneClass()) {
+                kafka.close();
+            } else {
+                // No test could break it.
+                kafka.stop();
+            }
         } catch (AssertionError error) {
             verdict = error;
             // A cached context ends with the JVM, when there is no test left to fail.
