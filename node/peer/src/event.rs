@@ -97,8 +97,7 @@ impl Default for Timing {
     fn default() -> Timing {
         Timing {
             handshake: HANDSHAKE_TIME,
-            // The nodes of a local cluster start within milliseconds of each other.
-            retry: (Duration::from_millis(2), Duration::from_secs(1)),
+            retry: (Duration::from_millis(20), Duration::from_secs(1)),
             connect: Duration::from_secs(2),
             probe: Duration::from_secs(1),
             ping: Duration::from_secs(2),

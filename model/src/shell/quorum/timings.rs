@@ -13,8 +13,6 @@ const RANK_STEP: Micros = 30 * MILLIS;
 const RETRY: Micros = 20 * MILLIS;
 /// The longest wait of a voter of a new cluster before its first pre-vote.
 const FRESH: Micros = 50 * MILLIS;
-/// The time in which the first voter of a new cluster is the only candidate.
-const HEAD_START: Micros = 15 * MILLIS;
 
 /// The configured times, from which all others follow.
 #[derive(Clone, Copy, Debug)]
@@ -26,12 +24,6 @@ pub struct Timings {
 }
 
 impl Timings {
-    /// [`ElectionDelay::Fresh`] in a new cluster, where no voter has a longer log than another. The first
-    /// voter begins at once, and the others give it the time to win.
-    pub fn first_election(is_first: bool, jitter: impl FnOnce(Micros) -> Micros) -> Micros {
-        if is_first { 0 } else { HEAD_START + jitter(FRESH - HEAD_START) }
-    }
-
     /// `jitter` returns a random time up to its argument.
     pub fn length(self, timer: Timer, jitter: impl FnOnce(Micros) -> Micros) -> Micros {
         let Timings { election, fetch } = self;

@@ -140,8 +140,6 @@ pub struct QuorumActor {
     links: Links,
     answer_links: AnswerLinks,
     listener: Box<dyn Listener>,
-    /// It has set no election timer yet.
-    is_starting: bool,
     timers: Timers<TimerKey>,
     controller_timers: Timers<metadata::Timer>,
     replies: Replies<Sender>,
@@ -224,7 +222,6 @@ impl QuorumActor {
             links,
             answer_links: AnswerLinks::default(),
             listener,
-            is_starting: true,
             timers: Timers::default(),
             controller_timers: Timers::default(),
             replies: Replies::default(),

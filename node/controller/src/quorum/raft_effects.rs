@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actix::Context;
-use kraft_model::raft::{Effect, ElectionDelay, Event, FetchOutcome, Message, Timer};
+use kraft_model::raft::{Effect, Event, FetchOutcome, Message, Timer};
 use kraft_model::shell::quorum::Timings;
 use kraft_model::{Incarnation, NodeId, metadata};
 use tracing::{debug, info, warn};
@@ -85,18 +85,7 @@ impl QuorumActor {
             election: micros(self.config.quorum_election_timeout),
             fetch: micros(self.config.quorum_fetch_timeout),
         };
-        let (voters, jitter) = (self.quorum.voters(), |most| fastrand::u64(0..=most));
-        let length = match timer {
-            // As in Kafka, the only voter elects itself as soon as it starts.
-            Timer::Election(_) if std::mem::take(&mut self.is_starting) && voters.len() == 1 => 0,
-            Timer::Election(ElectionDelay::Fresh) if self.quorum.epoch().0 == 0 => {
-                Timings::first_election(
-                    voters.first().is_some_and(|it| it.id == self.me.id),
-                    jitter,
-                )
-            }
-            _ => timings.length(timer, jitter),
-        };
+        let length = timings.length(timer, |most| fastrand::u64(0..=most));
         let key = TimerKey::from(timer);
         self.timers.set(context, key, Duration::from_micros(length), move |actor, context| {
             actor.timers.fired(key);
