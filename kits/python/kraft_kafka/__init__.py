@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import warnings
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from datetime import timedelta
@@ -43,7 +44,9 @@ class Finding:
 
 
 class Kafka:
-    """A running cluster. It ends with `stop`, with its `with` block, or with this process."""
+    """A running cluster. It ends with `stop`, with its `with` block, or with this process.
+
+    A `with` block ends with `conclude` only if the cluster is `strict`."""
 
     def __init__(self, topics=(), combined=None, config=None, *,
                  fixture: str | os.PathLike[str] | None = None, report: bool = False, chaos: bool = False,
@@ -60,6 +63,8 @@ class Kafka:
             arguments += ["--combined", str(combined)]
         elif not any(it.startswith(("--combined", "--brokers", "--controllers")) for it in arguments):
             arguments += ["--combined", "3"]
+        if isinstance(topics, Mapping):
+            warnings.warn('only the keys of `topics` count: for partitions, write topics=["orders:3"]', stacklevel=2)
         for topic in _listed(topics):
             arguments += ["--topic", topic]
         for key, value in (config or {}).items():
@@ -88,6 +93,12 @@ class Kafka:
         self.schema_registry: str = started.get("schema_registry") or ""
         self.brokers = started["bootstrap"]
         self.bootstrap = ",".join(self.brokers)
+        if self._allow:
+            try:
+                self.findings()  # refuses unknown kinds before the tests have run
+            except KraftError:
+                self.stop()
+                raise
 
     def run(self, *command):
         """Runs a `kraft` command on this cluster, and returns its output."""
@@ -216,7 +227,7 @@ class Kafka:
         try:
             if failure and issubclass(failure, Exception):
                 print(self.diagnosis(), file=sys.stderr)
-            elif not failure and self._process.returncode is None:
+            elif self._strict and not failure and self._process.returncode is None:
                 self.conclude()
         finally:
             self.stop()
@@ -228,6 +239,8 @@ def _listed(values: Iterable[str]) -> list[str]:
 
 
 def _duration(time: str | timedelta) -> str:
+    if not isinstance(time, (str, timedelta)):
+        raise TypeError(f'{time!r} has no unit: use a text such as "200ms" or "8d", or a timedelta')
     return time if isinstance(time, str) else f"{time // timedelta(milliseconds=1)}ms"
 
 

@@ -7,8 +7,10 @@ import pytest
 
 from kraft_kafka import Kafka
 
-#: The running clusters of `shared_kafka`.
-_shared: list[Kafka] = []
+#: The running clusters of `shared_kafka`, with the names of their fixtures.
+_shared: dict[Kafka, str] = {}
+#: The running clusters of the fixture `kafka`.
+_own: dict[pytest.Item, Kafka] = {}
 
 
 def pytest_configure(config):
@@ -21,12 +23,12 @@ def pytest_configure(config):
 def kafka(request):
     """A cluster for this test. Afterwards the test fails if the cluster has lost an acknowledged record."""
     marker = request.node.get_closest_marker("kafka")
-    cluster = Kafka(*marker.args, **marker.kwargs) if marker else Kafka()
+    cluster = _own[request.node] = Kafka(*marker.args, **marker.kwargs) if marker else Kafka()
     try:
         yield cluster
         cluster.conclude()
     finally:
-        cluster.stop()
+        _own.pop(request.node).stop()
 
 
 def shared_kafka(scope: Literal["class", "module", "package", "session"], **options: Any) -> Any:
@@ -35,29 +37,42 @@ def shared_kafka(scope: Literal["class", "module", "package", "session"], **opti
     The cluster is restored after each test, and concluded after the last one. The options are those of `Kafka`."""
 
     @pytest.fixture(scope=scope)
-    def shared() -> Iterator[Kafka]:
-        with Kafka(**options) as cluster:
-            _shared.append(cluster)
+    def shared(request: pytest.FixtureRequest) -> Iterator[Kafka]:
+        cluster = Kafka(**options)
+        _shared[cluster] = request.fixturename
+        try:
             yield cluster
-            _shared.remove(cluster)
+            cluster.conclude()
+        finally:
+            del _shared[cluster]
+            cluster.stop()
 
     return shared
 
 
 def _clusters(test: pytest.Item) -> list[Kafka]:
     """Those of the test's fixtures, also of the indirect ones."""
-    values = (getattr(test, "funcargs", None) or {}).values()
+    # If a fixture fails, funcargs lacks those that it has asked for.
+    named = {name: cluster for cluster, name in _shared.items() if name in getattr(test, "fixturenames", ())}
+    values = {**named, "kafka": _own.get(test, named.get("kafka")), **(getattr(test, "funcargs", None) or {})}.values()
     # isinstance would evaluate the lazy objects of other fixtures.
     return list(dict.fromkeys(it for it in values if issubclass(type(it), Kafka)))
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_setup(item: pytest.Item) -> Generator[None, Any, None]:
+    yield  # also if a fixture fails or skips, perhaps after a fault
+    # A test that a marker has skipped has no fixtures, and cannot have finalizers.
+    if getattr(item, "funcargs", None):
+        for cluster in _clusters(item):
+            if cluster in _shared:
+                item.addfinalizer(cluster.restore)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
     clusters, marker = _clusters(item), item.get_closest_marker("kafka")
-    shared = [it for it in clusters if it in _shared]
-    for cluster in shared:
-        item.addfinalizer(cluster.restore)
-    if shared and shared == clusters and marker and (marker.args or marker.kwargs):
+    if clusters and all(it in _shared for it in clusters) and marker and (marker.args or marker.kwargs):
         pytest.fail("@pytest.mark.kafka cannot change a shared cluster: give its options to shared_kafka", pytrace=False)
 
 

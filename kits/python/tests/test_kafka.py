@@ -197,5 +197,39 @@ def test_properties_need_a_user_that_exists(secure: bool, reason: str) -> None:
 
 
 def test_an_unknown_kind_cannot_be_allowed() -> None:
-    with pytest.raises(KraftError, match="invalid value 'week-acks'"), Kafka(combined=1, allow=["week-acks"]):
-        pass
+    with pytest.raises(KraftError, match="invalid value 'week-acks'"):
+        Kafka(combined=1, allow=["week-acks"])
+
+
+def test_a_with_block_may_lose_records_on_purpose() -> None:
+    with Kafka(topics=["t:1"], combined=1) as kafka:
+        send(kafka, "paid")
+        os.truncate(Path(kafka.dir, "node-1/data/t-0/00000000000000000000.log"), 0)
+        with pytest.raises(KraftError, match="violated"):
+            kafka.verify()
+    assert not Path(kafka.dir).exists()
+
+
+def test_values_of_a_wrong_type_are_explained() -> None:
+    with pytest.warns(UserWarning, match="orders:3"), Kafka(topics={"t": 5}, combined=1) as kafka:
+        with pytest.raises(TypeError, match="5 has no unit"):
+            kafka.advance(5)
+
+
+@pytest.mark.parametrize("cluster", ["", 'kafka = shared_kafka("module")'])
+def test_a_failed_fixture_has_a_diagnosis_and_leaves_no_fault(pytester: pytest.Pytester, cluster: str) -> None:
+    pytester.makepyfile(f"""
+        import pytest
+        from kraft_kafka.plugin import shared_kafka
+        {cluster}
+        @pytest.fixture
+        def application(kafka):
+            kafka.kill(3, stay_down=True)
+            raise OSError
+        def test_first(application): pass
+        @pytest.mark.skip
+        def test_skipped(kafka): pass
+        def test_next(kafka): assert " held " not in kafka.run("status")""")
+    result = pytester.runpytest()
+    result.assert_outcomes(errors=1, skipped=1, passed=1)
+    result.stdout.fnmatch_lines(["*- kraft -*", "3 * held *"])
