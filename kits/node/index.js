@@ -29,14 +29,15 @@ class Kafka {
   static async start(wanted = {}) {
     const {
       topics = [], combined, config = {}, fixture, report, chaos, seed, strict, allow = [], secure, schemas = {}, arguments: more = []
-    } = checked(wanted, OPTIONS)
+    } = onlyKnown(wanted, OPTIONS)
+    if (!topics[Symbol.iterator]) throw new TypeError("topics must be a list, such as ['orders:3']")
     const options = [more].flat()
     if (combined !== undefined || !options.some(it => /^--(combined|brokers|controllers)/.test(it))) {
       options.push('--combined', String(combined ?? 3))
     }
     for (const topic of typeof topics === 'string' ? [topics] : topics) options.push('--topic', topic)
-    for (const [key, value] of Object.entries(config)) options.push('--set', `${key}=${value}`)
-    for (const [subject, file] of Object.entries(schemas)) options.push('--schema', `${subject}=${file}`)
+    for (const [key, value] of entries(config)) options.push('--set', `${key}=${value}`)
+    for (const [subject, file] of entries(schemas)) options.push('--schema', `${subject}=${file}`)
     if (fixture) options.push('--fixture', fixture)
     if (report || strict || allow.length) options.push('--report')
     if (chaos) options.push('--chaos')
@@ -47,12 +48,23 @@ class Kafka {
     child.stderr.on('data', text => { errors += text })
     const started = await new Promise((resolve, reject) => {
       createInterface({ input: child.stdout }).once('line', line => resolve(JSON.parse(line)))
-      child.once('error', reject)
+      child.once('error', error => {
+        error.message = `cannot start kraft: ${error.message}. Install it, or set KRAFT to its path`
+        reject(error)
+      })
       child.once('close', () => reject(new Error(errors)))
     })
     // A test that fails does not wait for its cluster, which ends with this process.
     for (const it of [child, ...child.stdio]) it.unref()
-    return new Kafka(child, started, { strict, allow })
+    const kafka = new Kafka(child, started, { strict, allow })
+    try {
+      // This refuses unknown kinds before the tests have run.
+      if (allow.length) await kafka.findings()
+    } catch (error) {
+      child.stdin.end()
+      throw error
+    }
+    return kafka
   }
 
   /**
@@ -62,7 +74,7 @@ class Kafka {
    * @param {(kafka: Kafka) => T | Promise<T>} test
    */
   static async use(options, test) {
-    const kafka = await Kafka.start(options)
+    const kafka = await Kafka.start(checked(options, OPTIONS))
     return kafka.#test(test, () => kafka.stop())
   }
 
@@ -295,6 +307,23 @@ function checked(options, known) {
 }
 
 /**
+ * Warns of other options, for the methods whose callers may pass objects with fields of their own.
+ * @param {Record<string, any>} options
+ * @param {string[]} known
+ */
+function onlyKnown(options, known) {
+  try {
+    checked(options, known)
+  } catch (error) {
+    process.emitWarning(error.message, 'KraftWarning')
+  }
+  return Object.fromEntries(known.map(name => [name, options[name]]))
+}
+
+/** @param {object} values */
+function entries(values) { return values instanceof Map ? [...values] : Object.entries(values) }
+
+/**
  * { leader: 'orders', stayDown: true } as --leader=orders --stay-down.
  * @param {object} options
  * @param {string[]} known
@@ -307,7 +336,8 @@ function flags(options, known) {
 }
 
 function select(which, ...options) {
-  return which.flatMap(it => typeof it === 'object' ? flags(it, ['leader', 'controller', 'coordinator', ...options]) : String(it))
+  const known = ['leader', 'controller', 'coordinator', ...options]
+  return which.flatMap(it => typeof it === 'object' ? flags(onlyKnown(it, known), known) : String(it))
 }
 
 module.exports = { Kafka }

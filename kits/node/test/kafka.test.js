@@ -97,12 +97,27 @@ test('weak acks are a finding', async () => {
 })
 
 test('an unknown option is an error', async () => {
-  await assert.rejects(Kafka.start({ topic: ['orders:3'] }), /no option 'topic': use topics/)
+  await assert.rejects(Kafka.use({ topic: ['orders:3'] }, () => {}), /no option 'topic': use topics/)
+  await assert.rejects(Kafka.start({ topics: { orders: 3 } }), /must be a list/)
+  await assert.rejects(oneNode({ config: new Map([['unheard.of', 1]]) }), /unheard.of/)
+  await assert.rejects(oneNode({ allow: ['week-acks'] }), /invalid value 'week-acks'/)
   await assert.rejects(Kafka.attach({ strict: true }), /no options/)
   await Kafka.use({ combined: 1 }, kafka => {
-    assert.throws(() => kafka.pause(1, { stayDown: true }), /no option 'stayDown'/)
     assert.throws(() => kafka.hold('produce', 't', { execute: true }), /no option 'execute'/)
   })
+})
+
+test('start and the selectors warn of fields that are not theirs', async t => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {})
+  const kafka = await oneNode({ clientId: 'shop' })
+  assert.match(await kafka.kill({ leader: 't', title: 'the leader' }), /node 1 .* killed/)
+  await kafka.stop()
+  assert.deepEqual(mock.calls.map(it => it.arguments[0].split(':')[0]), ["there is no option 'clientId'", "there is no option 'title'"])
+})
+
+test('a missing program is an error with its remedy', () => {
+  const options = { cwd: __dirname, env: { KRAFT: join(__dirname, 'absent') }, encoding: 'utf8' }
+  assert.match(spawnSync(process.execPath, ['-e', "require('..').Kafka.start()"], options).stderr, /ENOENT. Install it, or set KRAFT/)
 })
 
 test('a client with a certificate is judged when the cluster is disposed of', async () => {
