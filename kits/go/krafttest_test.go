@@ -83,3 +83,22 @@ func TestWeakAcksAreAFinding(t *testing.T) {
 		t.Fatal(found)
 	}
 }
+
+func TestAPanicHasADiagnosis(t *testing.T) {
+	if os.Getenv("PANIC_ON_PURPOSE") != "" {
+		Start(t, Combined(1))
+		panic("on purpose")
+	}
+	t.Setenv("PANIC_ON_PURPOSE", "1")
+	output, err := exec.Command(os.Args[0], "-test.run", t.Name()).CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "the last log lines") {
+		t.Fatalf("%v: %s", err, output)
+	}
+}
+
+func TestAnUnknownKindIsRefusedAtTheStart(t *testing.T) {
+	_, _, err := up([]Option{Combined(1), Allow("week-acks")})
+	if err == nil || !strings.Contains(err.Error(), "invalid value 'week-acks'") {
+		t.Fatal(err)
+	}
+}

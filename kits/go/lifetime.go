@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"testing"
 )
@@ -83,7 +84,8 @@ func (c *Cluster) Diagnosis() string { c.t.Helper(); return c.Run("status", "--d
 
 func (c *Cluster) explain() {
 	c.t.Helper()
-	if c.t.Failed() {
+	// A test that panics is marked as failed only after its cleanups, which run on top of the panic.
+	if c.t.Failed() || bytes.Contains(debug.Stack(), []byte("\npanic(")) {
 		c.t.Log(c.Diagnosis())
 	}
 }
@@ -147,6 +149,13 @@ func up(options []Option) (cluster *Cluster, stop func(), err error) {
 	if json.Unmarshal(line, cluster) != nil {
 		stop()
 		return nil, nil, errors.New(said.String())
+	}
+	if len(judged.allow) > 0 {
+		// This refuses unknown kinds before the tests have run.
+		if _, err := cluster.output(append([]string{"report"}, judged.allow...)...); err != nil {
+			stop()
+			return nil, nil, err
+		}
 	}
 	return cluster, stop, nil
 }
