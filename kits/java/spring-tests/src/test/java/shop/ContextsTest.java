@@ -37,6 +37,7 @@ class ContextsTest {
         @Test
         void note(@Value("${spring.kafka.bootstrap-servers}") String address) {
             assertThat(address).isEqualTo(broker.getBrokersAsString());
+            assertThat(System.getProperty("spring.embedded.kafka.brokers")).isEqualTo(address);
             SEEN.add(address);
         }
     }

@@ -3,6 +3,7 @@ package shop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import kraft.test.spring.EmbeddedKafka;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
 class MistakesTest {
@@ -12,6 +13,21 @@ class MistakesTest {
     @Test
     void unknownKeysAreOnlyWarnings() {
         assertThat(Runs.errorOutput(() -> Runs.pass(UnknownKeys.class))).contains("'auto.offset.reset'", "'num.partition'");
+    }
+
+    @EmbeddedKafka
+    static class Enclosing {
+        @Nested
+        @EmbeddedKafka(strict = true)
+        class Inside {
+            @Test
+            void runs() {}
+        }
+    }
+
+    @Test
+    void anAnnotationWithoutEffectIsAWarning() {
+        assertThat(Runs.errorOutput(() -> Runs.pass(Enclosing.class))).containsOnlyOnce("has no effect").contains("$Inside");
     }
 
     @EmbeddedKafka(brokerProperties = "num.partitions=many")
@@ -29,8 +45,12 @@ class MistakesTest {
     @EmbeddedKafka(brokerPropertiesLocation = "absent.properties")
     static class NoFile extends PortsTest.Probe {}
 
+    @EmbeddedKafka(allow = "week-acks")
+    static class UnknownKind extends PortsTest.Probe {}
+
     @Test
     void anErrorNamesTheMistake() {
+        assertThat(Runs.failure(UnknownKind.class)).contains("invalid value 'week-acks'");
         assertThat(Runs.failure(WrongValue.class)).contains("num.partitions=many");
         assertThat(Runs.failure(TooFewPorts.class)).contains("one for each broker");
         assertThat(Runs.failure(NoNumber.class)).contains("${unset}: the port is no number");

@@ -120,9 +120,22 @@ public final class Kafka implements AutoCloseable {
             if (started == null) {
                 throw new IllegalStateException(text(process.getErrorStream().readAllBytes()));
             }
-            return new Kafka(process, started, strict, allow);
+            Kafka kafka = new Kafka(process, started, strict, allow);
+            if (!allow.isEmpty()) {
+                kafka.refuseUnknownKinds();
+            }
+            return kafka;
         } catch (IOException error) {
             throw new UncheckedIOException("cannot start kraft: install it, or set KRAFT to its path", error);
+        }
+    }
+
+    private void refuseUnknownKinds() {
+        try {
+            findings();
+        } catch (AssertionError refusal) {
+            stop();
+            throw new IllegalStateException(refusal.getMessage());
         }
     }
 

@@ -37,6 +37,9 @@ final class Cluster {
             HELD_PORTS.remove(port);
             throw error;
         }
+        if (!settings.replicatesToAll()) {
+            settings.topics().forEach(this::create);
+        }
         broker = new BrokerProxy(new Broker(kafka, wanted, settings.topics(), this::end));
         String named = placeholders.apply(wanted.bootstrapServersProperty());
         for (String name : List.of(BROKERS_PROPERTY, named.isBlank() ? BOOT_PROPERTY : named,
@@ -46,7 +49,32 @@ final class Cluster {
         if (!wanted.schemaRegistryProperty().isBlank()) {
             properties.put(placeholders.apply(wanted.schemaRegistryProperty()), kafka.schemaRegistryUrl());
         }
-        System.getProperties().putAll(properties);
+        publish();
+    }
+
+    private void create(String topic) {
+        try {
+            kafka.run("topics", "create", topic, "--if-not-exists", "--partitions=" + wanted.partitions(),
+                "--replication-factor=" + wanted.count());
+        } catch (AssertionError refusal) {
+            end();
+            throw new IllegalStateException(refusal.getMessage());
+        }
+    }
+
+    /** Sets the system properties, which the cluster of another class may have replaced or removed. */
+    synchronized void publish() {
+        if (!hasEnded) {
+            System.getProperties().putAll(properties);
+        }
+    }
+
+    /** As with Spring's broker, a nested class without a context gets this cluster, whatever it asks for. */
+    void shareWith(Class<?> nested, EmbeddedKafka own) {
+        if (own != null && !own.equals(wanted)) {
+            warn("@EmbeddedKafka on " + nested.getName() + " has no effect, because it shares the cluster of its enclosing class."
+                + " Make it a top-level class");
+        }
     }
 
     /** Spring's broker in KRaft mode ignores fixed ports, so working projects have several cached contexts with the same one. */

@@ -27,10 +27,21 @@ final class ClusterExtension
 
     @Override
     public void beforeAll(ExtensionContext test) {
+        start(test);
+        if (cluster(test) != null && !hasSpringContext(test)) {
+            cluster(test).shareWith(test.getRequiredTestClass(), annotation(test));
+        }
+    }
+
+    private static EmbeddedKafka annotation(ExtensionContext test) {
+        return AnnotatedElementUtils.findMergedAnnotation(test.getRequiredTestClass(), EmbeddedKafka.class);
+    }
+
+    private static void start(ExtensionContext test) {
         if (cluster(test) != null || hasSpringContext(test)) {
             return;
         }
-        EmbeddedKafka wanted = AnnotatedElementUtils.findMergedAnnotation(test.getRequiredTestClass(), EmbeddedKafka.class);
+        EmbeddedKafka wanted = annotation(test);
         if (wanted != null) {
             Cluster cluster = new Cluster(wanted, UnaryOperator.identity());
             test.getStore(CLUSTERS).put(Cluster.class, cluster);
@@ -41,7 +52,7 @@ final class ClusterExtension
     /** With Lifecycle.PER_CLASS the instance is made before beforeAll. */
     @Override
     public void preConstructTestInstance(TestInstanceFactoryContext factory, ExtensionContext test) {
-        beforeAll(test);
+        start(test);
     }
 
     @Override

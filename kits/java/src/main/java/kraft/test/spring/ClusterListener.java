@@ -1,5 +1,6 @@
 package kraft.test.spring;
 
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.core.Ordered;
@@ -19,12 +20,16 @@ final class ClusterListener implements TestExecutionListener, Ordered {
     }
 
     @Override
+    public void prepareTestInstance(TestContext test) {
+        cluster(test).ifPresent(Cluster::publish);
+    }
+
+    @Override
     public void afterTestMethod(TestContext test) {
-        if (test.hasApplicationContext() && test.getApplicationContext().containsBean(ClusterBeans.CLUSTER)) {
-            Cluster cluster = test.getApplicationContext().getBean(ClusterBeans.CLUSTER, Cluster.class);
+        cluster(test).ifPresent(cluster -> {
             used.add(cluster);
             cluster.afterTest(test.getTestException());
-        }
+        });
     }
 
     @Override
@@ -34,5 +39,12 @@ final class ClusterListener implements TestExecutionListener, Ordered {
         }
         // Spring only logs what a context throws while it closes.
         used.forEach(Cluster::throwVerdict);
+    }
+
+    private static Optional<Cluster> cluster(TestContext test) {
+        if (!test.hasApplicationContext() || !test.getApplicationContext().containsBean(ClusterBeans.CLUSTER)) {
+            return Optional.empty();
+        }
+        return Optional.of(test.getApplicationContext().getBean(ClusterBeans.CLUSTER, Cluster.class));
     }
 }

@@ -56,6 +56,11 @@ final class Settings {
         return Arrays.stream(wanted.topics()).map(placeholders).toList();
     }
 
+    /** Whether {@code --topic} would put a replica on every broker, as Spring does for the annotation's topics. */
+    boolean replicatesToAll() {
+        return keys.getProperty("default.replication.factor").equals(String.valueOf(wanted.count()));
+    }
+
     /** Leaves a key out, and returns whether it was set. */
     boolean remove(String key) {
         return keys.remove(key) != null;
@@ -71,8 +76,8 @@ final class Settings {
                 arguments.add("--set=" + key + "=" + keys.getProperty(key).strip());
             }
         }
-        for (String topic : topics()) {
-            arguments.add("--topic=" + topic + ":" + wanted.partitions());
+        if (replicatesToAll()) {
+            topics().forEach(topic -> arguments.add("--topic=" + topic + ":" + wanted.partitions()));
         }
         for (String schema : wanted.schemas()) {
             arguments.add("--schema=" + placeholders.apply(schema));
