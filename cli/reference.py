@@ -2,7 +2,7 @@
 """Writes the reference in docs/commands.md from the program's --help: cli/reference.py [--compare]
 
 With --compare nothing is written, and the exit code is 1 if the page differs. KRAFT is the program, by default that of the
-last debug build."""
+last debug build. It also fails if a command, an option or an argument has no description, in Kafka's tools too."""
 
 import argparse
 import difflib
@@ -69,13 +69,13 @@ def joined(paragraphs: list[str]) -> str:
 
 def commands(words: list[str]) -> Iterator[Command]:
     """This command, and all below it."""
-    about, rest = help_of(words).split("Usage: kraft ", 1)
+    about, rest = re.split(r"Usage: (?:kraft )?", help_of(words), maxsplit=1)
     usage, rest = rest.split("\n\n", 1)
     entries = sections(rest)
     below = [entry.form for entry in entries.pop("Commands", []) if entry.form != "help"]
     options = [it for section in entries.values() for it in section if it.form != "-h, --help"]
-    paragraphs = [" ".join(paragraph.split()) for paragraph in about.split("\n\n") if paragraph.strip()]
-    yield Command(words, paragraphs, " ".join(usage.split()), [] if below else options, bool(below))
+    paragraphs = [" ".join(paragraph.replace("\\\n", "").split()) for paragraph in about.split("\n\n") if paragraph.strip()]
+    yield Command(words, paragraphs, " ".join(usage.split()), options, bool(below))
     for name in below:
         yield from commands([*words, name])
 
@@ -97,16 +97,35 @@ def section(command: Command, shared: list[Option]) -> Iterator[str]:
         return
     names = " ".join(option.name() for option in command.options if option in shared)
     yield f"Usage: `{command.usage}`" + (f". Shared options: `{names}`" if names else "")
-    # The usage has the arguments without a description.
-    own = [it for it in command.options if it not in shared and (it.text or it.form.startswith("-"))]
+    own = [it for it in command.options if it not in shared]
     if own:
         yield table(own)
+
+
+def tools() -> list[Command]:
+    """Kafka's tools, which the overview does not list. kafka-run-class has no options of its own."""
+    names = set(re.findall(r"^\| `(kafka-[a-z-]+)` \|", (ROOT / "docs/kafka-tools.md").read_text(), re.MULTILINE))
+    if not names:
+        sys.exit("docs/kafka-tools.md has no table of the tools")
+    return [command for name in sorted(names - {"kafka-run-class"}) for command in commands([name])]
+
+
+def undescribed(every: list[Command]) -> Iterator[str]:
+    """A default or a list of values alone is no description."""
+    for command in every:
+        name = " ".join(["kraft", *command.words])
+        if not command.about:
+            yield name
+        yield from (f"{name} {it.form}" for it in command.options if re.match(r"$|\[|Possible values", it.text))
 
 
 def reference() -> str:
     subjects = sections(help_of([]))
     every = [command for entries in subjects.values() for entry in entries for command in commands([entry.form])]
-    counts = Counter(option for command in every for option in command.options if option.form.startswith("-"))
+    if missing := list(undescribed(every + tools())):
+        sys.exit("\n".join(["these have no description in --help; give each a doc comment:", *missing]))
+    leaves = (command for command in every if not command.has_subcommands)
+    counts = Counter(option for command in leaves for option in command.options if option.form.startswith("-"))
     # Of the descriptions of one name only the most frequent is shared, so that the name is unambiguous.
     by_name = {option.name(): option for option, count in reversed(counts.most_common()) if count >= SHARED_FROM}
     shared = [by_name[name] for name in sorted(by_name)]

@@ -38,7 +38,7 @@ enum AclsCommand {
     Remove {
         #[command(flatten)]
         selection: Selection,
-        /// Those for names that begin with the given one, instead of those for the name itself
+        /// Remove the prefixed ACLs with this name, instead of the literal ones
         #[arg(long)]
         prefixed: bool,
     },
@@ -48,13 +48,13 @@ enum AclsCommand {
 struct New {
     /// The user's name, or * for every user
     user: String,
-    /// read, write, create, describe ... or all
+    /// The operations, such as read, write, create, describe or all
     #[arg(required = true, value_parser = operation)]
     operations: Vec<Operation>,
     /// Only from this IP address
     #[arg(long, default_value = ANY)]
     host: String,
-    /// The names are prefixes of many names
+    /// Match every resource whose name begins with a given name
     #[arg(long)]
     prefixed: bool,
     #[command(flatten)]
@@ -64,11 +64,13 @@ struct New {
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = true)]
 struct Resources {
-    /// * means all topics
+    /// A topic, or * for all topics; may be repeated
     #[arg(long, value_name = "NAME")]
     topic: Vec<String>,
+    /// A consumer group, or * for all groups; may be repeated
     #[arg(long, value_name = "NAME")]
     group: Vec<String>,
+    /// A transactional id, or * for all of them; may be repeated
     #[arg(long, value_name = "ID")]
     transactional_id: Vec<String>,
     /// The cluster as a whole
@@ -78,14 +80,16 @@ struct Resources {
 
 #[derive(Debug, clap::Args)]
 struct Selection {
+    /// Only the ACLs of this user
     #[arg(long)]
     user: Option<String>,
-    /// A topic: 'list' shows all ACLs that apply to it
+    /// Only the ACLs of this topic. 'list' shows all ACLs that apply to it
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
-    /// A group, likewise
+    /// Only the ACLs of this group. 'list' shows all ACLs that apply to it
     #[arg(long, value_name = "NAME", conflicts_with = "topic")]
     group: Option<String>,
+    /// Only the ACLs for this operation, such as read or write
     #[arg(long, value_parser = operation)]
     operation: Option<Operation>,
 }

@@ -33,6 +33,7 @@ enum BrokersCommand {
     List,
     /// Show a broker's configuration
     Describe {
+        /// The broker's id
         broker: i32,
         /// Include defaults
         #[arg(long)]
@@ -43,6 +44,7 @@ enum BrokersCommand {
     /// It refuses if a partition would lose a replica or records. Ctrl-C cancels the moves that
     /// are running.
     Drain {
+        /// The ids of the brokers to drain
         #[arg(required = true, value_delimiter = ',')]
         brokers: Vec<i32>,
         #[command(flatten)]
@@ -50,6 +52,7 @@ enum BrokersCommand {
     },
     /// Unregister a broker that is drained and has stopped
     Remove {
+        /// The broker's id
         broker: i32,
         /// Only check whether it could be removed
         #[arg(long)]
@@ -59,6 +62,7 @@ enum BrokersCommand {
     ///
     /// It stays a follower, also after restarts, until --end or the next 'kraft balance'.
     Maintenance {
+        /// The broker's id
         broker: i32,
         /// Let it lead again, by evening out the leaders of all brokers
         #[arg(long)]

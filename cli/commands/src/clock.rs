@@ -27,13 +27,13 @@ pub struct ClockArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum ClockCommand {
-    /// Age all that the cluster has, and wait until all that becomes due is done
+    /// Advance the clock, and wait until retention, compaction and expiry have run
     ///
-    /// That is retention, compaction, the expiry of offsets, producers and transactions, and the end of
-    /// the sessions of members that have gone and of brokers that are cut off. Timestamps stay real.
-    /// JSON: {advanced_ms, total_ms}.
+    /// Offsets, producer ids and transactions expire, and so do the sessions of members that have
+    /// gone and of brokers that are cut off. The timestamps of records stay real. JSON:
+    /// {advanced_ms, total_ms}.
     Advance {
-        /// 30s, 15m, 12h, 8d ...
+        /// The time to skip, such as 30s, 15m, 12h or 8d
         #[arg(value_parser = time)]
         time: u64,
         /// The real time after which the command fails, in milliseconds

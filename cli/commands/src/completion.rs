@@ -14,6 +14,7 @@ use kraft_local::named_clusters;
 /// in a directory of $fpath. The names of your clusters (--cluster) are in the script.
 #[derive(Debug, clap::Args)]
 pub struct CompletionArgs {
+    /// The shell that will run the script
     shell: Shell,
 }
 

@@ -26,6 +26,7 @@ pub struct ConfigsArgs {
 enum ConfigsCommand {
     /// Show the configuration
     Describe {
+        /// The type of the resource
         kind: Kind,
         /// The name of a topic or a group, or a broker's id
         name: String,
@@ -35,9 +36,11 @@ enum ConfigsCommand {
     },
     /// Change some keys
     Alter {
+        /// The type of the resource
         kind: Kind,
         /// The name of a topic or a group, or a broker's id; an empty broker name means all brokers
         name: String,
+        /// Set this key; may be repeated
         #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
         set: Vec<(String, String)>,
         /// Reset this key to its default

@@ -42,7 +42,7 @@ pub struct PauseArgs {
 /// Resume paused nodes (SIGCONT)
 #[derive(Debug, clap::Args)]
 pub struct ResumeArgs {
-    /// Their ids [default: all]
+    /// The ids of the nodes [default: all]
     #[arg(value_parser = node)]
     nodes: Vec<i32>,
     #[command(flatten)]

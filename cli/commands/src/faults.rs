@@ -17,7 +17,7 @@ use kraft_model::ErrorCode;
 use super::select::Select;
 pub use healing::{HealArgs, heal};
 
-/// Cut all links of a node, or those between two: kraft cut 4; kraft cut 4 5
+/// Partition the network around a node, or between two: kraft cut 4; kraft cut 4 5
 ///
 /// Nothing is delivered any more, and no connection is reset, as in a network that is silent. Clients
 /// still reach the node. 'kraft heal' ends it.
@@ -32,13 +32,13 @@ pub struct CutArgs {
     dir: Dir,
 }
 
-/// Slow nodes down: everything arrives there later, from nodes and clients: kraft slow 4 200ms
+/// Add latency to all that nodes receive, from other nodes and from clients: kraft slow 4 200ms
 #[derive(Debug, clap::Args)]
 #[command(allow_missing_positional = true)]
 pub struct SlowArgs {
     #[command(flatten)]
     select: Select,
-    /// 200ms, 2s ...
+    /// The added latency, such as 200ms or 2s
     #[arg(required = true, value_parser = delay)]
     delay: u64,
     #[command(flatten)]
@@ -52,10 +52,12 @@ pub struct SlowArgs {
 /// register-schema for a SUBJECT, and fetch-schema for a SUBJECT or an ID, both also for '*'.
 #[derive(Debug, clap::Args)]
 pub struct AnswerArgs {
+    /// The type of request that fails, such as produce or offset-commit
     api: FaultyApi,
-    /// TOPIC, TOPIC/PARTITION, GROUP, SUBJECT or ID
+    /// What the requests are about: a TOPIC, TOPIC/PARTITION, GROUP, SUBJECT or schema ID
     of: String,
-    /// Kafka's name for it. For schemas 401, 403, 409, 429, 40403, 42201, 50001, 50002 or 50004
+    /// The name of Kafka's error code. For the schema registry it is 401, 403, 409, 429, 40403,
+    /// 42201, 50001, 50002 or 50004
     #[arg(value_parser = error_code)]
     error: ErrorCode,
     /// How many requests get this answer
@@ -70,13 +72,16 @@ pub struct AnswerArgs {
 
 /// Hold requests of clients at the brokers until 'kraft heal': kraft hold offset-commit billing
 ///
-/// Then they go on. One whose client has gone meanwhile is lost, so 'kill -9' hits an application
-/// exactly before a write or a commit. APIs: produce and share-acknowledge for a TOPIC[/PARTITION],
-/// offset-commit for a GROUP, end-txn for a TRANSACTIONAL-ID.
+/// After that the brokers execute them. A request whose client has gone meanwhile is dropped, so
+/// 'kill -9' hits an application exactly before a write or a commit. APIs: produce and
+/// share-acknowledge for a TOPIC[/PARTITION], offset-commit for a GROUP, end-txn for a
+/// TRANSACTIONAL-ID.
 #[derive(Debug, clap::Args)]
 pub struct HoldArgs {
+    /// The type of request to hold, such as produce or offset-commit
     api: HeldApi,
-    /// TOPIC, TOPIC/PARTITION, GROUP or TRANSACTIONAL-ID [default: all]
+    /// What the requests are about: a TOPIC, TOPIC/PARTITION, GROUP or TRANSACTIONAL-ID [default:
+    /// all]
     of: Option<String>,
     /// Execute the request first, and hold its response
     #[arg(long)]

@@ -27,7 +27,7 @@ enum FeaturesCommand {
     Describe,
     /// Raise features. After a new format level (kraft.format), older releases cannot run the cluster
     Upgrade {
-        /// By default kraft.format, to the newest level
+        /// The features with their new levels. By default kraft.format rises to the newest level
         #[arg(value_name = "FEATURE=LEVEL", value_parser = level)]
         levels: Vec<(String, i16)>,
         /// Only check whether it is possible

@@ -35,17 +35,19 @@ enum GroupsCommand {
     List,
     /// Show the offsets, lag and members of groups
     Describe {
-        /// [default: all]
+        /// The ids of the groups [default: all]
         groups: Vec<String>,
     },
     /// Delete groups without members, with their offsets
     #[command(alias = "rm")]
     Delete {
+        /// The ids of the groups
         #[arg(required = true)]
         groups: Vec<String>,
     },
     /// Change the committed offsets of a group without members
     ResetOffsets {
+        /// The group's id
         group: String,
         /// Only this topic, or some of its partitions: orders:0,1 or orders/0. Can be repeated [default: all topics
         /// that the group has read]

@@ -41,6 +41,7 @@ enum LogCommand {
     /// bytes}]}; index: {offset, position};
     /// time index: {timestamp_ms, offset}.
     Dump {
+        /// A .log, .index or .timeindex file in a partition's directory
         file: PathBuf,
         /// Include the records
         #[arg(long)]

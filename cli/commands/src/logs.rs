@@ -39,7 +39,7 @@ pub struct LogsArgs {
     /// The number of lines [default: 100, or all with --since]
     #[arg(long, short = 'n')]
     lines: Option<usize>,
-    /// Only the last 10s, 5m, 2h ...
+    /// Only the lines of this recent period, such as 10s, 5m or 2h
     #[arg(long, value_name = "TIME", value_parser = since)]
     since: Option<i64>,
 }

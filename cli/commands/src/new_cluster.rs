@@ -18,13 +18,13 @@ const LOADED: &str = "fixture-loaded";
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct NewClusterArgs {
-    /// Nodes of the metadata quorum
+    /// The number of controllers, which form the metadata quorum
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7))]
     controllers: Option<u8>,
-    /// Nodes that serve clients. 0: only a quorum
+    /// The number of brokers. With 0 the cluster has only controllers
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=100))]
     brokers: Option<u8>,
-    /// Use nodes that are both controller and broker
+    /// Use this number of nodes that are both controller and broker
     #[arg(
         long,
         value_name = "N",

@@ -36,13 +36,15 @@ enum PartitionsCommand {
     /// Show leaders, replicas, sizes and running moves
     #[command(alias = "ls")]
     List(ListArgs),
-    /// Give partitions other replicas, and wait until they are there: kraft partitions move orders/0 --to 5,6,7
+    /// Reassign partitions, and wait until their replicas have moved: kraft partitions move
+    /// orders/0 --to 5,6,7
     ///
     /// Ctrl-C cancels the moves that are running.
     Move {
+        /// The topics to move, or single partitions such as orders/0
         #[arg(required_unless_present = "file", requires = "to")]
         partitions: Vec<Selector>,
-        /// The brokers; the first one will lead
+        /// The ids of the new replicas' brokers, comma-separated. The first one will lead
         #[arg(long, value_name = "BROKERS", value_delimiter = ',')]
         to: Vec<i32>,
         /// The JSON of kafka-reassign-partitions, or - for standard input
@@ -53,7 +55,7 @@ enum PartitionsCommand {
     },
     /// Return moving partitions to their old replicas. After the last one, remove the throttles of moves
     Cancel(Chosen),
-    /// Make the first replica of partitions their leader
+    /// Elect the preferred leader of partitions, which is their first replica
     Elect {
         #[command(flatten)]
         chosen: Chosen,
@@ -65,22 +67,22 @@ enum PartitionsCommand {
 
 #[derive(Debug, clap::Args)]
 struct ListArgs {
-    /// [default: all, without internal topics]
+    /// Topics, or single partitions such as orders/0 [default: all, without internal topics]
     partitions: Vec<Selector>,
-    /// Include internal topics, as the next options do
+    /// Include internal topics, as --broker and --moving do
     #[arg(long)]
     internal: bool,
-    /// Only those with a replica on this broker
+    /// Only the partitions with a replica on this broker
     #[arg(long)]
     broker: Option<i32>,
-    /// Only those that are moving
+    /// Only the partitions that are being reassigned
     #[arg(long)]
     moving: bool,
 }
 
 #[derive(Debug, clap::Args)]
 struct Chosen {
-    /// [default: all]
+    /// Topics, or single partitions such as orders/0 [default: all]
     partitions: Vec<Selector>,
     /// Only show the partitions
     #[arg(long)]

@@ -41,9 +41,9 @@ pub struct QuorumArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum QuorumCommand {
-    /// Leader, epoch, high watermark, voters and observers
+    /// Show the leader, its epoch, the high watermark, the voters and the observers
     Status,
-    /// Every voter's and observer's log end and lag
+    /// Show the log end offset and the lag of every voter and observer
     Replicas,
     /// Make an observer of the quorum a voter
     ///

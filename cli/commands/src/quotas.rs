@@ -28,8 +28,8 @@ enum QuotasCommand {
     List(Clients),
     /// Set quotas. Each broker allows the whole rate
     Set {
-        /// producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate; for addresses
-        /// connection_creation_rate
+        /// The quotas to set: producer_byte_rate, consumer_byte_rate, request_percentage,
+        /// controller_mutation_rate; for addresses connection_creation_rate
         #[arg(required = true, value_name = "QUOTA=VALUE", value_parser = rate)]
         rates: Vec<(QuotaKind, Option<Rate>)>,
         #[command(flatten)]
@@ -37,7 +37,7 @@ enum QuotasCommand {
     },
     /// Remove quotas
     Remove {
-        /// By default all quotas of the user, client id or address
+        /// The quotas to remove. By default these are all quotas of the user, client id or address
         #[arg(value_name = "QUOTA", value_parser = QuotaKind::from_name)]
         kinds: Vec<QuotaKind>,
         #[command(flatten)]

@@ -19,6 +19,7 @@ use super::select::node;
 /// JSON, in one line: {id, roles, bootstrap: [HOST:PORT]}.
 #[derive(Debug, clap::Args)]
 pub struct AddArgs {
+    /// The role of the new node. A combined node is both broker and controller
     role: Role,
     /// The broker's rack [default: that with the fewest brokers, if they have racks]
     #[arg(long)]
@@ -47,6 +48,7 @@ enum Role {
 /// JSON, in one line: {id, done, bootstrap: [HOST:PORT]}.
 #[derive(Debug, clap::Args)]
 pub struct RemoveArgs {
+    /// The node's id, such as 4 or broker-4
     #[arg(value_parser = node)]
     node: i32,
     /// First move its replicas to other brokers

@@ -88,11 +88,12 @@ enum SchemasCommand {
     /// List the subjects with their latest versions
     #[command(alias = "ls")]
     List,
-    /// Print a schema. That of a file is printed as a registry stores it
+    /// Print a schema. A file is printed in the form in which a registry stores it
     Show {
+        /// A subject of the registry, or a schema file
         #[arg(value_name = "SUBJECT|FILE", required_unless_present = "id")]
         name: Option<String>,
-        /// [default: the latest]
+        /// The version of the subject [default: the latest]
         #[arg(long, value_name = "N")]
         version: Option<i32>,
         /// The schema with this id, as records have it
@@ -101,27 +102,30 @@ enum SchemasCommand {
     },
     /// Register a file (.avsc, .proto or .json), and the files that it imports
     Register {
-        /// Such as orders-value
+        /// The subject, such as orders-value
         subject: String,
+        /// The schema file
         file: PathBuf,
     },
     /// Delete a subject or one of its versions. Its records can still be decoded
     #[command(alias = "rm")]
     Delete {
+        /// The subject, such as orders-value
         subject: String,
-        /// [default: all]
+        /// The version to delete [default: all]
         #[arg(long, value_name = "N")]
         version: Option<i32>,
         /// Delete it for good, so that its records cannot be decoded
         #[arg(long)]
         permanent: bool,
     },
-    /// Tell whether a file may follow the earlier versions. The exit code is 3 if not
+    /// Check that a schema is compatible with the earlier versions. The exit code is 3 if not
     Check(CheckArgs),
 }
 
 #[derive(Debug, clap::Args)]
 struct CheckArgs {
+    /// The file with the new schema
     file: PathBuf,
     /// Its subject [default: orders-value for orders.avsc]
     #[arg(long)]
@@ -129,7 +133,8 @@ struct CheckArgs {
     /// Earlier versions in files, the oldest first. No registry is asked
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "subject")]
     against: Vec<PathBuf>,
-    /// BACKWARD, FORWARD or FULL, each also with _TRANSITIVE, or NONE [default: that of the subject, or BACKWARD]
+    /// The compatibility level: BACKWARD, FORWARD or FULL, each also with _TRANSITIVE, or NONE
+    /// [default: that of the subject, or BACKWARD]
     #[arg(long)]
     level: Option<Level>,
 }

@@ -18,7 +18,7 @@ const ELECTION: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "which", required = true, multiple = true)]
 pub(crate) struct Select {
-    /// Their ids, such as 4 or broker-4
+    /// The ids of the nodes, such as 4 or broker-4
     #[arg(group = "which", value_name = "NODE", value_parser = node)]
     nodes: Vec<i32>,
     /// The leader of a partition

@@ -47,6 +47,7 @@ enum StorageCommand {
     /// Only while every node of the cluster is down, and with the same epoch on each of them.
     /// docs/recovery.md, "The last epoch is reached", has the steps.
     SetEpoch {
+        /// The node's configuration: Kafka's server.properties, or TOML
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,
         /// The new epoch. It must be above all epochs in the metadata logs of the nodes
@@ -55,6 +56,7 @@ enum StorageCommand {
     },
     /// Show which cluster and node the directories belong to
     Info {
+        /// The node's configuration: Kafka's server.properties, or TOML
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,
     },

@@ -34,11 +34,12 @@ pub struct TopicsArgs {
 enum TopicsCommand {
     /// Create a topic
     Create {
+        /// The topic's name
         topic: String,
-        /// [default: the brokers' num.partitions]
+        /// The number of partitions [default: the brokers' num.partitions]
         #[arg(long, short)]
         partitions: Option<i32>,
-        /// [default: the brokers' default.replication.factor]
+        /// The number of replicas of each partition [default: the brokers' default.replication.factor]
         #[arg(long, short)]
         replication_factor: Option<i16>,
         /// A topic configuration, such as retention.ms=1d; may be repeated
@@ -60,7 +61,7 @@ enum TopicsCommand {
     },
     /// Show partitions, leaders, replicas, ISR and configuration that is not default
     Describe {
-        /// [default: all]
+        /// The names of the topics [default: all]
         topics: Vec<String>,
         /// Only partitions whose ISR is smaller than their replica set
         #[arg(long)]
@@ -71,10 +72,14 @@ enum TopicsCommand {
     /// Delete the oldest records: kraft topics trim orders --before @-7d
     Trim(TrimArgs),
     /// Compact a topic of a local cluster up to its end, now
-    Compact { topic: String },
+    Compact {
+        /// The topic's name
+        topic: String,
+    },
     /// Delete topics and all their records
     #[command(alias = "rm")]
     Delete {
+        /// The names of the topics
         #[arg(required = true)]
         topics: Vec<String>,
         /// Succeed if a topic does not exist
@@ -85,10 +90,12 @@ enum TopicsCommand {
 
 #[derive(Debug, clap::Args)]
 struct AlterArgs {
+    /// The topic's name
     topic: String,
     /// The new number of partitions. It can only increase
     #[arg(long, short, conflicts_with = "dry_run")]
     partitions: Option<i32>,
+    /// Set a topic configuration, such as retention.ms=1d; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = config_value, conflicts_with = "dry_run")]
     set: Vec<(String, String)>,
     /// Reset this key to its default

@@ -42,12 +42,13 @@ enum TransactionsCommand {
     },
     /// Show where a transaction begins in each partition, and how many records consumers cannot read
     Describe {
+        /// The transactional.id of each producer to show
         #[arg(required = true, value_name = "TRANSACTIONAL_ID")]
         ids: Vec<String>,
     },
     /// Find transactions that no coordinator will end
     FindHanging {
-        /// [default: all topics]
+        /// The topics or partitions to search [default: all topics]
         #[arg(value_name = "TOPIC[/PARTITION]")]
         places: Vec<Selector>,
         /// Only transactions without a write in this time. It must be longer than any producer's transaction.timeout.ms
@@ -56,6 +57,7 @@ enum TransactionsCommand {
     },
     /// End a hanging transaction in one partition, as 'find-hanging' shows it
     Abort {
+        /// The partition with the hanging transaction, such as orders/3
         #[arg(value_name = "TOPIC/PARTITION", value_parser = partition)]
         partition: (String, i32),
         /// The offset of its first record

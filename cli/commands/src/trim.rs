@@ -8,6 +8,7 @@ use kraft_client::Client;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TrimArgs {
+    /// The topic's name
     topic: String,
     /// The first record that stays: an offset, a time such as @-7d or @2026-12-24T01:55, or 'end' to delete all
     #[arg(long, value_name = "PLACE", value_parser = before)]

@@ -60,7 +60,7 @@ pub struct UpArgs {
     /// With --ephemeral: inject the faults of 'kraft run --chaos' until 'kraft heal --chaos'. Includes --report
     #[arg(long, requires = "ephemeral")]
     chaos: bool,
-    /// Chooses the order of the faults [default: a random one]
+    /// The seed for the order of the faults [default: a random one]
     #[arg(long, value_name = "N", requires = "chaos")]
     seed: Option<u64>,
     /// Do not restart nodes that end

@@ -28,23 +28,29 @@ pub struct UsersArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum UsersCommand {
+    /// List the users with their SCRAM mechanisms
     #[command(alias = "ls")]
     List,
     /// Add a user, or change the password. It comes from a file or from standard input
     #[command(alias = "passwd")]
     Add {
+        /// The user's name
         name: String,
         /// The file with the password in its first line
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
-        /// SCRAM-SHA-256 or SCRAM-SHA-512
+        /// The SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512
         #[arg(long, default_value = "SCRAM-SHA-512", value_parser = mechanism)]
         mechanism: ScramMechanism,
     },
     /// Make a certificate for a client of the local cluster, which 'kraft up --secure' has started
-    Certificate { name: String },
+    Certificate {
+        /// The user's name
+        name: String,
+    },
     /// Remove a user. Its connections are closed
     Remove {
+        /// The user's name
         name: String,
         /// Remove only the password for SCRAM-SHA-256 or SCRAM-SHA-512
         #[arg(long, value_parser = mechanism)]

@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// After a 'kraft kill' this waits until the node is back.
 #[derive(Debug, clap::Args)]
 pub struct WaitArgs {
-    /// [default: all topics]
+    /// The topics to wait for [default: all topics]
     topics: Vec<String>,
     /// Wait only for leaders
     #[arg(long)]

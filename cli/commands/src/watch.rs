@@ -28,10 +28,10 @@ pub struct WatchArgs {
     /// Only this client id
     #[arg(long, value_name = "ID")]
     client: Vec<String>,
-    /// Only what names this topic
+    /// Only the requests and responses about this topic
     #[arg(long, value_delimiter = ',')]
     topic: Vec<String>,
-    /// Only what names this group
+    /// Only the requests and responses about this group
     #[arg(long)]
     group: Vec<String>,
     /// Only this API, such as produce or JoinGroup

@@ -17,6 +17,7 @@ pub struct FormatArgs {
     /// The cluster's id, the same for all its nodes: any text, or one of 'kraft storage random-uuid'
     #[arg(long, short = 't', required_unless_present = "join", value_parser = cluster_name)]
     cluster_id: Option<String>,
+    /// The node's configuration: Kafka's server.properties, or TOML
     #[arg(long, short, value_name = "FILE")]
     pub config: PathBuf,
     /// Overrides one key of the configuration, as for 'kraft node'; may be repeated

@@ -23,38 +23,50 @@ const NOT_WITH_ROLES: [&str; 4] = ["list", "operation", "deny_principal", "deny_
 #[command(name = "kafka-acls")]
 #[group(id = "action", required = true, multiple = false)]
 pub(crate) struct Args {
+    /// List the ACLs of the given resources, or all ACLs
     #[arg(long, group = "action")]
     list: bool,
+    /// Add ACLs
     #[arg(long, group = "action")]
     add: bool,
+    /// Remove ACLs
     #[arg(long, group = "action")]
     remove: bool,
-    /// '*' means all topics
+    /// A topic as the resource, or * for all topics
     #[arg(long)]
     topic: Vec<String>,
+    /// A consumer group as the resource, or * for all groups
     #[arg(long)]
     group: Vec<String>,
     /// The cluster as a whole
     #[arg(long)]
     cluster: bool,
+    /// A transactional id as the resource, or * for all of them
     #[arg(long, value_name = "ID")]
     transactional_id: Vec<String>,
+    /// A delegation token as the resource, or * for all of them
     #[arg(long, value_name = "ID")]
     delegation_token: Vec<String>,
+    /// A user as the resource, for operations on delegation tokens
     #[arg(long, value_name = "User:NAME")]
     user_principal: Vec<String>,
-    /// literal or prefixed. To list or remove also any, or match for all that apply to the name
+    /// How names match: literal or prefixed. To list or remove also any, or match for all that
+    /// apply to the name
     #[arg(long, value_name = "TYPE", default_value = "literal", value_parser = pattern_type)]
     resource_pattern_type: PatternFilter,
-    /// Read, Write, DescribeConfigs ... [default: All]
+    /// An operation, such as Read, Write or DescribeConfigs [default: All]
     #[arg(long, value_parser = operation)]
     operation: Vec<Operation>,
+    /// The principal that is allowed the operations
     #[arg(long, value_name = "User:NAME", conflicts_with = "list")]
     allow_principal: Vec<String>,
+    /// The principal that is denied the operations
     #[arg(long, value_name = "User:NAME", conflicts_with = "list")]
     deny_principal: Vec<String>,
+    /// Limit --allow-principal to this address
     #[arg(long, value_name = "IP", conflicts_with = "list")]
     allow_host: Vec<String>,
+    /// Limit --deny-principal to this address
     #[arg(long, value_name = "IP", conflicts_with = "list")]
     deny_host: Vec<String>,
     /// With --list: only the ACLs of this principal

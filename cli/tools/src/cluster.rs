@@ -30,11 +30,13 @@ enum Command {
     ClusterId,
     /// Remove a broker from the metadata
     Unregister {
+        /// The broker's id
         #[arg(long, short)]
         id: i32,
     },
     /// List the brokers
     ListEndpoints {
+        /// Also list fenced brokers
         #[arg(long)]
         include_fenced_brokers: bool,
     },

@@ -20,15 +20,19 @@ const EXAMPLE: &str = r#"{"partitions":[{"topic":"orders","partition":0}]}"#;
 #[derive(Debug, clap::Parser)]
 #[command(name = "kafka-leader-election", group = clap::ArgGroup::new("which").required(true))]
 pub(crate) struct Args {
+    /// Elect the preferred replica, or any live replica of a partition without a leader
     #[arg(long, ignore_case = true, value_parser = ["preferred", "unclean"])]
     election_type: String,
+    /// The topic of --partition
     #[arg(long, group = "which", requires = "partition")]
     topic: Option<String>,
+    /// Elect the leader of this partition of --topic
     #[arg(long, conflicts_with_all = ["all_topic_partitions", "path_to_json_file"])]
     partition: Option<i32>,
+    /// Elect the leaders of all partitions that need it
     #[arg(long, group = "which")]
     all_topic_partitions: bool,
-    #[arg(long, group = "which", value_name = "FILE", help = EXAMPLE)]
+    #[arg(long, group = "which", value_name = "FILE", help = format!("The partitions to elect: {EXAMPLE}"))]
     path_to_json_file: Option<PathBuf>,
     #[command(flatten)]
     cluster: Cluster,

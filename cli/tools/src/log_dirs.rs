@@ -15,12 +15,13 @@ use super::java::{self, joined};
 #[command(name = "kafka-log-dirs")]
 #[command(mut_arg("bootstrap_server", |option| option.alias(None)))]
 pub(crate) struct Args {
+    /// Show the log directories of brokers, with the size of each replica
     #[arg(long, required = true)]
     describe: bool,
-    /// 4,5 [default: all]
+    /// Only these brokers, such as 4,5 [default: all]
     #[arg(long, value_delimiter = ',')]
     broker_list: Vec<i32>,
-    /// orders,payments [default: all]
+    /// Only these topics, such as orders,payments [default: all]
     #[arg(long, value_delimiter = ',')]
     topic_list: Vec<String>,
     #[command(flatten)]

@@ -29,15 +29,17 @@ pub(crate) struct Args {
     /// A name or a regular expression [default: all topics]
     #[arg(long)]
     topic: Option<String>,
-    /// 0,1,2 [default: all]
+    /// Only these partitions, such as 0,1,2 [default: all]
     #[arg(long)]
     partitions: Option<String>,
     /// Patterns with a partition or a range, which excludes its end: orders:0,pay.*:1-3,:5-
     #[arg(long, conflicts_with_all = ["topic", "partitions"])]
     topic_partitions: Option<String>,
-    /// latest or -1, earliest or -2, max-timestamp or -3, or milliseconds since 1970
+    /// The offset to show: latest or -1, earliest or -2, max-timestamp or -3, or milliseconds since
+    /// 1970
     #[arg(long, default_value = "latest", value_parser = timestamp)]
     time: i64,
+    /// Leave out internal topics, such as __consumer_offsets
     #[arg(long)]
     exclude_internal_topics: bool,
     /// Options of Kafka 2, which had no effect there

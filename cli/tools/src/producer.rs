@@ -25,10 +25,11 @@ const PAUSE: Duration = Duration::from_millis(50);
 #[derive(Debug, clap::Parser)]
 #[command(name = "kafka-console-producer")]
 pub(crate) struct Args {
+    /// The topic to write to
     #[arg(long)]
     topic: String,
-    /// parse.key, key.separator, parse.headers, headers.delimiter, headers.separator,
-    /// headers.key.separator, null.marker, ignore.error
+    /// A property for parsing the input: parse.key, key.separator, parse.headers,
+    /// headers.delimiter, headers.separator, headers.key.separator, null.marker, ignore.error
     #[arg(long, alias = "property", value_name = "KEY=VALUE")]
     reader_property: Vec<String>,
     /// A file with these properties
@@ -39,13 +40,16 @@ pub(crate) struct Args {
     /// Overrides --command-config: acks, linger.ms, security.protocol ...
     #[arg(long, alias = "producer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
+    /// Compress with none, gzip, snappy, lz4 or zstd. Without a value it is gzip
     #[arg(long, value_name = "CODEC", num_args = 0..=1, default_missing_value = "gzip")]
     compression_codec: Option<String>,
+    /// The producer's acks: 0, 1, or -1 for all in-sync replicas
     #[arg(long, value_name = "ACKS")]
     request_required_acks: Option<String>,
     /// Wait for each record's acknowledgement, and exit with 1 at any error
     #[arg(long)]
     sync: bool,
+    /// The producer's batch.size
     #[arg(long, alias = "max-partition-memory-bytes", value_name = "BYTES")]
     batch_size: Option<usize>,
     /// How long a batch waits for more records

@@ -33,26 +33,33 @@ pub(crate) struct Args {
     /// Show whether the moves are complete, and then remove their throttles
     #[arg(long, group = "action", requires = "reassignment_json_file")]
     verify: bool,
+    /// Cancel the running reassignments that are in the file
     #[arg(long, group = "action", requires = "reassignment_json_file")]
     cancel: bool,
+    /// List the running reassignments
     #[arg(long, group = "action")]
     list: bool,
+    /// The partitions with their new replicas, as --generate prints them
     #[arg(long, value_name = "FILE", conflicts_with_all = ["generate", "list"])]
     reassignment_json_file: Option<PathBuf>,
-    #[arg(long, value_name = "FILE", help = TOPICS_EXAMPLE, conflicts_with_all = ["reassignment_json_file", "list"])]
+    #[arg(long, value_name = "FILE", help = format!("The topics for --generate: {TOPICS_EXAMPLE}"), conflicts_with_all = ["reassignment_json_file", "list"])]
     topics_to_move_json_file: Option<PathBuf>,
+    /// With --generate: the ids of the brokers that get the replicas, comma-separated
     #[arg(long, value_delimiter = ',')]
     broker_list: Vec<i32>,
+    /// With --generate: ignore the racks of the brokers
     #[arg(long)]
     disable_rack_aware: bool,
-    /// Bytes a second for each broker
+    /// The replication throttle of each broker, in bytes per second
     #[arg(long, default_value_t = -1)]
     throttle: i64,
     /// Execute although other moves are running
     #[arg(long)]
     additional: bool,
+    /// With --verify or --cancel: do not remove the throttles
     #[arg(long)]
     preserve_throttles: bool,
+    /// With --execute: refuse a change of a partition's replication factor
     #[arg(long)]
     disallow_replication_factor_change: bool,
     #[arg(long, hide = true)]

@@ -41,6 +41,7 @@ enum Command {
     },
     /// Show which cluster and node the log directories belong to
     Info {
+        /// The node's server.properties
         #[arg(long, short, value_name = "FILE")]
         config: PathBuf,
     },

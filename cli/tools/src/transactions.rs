@@ -31,18 +31,22 @@ enum Command {
         /// Only those that have been open for more milliseconds
         #[arg(long, value_name = "MS", default_value_t = -1, allow_negative_numbers = true)]
         duration_filter: i64,
+        /// Only the transactional ids that match this regular expression
         #[arg(long, value_name = "REGEX")]
         transactional_id_pattern: Option<String>,
     },
     /// Describe the state of a transactional id
     Describe {
+        /// The producer's transactional.id
         #[arg(long)]
         transactional_id: String,
     },
     /// Describe the producers of a partition
     DescribeProducers {
+        /// The topic's name
         #[arg(long)]
         topic: String,
+        /// The partition's number
         #[arg(long)]
         partition: i32,
         /// The replica to ask [default: the leader]
@@ -58,23 +62,29 @@ enum Command {
         /// In minutes
         #[arg(long, default_value_t = 15)]
         max_transaction_timeout: u32,
+        /// Search only this topic
         #[arg(long, group = "scope")]
         topic: Option<String>,
+        /// Search only this partition of --topic
         #[arg(long, requires = "topic")]
         partition: Option<i32>,
     },
     /// Abort a hanging transaction
     Abort {
+        /// The topic's name
         #[arg(long)]
         topic: String,
+        /// The partition's number
         #[arg(long)]
         partition: i32,
+        /// The offset of the transaction's first record
         #[arg(long)]
         start_offset: i64,
     },
     /// Abort the transaction of a transactional id, and fence its producer
     #[command(name = "forceTerminateTransaction")]
     ForceTerminate {
+        /// The producer's transactional.id
         #[arg(long = "transactionalId")]
         transactional_id: String,
     },

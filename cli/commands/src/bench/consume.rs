@@ -16,6 +16,7 @@ use crate::progress::Progress;
 /// keys and values. Every record is decompressed, checked and decoded.
 #[derive(Debug, clap::Args)]
 pub(super) struct ConsumeArgs {
+    /// The topic to read
     topic: String,
     /// Exit after this number of records
     #[arg(long, value_name = "N")]

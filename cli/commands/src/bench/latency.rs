@@ -24,21 +24,24 @@ use crate::progress::Progress;
 /// was sent (a rate beyond what the cluster takes shows there first).
 #[derive(Debug, clap::Args)]
 pub(super) struct LatencyArgs {
+    /// The topic to write to. It is created if it does not exist
     topic: String,
-    /// Records a second
+    /// The number of records per second
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
+    /// The duration of the measurement in seconds
     #[arg(long, default_value_t = 10)]
     seconds: u64,
-    /// The first seconds are not counted
+    /// The seconds at the start that are not measured
     #[arg(long, default_value_t = 1)]
     warmup: u64,
-    /// Bytes of each value
+    /// The size of each value in bytes
     #[arg(long, default_value_t = 100)]
     size: usize,
     /// The topic's partitions, if it must be created
     #[arg(long)]
     partitions: Option<i32>,
+    /// The topic's replication factor, if it must be created
     #[arg(long)]
     replication_factor: Option<i16>,
     #[command(flatten)]

@@ -23,15 +23,18 @@ const STRIDE: u64 = 256;
 /// producer's buffer included; bytes are those of the values.
 #[derive(Debug, clap::Args)]
 pub(super) struct ProduceArgs {
+    /// The topic to write to. It is created if it does not exist
     topic: String,
+    /// The number of records to write
     #[arg(long, default_value_t = 1_000_000)]
     records: u64,
-    /// Bytes of each value
+    /// The size of each value in bytes
     #[arg(long, default_value_t = 100)]
     size: usize,
     /// The topic's partitions, if it must be created
     #[arg(long)]
     partitions: Option<i32>,
+    /// The topic's replication factor, if it must be created
     #[arg(long)]
     replication_factor: Option<i16>,
     #[command(flatten)]

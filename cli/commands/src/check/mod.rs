@@ -33,7 +33,7 @@ pub struct CheckArgs {
     /// List the models and the mutations with their bounds
     #[arg(long)]
     list: bool,
-    /// The models to check: quick takes a few minutes on two cores, full half an hour, deep
+    /// The models to check: quick takes about six minutes on two cores, full up to an hour, deep
     /// many hours
     #[arg(long, value_enum, default_value_t = TierArg::Quick)]
     tier: TierArg,

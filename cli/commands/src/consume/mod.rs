@@ -44,7 +44,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// value_schema_id, and value_decoded or value_error; likewise for the key.
 #[derive(Debug, clap::Args)]
 pub struct ConsumeArgs {
-    /// Their names
+    /// The names of the topics
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
     /// Begin with the first record of the log

@@ -47,7 +47,7 @@ pub struct CrashTestArgs {
     /// differ between undisturbed runs are found without it. May be repeated
     #[arg(long, value_name = "FIELD")]
     pub(super) ignore: Vec<String>,
-    /// With exactly-once, a repeated result is a mistake, too
+    /// The delivery guarantee to check. With exactly-once, a duplicate result is a mistake, too
     #[arg(long, value_name = "PROMISE", default_value = "at-least-once", value_parser = ["at-least-once", "exactly-once"])]
     promise: String,
     /// The results of one key must keep the order of their input
@@ -74,13 +74,15 @@ pub struct CrashTestArgs {
     /// Begin no further scenario after one has failed
     #[arg(long)]
     pub(super) fail_fast: bool,
-    /// Scenarios at once [default: up to three for each core, and at most 8]
+    /// The number of scenarios that run at a time [default: up to three for each core, and at most
+    /// 8]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
     pub(super) jobs: Option<u8>,
-    /// An application that makes no progress for so long stands. It may take twice as long to start
+    /// The time without progress after which the application counts as stuck. It may take twice as
+    /// long to start
     #[arg(long, value_name = "TIME", default_value = "40s", value_parser = patience)]
     pub(super) patience: Duration,
-    /// Chooses the order of the faults in cluster-faults [default: a random one]
+    /// The seed for the order of the faults in cluster-faults [default: a random one]
     #[arg(long, value_name = "N")]
     pub(super) seed: Option<u64>,
     /// Warnings and the findings of the report break the promise, too
@@ -105,6 +107,7 @@ pub struct CrashTestArgs {
     pub(super) output: OutputArgs,
     #[command(flatten, next_help_heading = "The clusters")]
     pub(super) new: NewClusterArgs,
+    /// The application under test, and its arguments
     #[arg(
         last = true,
         required_unless_present = "list",

@@ -17,7 +17,7 @@ pub(super) struct SchemaArgs {
     /// as TOPIC-value. The registry is that of --schema-registry, of SCHEMA_REGISTRY_URL, or the local cluster's
     #[arg(long, value_name = "FILE|SUBJECT")]
     schema: Option<String>,
-    /// The same for keys, with TOPIC-key
+    /// As --schema, but for the keys. A file is registered as TOPIC-key
     #[arg(long, value_name = "FILE|SUBJECT")]
     key_schema: Option<String>,
     /// The values' message in a Protobuf schema [default: the first]
@@ -26,7 +26,7 @@ pub(super) struct SchemaArgs {
     /// Read no input, but write so many random records that fit the schemas
     #[arg(long, value_name = "N", requires = "schema", conflicts_with_all = ["file", "json", "csv", "key_separator", "key", "header"])]
     pub generate: Option<usize>,
-    /// Chooses these records [default: a random one]
+    /// The seed of the records of --generate [default: a random one]
     #[arg(long, value_name = "N", requires = "generate")]
     seed: Option<u64>,
     #[command(flatten)]

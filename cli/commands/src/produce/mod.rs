@@ -54,6 +54,7 @@ pub struct ProducerArgs {
     /// Replicas that must acknowledge a batch: 0 none, 1 the leader, all the whole ISR
     #[arg(long, value_enum, default_value = "all")]
     acks: AcksArg,
+    /// The compression codec of the batches
     #[arg(long, short = 'z', default_value = "none", value_parser = codec())]
     compression: Codec,
     /// Send all records to this partition

@@ -38,7 +38,8 @@ pub(crate) struct VerdictArgs {
     /// End with exit code 3 if the report has a finding, other than a note
     #[arg(long)]
     strict: bool,
-    /// Make findings of this kind notes, such as no-idempotence; may be repeated
+    /// Treat findings of this kind, such as no-idempotence, as notes, which --strict accepts; may
+    /// be repeated
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind(), hide_possible_values = true)]
     allow: Vec<Kind>,
     /// Write the report as JSON

@@ -62,10 +62,11 @@ pub struct RunArgs {
     /// If the run fails, save its topics and groups as a fixture
     #[arg(long, value_name = "FILE")]
     save_on_failure: Option<PathBuf>,
-    /// Inject faults that Kafka's guarantees allow, where the command works. Includes --report
+    /// Inject faults that Kafka's guarantees allow, in the partitions and groups that the command
+    /// uses. Includes --report
     #[arg(long)]
     chaos: bool,
-    /// Chooses the order of the faults [default: a random one]
+    /// The seed for the order of the faults [default: a random one]
     #[arg(long, value_name = "N", requires = "chaos")]
     seed: Option<u64>,
     /// End with exit code 1 if no client has produced or fetched. Includes --report

@@ -39,7 +39,7 @@ pub struct SimArgs {
     /// need not be found]
     #[arg(long, value_name = "N", conflicts_with = "seed")]
     seeds: Option<u64>,
-    /// Only this cluster
+    /// Run only the cluster with this seed
     #[arg(long, value_name = "S")]
     seed: Option<u64>,
     /// The first seed

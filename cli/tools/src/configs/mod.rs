@@ -24,13 +24,16 @@ use super::words::parse_with_places;
 #[command(name = "kafka-configs")]
 #[group(id = "action", required = true, multiple = false)]
 struct Args {
+    /// Show the configuration of entities
     #[arg(long, group = "action")]
     describe: bool,
+    /// Change the configuration of an entity
     #[arg(long, group = "action")]
     alter: bool,
-    /// Both users and clients mean the clients of a user
+    /// The type of the entity. Together, users and clients mean the clients of a user
     #[arg(long, value_name = "TYPE")]
     entity_type: Vec<Kind>,
+    /// The name or id of the entity, one for each --entity-type
     #[arg(long, value_name = "NAME")]
     entity_name: Vec<String>,
     /// Instead of a name: all brokers, users, clients or ips
@@ -38,12 +41,13 @@ struct Args {
     entity_default: Vec<String>,
     #[command(flatten)]
     short: ShortForms,
-    /// KEY=VALUE,KEY=[VALUE,VALUE]
+    /// The keys to set: KEY=VALUE,KEY=[VALUE,VALUE]
     #[arg(long, conflicts_with = "describe")]
     add_config: Option<String>,
     /// A file of properties to add
     #[arg(long, value_name = "FILE", conflicts_with = "add_config")]
     add_config_file: Option<PathBuf>,
+    /// The keys to reset to their defaults, comma-separated
     #[arg(long, value_name = "KEY", value_delimiter = ',', conflicts_with = "describe")]
     delete_config: Vec<String>,
     /// Include the keys that the entity has not set itself
@@ -57,28 +61,40 @@ struct Args {
 #[derive(Debug, clap::Args)]
 #[group(conflicts_with_all = ["entity_type", "entity_name", "entity_default"])]
 struct ShortForms {
+    /// The entity is this topic
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
+    /// The entity is this client id
     #[arg(long, value_name = "ID")]
     client: Option<String>,
+    /// The entity is this user
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
+    /// The entity is this broker
     #[arg(long, value_name = "ID")]
     broker: Option<String>,
+    /// The entity is the log levels of this broker
     #[arg(long, value_name = "ID")]
     broker_logger: Option<String>,
+    /// The entity is this IP address
     #[arg(long)]
     ip: Option<String>,
+    /// The entity is this subscription to client metrics
     #[arg(long, value_name = "NAME")]
     client_metrics: Option<String>,
+    /// The entity is this group
     #[arg(long, value_name = "ID")]
     group: Option<String>,
+    /// The entity is the default of all client ids
     #[arg(long)]
     client_defaults: bool,
+    /// The entity is the default of all users
     #[arg(long)]
     user_defaults: bool,
+    /// The entity is the default of all brokers
     #[arg(long)]
     broker_defaults: bool,
+    /// The entity is the default of all IP addresses
     #[arg(long)]
     ip_defaults: bool,
 }

@@ -28,44 +28,52 @@ use super::properties::Properties;
 #[command(name = "kafka-console-consumer")]
 #[group(id = "topics", required = true, multiple = false)]
 pub(crate) struct Args {
+    /// The topic to read
     #[arg(long, group = "topics")]
     topic: Option<String>,
     /// The topics whose names match
     #[arg(long, alias = "whitelist", group = "topics", value_name = "REGEX")]
     include: Option<String>,
+    /// Begin with the oldest record, unless the group has committed an offset
     #[arg(long, conflicts_with = "offset")]
     from_beginning: bool,
+    /// Exit after this number of records
     #[arg(long)]
     max_messages: Option<i64>,
     /// End if no record arrives for so long
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<i64>,
+    /// Consume as a member of this group
     #[arg(long)]
     group: Option<String>,
+    /// Read only this partition
     #[arg(long, conflicts_with = "include")]
     partition: Option<i32>,
-    /// earliest, latest or an offset
+    /// Where to begin in --partition: earliest, latest or an offset
     #[arg(long, requires = "partition", value_parser = start)]
     offset: Option<Start>,
-    /// read_committed or read_uncommitted
+    /// The consumer's isolation.level: read_committed or read_uncommitted
     #[arg(long)]
     isolation_level: Option<String>,
     /// Overrides --command-config: group.id, auto.offset.reset, security.protocol ...
     #[arg(long, alias = "consumer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
-    /// One of Kafka's classes, such as org.apache.kafka.tools.consumer.OffsetsMessageFormatter
+    /// The formatter of the records, such as
+    /// org.apache.kafka.tools.consumer.OffsetsMessageFormatter
     #[arg(long, value_name = "CLASS", default_value = "DefaultMessageFormatter")]
     formatter: String,
-    /// print.key, print.value, print.timestamp, print.partition, print.offset, print.headers,
-    /// key.separator, line.separator, headers.separator, null.literal, value.deserializer ...
+    /// A property of the formatter: print.key, print.value, print.timestamp, print.partition,
+    /// print.offset, print.headers, key.separator, line.separator, headers.separator, null.literal,
+    /// value.deserializer ...
     #[arg(long, alias = "property", value_name = "KEY=VALUE")]
     formatter_property: Vec<String>,
     /// A file with these properties
     #[arg(long, value_name = "FILE")]
     formatter_config: Option<PathBuf>,
-    /// One of Kafka's classes, such as org.apache.kafka.common.serialization.LongDeserializer
+    /// The deserializer of the keys, such as org.apache.kafka.common.serialization.LongDeserializer
     #[arg(long, value_name = "CLASS")]
     key_deserializer: Option<String>,
+    /// The deserializer of the values, with the same classes as --key-deserializer
     #[arg(long, value_name = "CLASS")]
     value_deserializer: Option<String>,
     /// Go on after a record that cannot be formatted

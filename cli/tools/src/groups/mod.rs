@@ -33,21 +33,28 @@ const TYPES: [&str; 2] = ["Classic", "Consumer"];
 #[command(name = "kafka-consumer-groups")]
 #[group(id = "action", required = true, multiple = false)]
 pub(crate) struct Args {
+    /// List the consumer groups
     #[arg(long, group = "action", conflicts_with_all = ["group", "topic"])]
     list: bool,
+    /// Show the offsets and the lag of groups
     #[arg(long, group = "action", requires = "groups", conflicts_with = "topic")]
     describe: bool,
+    /// Delete groups without members, with their offsets
     #[arg(long, group = "action", requires = "groups", conflicts_with = "topic")]
     delete: bool,
+    /// Change the committed offsets of groups without members
     #[arg(long, group = "action", requires = "groups")]
     reset_offsets: bool,
+    /// Delete the offsets of --group for --topic
     #[arg(long, group = "action", requires_all = ["group", "topic"])]
     delete_offsets: bool,
     /// Say whether consumers can subscribe by this expression
     #[arg(long, group = "action", value_name = "REGEX")]
     validate_regex: Option<String>,
+    /// The group's id; may be repeated
     #[arg(long, group = "groups")]
     group: Vec<String>,
+    /// Select all consumer groups
     #[arg(long, group = "groups")]
     all_groups: bool,
     /// A topic, or some of its partitions: orders:0,1

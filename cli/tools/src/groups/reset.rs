@@ -22,20 +22,25 @@ pub(super) struct Reset {
     /// The partitions for which the group has offsets
     #[arg(long)]
     all_topics: bool,
+    /// Reset to the start of each log
     #[arg(long, group = "to")]
     to_earliest: bool,
+    /// Reset to the end of each log
     #[arg(long, group = "to")]
     to_latest: bool,
+    /// Reset to the offsets that are committed now
     #[arg(long, group = "to")]
     to_current: bool,
+    /// Reset to this offset, or the nearest one in the log
     #[arg(long, group = "to")]
     to_offset: Option<i64>,
+    /// Add this number to the committed offsets. It can be negative
     #[arg(long, group = "to")]
     shift_by: Option<i64>,
-    /// 2026-12-24T01:55:00.000, in UTC unless +01:00 or the like follows
+    /// Reset to a time, such as 2026-12-24T01:55:00.000, in UTC unless +01:00 or the like follows
     #[arg(long, group = "to", value_parser = datetime_ms)]
     to_datetime: Option<i64>,
-    /// So long ago: P1DT2H3M4S
+    /// Reset to a time so long ago, such as P1DT2H3M4S
     #[arg(long, group = "to", value_parser = duration_ms)]
     by_duration: Option<i64>,
     /// The offsets that --export has printed
@@ -44,6 +49,7 @@ pub(super) struct Reset {
     /// Reset the offsets. Without it they are only shown
     #[arg(long)]
     execute: bool,
+    /// Only show the new offsets
     #[arg(long, conflicts_with = "execute")]
     dry_run: bool,
     /// Print the offsets as CSV

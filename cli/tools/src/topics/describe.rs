@@ -16,16 +16,22 @@ const OTHER_ACTIONS: [&str; 4] = ["list", "create", "delete", "alter"];
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Selection {
+    /// Describe only partitions with a replica outside the ISR
     #[arg(long, conflicts_with_all = OTHER_ACTIONS)]
     under_replicated_partitions: bool,
+    /// Describe only partitions without a leader
     #[arg(long, conflicts_with_all = OTHER_ACTIONS)]
     unavailable_partitions: bool,
+    /// Describe only partitions whose ISR is smaller than min.insync.replicas
     #[arg(long, conflicts_with_all = OTHER_ACTIONS)]
     under_min_isr_partitions: bool,
+    /// Describe only partitions whose ISR has exactly min.insync.replicas members
     #[arg(long, conflicts_with_all = OTHER_ACTIONS)]
     at_min_isr_partitions: bool,
+    /// Describe only topics with a configuration that is not the default
     #[arg(long, conflicts_with_all = OTHER_ACTIONS)]
     topics_with_overrides: bool,
+    /// The most partitions to request at a time
     #[arg(long, value_name = "COUNT", default_value_t = 2000)]
     partition_size_limit_per_response: i32,
 }

@@ -18,12 +18,16 @@ use super::pattern::{all_topics, topic_pattern};
 #[command(name = "kafka-topics")]
 #[group(id = "action", required = true, multiple = false)]
 pub(crate) struct Args {
+    /// List the names of topics
     #[arg(long, group = "action")]
     list: bool,
+    /// Create a topic
     #[arg(long, group = "action", requires = "topic")]
     create: bool,
+    /// Show the partitions, leaders, replicas and ISR of topics
     #[arg(long, group = "action")]
     describe: bool,
+    /// Delete topics and all their records
     #[arg(long, group = "action", requires = "topic")]
     delete: bool,
     /// Add partitions. kafka-configs alters the configuration
@@ -32,24 +36,30 @@ pub(crate) struct Args {
     /// A name. Except with --create, also a regular expression or a list with commas
     #[arg(long)]
     topic: Option<String>,
-    /// With --describe, instead of --topic
+    /// With --describe: the topic's id, instead of --topic
     #[arg(long, value_name = "ID")]
     topic_id: Option<ClusterId>,
+    /// The number of partitions, for --create or --alter
     #[arg(long, conflicts_with_all = ["list", "describe", "delete"])]
     partitions: Option<i32>,
+    /// The number of replicas of each partition, for --create
     #[arg(long, conflicts_with_all = ["list", "describe", "delete", "alter"])]
     replication_factor: Option<i32>,
     /// The brokers of each partition: 1:2,2:3
     #[arg(long, conflicts_with_all = ["list", "describe", "delete", "replication_factor"])]
     replica_assignment: Option<String>,
+    /// A topic configuration, for --create; may be repeated
     #[arg(long, value_name = "KEY=VALUE", conflicts_with_all = ["list", "describe", "delete"])]
     config: Vec<String>,
     #[arg(long, hide = true)]
     delete_config: Vec<String>,
+    /// With --create: succeed if the topic already exists
     #[arg(long, conflicts_with_all = ["list", "describe", "delete", "alter"])]
     if_not_exists: bool,
+    /// Succeed if the topic does not exist
     #[arg(long, conflicts_with_all = ["list", "create"])]
     if_exists: bool,
+    /// Leave out internal topics, such as __consumer_offsets
     #[arg(long, conflicts_with_all = ["create", "delete", "alter"])]
     exclude_internal: bool,
     /// It has no effect: no tool asks before it changes topics
