@@ -9,6 +9,8 @@ mod builds;
 mod circles;
 #[path = "tidy/documents.rs"]
 mod documents;
+#[path = "tidy/keys.rs"]
+mod keys;
 #[path = "tidy/layers.rs"]
 mod layers;
 #[path = "tidy/local.rs"]
