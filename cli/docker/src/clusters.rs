@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::container::{Container, free_port, new_id};
+use crate::node::settle_in;
 use crate::ports::Task;
 
 pub(crate) const SOCKET: &str = "nodes.sock";
@@ -61,10 +62,13 @@ pub(crate) struct Welcome {
     ports: Option<(u16, u16)>,
 }
 
-/// The node's side. It does nothing outside of a stand-in, or if no option of `kraft run` needs it. The node keeps the connection.
+/// The node's side, which does nothing outside of a stand-in. If an option of `kraft run` needs a connection, the node keeps it.
 pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
-    let own = StandIn::of_this_process().filter(|it| it.0.with_file_name(SOCKET).exists());
-    let Some(StandIn(container)) = own else { return Ok(None) };
+    let Some(own @ StandIn(container)) = StandIn::of_this_process() else { return Ok(None) };
+    settle_in(own, config).doing(|| "cannot use the container's directory".to_owned())?;
+    if !container.with_file_name(SOCKET).exists() {
+        return Ok(None);
+    }
     let hosts = config
         .voters
         .iter()

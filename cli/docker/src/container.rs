@@ -4,29 +4,28 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
+use std::net::{Ipv4Addr, TcpListener};
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kraft_admin::moment::now_ms;
-use kraft_local::cluster::Ports;
+use kraft_local::cluster::{Ports, ProcessId, Stat};
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Pid, Signal, kill_process_group};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::files;
+use crate::health::{self, Health};
 use crate::http::{entries, text, texts};
 use crate::image::{Image, START};
 use crate::ports::{self, Dial, Stream, Task};
 use crate::process::{self, Output, ended};
-
-/// Until the first health check passes. The intervals that tests name are made for a JVM's start.
-const FIRST_CHECKS: Duration = Duration::from_millis(100);
+use crate::{files, node};
 
 /// What starts the processes of containers.
 pub(crate) struct Program {
@@ -51,7 +50,7 @@ pub(crate) struct Container {
     pub networks: RefCell<BTreeMap<String, Vec<String>>>,
     pub output: watch::Sender<Output>,
     pub is_paused: Cell<bool>,
-    pub health: Cell<Option<&'static str>>,
+    pub health: RefCell<Option<Health>>,
     /// Clients wait until its sender is dropped, while the cluster gets its topics.
     pub gate: RefCell<watch::Receiver<()>>,
     image: Image,
@@ -85,7 +84,7 @@ impl Container {
         for (source, target) in mounts(&request["HostConfig"]) {
             files::mount(&dir, source, target)?;
         }
-        let wanted = wanted_ports(image, &request).into_iter().filter(|_| !has_host_network);
+        let wanted = wanted_ports(image, &request)?.into_iter().filter(|_| !has_host_network);
         let ports =
             wanted.map(|(inner, fixed)| Ok((inner, fixed.map_or_else(|| free_port(free), Ok)?)));
         Ok(Container {
@@ -99,7 +98,7 @@ impl Container {
             networks: RefCell::default(),
             output: watch::Sender::default(),
             is_paused: Cell::new(false),
-            health: Cell::new(None),
+            health: RefCell::default(),
             gate: RefCell::new(watch::channel(()).1),
             image,
             program: Rc::clone(program),
@@ -141,16 +140,13 @@ impl Container {
         for &(inner, outer) in &self.ports {
             tasks.extend(self.publish(outer, &self.dial(inner, true))?);
         }
+        // In another network, containers may need the addresses that the node's settings name.
+        let is_alone = self.networks.borrow().keys().all(|it| it == "bridge");
+        node::offer_ports(&self.dir, if is_alone { &self.ports } else { &[] })?;
         let mut shell = self.shell(&self.command(), &Value::Null);
         shell.process_group(0).stdin(self.program.lifeline.try_clone()?);
         self.group.set(Some(process::spawn(shell, &self.output, true)?));
-        let check = match texts(&self.request["Healthcheck"]["Test"])[..] {
-            ["CMD", ref words @ ..] => Some(json!({ "Cmd": words })),
-            ["CMD-SHELL", ref words @ ..] => Some(json!({ "Cmd": ["sh", "-c", words.join(" ")] })),
-            _ => None,
-        };
-        self.health.set(check.as_ref().map(|_| "starting"));
-        tasks.extend(check.map(|check| Task::spawn(Rc::clone(self).check_health(check))));
+        tasks.extend(health::start(self));
         self.tasks.replace(tasks);
         Ok(())
     }
@@ -189,6 +185,7 @@ impl Container {
         let mut shell = Command::new(&self.program.path);
         shell.args(["container-shell", &std::process::id().to_string(), "--"]).args(words);
         shell.env_clear().env("HOSTNAME", &self.host_name).env("KAFKA_HOME", "/opt/kafka");
+        shell.env("KRAFT_BOOTSTRAP_SERVER", "localhost:9092");
         for request in [&self.request, more] {
             shell.envs(texts(&request["Env"]).into_iter().filter_map(|pair| pair.split_once('=')));
             shell.envs(Some(("PWD", text(&request["WorkingDir"]))).filter(|it| !it.1.is_empty()));
@@ -202,35 +199,34 @@ impl Container {
         request: &Value,
         input: Stdio,
         output: &watch::Sender<Output>,
-    ) -> io::Result<()> {
+    ) -> io::Result<ProcessId> {
         let group = self.group.get().filter(|_| self.is_running());
         let group = group
             .ok_or_else(|| io::Error::other(format!("container {} is not running", self.id)))?;
         let mut shell = self.shell(&texts(&request["Cmd"]), request);
         shell.process_group(group.as_raw_nonzero().get()).stdin(input);
-        process::spawn(shell, output, false).map(drop)
+        let pid = process::spawn(shell, output, false)?;
+        Ok(ProcessId::of(pid.as_raw_nonzero().get().cast_unsigned()))
     }
 
-    async fn check_health(self: Rc<Self>, check: Value) {
-        let setting = |name: &str| self.request["Healthcheck"][name].as_u64().filter(|it| *it > 0);
-        let time = |name, seconds| {
-            setting(name).map_or(Duration::from_secs(seconds), Duration::from_nanos)
-        };
-        let interval = time("Interval", 30);
-        let patience = interval.saturating_mul(setting("Retries").unwrap_or(3) as u32);
-        let mut passed = Instant::now() + time("StartPeriod", 0);
-        loop {
-            sleep(if self.health.get() == Some("starting") { FIRST_CHECKS } else { interval })
-                .await;
-            self.pass_gate().await;
-            let output = watch::Sender::default();
-            if self.exec(&check, Stdio::null(), &output).is_ok()
-                && timeout(time("Timeout", 30), ended(&output)).await == Ok(0)
-            {
-                passed = Instant::now();
-                self.health.set(Some("healthy"));
-            } else if passed.elapsed() >= patience {
-                self.health.set(Some("unhealthy"));
+    /// In Docker's words.
+    pub(crate) fn health_status(&self) -> &'static str {
+        match &*self.health.borrow() {
+            None => "none",
+            Some(_) if !self.is_running() || self.is_paused.get() => "unhealthy",
+            Some(health) => health.status,
+        }
+    }
+
+    /// Returns when its node answers no more: all its threads go on until one of them has taken the signal.
+    pub(crate) async fn pause(&self) {
+        self.signal(Signal::STOP);
+        let node = node::process(&self.dir);
+        while self.is_paused.get() && node.and_then(ProcessId::stat) == Some(Stat::Running) {
+            sleep(Duration::from_millis(1)).await;
+            // `--chaos` may have resumed it.
+            if self.is_paused.get() {
+                self.signal(Signal::STOP);
             }
         }
     }
@@ -264,17 +260,18 @@ pub(crate) fn free_port(free: &mut Ports) -> io::Result<u16> {
 }
 
 /// The ports to publish, each with the port of this machine if the request names one.
-fn wanted_ports(image: Image, request: &Value) -> BTreeSet<(u16, Option<u16>)> {
+fn wanted_ports(image: Image, request: &Value) -> io::Result<BTreeSet<(u16, Option<u16>)>> {
     let number =
         |port: &str| port.trim_end_matches("/tcp").parse::<u16>().ok().filter(|it| *it != 0);
     let (host, mut ports) = (&request["HostConfig"], BTreeSet::new());
     for (port, bindings) in entries(&host["PortBindings"]) {
-        let outer = bindings
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(|it| number(text(&it["HostPort"])));
-        ports.extend(outer.filter_map(|outer| Some((number(port)?, Some(outer)))));
+        for binding in bindings.as_array().into_iter().flatten() {
+            if let (Some(inner), Some(outer)) =
+                (number(port), fixed_port(text(&binding["HostPort"]))?)
+            {
+                ports.insert((inner, Some(outer)));
+            }
+        }
     }
     let named = entries(&host["PortBindings"])
         .chain(entries(&request["ExposedPorts"]))
@@ -286,7 +283,25 @@ fn wanted_ports(image: Image, request: &Value) -> BTreeSet<(u16, Option<u16>)> {
             ports.insert((port, None));
         }
     }
-    ports
+    Ok(ports)
+}
+
+/// The port in a `HostPort`, or the first free one in its range. `None` means any.
+fn fixed_port(given: &str) -> io::Result<Option<u16>> {
+    let (first, last) = given.split_once('-').unwrap_or((given, given));
+    let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
+    match (first.parse::<u16>(), last.parse()) {
+        _ if matches!(given, "" | "0") => Ok(None),
+        (Ok(first @ 1..), Ok(last)) if first <= last => {
+            Ok((first..last).find(is_free).or(Some(last)))
+        }
+        _ => Err(io::Error::new(
+            io::ErrorKind::InvalidInput,
+            format!(
+                "invalid host port '{given}': expected a number up to 65535, or a range such as 9092-9099"
+            ),
+        )),
+    }
 }
 
 /// Source and target of the mounted files and directories. Volumes have no effect.

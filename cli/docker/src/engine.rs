@@ -26,6 +26,8 @@ use crate::real::RealEngine;
 
 /// So many lines of a container that has failed are shown.
 const LAST_LINES: usize = 8;
+/// The exit codes after SIGKILL and SIGTERM.
+const STOPPED: [i32; 2] = [137, 143];
 
 pub(crate) struct Engine {
     pub dir: PathBuf,
@@ -55,12 +57,13 @@ impl Engine {
         Image::named(name).filter(|_| !self.real_images.iter().any(|given| is_meant(name, given)))
     }
 
-    /// By its name, or by its id in the long or the short form.
+    /// By its name, or by the beginning of its id.
     pub(crate) fn find(&self, wanted: &str) -> Option<Rc<Container>> {
-        let is_it = |it: &&Rc<Container>| {
-            it.name == wanted || wanted.len() >= 12 && it.id.starts_with(wanted)
-        };
-        self.containers.borrow().iter().find(is_it).cloned()
+        // A shorter text may be the name of a real container, such as `db`.
+        let shortest = if self.real.is_ok() { 10 } else { 1 };
+        let all = self.containers.borrow();
+        let by_id = || all.iter().find(|it| wanted.len() >= shortest && it.id.starts_with(wanted));
+        all.iter().find(|it| it.name == wanted).or_else(by_id).cloned()
     }
 
     pub(crate) fn create(
@@ -97,7 +100,10 @@ impl Engine {
     /// Cleans up after a container that ends by itself. Not all modules show its log, so this does.
     async fn follow(self: Rc<Self>, container: Rc<Container>) {
         let code = ended(&container.output).await;
-        if (1..128).contains(&code) {
+        if STOPPED.contains(&code) {
+            return;
+        }
+        if code != 0 {
             let lines = &container.output.borrow().lines;
             let last = lines[lines.len().saturating_sub(LAST_LINES)..]
                 .iter()
@@ -111,10 +117,8 @@ impl Engine {
                 .trim_end(),
             );
         }
-        if code < 128 {
-            container.stop(Duration::ZERO).await;
-            self.remove_if_wanted(&container).await;
-        }
+        container.stop(Duration::ZERO).await;
+        self.remove_if_wanted(&container).await;
     }
 
     pub(crate) async fn remove_if_wanted(&self, container: &Container) {

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 pub(crate) type Body = UnsyncBoxBody<Bytes, Infallible>;
 pub(crate) type Request = hyper::Request<Body>;
 pub(crate) type Response = hyper::Response<Body>;
-/// An error becomes the status 500.
+/// An error becomes the status 500, or 400 for invalid input.
 pub(crate) type Answer = io::Result<Response>;
 
 pub(crate) fn whole(bytes: impl Into<Bytes>) -> Body {
@@ -93,8 +93,14 @@ impl Query {
         matches!(self.get(name), "1" | "true" | "True")
     }
 
-    /// Whether a container or a network passes the filters of a list.
-    pub(crate) fn selects(&self, id: &str, name: &str, labels: &Value, status: &str) -> bool {
+    /// Whether a container or a network passes the filters of a list. `others`: more filters, each with a value that passes.
+    pub(crate) fn selects(
+        &self,
+        id: &str,
+        name: &str,
+        labels: &Value,
+        others: &[(&str, &str)],
+    ) -> bool {
         let has_label = |label: &str| match label.split_once('=') {
             Some((key, value)) => labels[key] == value,
             None => labels[label].is_string(),
@@ -111,8 +117,7 @@ impl Query {
                     "label" => values.all(has_label),
                     "id" => values.any(|it| id.starts_with(it)),
                     "name" => values.any(has_name),
-                    "status" => values.any(|it| it == status),
-                    _ => false,
+                    _ => values.any(|it| others.contains(&(filter, it))),
                 }
             },
         )

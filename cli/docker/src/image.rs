@@ -63,6 +63,7 @@ impl Image {
             ("/etc/confluent/docker/configure", ""),
             ("/etc/confluent/docker/ensure", ""),
             ("/etc/confluent/docker/launch", server),
+            ("/opt/bitnami/scripts/kafka/setup.sh", ""),
             ("/entrypoint.sh", r#""$@""#),
             ("/__cacert_entrypoint.sh", r#""$@""#),
             ("/opt/bitnami/scripts/kafka/entrypoint.sh", r#""$@""#),

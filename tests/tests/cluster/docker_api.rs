@@ -2,7 +2,9 @@
 
 mod client;
 
+use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -72,6 +74,109 @@ fn a_fixed_port_is_never_replaced() {
     assert_eq!(docker.address("kafka", 9092), format!("localhost:{port}"));
     let (status, refusal) = docker.send("POST /containers/kafka/start", &json!({}));
     assert!(status == 500 && refusal.to_string().contains(&format!("port {port}")), "{refusal}");
+    let bindings = json!({ "PortBindings": { "9092/tcp": [{ "HostPort": "99999" }] } });
+    let kafka = json!({ "Image": "apache/kafka", "HostConfig": bindings });
+    assert_eq!(docker.send("POST /containers/create", &kafka).0, 400);
+}
+
+#[test]
+fn a_container_without_settings_advertises_its_published_port() {
+    let docker = Docker::start(&["--topic", "orders"], None);
+    docker.launch("kafka", &json!({ "Image": "kraft-kafka", "ExposedPorts": { "9092/tcp": {} } }));
+    docker.wait_for_log("kafka", READY);
+    let address = docker.address("kafka", 9092);
+    docker.exec(
+        "kafka",
+        &format!("kafka-broker-api-versions --bootstrap-server localhost:9092 | grep {address}"),
+    );
+    docker.exec("kafka", "echo one | kraft produce orders");
+    assert_eq!(records(&docker, &address), b"one\n");
+    assert_eq!(docker.exec("kafka", "timeout 0.1 kraft consume orders || echo $?"), "124\n");
+}
+
+#[test]
+fn a_paused_node_answers_only_afterwards() {
+    const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0, 0];
+    let docker = Docker::start(&[], None);
+    let mut client = TcpStream::connect(start_kafka(&docker, "kafka")).expect("it listens");
+    for (action, ms, answers) in [("pause", 200, false), ("unpause", 60_000, true)] {
+        docker.ask(&format!("POST /containers/kafka/{action}"));
+        client.set_read_timeout(Some(Duration::from_millis(ms))).expect("it is not zero");
+        client.write_all(&API_VERSIONS).expect("it is open");
+        assert_eq!(client.read_exact(&mut [0; 4]).is_ok(), answers);
+    }
+}
+
+#[test]
+fn a_health_check_shows_why_it_fails() {
+    let (docker, mut kafka) = (Docker::start(&[], None), in_network("apache/kafka", &[]));
+    kafka["Healthcheck"] =
+        json!({ "Test": ["CMD-SHELL", "test -e /well || keytool"], "Interval": 50_000_000 });
+    docker.launch("kafka", &kafka);
+    let health = || docker.ask("GET /containers/kafka/json")["State"]["Health"].take();
+    let failed =
+        eventually("it is unhealthy", || Some(health()).filter(|it| it["Status"] == "unhealthy"));
+    assert!(failed["Log"][0]["Output"].to_string().contains("keytool"), "{failed}");
+    docker.exec("kafka", "touch /well");
+    let list = "GET /containers/json?filters=%7B%22health%22:[%22healthy%22]%7D";
+    let id = eventually("it is healthy", || docker.ask(list)[0]["Id"].as_str().map(str::to_owned));
+    docker.ask(&format!("POST /containers/{}/stop", &id[..6]));
+    assert_eq!(health()["Status"], "unhealthy");
+    assert_eq!(docker.end().1.matches("keytool").count(), 1);
+}
+
+#[test]
+fn a_container_that_fails_with_a_high_code_is_shown_and_removed() {
+    let docker = Docker::start(&[], None);
+    let (command, host) = (["sh", "-c", "exit 255"], json!({ "AutoRemove": true }));
+    docker.launch("kafka", &json!({ "Image": "apache/kafka", "Cmd": command, "HostConfig": host }));
+    eventually("it is removed", || {
+        (docker.ask("GET /containers/json?all=1") == json!([])).then_some(())
+    });
+    assert!(docker.end().1.contains("exit code 255"));
+}
+
+#[test]
+fn a_consumer_whose_container_stops_is_not_blamed() {
+    let docker = Docker::start(&["--strict", "--topic", "orders"], None);
+    let address = start_kafka(&docker, "kafka");
+    docker.exec("kafka", "echo one | kraft produce orders");
+    let mut reader = in_network("apache/kafka", &[]);
+    reader["Cmd"] = json!([
+        "kraft",
+        "consume",
+        "orders",
+        "--group=g",
+        "--from-beginning",
+        "--bootstrap-server",
+        address
+    ]);
+    docker.launch("reader", &reader);
+    docker.wait_for_log("reader", "one");
+    docker.ask("POST /containers/kafka/stop");
+    let (code, said) = docker.end();
+    assert!(code == Some(0) && said.contains("stop 1"), "{said}");
+}
+
+#[test]
+fn the_files_and_commands_of_other_images_take_effect() {
+    let docker = Docker::start(&[], None);
+    let variables = [
+        "HOSTNAME_COMMAND=echo kafka",
+        "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://_{HOSTNAME_COMMAND}:9092",
+        "KAFKA_KRAFT_CLUSTER_ID_FILE=/id",
+    ];
+    let script = "echo MkU3OEVBNTcwNTJENDM2Qg > /id
+        echo broker.rack=north > /bitnami/kafka/config/server.properties
+        echo 'export KAFKA_NODE_ID=7' > /docker-entrypoint-initdb.d/id.sh
+        /opt/bitnami/scripts/kafka/setup.sh && /run.sh";
+    let mut kafka = in_network("bitnami/kafka", &variables);
+    kafka["Cmd"] = json!(["sh", "-c", script]);
+    docker.launch("kafka", &kafka);
+    docker.wait_for_log("kafka", READY);
+    let ask = |tool: &str| docker.exec("kafka", &format!("{tool} --bootstrap-server kafka:9092"));
+    assert!(ask("kafka-broker-api-versions").starts_with("kafka:9092 (id: 7 rack: north"));
+    assert_eq!(ask("kafka-cluster cluster-id"), "Cluster ID: MkU3OEVBNTcwNTJENDM2Qg\n");
 }
 
 #[test]
@@ -228,6 +333,8 @@ fn other_images_run_in_the_real_engine_and_end_with_the_tests() {
 fn no_container_outlives_a_killed_kraft_run() {
     let mut docker = Docker::start(&[], None);
     start_kafka(&docker, "kafka");
+    start_kafka(&docker, "paused");
+    docker.ask("POST /containers/paused/pause");
     let dir = docker.socket.parent().expect("its directory").to_owned();
     let processes = || {
         let all = std::fs::read_dir("/proc")
@@ -239,7 +346,7 @@ fn no_container_outlives_a_killed_kraft_run() {
         })
         .count()
     };
-    assert_eq!(processes(), 2, "the shell and the node");
+    assert_eq!(processes(), 4, "a shell and a node for each");
     docker.run.kill().and_then(|()| docker.run.wait()).expect("it is ours");
     eventually("nothing is left", || (processes() == 0 && !dir.exists()).then_some(()));
 }

@@ -25,7 +25,7 @@ const STOP_SECONDS: u64 = 10;
 
 pub(super) fn create(engine: &Engine, image: Image, name: &str, request: Value) -> Answer {
     let name = name.trim_start_matches('/');
-    if let Some(other) = engine.find(name) {
+    if let Some(other) = engine.find(name).filter(|it| it.name == name) {
         // Testcontainers for Go looks for these words before it reuses a container.
         let why = format!(
             "Conflict. The container name \"/{name}\" is already in use by container \"{}\"",
@@ -44,8 +44,15 @@ pub(super) async fn list(engine: &Engine, request: Request) -> Answer {
         all = listed;
     }
     let is_wanted = |it: &&Rc<Container>| {
+        let (image, networks) = (text(&it.request["Image"]), it.networks.borrow());
+        let mut others = vec![
+            ("status", describe::status(it)),
+            ("health", it.health_status()),
+            ("ancestor", image),
+        ];
+        others.extend(networks.keys().map(|name| ("network", name.as_str())));
         (it.is_running() || query.is_set("all") || query.get("filters").contains("\"status\""))
-            && query.selects(&it.id, &it.name, &it.request["Labels"], describe::status(it))
+            && query.selects(&it.id, &it.name, &it.request["Labels"], &others)
     };
     all.extend(
         engine
@@ -80,7 +87,8 @@ pub(super) async fn answer(
             return empty(200);
         }
         ("POST", ["exec" | "pause"]) if !container.is_running() || container.is_paused.get() => {
-            return Ok(refusal(409, &format!("container {} is not running", container.id)));
+            let state = if container.is_running() { "paused" } else { "not running" };
+            return Ok(refusal(409, &format!("container {} is {state}", container.id)));
         }
         ("POST", ["exec"]) => {
             let (id, request) = (new_id(), value(request.body_mut()).await);
@@ -101,11 +109,12 @@ pub(super) async fn answer(
             match (*action, query.get("signal").trim_start_matches("SIG")) {
                 ("pause", _) | ("kill", "STOP") => {
                     note_fault("pause");
-                    container.signal(Signal::STOP);
+                    container.pause().await;
                 }
                 ("unpause", _) | ("kill", "CONT") => container.signal(Signal::CONT),
                 (_, signal @ ("" | "KILL" | "9" | "TERM" | "15" | "INT" | "2")) => {
                     let is_kill = matches!((*action, signal), ("kill", "") | (_, "KILL" | "9"));
+                    note_fault(if is_kill { "kill" } else { "stop" });
                     container.stop(if is_kill { Duration::ZERO } else { patience }).await;
                     engine.remove_if_wanted(container).await;
                 }

@@ -55,6 +55,8 @@ pub(super) fn container(container: &Container, networks: &Networks) -> Value {
     if !host["NetworkMode"].is_string() {
         host["NetworkMode"] = "default".into();
     }
+    // Docker's client for Python returns the output of `run` only with this driver.
+    host["LogConfig"] = json!({ "Type": "json-file", "Config": {} });
     config["Hostname"] = container.host_name.clone().into();
     config["Tty"] = (config["Tty"] == true).into();
     config["Labels"] = or_empty(&config["Labels"]);
@@ -78,8 +80,12 @@ fn state(container: &Container) -> Value {
         "Dead": false, "Error": "", "ExitCode": output.exit_code,
         "StartedAt": time(output.started_ms), "FinishedAt": time(output.finished_ms),
     });
-    if let Some(health) = container.health.get() {
-        state["Health"] = json!({ "Status": health, "Log": [] });
+    if let Some(health) = &*container.health.borrow() {
+        let log = Vec::from_iter(health.results.iter().map(|it| {
+            let [start, end] = [it.started_ms, it.finished_ms].map(Some).map(time);
+            json!({ "Start": start, "End": end, "ExitCode": it.exit_code, "Output": it.output })
+        }));
+        state["Health"] = json!({ "Status": container.health_status(), "FailingStreak": health.failures, "Log": log });
     }
     state
 }

@@ -5,6 +5,7 @@ mod describe;
 mod others;
 mod streams;
 
+use std::io::ErrorKind;
 use std::rc::Rc;
 
 use hyper::header::HeaderValue;
@@ -18,8 +19,10 @@ use crate::networks::{aliases, introduce};
 const VERSION: &str = "1.44";
 
 pub(crate) async fn answer(engine: &Rc<Engine>, request: Request) -> Response {
-    let mut response =
-        route(engine, request).await.unwrap_or_else(|error| refusal(500, &error.to_string()));
+    let mut response = route(engine, request).await.unwrap_or_else(|error| {
+        let status = if error.kind() == ErrorKind::InvalidInput { 400 } else { 500 };
+        refusal(status, &error.to_string())
+    });
     response.headers_mut().entry("api-version").or_insert(HeaderValue::from_static(VERSION));
     response
 }
@@ -50,7 +53,9 @@ async fn route(engine: &Rc<Engine>, mut request: Request) -> Answer {
         }
         ("POST", ["containers", "create"]) => {
             let body = value(request.body_mut()).await;
-            if let Some(image) = engine.image(text(&body["Image"])) {
+            if !body.is_object() {
+                return Ok(refusal(400, "the request for a container is not an object in JSON"));
+            } else if let Some(image) = engine.image(text(&body["Image"])) {
                 return containers::create(engine, image, query.get("name"), body);
             }
         }

@@ -135,8 +135,15 @@ pub(super) async fn without_engine(
         }
         ("GET", ["networks"]) => {
             let all = networks.find("bridge").into_iter().chain(networks.created.borrow().clone());
-            all.filter(|it| query.selects(text(&it["Id"]), text(&it["Name"]), &it["Labels"], ""))
-                .collect()
+            all.filter(|it| {
+                query.selects(
+                    text(&it["Id"]),
+                    text(&it["Name"]),
+                    &it["Labels"],
+                    &[("driver", "bridge")],
+                )
+            })
+            .collect()
         }
         ("POST", ["networks", "create"]) => {
             let (id, body) = (new_id(), value(request.body_mut()).await);

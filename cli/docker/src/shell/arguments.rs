@@ -15,16 +15,14 @@ impl<'a> Arguments<'a> {
                 parsed.operands.push(word);
                 continue;
             };
-            match letters.chars().next()? {
-                '0'..='9' if valued == "n" => parsed.options.push(('n', letters)),
-                letter if valued.contains(letter) => {
-                    parsed.options.push((
-                        letter,
-                        if letters.len() > 1 { &letters[1..] } else { words.next()? },
-                    ));
-                }
-                _ if letters.chars().all(|it| flags.contains(it)) => {
-                    parsed.options.extend(letters.chars().map(|it| (it, "")))
+            let rest = letters.trim_start_matches(|it| flags.contains(it));
+            parsed.options.extend(letters.strip_suffix(rest)?.chars().map(|it| (it, "")));
+            match rest.chars().next() {
+                None if !letters.is_empty() => {}
+                Some('0'..='9') if valued == "n" => parsed.options.push(('n', rest)),
+                Some(letter) if valued.contains(letter) => {
+                    let value = if rest.len() > 1 { &rest[1..] } else { words.next()? };
+                    parsed.options.push((letter, value));
                 }
                 _ => return None,
             }

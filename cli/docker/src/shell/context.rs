@@ -1,6 +1,6 @@
 //! What a command gets from its shell: variables, streams, and the container's files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::net::TcpStream;
@@ -8,8 +8,10 @@ use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use kraft_platform::stand_in::StandIn;
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::files::make_room;
 
@@ -24,6 +26,8 @@ pub(super) struct Context {
     pub streams: [Arc<File>; 3],
     /// Whether kraft has a tool of this name.
     pub is_tool: fn(&str) -> bool,
+    /// That of `timeout`.
+    pub deadline: Option<Instant>,
 }
 
 impl Context {
@@ -53,6 +57,27 @@ impl Context {
         self.container.file(self.absolute(name))
     }
 
+    /// The names in a directory, in order.
+    pub(super) fn list(&self, dir: &str) -> io::Result<BTreeSet<String>> {
+        fs::read_dir(self.path(dir))?
+            .map(|it| Ok(it?.file_name().to_string_lossy().into_owned()))
+            .collect()
+    }
+
+    pub(super) fn time_left(&self) -> Option<Duration> {
+        self.deadline.map(|it| it.saturating_duration_since(Instant::now()))
+    }
+
+    pub(super) fn is_overdue(&self) -> bool {
+        self.time_left() == Some(Duration::ZERO)
+    }
+
+    /// Fails at the deadline.
+    pub(super) fn sleep(&self, time: Duration) -> Status {
+        std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
+        if self.is_overdue() { Err(ErrorKind::TimedOut.into()) } else { Ok(0) }
+    }
+
     /// `operator` is that of a redirection.
     pub(super) fn open(&self, name: &str, operator: &str) -> io::Result<Arc<File>> {
         if let Some(stream) =
@@ -79,7 +104,10 @@ impl Context {
 
     pub(super) fn dial(&self, host: &str, port: &str) -> io::Result<TcpStream> {
         let address = self.container.route(host, port.parse().map_err(io::Error::other)?);
-        TcpStream::connect(address.ok_or_else(|| unsupported(&format!("a connection to {host}")))??)
+        let server = TcpStream::connect(
+            address.ok_or_else(|| unsupported(&format!("a connection to {host}")))??,
+        )?;
+        server.set_read_timeout(self.time_left()).map(|()| server)
     }
 
     /// For this program, which is the only one that a container runs.
@@ -94,11 +122,19 @@ impl Context {
 
     pub(super) fn kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
         let [input, output, errors] = &self.streams;
-        self.command(arguments)?
+        let mut child = self
+            .command(arguments)?
             .stdin(input.try_clone()?)
             .stdout(output.try_clone()?)
             .stderr(errors.try_clone()?)
-            .status()
+            .spawn()?;
+        while self.deadline.is_some() && child.try_wait()?.is_none() {
+            if let Err(overdue) = self.sleep(Duration::from_millis(10)) {
+                kill_process(Pid::from_child(&child), Signal::TERM)?;
+                return child.wait().and(Err(overdue));
+            }
+        }
+        child.wait()
     }
 }
 

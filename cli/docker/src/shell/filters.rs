@@ -16,7 +16,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
     let print =
         |mut lines: Lines<'_>| (&mut lines).try_fold(0, |_, line| context.print(&(line + "\n")));
     match name {
-        "grep" => grep(context, &Arguments::parse(arguments, "qivcowxEF", "")?),
+        "grep" => grep(context, &Arguments::parse(arguments, "qivcowxEF", "em")?),
         // Tests remove checks from the scripts of Confluent's images, which those of the stand-in do not have.
         "sed"
             if arguments.contains(&"-i")
@@ -85,17 +85,22 @@ fn read(context: &Context, files: &[&str], filter: &dyn Fn(Lines<'_>) -> Status)
 }
 
 fn grep(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
-    let (pattern, files) = arguments.operands.split_first()?;
+    let (unnamed, files) = arguments.operands.split_at_checked((!arguments.has('e')).into())?;
+    let patterns = unnamed.iter().copied().chain(arguments.values('e'));
+    let pattern = Vec::from_iter(patterns.map(|it| extended(it, arguments))).join("|");
+    let most = arguments.value('m').map_or(Ok(usize::MAX), str::parse).ok()?;
     let [before, after] = match (arguments.has('x'), arguments.has('w')) {
         (true, _) => ["^", "$"],
         (false, true) => [r"\b", r"\b"],
         (false, false) => ["", ""],
     };
     let case = if arguments.has('i') { "i" } else { "" };
-    let regex = Regex::new(&format!("{before}(?{case}:{}){after}", extended(pattern, arguments)))?;
+    let regex = Regex::new(&format!("{before}(?{case}:{pattern}){after}"))?;
     read(context, files, &|lines| {
         let mut count = 0;
-        for line in lines.filter(|line| regex.find(line).is_empty() == arguments.has('v')) {
+        for line in
+            lines.filter(|line| regex.find(line).is_empty() == arguments.has('v')).take(most)
+        {
             count += 1;
             if arguments.has('q') {
                 break;

@@ -4,10 +4,14 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Instant;
 
 use super::context::{Context, Status, stream, unsupported};
 use super::syntax::{Command, Part, Redirect, Word, is_of_name, parse};
 use super::{filters, probes, services, utilities};
+
+/// The exit code of `timeout`.
+const TIMED_OUT: i32 = 124;
 
 #[derive(Clone)]
 pub(super) struct Shell {
@@ -17,6 +21,8 @@ pub(super) struct Shell {
     status: i32,
     /// `set -e`
     exits_on_error: bool,
+    /// `set -o pipefail`
+    has_strict_pipes: bool,
     /// A condition is running, whose failure is no error.
     is_testing: bool,
     jump: Option<Jump>,
@@ -39,6 +45,7 @@ impl Shell {
             arguments,
             status: 0,
             exits_on_error: false,
+            has_strict_pipes: false,
             is_testing: false,
             jump: None,
             jobs,
@@ -52,7 +59,18 @@ impl Shell {
         ))
     }
 
+    /// Runs a script, and keeps the variables that it sets.
+    pub(super) fn evaluate(context: &mut Context, script: &str) -> Status {
+        let mut shell = Shell::new(context.clone(), &[]);
+        let status = shell.script(script);
+        context.variables = shell.context.variables;
+        status
+    }
+
     fn run(&mut self, command: &Command) -> i32 {
+        if self.context.is_overdue() {
+            self.jump = Some(Jump::Exit);
+        }
         if self.jump.is_some() {
             return self.status;
         }
@@ -62,6 +80,7 @@ impl Shell {
         self.status = result.unwrap_or_else(|error| {
             match error.kind() {
                 ErrorKind::BrokenPipe => self.jump = Some(Jump::Exit),
+                _ if self.context.is_overdue() => {}
                 _ => self.context.complain(&format!("sh: {error}")),
             }
             if error.kind() == ErrorKind::Unsupported { 127 } else { 1 }
@@ -95,8 +114,8 @@ impl Shell {
                 reader.context.streams[0] = stream(output);
                 let status = reader.run(second);
                 drop(reader);
-                finished(job);
-                status
+                let first = finished(job);
+                if status == 0 && self.has_strict_pipes { first } else { status }
             }
             Command::Background(command) => {
                 let job = self.clone().spawn(command);
@@ -279,11 +298,14 @@ impl Shell {
         Ok(0)
     }
 
-    /// Only `-e` changes what a correct script does.
+    /// Only `-e` and `pipefail` change what a correct script does.
     fn set_options(&mut self, options: &[&str]) {
         for (at, option) in options.iter().enumerate().filter(|it| it.1.starts_with(['-', '+'])) {
             if option.contains('e') || options.get(at + 1) == Some(&"errexit") {
                 self.exits_on_error = option.starts_with('-');
+            }
+            if options.get(at + 1) == Some(&"pipefail") {
+                self.has_strict_pipes = option.starts_with('-');
             }
         }
     }
@@ -300,7 +322,9 @@ impl Shell {
         };
         match name {
             "sh" | "bash" => {
-                let (options, rest) = split(|it| it.starts_with('-'));
+                let (options, rest) = split(|it| {
+                    it.starts_with('-') || ["errexit", "nounset", "pipefail"].contains(&it)
+                });
                 let is_text = options.iter().any(|it| it.contains('c'));
                 self.set_options(options);
                 self.arguments
@@ -312,6 +336,14 @@ impl Shell {
                 let (assignments, command) = split(|it| it.contains('='));
                 self.assign(assignments);
                 self.call(command)
+            }
+            "timeout" if arguments.len() > 1 => {
+                let end =
+                    utilities::duration(arguments[0]).and_then(|it| Instant::now().checked_add(it));
+                let end = end.ok_or_else(|| unsupported(&format!("'timeout {}'", arguments[0])))?;
+                self.context.deadline = Some(self.context.deadline.map_or(end, |it| it.min(end)));
+                let status = self.call(&arguments[1..]);
+                if self.context.is_overdue() { Ok(TIMED_OUT) } else { status }
             }
             _ => [services::run, utilities::run, filters::run, probes::run]
                 .into_iter()

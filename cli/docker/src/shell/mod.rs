@@ -9,6 +9,7 @@ mod context;
 mod filters;
 mod interpreter;
 mod node;
+mod preparation;
 mod probes;
 mod services;
 mod syntax;
@@ -22,9 +23,11 @@ use std::io;
 use std::os::fd::AsFd;
 use std::time::Duration;
 
+use kraft_admin::block_on;
 use kraft_admin::report::{Context as _, Failure};
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Signal, getpgrp, getpid, getppid, kill_current_process_group};
+use tokio::signal::unix::{SignalKind, signal};
 
 use self::context::{Context, stream};
 use self::interpreter::Shell;
@@ -36,6 +39,10 @@ pub fn run(engine: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result
         .ok_or_else(|| Failure::usage("only 'kraft run --docker-api' starts this command"))?;
     let is_first = getpgrp() == getpid();
     if is_first {
+        // A paused container gets SIGHUP when its engine is killed, and its node survives that. The handler stays for good.
+        block_on(async {
+            signal(SignalKind::hangup()).map(drop).doing(|| "cannot handle signals".to_owned())
+        })?;
         std::thread::spawn(move || end_container_with(engine));
     }
     let streams = || {
@@ -52,7 +59,13 @@ pub fn run(engine: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result
         ])
     };
     let streams = streams().doing(|| "cannot start the container's shell".to_owned())?.map(stream);
-    let context = Context { container, variables: std::env::vars().collect(), streams, is_tool };
+    let context = Context {
+        container,
+        variables: std::env::vars().collect(),
+        streams,
+        is_tool,
+        deadline: None,
+    };
     match Shell::new(context, &[]).execute(command) {
         0 => Ok(()),
         code => Err(Failure::Command(code as u8)),

@@ -2,18 +2,23 @@
 
 use std::io::{self, Write};
 use std::net::Shutdown;
-use std::thread::sleep;
 use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 
 use super::arguments::Arguments;
 use super::context::{Context, Status};
 
 const POLL: Duration = Duration::from_millis(100);
 /// Long options, and their letters for curl.
-const LONG: [(&str, &str); 9] = [
+const LONG: [(&str, &str); 12] = [
     ("--fail", "-f"),
     ("--silent", "-s"),
     ("--show-error", "-S"),
+    ("--location", "-L"),
+    ("--user", "-u"),
+    ("--write-out", "-w"),
     ("--head", "-I"),
     ("--output", "-o"),
     ("--request", "-X"),
@@ -33,7 +38,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
             let short = arguments
                 .iter()
                 .map(|word| LONG.iter().find(|it| it.0 == *word).map_or(*word, |it| it.1));
-            curl(context, &Arguments::parse(&Vec::from_iter(short), "fsSI", "oXHdm")?)
+            curl(context, &Arguments::parse(&Vec::from_iter(short), "fsSIL", "oXHdmuw")?)
         }
         ("cub" | "ub", ["kafka-ready", rest @ ..]) => {
             let arguments = Arguments::parse(rest, "", "bc")?;
@@ -49,7 +54,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
             words.extend(
                 arguments.value('c').into_iter().flat_map(|file| ["--command-config", file]),
             );
-            repeat(seconds, &|| {
+            repeat(context, seconds, &|| {
                 context.command(&words).and_then(|mut it| it.output()).is_ok_and(|it| {
                     String::from_utf8_lossy(&it.stdout).matches("(id: ").count() >= brokers
                 })
@@ -57,24 +62,23 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
         }
         ("cub", ["zk-ready", address, seconds]) => {
             let (host, port) = address.split_once(':')?;
-            repeat(seconds, &|| context.dial(host, port).is_ok())
+            repeat(context, seconds, &|| context.dial(host, port).is_ok())
         }
         ("cub" | "dub" | "ub", ["sr-ready" | "wait", host, port, seconds]) => {
-            repeat(seconds, &|| context.dial(host, port).is_ok())
+            repeat(context, seconds, &|| context.dial(host, port).is_ok())
         }
         _ => None,
     }
 }
 
-fn repeat(seconds: &str, succeeds: &dyn Fn() -> bool) -> Option<Status> {
+fn repeat(context: &Context, seconds: &str, succeeds: &dyn Fn() -> bool) -> Option<Status> {
     let (began, limit) = (Instant::now(), Duration::from_secs(seconds.parse().ok()?));
     while !succeeds() {
-        if began.elapsed() >= limit {
+        if began.elapsed() >= limit || context.sleep(POLL).is_err() {
             return Some(Err(io::Error::other(format!(
                 "the server is not ready after {seconds} s"
             ))));
         }
-        sleep(POLL);
     }
     Some(Ok(0))
 }
@@ -90,16 +94,24 @@ fn netcat(context: &Context, host: &str, port: &str, only_connects: bool) -> Sta
     Ok(0)
 }
 
-/// One request by plain HTTP.
+/// One request by plain HTTP. No stand-in redirects, so `-L` has nothing to do.
 fn curl(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
     /// curl's exit code for a status from 400 on.
     const REFUSED: i32 = 22;
+    const STATUS: &str = "%{http_code}";
     let [url] = arguments.operands[..] else { return None };
     let url = Some(url.trim_start_matches("http://")).filter(|it| !it.contains("://"))?;
     let (address, path) = url.split_once('/').unwrap_or((url, ""));
     let (host, port) = address.split_once(':').unwrap_or((address, "80"));
     let method = arguments.value('X').unwrap_or(if arguments.has('d') { "POST" } else { "GET" });
-    let headers = String::from_iter(arguments.values('H').map(|it| format!("{it}\r\n")));
+    let mut headers = String::from_iter(arguments.values('H').map(|it| format!("{it}\r\n")));
+    headers.extend(
+        arguments.value('u').map(|it| format!("Authorization: Basic {}\r\n", STANDARD.encode(it))),
+    );
+    let epilogue = arguments.value('w').unwrap_or_default().replace(r"\n", "\n");
+    if epilogue.replace(STATUS, "").contains("%{") {
+        return None;
+    }
     let exchange = || {
         let data = arguments.value('d').unwrap_or_default();
         let body = data
@@ -107,7 +119,11 @@ fn curl(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
             .map_or(Ok(data.to_owned()), |file| io::read_to_string(context.open(file, "<")?))?;
         let mut server = context.dial(host, port)?;
         server.set_read_timeout(
-            arguments.value('m').and_then(|it| it.parse().ok()).map(Duration::from_secs),
+            arguments
+                .value('m')
+                .and_then(|it| it.parse().ok())
+                .map(Duration::from_secs)
+                .or(context.time_left()),
         )?;
         // With HTTP/1.0 the response has no chunks.
         let request = format!(
@@ -117,14 +133,17 @@ fn curl(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
         server.write_all(request.as_bytes())?;
         let response = io::read_to_string(server)?;
         let (head, body) = response.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
-        if arguments.has('f') && head.split(' ').nth(1) >= Some("400") {
-            return Ok(REFUSED);
+        let status = head.split(' ').nth(1).unwrap_or_default();
+        let is_refused = arguments.has('f') && status >= "400";
+        if !is_refused {
+            let shown = if arguments.has('I') { head } else { body };
+            context
+                .open(arguments.value('o').unwrap_or("/dev/stdout"), ">")?
+                .write_all(shown.as_bytes())?;
         }
-        let shown = if arguments.has('I') { head } else { body };
         context
-            .open(arguments.value('o').unwrap_or("/dev/stdout"), ">")?
-            .write_all(shown.as_bytes())
-            .map(|()| 0)
+            .print(&epilogue.replace(STATUS, status))
+            .map(|_| if is_refused { REFUSED } else { 0 })
     };
     Some(exchange())
 }

@@ -5,6 +5,7 @@ use std::io::Write;
 
 use super::context::{Context, Status};
 use super::node::serve;
+use super::preparation::prepare;
 use super::zookeeper;
 use crate::process::exit_code;
 
@@ -43,6 +44,7 @@ fn broker(mut context: Context, arguments: &[&str]) -> Status {
     if let Ok(users) = fs::read_to_string(context.path(FIRST_USERS)) {
         context.set("KAFKA_ADD_SCRAM", &users);
     }
+    prepare(&mut context)?;
     zookeeper::join(&mut context)?;
     serve(context, &words)
 }

@@ -213,6 +213,10 @@ impl Parser {
                 redirects.push(redirect);
             } else if self.next_word().is_empty() {
                 return Ok((words, redirects));
+            } else if let Some((first, last)) = range(self.next_word()) {
+                self.require(first <= last)?;
+                self.at += self.next_word().len();
+                words.extend((first..=last).map(|it| vec![(Part::Text(it.to_string()), true)]));
             } else {
                 words.push(self.word(SEPARATORS, false)?);
             }
@@ -317,6 +321,12 @@ impl Parser {
         }
         Ok(if name.is_empty() { Part::Text("$".to_owned()) } else { Part::Variable(name, default) })
     }
+}
+
+/// `{1..30}`
+fn range(word: &str) -> Option<(u32, u32)> {
+    let (first, last) = word.strip_prefix('{')?.strip_suffix('}')?.split_once("..")?;
+    first.parse().ok().zip(last.parse().ok())
 }
 
 pub(super) fn is_of_name(letter: char) -> bool {

@@ -14,7 +14,8 @@ fn run(dir: &Path, script: &str) -> (i32, String, String) {
     let [output, errors] = ["output", "errors"].map(|name| dir.join(name));
     let streams = [File::open("/dev/null"), File::create(&output), File::create(&errors)]
         .map(|it| stream(it.expect("it opens")));
-    let context = Context { container, variables: [].into(), streams, is_tool: |_| false };
+    let context =
+        Context { container, variables: [].into(), streams, is_tool: |_| false, deadline: None };
     let code = Shell::new(context, &[]).execute(&["sh", "-c", script].map(str::to_owned));
     let [output, errors] = [output, errors].map(|it| fs::read_to_string(it).expect("text"));
     (code, output, errors)
@@ -37,6 +38,10 @@ fn scripts_do_what_they_do_in_bash() {
         r#"echo '{"b":1,"b":2}' | grep -o '"b"' | wc -l; seq 12 | grep -c '1\|2'; seq 12 | grep -vxE '[0-9]' | tail -n 2"#,
         "while :; do echo y; done | head -2; echo a.c | grep -qF . && echo abc | grep -F .",
         "{ echo a; echo b >&2; } > f 2>&1; cat f; mkdir -p d/e; cd d; test -d e && rm -rf e absent; test -e e",
+        "false | true; echo $?; bash -euo pipefail -c 'false | true; echo never'",
+        "for i in {1..12}; do echo $i; done | grep -m3 -e 2 -we 11; echo '{1..2}'",
+        "mkdir -pm 755 d/e; echo a > f; cp -f f d/; cp -r d g; cp f f; ls g; cat f g/f; test -e 755",
+        "timeout 1m false; echo $?; timeout 0.05 sh -c 'until false; do sleep 1h; done; echo never'",
     ] {
         let dir = tempfile::tempdir().expect("a directory");
         let bash =

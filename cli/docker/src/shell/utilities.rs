@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::io;
-use std::thread::sleep;
 use std::time::Duration;
 
+use super::arguments::Arguments;
 use super::context::{Context, Status};
 use crate::files::make_room;
 
@@ -34,15 +34,21 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
             .variables
             .iter()
             .try_fold(0, |_, (name, value)| context.print(&format!("{name}={value}\n"))),
-        ("sleep", ["infinity"]) | ("tail", ["-f", "/dev/null"]) => loop {
-            std::thread::park();
-        },
-        ("sleep", [seconds]) => {
-            sleep(Duration::try_from_secs_f64(seconds.trim_end_matches('s').parse().ok()?).ok()?);
-            Ok(0)
-        }
+        ("sleep", ["infinity"]) | ("tail", ["-f", "/dev/null"]) => context.sleep(Duration::MAX),
+        ("sleep", [time]) => context.sleep(duration(time)?),
         ("id", []) => context.print("uid=1000(appuser) gid=1000(appuser)\n"),
-        ("mkdir", _) => each(&|dir| make_room(&context.container, &context.path(dir).join("file"))),
+        ("ls", [file]) if context.path(file).is_file() => context.print(&format!("{file}\n")),
+        ("ls", [] | [_]) if operands == arguments => {
+            context.list(operands.first().unwrap_or(&".")).and_then(|names| {
+                let mut shown = names.iter().filter(|it| !it.starts_with('.'));
+                shown.try_fold(0, |_, name| context.print(&format!("{name}\n")))
+            })
+        }
+        ("mkdir", _) => Arguments::parse(arguments, "pv", "m")?
+            .operands
+            .iter()
+            .try_for_each(|dir| make_room(&context.container, &context.path(dir).join("file")))
+            .map(|()| 0),
         ("touch", _) => each(&|file| context.open(file, ">>").map(drop)),
         ("rm", _) => each(&|file| {
             let path = context.path(file);
@@ -53,9 +59,16 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
                 false => fs::remove_file(path),
             }
         }),
-        ("cat", []) => copy(context, "/dev/stdin", "/dev/stdout").map(|()| 0),
-        ("cat", _) if operands == arguments => each(&|file| copy(context, file, "/dev/stdout")),
-        ("cp", [from, to]) => copy(context, from, to).map(|()| 0),
+        ("cat", []) => pour(context, "/dev/stdin", "/dev/stdout").map(|()| 0),
+        ("cat", _) if operands == arguments => each(&|file| pour(context, file, "/dev/stdout")),
+        ("cp", _) => match Arguments::parse(arguments, "afprRL", "")?.operands.split_last()? {
+            (dir, all) if context.path(dir).is_dir() => all.iter().try_fold(0, |_, from| {
+                let name = from.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+                copy(context, from, &format!("{dir}/{name}")).map(|()| 0)
+            }),
+            (to, [from]) => copy(context, from, to).map(|()| 0),
+            _ => return None,
+        },
         _ => return None,
     })
 }
@@ -108,6 +121,24 @@ fn formatted(format: &str, values: &[&str]) -> Option<String> {
     None
 }
 
-fn copy(context: &Context, from: &str, to: &str) -> io::Result<()> {
+/// `1.5`, `30s` or `2m`.
+pub(super) fn duration(text: &str) -> Option<Duration> {
+    let mut units = [("s", 1.0), ("m", 60.0), ("h", 3600.0), ("", 1.0)].into_iter();
+    let (number, seconds) =
+        units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
+    Duration::try_from_secs_f64(number.parse::<f64>().ok()? * seconds).ok()
+}
+
+/// Copies a file, or a directory with all that is in it.
+pub(super) fn copy(context: &Context, from: &str, to: &str) -> io::Result<()> {
+    if context.path(to).starts_with(context.path(from)) {
+        return Err(io::Error::other(format!("cannot copy {from} into itself")));
+    }
+    let Ok(names) = context.list(from) else { return pour(context, from, to) };
+    make_room(&context.container, &context.path(to).join("file"))?;
+    names.iter().try_for_each(|it| copy(context, &format!("{from}/{it}"), &format!("{to}/{it}")))
+}
+
+fn pour(context: &Context, from: &str, to: &str) -> io::Result<()> {
     io::copy(&mut &*context.open(from, "<")?, &mut &*context.open(to, ">")?).map(drop)
 }
