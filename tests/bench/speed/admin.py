@@ -76,7 +76,8 @@ def await_served(cluster: Nodes, topics: Mapping[str, int]) -> None:
     """Until each partition has a leader among the running brokers. `topics` has their numbers of partitions."""
 
     def is_served(topic: str) -> bool:
-        return sum(len(end_offsets(port_of(cluster, it), topic, topics[topic])) for it in cluster.processes) >= topics[topic]
+        running = [broker for broker in cluster.brokers if broker in cluster.processes]
+        return sum(len(end_offsets(port_of(cluster, it), topic, topics[topic])) for it in running) >= topics[topic]
 
     for topic in topics:
         eventually(f"all partitions of {topic} are served", functools.partial(is_served, topic), PATIENCE_S, POLL_S)

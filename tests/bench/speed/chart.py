@@ -1,20 +1,19 @@
-"""The chart: for each workload under load, the processor time of kraft and of Kafka as multiples of the floor's. SVG."""
+"""The chart: the time of one whole test with each client, on kraft, on a fake and on Apache Kafka. SVG."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from html import escape
 
 from results import Results
 from rows import Row
-from systems import FLOOR, KAFKA, KRAFT
-from tables import COLD, number
+from systems import FAKE, KAFKA, KRAFT
+from tables import duration
 
-WIDTH, LEFT, RIGHT, TOP, ROW_HEIGHT, BOTTOM = 900, 400, 850, 76, 34, 34
+WIDTH, LEFT, RIGHT, TOP, ROW_HEIGHT, BOTTOM = 760, 110, 690, 76, 64, 34
 INK, FAINT, GRID = "#1f2328", "#59636e", "#d8dee4"
 # Each system's label, colour, and distance from the middle of its row.
-SERIES = {KRAFT: ("kraft", "#0969da", -7), KAFKA: ("Apache Kafka", "#bc4c00", 7)}
-TITLE = "Processor time of the servers, as a multiple of the floor's (logarithmic; less is better)"
-TICKS = [digit * 10.0**power for power in range(-2, 5) for digit in (1, 2, 5)]
+SERIES = {KRAFT: ("kraft", "#0969da", -15), FAKE: ("a fake", "#6e7781", 0), KAFKA: ("Apache Kafka", "#bc4c00", 15)}
+TITLE = "One whole test, from the start of three brokers to their end (logarithmic; less is better)"
 
 
 def text(x: float, y: float, content: str, colour: str = INK, anchor: str = "start", size: int = 12) -> str:
@@ -28,22 +27,19 @@ def line(x1: float, y1: float, x2: float, y2: float, colour: str, width: float =
 
 
 class Axis:
-    """Logarithmic, and includes the floor."""
+    """Of seconds, with a tick at each power of ten."""
 
     def __init__(self, values: Sequence[float]) -> None:
-        low = max(tick for tick in TICKS if tick <= min(1, *values))
-        high = min(tick for tick in TICKS if tick >= max(2, *values))
-        self.ticks = [tick for tick in TICKS if low <= tick <= high]
+        self.low, self.high = math.ceil(math.log10(min(values))) - 1, math.ceil(math.log10(max(values)))
 
-    def x(self, value: float) -> float:
-        low, high = self.ticks[0], self.ticks[-1]
-        return LEFT + (RIGHT - LEFT) * math.log(value / low) / math.log(high / low)
+    def x(self, seconds: float) -> float:
+        return LEFT + (RIGHT - LEFT) * (math.log10(seconds) - self.low) / (self.high - self.low)
 
     def grid(self, bottom: float) -> list[str]:
         shapes = []
-        for tick in self.ticks:
-            shapes.append(line(self.x(tick), TOP, self.x(tick), bottom, FAINT if tick == 1 else GRID))
-            shapes.append(text(self.x(tick), bottom + 14, "floor" if tick == 1 else f"{tick:g}", FAINT, "middle"))
+        for tick in (10.0**power for power in range(self.low, self.high + 1)):
+            shapes.append(line(self.x(tick), TOP, self.x(tick), bottom, GRID))
+            shapes.append(text(self.x(tick), bottom + 14, f"{tick:g} s", FAINT, "middle"))
         return shapes
 
 
@@ -52,34 +48,27 @@ def legend() -> list[str]:
     for label, colour, _ in SERIES.values():
         shapes += [line(x, y, x + 18, y, colour, 10), text(x + 24, y, label)]
         x += 50 + 7 * len(label)
-    return [*shapes, line(x, y - 7, x, y + 7, INK, 2), text(x + 8, y, "kraft's target")]
-
-
-def bars(results: Results, row: Row, axis: Axis, middle: float) -> list[str]:
-    shapes = [text(LEFT - 12, middle, row.title, anchor="end")]
-    for system, (_, colour, shift) in SERIES.items():
-        if (ratio := results.ratio(row, system, FLOOR)) is None:
-            continue
-        y, label_x = middle + shift, axis.x(max(ratio, 1)) + 5
-        shapes.append(line(axis.x(1), y, axis.x(ratio), y, colour, 10))
-        if system == KRAFT and row.target:
-            target_x = axis.x(row.target.most)
-            shapes.append(line(target_x, y - 7, target_x, y + 7, INK, 2))
-            label_x = max(label_x, target_x + 5)
-        mark = COLD if system == KAFKA and results.is_kafka_cold(row) else ""
-        shapes.append(text(label_x, y, number(ratio) + mark, colour, size=11))
     return shapes
 
 
-def chart(results: Results, all_rows: Sequence[Row]) -> str:
-    rows = [row for row in all_rows if results.ratio(row, KRAFT, FLOOR)]
-    ratios = [ratio for row in rows for system in SERIES if (ratio := results.ratio(row, system, FLOOR))]
-    axis = Axis([*ratios, *(row.target.most for row in rows if row.target)])
+def bars(results: Results, row: Row, axis: Axis, middle: float) -> list[str]:
+    shapes = []
+    for system, (_, colour, shift) in SERIES.items():
+        if seconds := results.median(row, system):
+            x, y = axis.x(seconds), middle + shift
+            shapes += [line(LEFT, y, x, y, colour, 11), text(x + 5, y, duration(seconds), colour, size=11)]
+    return shapes
+
+
+def chart(results: Results, rows: Mapping[str, Row]) -> str:
+    """`rows` are by their labels."""
+    axis = Axis([seconds for row in rows.values() for system in SERIES if (seconds := results.median(row, system))])
     bottom = TOP + ROW_HEIGHT * len(rows)
     shapes = [f'<rect width="{WIDTH}" height="{bottom + BOTTOM}" fill="white"/>', text(16, 22, TITLE, size=15), *legend(),
               *axis.grid(bottom)]
-    for index, row in enumerate(rows):
-        shapes += bars(results, row, axis, TOP + ROW_HEIGHT * (index + 0.5))
+    for index, (label, row) in enumerate(rows.items()):
+        middle = TOP + ROW_HEIGHT * (index + 0.5)
+        shapes += [text(LEFT - 12, middle, label, anchor="end"), *bars(results, row, axis, middle)]
     size = f'width="{WIDTH}" height="{bottom + BOTTOM}" viewBox="0 0 {WIDTH} {bottom + BOTTOM}"'
     opening = f'<svg xmlns="http://www.w3.org/2000/svg" {size} role="img" font-family="Helvetica, Arial, sans-serif">'
     return "\n".join([opening, f"<title>{escape(TITLE)}</title>", *shapes, "</svg>", ""])

@@ -40,8 +40,9 @@ def bytes_read(pid: int) -> int:
     return counter(pid, "io", "rchar")
 
 
-def resident_bytes(pid: int) -> int:
-    return 1024 * counter(pid, "status", "VmRSS")
+def proportional_bytes(pid: int) -> int:
+    """Its resident memory, in which a page that several processes share is divided among them."""
+    return 1024 * counter(pid, "smaps_rollup", "Pss")
 
 
 def leaves_below(pid: int) -> list[int]:

@@ -1,12 +1,16 @@
 """The samples of all runs, their medians and ratios, and whether they meet the targets."""
 
 import json
+import os
+import re
 import statistics
+import time
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
+from harness import run
 from rows import BASE, NEAR_FLOOR, OVER_KAFKA, OVER_KAFKA_NEAR_FLOOR, Row, Target
 from systems import FLOOR, KAFKA, KRAFT
 from workload import Sample
@@ -31,19 +35,42 @@ class Verdict(NamedTuple):
         return self.ratio is not None and self.target is not None and self.ratio > self.target.most
 
 
+@dataclass(frozen=True)
+class Origin:
+    """One run of the benchmark."""
+
+    commit: str
+    # In UTC.
+    began: str
+    machine: str
+    # The longest warm-up of a JVM for one workload.
+    warm_s: float
+
+    @staticmethod
+    def now(program: Path | None, warm_s: float) -> "Origin":
+        commit = re.search(r"^commit (\S+)", run(program, "version").decode() if program else "", re.MULTILINE)
+        processor = re.search(r"^model name\s*: (.+)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+        memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
+        cores = f"{len(os.sched_getaffinity(0))} cores ({processor[1] if processor else os.uname().machine})"
+        began = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime())
+        return Origin(commit[1] if commit else "unknown", began, f"{cores} and {memory_gib:.0f} GiB of memory", warm_s)
+
+
 @dataclass
 class Results:
     # The name of the sizes.
     scale: str
     # By row and system.
     samples: dict[str, dict[str, list[Sample]]] = field(default_factory=dict)
+    # By row.
+    origins: dict[str, Origin] = field(default_factory=dict)
 
     @staticmethod
     def read(file: Path) -> "Results":
         stored = json.loads(file.read_text())
         samples = {row: {system: [Sample(**sample) for sample in runs] for system, runs in systems.items()}
                    for row, systems in stored["samples"].items()}
-        return Results(stored["scale"], samples)
+        return Results(stored["scale"], samples, {row: Origin(**origin) for row, origin in stored["origins"].items()})
 
     def write(self, file: Path) -> None:
         file.write_text(json.dumps(asdict(self), indent=1) + "\n")

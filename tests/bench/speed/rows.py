@@ -4,12 +4,13 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from growth import IdleBrokers, ManyPartitions, Restart, Trickle
-from local import IdleMemory, RunTrue
+from local import RunTrue, SideBySide, SixNodes
 from queues import Load, Queue
 from rebalances import ClassicRebalance, ConsumerRebalance
 from sizes import GB, Sizes
-from systems import FLOOR, KAFKA, RELEASE
+from systems import FAKE, FLOOR, KAFKA, RELEASE, RELEASE_COMMIT
 from traffic import BATCH_1_MB, BATCH_16_KB, Commit, Consume, Produce, Tail, Transaction
+from whole import WholeTest, franz_go, java_client, librdkafka
 from workload import ONLY, Workload
 from writes import ONE_SMALL_RECORD
 
@@ -64,7 +65,7 @@ def reading(sizes: Sizes) -> list[Row]:
         Row("consume-100", "100 consumers, from the page cache", Consume(100), SECONDS_PER_GB, FLOOR),
         Row("tail-1", "a record for a consumer of 1 partition", Tail(1, 1, 50), MICROSECONDS, FLOOR),
         Row("tail-wide", f"a record for a consumer of {wide:,} partitions", Tail(1, wide, 50), MICROSECONDS, FLOOR,
-            Target(5, 3)),
+            Target(3.5, 2.5)),
         Row("tail-sessionless", f"a record for a consumer of {wide:,} partitions, no fetch session",
             Tail(1, wide, 50, wants_session=False), MICROSECONDS, FLOOR),
         Row("tail-100", "a record for 100 waiting consumers", Tail(100, 1, 200), MICROSECONDS, FLOOR),
@@ -97,7 +98,7 @@ def writing() -> list[Row]:
     return [
         Row("write-single", "a write of 100 B, one at a time", Produce(ONE_SMALL_RECORD), MICROSECONDS, FLOOR, small),
         Row("write-50", "a write of 100 B, 50 connections, 10 partitions",
-            Produce(ONE_SMALL_RECORD, partitions=10, connections=50), MICROSECONDS, FLOOR, small),
+            Produce(ONE_SMALL_RECORD, partitions=10, connections=50), MICROSECONDS, FLOOR, Target(2.5, 1.8)),
         Row("write-pipelined", "a write of 100 B, 20 in flight, 1 partition",
             Produce(ONE_SMALL_RECORD, connections=4, in_flight=5), MICROSECONDS, FLOOR, small),
         Row("commit", "an offset commit, 50 connections", Commit(50), MICROSECONDS, FLOOR),
@@ -105,7 +106,7 @@ def writing() -> list[Row]:
         Row("batch-16k", "batches of 16 KB", Produce(BATCH_16_KB, connections=2, in_flight=5, counts_bytes=True),
             SECONDS_PER_GB, FLOOR, Target(1.2, 1.1)),
         Row("batch-1m", "batches of 1 MB", Produce(BATCH_1_MB, in_flight=5, counts_bytes=True), SECONDS_PER_GB, FLOOR,
-            Target(1.15, 1.1)),
+            Target(1.3, 1.1)),
     ]
 
 
@@ -127,21 +128,36 @@ def growing(sizes: Sizes) -> list[Row]:
         Row("partitions-create", f"creating the last {step:,} of {many:,} partitions, over the first", partitions,
             MILLISECONDS, BASE, Target(1.5), "create"),
         Row("partitions-failover", f"a failover with {many:,} partitions, over {few:,}", partitions, MILLISECONDS, BASE,
-            Target(12), "failover"),
+            Target(12, 10), "failover"),
         Row("partitions-restart", f"a restart with {many:,} partitions, over {few:,}", partitions, MILLISECONDS, BASE,
-            Target(12), "restart"),
+            Target(12, 10), "restart"),
     ]
 
 
-def testing() -> list[Row]:
+def testing(sizes: Sizes) -> list[Row]:
+    def whole(name: str, client: str, workload: WholeTest, target: Target | None = None) -> Row:
+        return Row(name, f"elapsed time of one whole test with {client}", workload, MILLISECONDS, FAKE, target, is_cpu=False)
+
+    six, many, release = SixNodes(), SideBySide(), f"over {RELEASE_COMMIT}"
     return [
-        Row("run-true", "elapsed time of `kraft run -- true`, over 8d60f627", RunTrue(), MILLISECONDS, RELEASE,
-            Target(0.5, 0.3), is_cpu=False),
-        Row("idle-memory", "resident memory of six idle nodes, over 8d60f627", IdleMemory(), MEGABYTES, RELEASE,
-            Target(0.65, 0.5), is_cpu=False),
+        whole("whole-librdkafka", "librdkafka, over its mock cluster", WholeTest(librdkafka), Target(1.3, 1)),
+        # The Java client misreads the mock cluster's response to ApiVersions as a throttle of 20 minutes.
+        whole("whole-java", "Java, over kfake", WholeTest(java_client, host=franz_go)),
+        whole("whole-franz-go", "franz-go, over kfake", WholeTest(franz_go)),
+        Row("run-true", f"elapsed time of `kraft run -- true`, {release}", RunTrue(), MILLISECONDS, RELEASE, Target(0.6, 0.4),
+            is_cpu=False),
+        Row("side-by-side-all", f"elapsed time to start {sizes.clusters} clusters at once, over one", many, MILLISECONDS, BASE,
+            key="all", is_cpu=False),
+        Row("side-by-side-last", f"elapsed time to start a cluster beside {sizes.clusters - 1} others, over the first", many,
+            MILLISECONDS, BASE, Target(1.2, 1), "last", is_cpu=False),
+        Row("start", f"elapsed time until six nodes are ready, {release}", six, MILLISECONDS, RELEASE, key="start", is_cpu=False),
+        Row("idle-memory", f"proportional memory of six idle nodes, {release}", six, MEGABYTES, RELEASE, Target(1, 0.7), "memory",
+            is_cpu=False),
+        Row("failover", f"elapsed time until writes resume after `kill -9` of a leader, {release}", six, MILLISECONDS, RELEASE,
+            key="failover", is_cpu=False),
     ]
 
 
 def all_rows(sizes: Sizes) -> list[Row]:
-    """Those on one node come first, and then those on three, so that each JVM warms up once."""
-    return [*reading(sizes), *rebalancing(sizes), *sharing(), *writing(), *growing(sizes), *testing()]
+    """Of the rows under load, those on one node come first, and then those on three, so that each JVM warms up once."""
+    return [*testing(sizes), *reading(sizes), *rebalancing(sizes), *sharing(), *writing(), *growing(sizes)]

@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
-"""The speed of kraft beside Apache Kafka's and the floor's, and how its costs grow.
+"""The speed of kraft beside that of Apache Kafka, the floor and fake brokers, and how its costs grow.
 
 The floor (c/floor.c) makes only the system calls that no broker can avoid. The systems take turns, and get the same
 requests. Prints the medians of the servers' processor time, of throughput and of latency as ratios, with each row's target.
 
     run.py                                            everything: hours, and 11 GB in TMPDIR
-    run.py --quick --systems kraft,floor              all rows at small sizes, in about two minutes
+    run.py --quick --systems kraft,floor              all rows at small sizes, in a few minutes
     run.py 'write-*' --systems kraft --before OLD     did a change help?
     run.py tail-wide --systems kraft --perf FOLDER    where does the time go? Then: perf report -i FOLDER/tail-wide.data
     run.py 'batch-*' --results FILE                   measures some rows, and keeps them with those in FILE
-    run.py --results FILE --no-run --record           writes all rows of FILE into docs/measured.md
+    run.py --page --warm 30 --record                  measures the rows of docs/measured.md, and writes that page
+    run.py --results FILE --no-run --record           writes all rows of FILE into tests/bench/README.md
 
-Needs Linux 5.11, glibc 2.35, a C compiler and an idle machine; for Kafka also Java, and Maven, which downloads it.
+Needs Linux 5.11, glibc 2.35, a C compiler and an idle machine. Kafka needs Java, and Maven, which downloads it. The rows
+`whole-*` need these, Go, and Python's venv.
 Environment: KRAFT (by default target/release/kraft), INTEROP_CACHE (Kafka's jars), TMPDIR (the logs), CC, CFLAGS.
 Exit code: 1 if a measurement has failed, 2 for wrong arguments, 3 if a target is missed and --check is given.
 """
@@ -25,15 +27,15 @@ from dataclasses import replace
 from pathlib import Path
 
 import harness
-from page import PAGE, record
-from results import Results
+from page import ALL_ROWS_PAGE, LINES, PAGE, record_all_rows, record_page
+from results import Origin, Results
 from rows import Row, all_rows
 from schedule import Schedule, progress
 from sizes import FULL, QUICK, Sizes
-from systems import BEFORE, FLOOR, KAFKA, KRAFT, RELEASE, RELEASE_COMMIT, System
+from systems import BEFORE, FAKE, FLOOR, KAFKA, KRAFT, RELEASE, RELEASE_COMMIT, System
 from tables import Tables
 
-SYSTEMS = [KRAFT, KAFKA, FLOOR]
+SYSTEMS = [KRAFT, KAFKA, FLOOR, FAKE]
 RELEASE_BUILD = harness.ROOT / f"target/releases/{RELEASE_COMMIT}/kraft"
 FAILED, MISSED = 1, 3
 
@@ -46,6 +48,7 @@ def command_line() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("patterns", nargs="*", metavar="ROW", help="names of rows, or patterns such as 'tail-*' (default: all)")
+    add("--page", action="store_true", help="choose the rows of docs/measured.md")
     add("--list", action="store_true", help="print the rows and the systems that run them")
     add("--systems", default=",".join(SYSTEMS), metavar="NAMES", help="some of %(default)s (default: all)")
     add("--before", type=Path, metavar="PROGRAM", help="another build of kraft, which runs all rows, too")
@@ -61,7 +64,8 @@ def command_line() -> argparse.ArgumentParser:
     add("--results", type=Path, metavar="FILE", help="keep all samples in this JSON file; rows that do not run now stay in it")
     add("--no-run", action="store_true", help="measure nothing, and use what --results has")
     add("--record", action="store_true",
-        help="replace the tables and the chart of docs/measured.md with all rows of this run and of --results")
+        help="for the build of `cargo install`: replace the tables of tests/bench/README.md with all rows of this run and of "
+             "--results, and the figures of docs/measured.md if one run has measured all of them")
     return parser
 
 
@@ -127,7 +131,7 @@ def benchmark(options: argparse.Namespace) -> int:
     check_options(options)
     sizes = QUICK if options.quick else FULL
     sizes = replace(sizes, runs=options.runs or sizes.runs)
-    rows = chosen_rows(options.patterns, sizes)
+    rows = chosen_rows([*options.patterns, *(LINES if options.page else [])], sizes)
     if options.list:
         for row in rows:
             print(f"{row.name:20} {row.title} ({', '.join(it for it in row.workload.systems if it != BEFORE)})")
@@ -135,8 +139,9 @@ def benchmark(options: argparse.Namespace) -> int:
     results = earlier_results(options.results, sizes)
     failures: list[str] = []
     if not options.no_run:
-        schedule = Schedule(chosen_systems(options), sizes, results, options.warm, options.perf, options.results, failures)
-        measure(schedule, rows)
+        systems = chosen_systems(options)
+        origin = Origin.now(next((it.program for it in systems if it.name == KRAFT), None), options.warm)
+        measure(Schedule(systems, sizes, results, origin, options.perf, options.results, failures), rows)
     print(Tables(results, rows).text())
     if missed := [row.name for row in rows if results.is_missed(row)]:
         print(f"\nTargets missed: {', '.join(missed)}")
@@ -145,10 +150,12 @@ def benchmark(options: argparse.Namespace) -> int:
     for failure in failures:
         progress(f"failed: {failure}")
     if options.record and failures:
-        progress(f"{PAGE} is unchanged, because a measurement has failed")
+        progress("nothing is recorded, because a measurement has failed")
     elif options.record:
-        record(results, all_rows(sizes))
-        progress(f"wrote {PAGE}")
+        record_all_rows(results, all_rows(sizes))
+        progress(f"wrote {ALL_ROWS_PAGE}")
+        is_written = record_page(results, all_rows(sizes))
+        progress(f"wrote {PAGE}" if is_written else f"{PAGE} is unchanged, because its rows are not all of one run: use --page")
     return FAILED if failures else MISSED if missed and options.check else 0
 
 

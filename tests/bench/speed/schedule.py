@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from meter import Meter
-from results import WARM_COMPILING, Results
+from results import WARM_COMPILING, Origin, Results
 from rows import Row
 from sizes import GB, Sizes
 from systems import KAFKA, KRAFT, System
@@ -56,8 +56,7 @@ class Schedule:
     systems: Sequence[System]
     sizes: Sizes
     results: Results
-    # The longest warm-up of a JVM for one workload.
-    warm_s: float = 0
+    origin: Origin
     profiles: Path | None = None
     # Is written after each workload.
     results_file: Path | None = None
@@ -92,6 +91,7 @@ class Schedule:
         for row in rows:
             self.results.samples[row.name] = {it.system.name: [run[row.key] for run in it.runs]
                                               for it in entrants if not it.failure}
+            self.results.origins[row.name] = self.origin
         if self.results_file:
             self.results.write(self.results_file)
         failures = [f"{names} on {it.system.name}: {it.failure}" for it in entrants if it.failure]
@@ -107,7 +107,7 @@ class Schedule:
         for turn in range(self.sizes.runs):
             # No system always runs after the same other one.
             for entrant in reversed(entrants) if turn % 2 else entrants:
-                if entrant.trial:
+                if entrant.trial and turn < workload.runs(entrant.system, self.sizes):
                     with entrant.guarded():
                         entrant.runs.append(entrant.trial.run(Meter()))
         for entrant in entrants:
@@ -119,7 +119,7 @@ class Schedule:
 
     def warm_up(self, trial: Trial, system: System) -> None:
         """One run, or for a JVM as many as its compilers need."""
-        end, quiet_runs = time.monotonic() + self.warm_s, 0
+        end, quiet_runs = time.monotonic() + self.origin.warm_s, 0
         while trial.warm:
             is_quiet = all(sample.compiling < WARM_COMPILING / 2 for sample in trial.warm(Meter()).values())
             quiet_runs = quiet_runs + 1 if is_quiet else 0

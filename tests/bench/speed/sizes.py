@@ -15,6 +15,10 @@ class Pair(NamedTuple):
 class Sizes:
     name: str
     runs: int
+    # The most runs of Apache Kafka where each needs a new cluster.
+    kafka_starts: int
+    # So many run side by side.
+    clusters: int
     # A run under load ends after this time, or when it has written this much.
     run_s: float
     run_bytes: int
@@ -37,16 +41,16 @@ class Sizes:
 FULL = Sizes(
     name="full", runs=5, run_s=2, run_bytes=400 * MB, cached_bytes=200 * MB, wide_partitions=1000, restart_bytes=10 * GB,
     members=Pair(100, 1000), topic_partitions=1000, trickle_partitions=Pair(1000, 100_000),
-    replicated_partitions=Pair(10_000, 100_000), brokers=Pair(3, 30), settle_s=10, watch_s=15,
+    replicated_partitions=Pair(10_000, 100_000), brokers=Pair(3, 30), settle_s=10, watch_s=15, kafka_starts=3, clusters=32,
 )
 QUICK = Sizes(
     name="quick", runs=3, run_s=0.4, run_bytes=16 * MB, cached_bytes=16 * MB, wide_partitions=1000, restart_bytes=32 * MB,
     members=Pair(20, 200), topic_partitions=100, trickle_partitions=Pair(100, 2000),
-    replicated_partitions=Pair(100, 1000), brokers=Pair(3, 9), settle_s=0.5, watch_s=1.5,
+    replicated_partitions=Pair(100, 1000), brokers=Pair(3, 9), settle_s=0.5, watch_s=1.5, kafka_starts=1, clusters=8,
 )
 # For smoke.py: the figures mean nothing.
 TINY = Sizes(
     name="tiny", runs=1, run_s=0.1, run_bytes=2 * MB, cached_bytes=1 * MB, wide_partitions=20, restart_bytes=2 * MB,
     members=Pair(2, 6), topic_partitions=5, trickle_partitions=Pair(5, 10),
-    replicated_partitions=Pair(5, 10), brokers=Pair(3, 4), settle_s=0, watch_s=0.6,
+    replicated_partitions=Pair(5, 10), brokers=Pair(3, 4), settle_s=0, watch_s=0.6, kafka_starts=1, clusters=3,
 )

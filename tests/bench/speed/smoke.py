@@ -1,23 +1,26 @@
 #!/usr/bin/env python3
-"""Checks that the benchmark works: each row once at a tiny size, on kraft and the floor. It judges no speed.
+"""Checks that the benchmark works: each row once at a tiny size, on kraft, the floor and the fakes. It judges no speed.
 
 Environment: KRAFT (by default target/release/kraft; a debug build will do).
 """
 
+import copy
+import re
 import shutil
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree
 
 import harness
 from load import LoadFailed, Writers, drive
 from meter import Meter
-from page import CHART, PAGE, record
-from results import Results
+from page import ALL_ROWS_PAGE, BEGIN, CHART, CLIENTS, END, LINES, PAGE, record_all_rows, record_page
+from results import Origin, Results
 from rows import Row, all_rows
 from schedule import Schedule
 from sizes import TINY
-from systems import FLOOR, KAFKA, KRAFT, RELEASE, KraftNodes, System
+from systems import FAKE, FLOOR, KAFKA, KRAFT, RELEASE, KraftNodes, System
 from writes import ONE_SMALL_RECORD, batch, produce
 
 
@@ -34,15 +37,32 @@ def consumers_use_a_session_unless_the_row_has_none(results: Results) -> None:
     assert sessions == {"consume-10": 10, "tail-wide": 1, "tail-sessionless": 0}, sessions
 
 
-def the_page_gets_each_row_and_the_chart(results: Results, rows: list[Row]) -> None:
-    with tempfile.TemporaryDirectory() as folder:
-        page, stored = Path(shutil.copy(PAGE, folder)), Path(folder, "results.json")
-        results.write(stored)
-        record(Results.read(stored), rows, page)
-        text, labels = page.read_text(), set(ElementTree.parse(page.with_name(CHART)).getroot().itertext())
+def the_pages_get_their_rows_and_the_chart(results: Results, rows: list[Row], folder: Path) -> None:
+    page, all_rows_page = (Path(shutil.copy(it, folder)) for it in (PAGE, ALL_ROWS_PAGE))
+    results.write(folder / "results.json")
+    stored = Results.read(folder / "results.json")
+    record_all_rows(stored, rows, all_rows_page)
     for row in rows:
-        assert row.title in text, f"the page lacks {row.name}"
-        assert row.title in labels or row.over != FLOOR, f"the chart lacks {row.name}"
+        assert f"| {row.name} " in written_part(all_rows_page), f"the tables lack {row.name}"
+    assert record_page(stored, rows, page)
+    for line in LINES.values():
+        assert re.search(rf"\| {re.escape(line.title)} +\| \d", written_part(page)), f"the page lacks '{line.title}'"
+    assert set(CLIENTS) <= set(ElementTree.parse(page.with_name(CHART)).getroot().itertext()), "the chart lacks a client"
+
+
+def a_row_is_shown_only_with_the_run_that_has_measured_it(results: Results, rows: list[Row], folder: Path) -> None:
+    page, all_rows_page = (Path(shutil.copy(it, folder)) for it in (PAGE, ALL_ROWS_PAGE))
+    mixed = copy.deepcopy(results)
+    mixed.origins["start"] = replace(mixed.origins["start"], commit="another")
+    del mixed.samples["trickle"], mixed.origins["trickle"]
+    assert not record_page(mixed, rows, page) and page.read_text() == PAGE.read_text()
+    record_all_rows(mixed, rows, all_rows_page)
+    text = written_part(all_rows_page)
+    assert re.search(r"commit another .*: `start`\.", text) and "| trickle " not in text, text
+
+
+def written_part(page: Path) -> str:
+    return page.read_text().partition(BEGIN)[2].partition(END)[0]
 
 
 def a_refused_request_fails_the_run() -> None:
@@ -57,12 +77,15 @@ def a_refused_request_fails_the_run() -> None:
 
 def main() -> None:
     rows, results = all_rows(TINY), Results(TINY.name)
-    schedule = Schedule([System(KRAFT, harness.KRAFT), System(FLOOR)], TINY, results)
+    systems = [System(KRAFT, harness.KRAFT), System(FLOOR), System(FAKE)]
+    schedule = Schedule(systems, TINY, results, Origin.now(harness.KRAFT, 0))
     schedule.measure(rows)
     assert not schedule.failures, "\n".join(schedule.failures)
     each_row_has_positive_figures(results, rows)
     consumers_use_a_session_unless_the_row_has_none(results)
-    the_page_gets_each_row_and_the_chart(results, rows)
+    with tempfile.TemporaryDirectory() as folder:
+        the_pages_get_their_rows_and_the_chart(results, rows, Path(folder))
+        a_row_is_shown_only_with_the_run_that_has_measured_it(results, rows, Path(folder))
     a_refused_request_fails_the_run()
     print(f"all {len(rows)} rows have figures, and no request has failed")
 

@@ -1,4 +1,4 @@
-"""The systems that are compared, and their clusters: kraft, Apache Kafka and the floor."""
+"""The systems that are compared, and their clusters: kraft, Apache Kafka, the floor and the fakes."""
 
 import itertools
 import os
@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import time
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,9 +15,9 @@ import admin
 from harness import Cluster, Kraft, Nodes, ProductionKafka, eventually, free_port
 from programs import built
 
-# The names of systems. BEFORE and RELEASE are other builds of kraft.
-KRAFT, KAFKA, FLOOR, BEFORE, RELEASE = "kraft", "kafka", "floor", "before", "release"
-RELEASE_COMMIT = "8d60f627"
+# The names of systems. BEFORE and RELEASE are other builds of kraft. FAKE is the fastest fake for a client.
+KRAFT, KAFKA, FLOOR, FAKE, BEFORE, RELEASE = "kraft", "kafka", "floor", "fake", "before", "release"
+RELEASE_COMMIT = "8d7d7986"
 NUMBERS = itertools.count()
 
 
@@ -39,12 +40,18 @@ def settings_for(brokers: int) -> dict[str, object]:
     }
 
 
-class KraftNodes(Kraft):
-    """Of any build. The first three brokers are the controllers, too."""
+def layout(brokers: int, is_combined: bool) -> tuple[range, range]:
+    """The ids of the controllers and of the brokers. If they are combined, the first three brokers are the controllers."""
+    ids = range(1, brokers + 1)
+    return ids[:3] if is_combined else range(101, 104), ids
 
-    def __init__(self, program: Path, brokers: int) -> None:
-        ids = range(1, brokers + 1)
-        super().__init__(settings_for(brokers), controllers=ids[:3], brokers=ids)
+
+class KraftNodes(Kraft):
+    """Of any build."""
+
+    def __init__(self, program: Path, brokers: int, *, is_combined: bool = True) -> None:
+        controllers, ids = layout(brokers, is_combined)
+        super().__init__(settings_for(brokers), controllers=controllers, brokers=ids)
         self.program = program
 
     def storage_tool(self) -> list[str]:
@@ -59,12 +66,21 @@ class KraftNodes(Kraft):
 
 
 class KafkaNodes(ProductionKafka):
-    def __init__(self, brokers: int) -> None:
-        ids = range(1, brokers + 1)
+    def __init__(self, brokers: int, *, is_combined: bool = True) -> None:
+        controllers, ids = layout(brokers, is_combined)
         # Deleted topics must not stay for a minute. The delay is also the period of a task, so it is not 0.
         deletion = {"log.segment.delete.delay.ms": 1000, "log.initial.task.delay.ms": 1000}
         shares = {f"share.coordinator.state.topic.{key}": 1 for key in ("replication.factor", "min.isr")}
-        super().__init__(settings_for(brokers) | deletion | shares, controllers=ids[:3], brokers=ids)
+        super().__init__(settings_for(brokers) | deletion | shares, controllers=controllers, brokers=ids)
+        self.began = 0.0
+
+    def start(self, node: int, **environment: str) -> None:
+        self.began = self.began or time.monotonic()
+        super().start(node, **environment)
+
+    def age_s(self) -> float:
+        """Since the start of the first node, so without the formatting."""
+        return time.monotonic() - self.began
 
     def jvm(self) -> list[str]:
         """The compilers' threads stay, so that their processor time can be told from the rest."""

@@ -25,6 +25,10 @@ def number(value: float | None, unit: str = "") -> str:
     return f"{round(value, decimals):,.{max(decimals, 0)}f} {unit}".strip()
 
 
+def duration(seconds: float) -> str:
+    return number(seconds, "s") if seconds >= 1 else number(1000 * seconds, "ms")
+
+
 def target_text(target: Target | None) -> str:
     if not target:
         return ""
@@ -98,6 +102,9 @@ class Tables:
         usual = max(runs.values())
         exceptions = "".join(f"; {name}: {count}" for name, count in runs.items() if count != usual)
         text = f"Runs for each median: {usual}{exceptions}. Ratios are kraft's figure over the other. **Bold** misses its target."
+        of_kafka = {row.name: len(self.results.of(row, KAFKA)) for row in self.rows}
+        if fewer := [f"{name}: {count}" for name, count in of_kafka.items() if 0 < count < runs[name]]:
+            text += f"\nKafka has fewer runs in {'; '.join(fewer)}."
         if any(map(self.results.is_kafka_cold, self.rows)):
             text += f"\n{COLD} Kafka's JVM was still compiling, so the ratio flatters kraft."
         return text
@@ -112,7 +119,7 @@ class Tables:
         if any(self.results.of(row, KRAFT) for row in loads):
             parts += ["Throughput and latency of kraft in the same runs:", self.speeds(loads)]
         if others:
-            parts += ["Growth, share groups and local clusters, in processor time unless the row says otherwise:",
+            parts += ["Local clusters, groups and growth, in processor time unless the row says otherwise:",
                       self.costs(others, "ratio", Column("base", self.base))]
         return "\n\n".join(parts)
 

@@ -48,10 +48,15 @@ class Workload(abc.ABC):
     systems: tuple[str, ...] = (KRAFT, BEFORE, KAFKA, FLOOR)
     # Otherwise it starts its own clusters, and the systems' shared ones end.
     shares_cluster = True
+    # That is slow, so Apache Kafka gets fewer runs.
+    starts_kafka_in_each_run = False
 
     @abc.abstractmethod
     def prepare(self, system: System, sizes: Sizes) -> AbstractContextManager[Trial]:
         """What it has created ends with the block."""
+
+    def runs(self, system: System, sizes: Sizes) -> int:
+        return min(sizes.runs, sizes.kafka_starts) if system.name == KAFKA and self.starts_kafka_in_each_run else sizes.runs
 
     def disk_bytes(self, sizes: Sizes) -> int:
         """The free space that it needs for one system, if that is much."""
