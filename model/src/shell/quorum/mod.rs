@@ -5,7 +5,7 @@ mod tests;
 mod timings;
 mod writes;
 
-pub use timings::{Micros, Timings};
+pub use timings::{Micros, Rivals, Timings};
 pub use writes::{WriteJob, Writes};
 
 use std::collections::{BTreeMap, VecDeque};

@@ -140,6 +140,8 @@ pub struct QuorumActor {
     links: Links,
     answer_links: AnswerLinks,
     listener: Box<dyn Listener>,
+    /// It has set no election timer yet.
+    is_starting: bool,
     timers: Timers<TimerKey>,
     controller_timers: Timers<metadata::Timer>,
     replies: Replies<Sender>,
@@ -222,6 +224,7 @@ impl QuorumActor {
             links,
             answer_links: AnswerLinks::default(),
             listener,
+            is_starting: true,
             timers: Timers::default(),
             controller_timers: Timers::default(),
             replies: Replies::default(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use actix::Context;
 use kraft_model::raft::{Effect, Event, FetchOutcome, Message, Timer};
-use kraft_model::shell::quorum::Timings;
+use kraft_model::shell::quorum::{Rivals, Timings};
 use kraft_model::{Incarnation, NodeId, metadata};
 use tracing::{debug, info, warn};
 
@@ -79,13 +79,23 @@ impl QuorumActor {
         self.connect_to_brokers();
     }
 
+    fn rivals(&self) -> Rivals {
+        match self.quorum.voters() {
+            [_] if self.is_starting => Rivals::None,
+            _ if self.quorum.epoch().0 > 0 => Rivals::Any,
+            [first, ..] if first.id == self.me.id => Rivals::Behind,
+            _ => Rivals::Ahead,
+        }
+    }
+
     fn set_timer(&mut self, timer: Timer, context: &mut Context<Self>) {
         let micros = |time: Duration| time.as_micros() as u64;
         let timings = Timings {
             election: micros(self.config.quorum_election_timeout),
             fetch: micros(self.config.quorum_fetch_timeout),
         };
-        let length = timings.length(timer, |most| fastrand::u64(0..=most));
+        let length = timings.length_among(self.rivals(), timer, |most| fastrand::u64(0..=most));
+        self.is_starting &= !matches!(timer, Timer::Election(_));
         let key = TimerKey::from(timer);
         self.timers.set(context, key, Duration::from_micros(length), move |actor, context| {
             actor.timers.fired(key);
