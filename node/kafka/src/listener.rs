@@ -127,6 +127,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
         let session = match self.logins.clone() {
             Some(logins) => {
                 Session::new(logins, name.clone(), address.ip(), backend.audit().clone())
+                    .allowing_repeated_nonce(backend.config().redpanda.is_some())
             }
             None => Session::default(),
         };

@@ -54,6 +54,9 @@ pub struct Server {
     credential: ScramCredential,
     header: String,
     nonce: String,
+    /// The length of the client's part of it.
+    of_client: usize,
+    allows_repeated_nonce: bool,
     /// The first message and its answer, which the proof covers.
     messages: String,
 }
@@ -71,7 +74,25 @@ impl Server {
         let (salt, iterations) = (to_base64(&credential.salt), credential.iterations);
         let answer = format!("r={nonce},s={salt},i={iterations}");
         let messages = format!("{bare},{answer}");
-        (Server { mechanism, credential, header, nonce, messages }, answer)
+        let (of_client, allows_repeated_nonce) = (of_client.len(), false);
+        (
+            Server {
+                mechanism,
+                credential,
+                header,
+                nonce,
+                of_client,
+                allows_repeated_nonce,
+                messages,
+            },
+            answer,
+        )
+    }
+
+    /// librdkafka before 2.6.1 puts its own part before the whole nonce once more. Redpanda accepts that, and Kafka 4 does not.
+    /// The proof still covers the broker's part.
+    pub fn allow_repeated_nonce(&mut self) {
+        self.allows_repeated_nonce = true;
     }
 
     /// Checks the client's second message, and returns the answer.
@@ -87,7 +108,9 @@ impl Server {
         if header != self.header.as_bytes() && header != b"n,," {
             return Err(ScramError::ChannelBinding);
         }
-        if take(&mut rest, "r")? != self.nonce {
+        let before = take(&mut rest, "r")?.strip_suffix(&self.nonce).ok_or(ScramError::Nonce)?;
+        let is_repeated = self.allows_repeated_nonce && before == &self.nonce[..self.of_client];
+        if !before.is_empty() && !is_repeated {
             return Err(ScramError::Nonce);
         }
         let proof = from_base64(proof)?;

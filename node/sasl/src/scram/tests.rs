@@ -3,7 +3,8 @@
 use kraft_model::Secret;
 use kraft_model::metadata::{ScramCredential, ScramMechanism};
 
-use super::message::from_base64;
+use super::keys::{client_key, hmac, salt_password, xor};
+use super::message::{from_base64, to_base64};
 use super::*;
 
 const NONCE: &str = "rOprNGfwEbeRWgbNEkqO";
@@ -97,6 +98,29 @@ fn a_second_message_belongs_to_its_first_one() {
     assert_eq!(finish(second("abcdef", "?")), Err(ScramError::Form));
     assert_eq!(finish(format!("c=eSws,r=abcdef,p={proof}")), Err(ScramError::ChannelBinding));
     assert_eq!(finish("c=biws,r=abcdef".to_owned()), Err(ScramError::Form));
+}
+
+#[test]
+fn the_nonce_of_an_old_librdkafka_logs_in_only_where_it_is_allowed() {
+    let finish = |is_allowed: bool, nonce: &str| {
+        let (mechanism, credential) = (ScramMechanism::Sha256, credential_of_example());
+        let salted = salt_password(mechanism, &Secret::new("pencil"), &credential.salt, 4096);
+        let stored_key = credential.stored_key.clone();
+        let first = FirstMessage::read(b"n,,n=user,r=abc").expect("a valid message");
+        let (mut server, answer) = Server::begin(first, mechanism, credential, "def");
+        if is_allowed {
+            server.allow_repeated_nonce();
+        }
+        let signed = format!("n=user,r=abc,{answer},c=biws,r={nonce}");
+        let signature = hmac(mechanism, stored_key.expose(), &[signed.as_bytes()]);
+        let proof = xor(&client_key(mechanism, &salted), signature.expose());
+        let message = format!("c=biws,r={nonce},p={}", to_base64(proof.expose()));
+        server.finish(message.as_bytes()).map(drop)
+    };
+    assert_eq!((finish(true, "abcabcdef"), finish(true, "abcdef")), (Ok(()), Ok(())));
+    for (is_allowed, nonce) in [(false, "abcabcdef"), (true, "xabcdef"), (true, "abcabc")] {
+        assert_eq!(finish(is_allowed, nonce), Err(ScramError::Nonce), "{nonce}");
+    }
 }
 
 #[test]

@@ -25,6 +25,7 @@ use crate::limits::LOGIN_BYTES;
 pub struct Session {
     sasl: Option<Sasl>,
     state: RefCell<State>,
+    allows_repeated_nonce: bool,
 }
 
 /// The state that the connections of a listener share.
@@ -87,7 +88,13 @@ pub struct Answered {
 impl Session {
     pub fn new(logins: Logins, listener: Rc<str>, address: IpAddr, audit: Audit) -> Session {
         let sasl = Some(Sasl { logins, listener, address, audit });
-        Session { sasl, state: RefCell::default() }
+        Session { sasl, ..Session::default() }
+    }
+
+    /// See [`kraft_sasl::scram::Server::allow_repeated_nonce`].
+    #[must_use]
+    pub fn allowing_repeated_nonce(self, allows_repeated_nonce: bool) -> Session {
+        Session { allows_repeated_nonce, ..self }
     }
 
     pub fn stage(&self) -> Stage {
@@ -184,7 +191,12 @@ impl Session {
             return Err(SessionError::Failed);
         }
         let tokens = sasl.logins.settings.tokens.as_deref();
-        let exchange = self.state.borrow_mut().exchange.take();
+        let mut exchange = self.state.borrow_mut().exchange.take();
+        if let Some(Exchange::ScramProof { server, .. }) = &mut exchange
+            && self.allows_repeated_nonce
+        {
+            server.allow_repeated_nonce();
+        }
         let passwords = Passwords { image, plain_users: &sasl.logins.settings.plain_users };
         let result = match exchange {
             // A later login arrives in ordinary frames, which can be longer.
