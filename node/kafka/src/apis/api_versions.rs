@@ -25,6 +25,10 @@ impl Api for ApiVersionsRequest {
                 .with_error_code(ErrorCode::InvalidRequest.code());
         }
         call.context.round_trip.versions_answered();
+        let name = &*self.client_software_name;
+        call.context
+            .is_bootstrapping
+            .set(name.contains("rdkafka") || name.starts_with("confluent-kafka"));
         let cluster = call.cluster();
         let features = Feature::all(call.config().newest_level);
         let levels = features.iter().map(|feature| (feature.name, cluster.level_of(feature)));

@@ -55,6 +55,9 @@ impl Api for MetadataRequest {
             Some(topics) => topics.is_empty() && call.version == 0,
         };
         let wanted = self.topics.unwrap_or_default();
+        if call.context.is_bootstrapping.take() && wanted.is_empty() && !all {
+            call.await_first_group_coordinator().await;
+        }
         // As in Kafka with KRaft, a topic that this request creates is unknown to its response.
         let cluster = call.cluster();
         let refused = if self.allow_auto_topic_creation && call.config().auto_create_topics {

@@ -9,7 +9,9 @@ use kraft_model::ErrorCode;
 use kraft_model::limits::MAX_BATCH_BYTES;
 use kraft_model::metadata::{NewTopic, Refusal};
 use tokio::sync::Mutex;
+use tokio::time::{sleep, timeout};
 
+use super::groups::offsets_topic;
 use super::{Call, no_result};
 use crate::access::Granted;
 
@@ -17,6 +19,12 @@ use crate::access::Granted;
 const CREATION_TIME: Duration = Duration::from_secs(2);
 /// The pause after a failed creation. Each waiting consumer asks ten times a second.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The time for a request that a client has sent right behind another one to arrive.
+const NEXT_REQUEST: Duration = Duration::from_millis(1);
+/// librdkafka waits so long before it opens another connection for a lost request.
+const RECONNECT: Duration = Duration::from_millis(50);
+/// The shortest back-off of the common clients after NOT_COORDINATOR.
+const METADATA_LAG: Duration = Duration::from_millis(100);
 
 /// The topic accepts every batch of a coordinator, whatever `message.max.bytes` the brokers have
 /// for other topics: a coordinator would repeat a rejected one forever. The factor of two covers
@@ -35,6 +43,31 @@ struct Refused {
 }
 
 impl Call {
+    /// A consumer of librdkafka sends FindCoordinator right behind its first Metadata request, and closes the bootstrap connection as
+    /// soon as it has the brokers. So that response waits for the other one, which has to create the topic. They then leave together.
+    pub(crate) async fn await_first_group_coordinator(&self) {
+        if offsets_topic(&self.context.backend.image()).is_none() {
+            sleep(NEXT_REQUEST).await;
+            drop(timeout(RECONNECT, CREATION.with(Rc::clone).lock()).await);
+        }
+    }
+
+    /// The broker that has created the topic sends the first member here, possibly before this one has heard of the topic.
+    pub(super) async fn await_offsets_topic(&self) {
+        let backend = &self.context.backend;
+        let arrival = async {
+            loop {
+                let image = backend.image();
+                if offsets_topic(&image).is_some() {
+                    return;
+                }
+                backend.image_changed(image.end).await;
+            }
+        };
+        // Afterwards the client gets NOT_COORDINATOR.
+        let _ = timeout(METADATA_LAG, arrival).await;
+    }
+
     /// Creates the topic if it does not exist. The replication factor is the configured one, even
     /// if the cluster has fewer brokers. A smaller one would be permanent, and a single broken disk
     /// could lose the offsets of all groups.

@@ -278,6 +278,12 @@ impl Call {
     }
 
     async fn ask(&self, group: &str, request: Request) -> Result<Response, ErrorCode> {
+        if matches!(
+            request,
+            Request::Join(_) | Request::ConsumerHeartbeat(_) | Request::StreamsHeartbeat(_)
+        ) {
+            self.await_offsets_topic().await;
+        }
         let at = place(&self.context.backend.image(), group).ok_or(ErrorCode::NotCoordinator)?;
         match self.ask_coordinator(at, request).await? {
             Response::NotCoordinator => Err(ErrorCode::NotCoordinator),

@@ -89,6 +89,8 @@ pub struct Context {
     pub memory: Memory,
     pub throttle: Throttle,
     pub(super) round_trip: RoundTrip,
+    /// The client is librdkafka, and has not asked for metadata on this connection yet.
+    pub(super) is_bootstrapping: Cell<bool>,
     is_audited: bool,
     has_share_sessions: Cell<bool>,
     presence: local::Presence,
@@ -118,6 +120,7 @@ impl Context {
             memory,
             throttle,
             round_trip: RoundTrip::default(),
+            is_bootstrapping: Cell::new(false),
             is_audited,
             has_share_sessions: Cell::new(false),
             presence: Default::default(),

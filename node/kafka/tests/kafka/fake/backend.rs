@@ -104,6 +104,10 @@ impl Backend for FakeBackend {
     fn controller(&self, request: Request, _timeout: Duration) -> LocalBoxFuture<'_, Response> {
         self.reach("controller");
         Box::pin(async move {
+            let room = self.room.borrow_mut().take();
+            if let Some(room) = room {
+                room.notified().await;
+            }
             if self.state.borrow().controller_is_gone {
                 return Response::NotController { leader: None };
             }

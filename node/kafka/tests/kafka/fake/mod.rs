@@ -48,7 +48,7 @@ pub struct FakeBackend {
     pub serves: watch::Sender<bool>,
     /// If set, appends with acks=all wait for this, as for followers.
     pub gate: Rc<RefCell<Option<Rc<Notify>>>>,
-    /// The next append waits for this before it changes the log.
+    /// The next append, or request to the controller, waits for this before it has an effect.
     pub room: Rc<RefCell<Option<Rc<Notify>>>>,
     /// The limit for the response to the last fetch, in bytes.
     pub fetch_bytes: Rc<Cell<usize>>,

@@ -1,5 +1,9 @@
 //! FindCoordinator, and the creation of its topic.
 
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
 use super::*;
 
 async fn find(backend: &FakeBackend, version: i16) -> FindCoordinatorResponse {
@@ -34,6 +38,51 @@ fn the_first_search_for_a_coordinator_creates_the_topic_as_kafka_would() {
             let found = configured(&backend, ResourceKind::Topic, OFFSETS_TOPIC, key);
             assert_eq!(found.as_deref(), Some(value), "{key}");
         }
+    });
+}
+
+/// The milliseconds until the first Metadata response, if FindCoordinator follows it and the controller needs `creation_ms`.
+async fn wait_for_brokers(software: &str, creation_ms: u64) -> u128 {
+    let (backend, decision) = (FakeBackend::new(), Rc::new(tokio::sync::Notify::new()));
+    *backend.room.borrow_mut() = Some(decision.clone());
+    let mut client = Client::connect(&backend);
+    client
+        .call(&ApiVersionsRequest::sample(3).with_client_software_name(string(software)), 3)
+        .await;
+    let began = Instant::now();
+    let brokers = client.send(&MetadataRequest::default().with_topics(Some(Vec::new())), 12).await;
+    let coordinator = client.send(&FindCoordinatorRequest::sample(2), 2).await;
+    tokio::task::spawn_local(async move {
+        sleep(Duration::from_millis(creation_ms)).await;
+        decision.notify_one();
+    });
+    client.receive::<MetadataRequest>(brokers, 12).await;
+    let waited = began.elapsed();
+    assert_eq!(client.receive::<FindCoordinatorRequest>(coordinator, 2).await.error_code, 0);
+    waited.as_millis()
+}
+
+#[test]
+fn librdkafka_gets_its_first_coordinator_before_it_closes_the_bootstrap_connection() {
+    run(async {
+        tokio::time::pause();
+        assert!((10..15).contains(&wait_for_brokers("confluent-kafka-python", 10).await));
+        assert!((50..55).contains(&wait_for_brokers("librdkafka", 1_000).await));
+        assert_eq!(wait_for_brokers("apache-kafka-java", 10).await, 0);
+    });
+}
+
+#[test]
+fn a_join_that_arrives_before_the_topic_of_its_coordinator_waits_for_it() {
+    run(async {
+        tokio::time::pause();
+        let backend = FakeBackend::new();
+        let mut member = Client::connect(&backend);
+        let join = member.send(&JoinGroupRequest::sample(9), 9).await;
+        sleep(Duration::from_millis(20)).await;
+        find(&backend, 6).await;
+        member.receive::<JoinGroupRequest>(join, 9).await;
+        assert_eq!(backend.reached(), ["controller", "group"]);
     });
 }
 
