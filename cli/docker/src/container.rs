@@ -1,7 +1,7 @@
 //! A container that kraft stands in for: a directory, a group of processes, and published ports.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -20,12 +20,25 @@ use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::health::{self, Health};
 use crate::http::{entries, text, texts};
 use crate::image::{Image, START};
 use crate::ports::{self, Dial, Stream, Task};
 use crate::process::{self, Output, ended};
 use crate::{files, node};
+
+pub(crate) struct Health {
+    pub status: &'static str,
+    /// Since the last success.
+    pub failures: u64,
+    pub results: VecDeque<Checked>,
+}
+
+pub(crate) struct Checked {
+    pub started_ms: u64,
+    pub finished_ms: u64,
+    pub exit_code: i32,
+    pub output: String,
+}
 
 /// What starts the processes of containers.
 pub(crate) struct Program {
@@ -146,9 +159,13 @@ impl Container {
         let mut shell = self.shell(&self.command(), &Value::Null);
         shell.process_group(0).stdin(self.program.lifeline.try_clone()?);
         self.group.set(Some(process::spawn(shell, &self.output, true)?));
-        tasks.extend(health::start(self));
         self.tasks.replace(tasks);
         Ok(())
+    }
+
+    /// The task ends when the container stops.
+    pub(crate) fn keep(&self, task: Task) {
+        self.tasks.borrow_mut().push(task);
     }
 
     pub(crate) fn publish(&self, port: u16, dial: &Dial) -> io::Result<Vec<Task>> {

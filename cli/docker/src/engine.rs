@@ -92,6 +92,7 @@ impl Engine {
     pub(crate) async fn start(self: &Rc<Self>, container: &Rc<Container>) -> io::Result<()> {
         introduce(container, &self.containers.borrow())?;
         container.start()?;
+        crate::health::start(container);
         detach(Box::pin(Rc::clone(self).follow(Rc::clone(container))));
         self.update_relays().await;
         Ok(())

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::container::Container;
+use crate::container::{Checked, Container, Health};
 use crate::http::{text, texts};
 use crate::ports::Task;
 use crate::process::ended;
@@ -22,30 +22,16 @@ const FIRST_CHECKS: Duration = Duration::from_millis(100);
 /// As in Docker.
 const KEPT_RESULTS: usize = 5;
 
-pub(crate) struct Health {
-    pub status: &'static str,
-    /// Since the last success.
-    pub failures: u64,
-    pub results: VecDeque<Checked>,
-}
-
-pub(crate) struct Checked {
-    pub started_ms: u64,
-    pub finished_ms: u64,
-    pub exit_code: i32,
-    pub output: String,
-}
-
 /// Starts the checks, if the container has any.
-pub(crate) fn start(container: &Rc<Container>) -> Option<Task> {
+pub(crate) fn start(container: &Rc<Container>) {
     let command = match texts(&container.request["Healthcheck"]["Test"])[..] {
         ["CMD", ref words @ ..] => json!({ "Cmd": words }),
         ["CMD-SHELL", ref words @ ..] => json!({ "Cmd": ["sh", "-c", words.join(" ")] }),
-        _ => return None,
+        _ => return,
     };
     let health = Health { status: "starting", failures: 0, results: VecDeque::new() };
     container.health.replace(Some(health));
-    Some(Task::spawn(repeat(Rc::clone(container), command)))
+    container.keep(Task::spawn(repeat(Rc::clone(container), command)));
 }
 
 async fn repeat(container: Rc<Container>, command: Value) {

@@ -41,7 +41,7 @@ pub use balancing::{AutoMove, AutoMoves, BalancerSettings, MoveReason};
 pub use changes::Changes;
 pub use controller::{
     Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, ReportedEnd, Start,
-    replace_process,
+    check_topic_name, replace_process,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
 pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};

@@ -279,7 +279,7 @@ fn redpanda_waits_for_a_configuration_that_is_being_copied() {
 
 #[test]
 fn a_wrong_option_fails_before_the_tests_run() {
-    for option in [["--set", "num.partition=5"], ["--fixture", "absent.tar"]] {
+    for option in [["--set", "num.partition=5"], ["--fixture", "absent.tar"], ["--topic", "a b"]] {
         let (_, said) =
             Local::empty().failure(&["run", "--docker-api", option[0], option[1], "--", "true"]);
         assert!(said.contains(option[1].trim_end_matches("=5")), "{said}");

@@ -99,6 +99,13 @@ async fn prepare(new: &NewCluster, args: &RunArgs, seed: u64) -> Result<Option<C
             break cluster;
         }
         if is_removed() {
+            let brokers = cluster.brokers().count();
+            if brokers > 0 && brokers < needed {
+                notice(&format!(
+                    "warning: a cluster of containers has let its clients wait, because it had only {brokers} of the {needed} brokers \
+                     that its topics need (default.replication.factor)"
+                ));
+            }
             return Ok(None);
         } else if began.elapsed() > READY_LIMIT {
             return Err(Failure::new("the options of 'kraft run' were not applied to a cluster of containers")

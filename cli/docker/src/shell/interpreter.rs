@@ -1,7 +1,7 @@
 //! Runs a script. A subshell is a copy of the shell, and a pipeline has a thread for each command.
 
 use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
@@ -59,8 +59,7 @@ impl Shell {
         ))
     }
 
-    /// Runs a script, and keeps the variables that it sets.
-    pub(super) fn evaluate(context: &mut Context, script: &str) -> Status {
+    fn evaluate(context: &mut Context, script: &str) -> Status {
         let mut shell = Shell::new(context.clone(), &[]);
         let status = shell.script(script);
         context.variables = shell.context.variables;
@@ -283,6 +282,7 @@ impl Shell {
             ["unset", ref names @ ..] => {
                 self.context.variables.retain(|name, _| !names.contains(&name.as_str()))
             }
+            ["read", "-r", ref names @ ..] | ["read", ref names @ ..] => return self.read(names),
             ["set", ref options @ ..] => self.set_options(options),
             ["cd", dir] => self.context.set("PWD", &self.context.absolute(dir).to_string_lossy()),
             ["." | "source", file] => return self.source(file),
@@ -296,6 +296,26 @@ impl Shell {
             }
         }
         Ok(0)
+    }
+
+    /// Gives each name a word of the next line, and the last name the rest. It reads no further, because another command may.
+    fn read(&mut self, names: &[&str]) -> Status {
+        if names.is_empty() || !names.iter().all(|name| name.chars().all(is_of_name)) {
+            return Err(unsupported(&format!("'read {}'", names.join(" "))));
+        }
+        let (mut line, mut byte) = (Vec::new(), [0]);
+        while (&*self.context.streams[0]).read(&mut byte)? == 1 && byte != *b"\n" {
+            line.extend(byte);
+        }
+        let line = String::from_utf8_lossy(&line);
+        let mut rest = line.trim();
+        for (name, number) in names.iter().zip(1..) {
+            let split = rest.split_once([' ', '\t']).filter(|_| number < names.len());
+            let (word, others) = split.unwrap_or((rest, ""));
+            self.context.set(name, word);
+            rest = others.trim_start();
+        }
+        Ok((byte != *b"\n").into())
     }
 
     /// Only `-e` and `pipefail` change what a correct script does.
@@ -345,9 +365,11 @@ impl Shell {
                 let status = self.call(&arguments[1..]);
                 if self.context.is_overdue() { Ok(TIMED_OUT) } else { status }
             }
-            _ => [services::run, utilities::run, filters::run, probes::run]
-                .into_iter()
-                .find_map(|run| run(&self.context, name, arguments))
+            _ => services::run(&self.context, name, arguments, Shell::evaluate)
+                .or_else(|| {
+                    let others = [utilities::run, filters::run, probes::run];
+                    others.into_iter().find_map(|run| run(&self.context, name, arguments))
+                })
                 .unwrap_or_else(|| {
                     Err(unsupported(&format!("'{}'", [&[program], arguments].concat().join(" "))))
                 }),

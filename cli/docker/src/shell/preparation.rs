@@ -2,8 +2,7 @@
 
 use std::io;
 
-use super::context::Context;
-use super::interpreter::Shell;
+use super::context::{Context, Status};
 use super::utilities::copy;
 
 /// Variables, each with the one whose command prints its value.
@@ -28,8 +27,11 @@ const SECRETS: [&str; 6] = [
 const MOUNTED: &str = "/bitnami/kafka/config";
 const FIRST_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
 
-pub(super) fn prepare(context: &mut Context) -> io::Result<()> {
-    compute_variables(context)?;
+/// Runs a script, and keeps the variables that it sets.
+pub(super) type Evaluate = fn(&mut Context, &str) -> Status;
+
+pub(super) fn prepare(context: &mut Context, evaluate: Evaluate) -> io::Result<()> {
+    compute_variables(context, evaluate)?;
     for name in SECRETS {
         if let Some(file) =
             context.variables.remove(&format!("{name}_FILE")).filter(|it| !it.is_empty())
@@ -47,19 +49,19 @@ pub(super) fn prepare(context: &mut Context) -> io::Result<()> {
     if std::fs::File::create_new(context.container.0.join("initialized")).is_ok() {
         let names = context.list(FIRST_SCRIPTS).unwrap_or_default();
         for name in names.iter().filter(|it| it.ends_with(".sh")) {
-            Shell::evaluate(context, &format!(". '{FIRST_SCRIPTS}/{name}'"))?;
+            evaluate(context, &format!(". '{FIRST_SCRIPTS}/{name}'"))?;
         }
     }
     let script = context.variable("CUSTOM_INIT_SCRIPT").to_owned();
-    Shell::evaluate(context, &script).map(drop)
+    evaluate(context, &script).map(drop)
 }
 
-fn compute_variables(context: &mut Context) -> io::Result<()> {
+fn compute_variables(context: &mut Context, evaluate: Evaluate) -> io::Result<()> {
     for (name, command) in COMPUTED {
         if context.variable(command).is_empty() || !context.variable(name).is_empty() {
             continue;
         }
-        let status = Shell::evaluate(context, &format!("{name}=$(sh -c \"${command}\")"))?;
+        let status = evaluate(context, &format!("{name}=$(sh -c \"${command}\")"))?;
         let value = context.variable(name).to_owned();
         if status != 0 || value.is_empty() {
             let why =

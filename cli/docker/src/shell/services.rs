@@ -5,18 +5,23 @@ use std::io::Write;
 
 use super::context::{Context, Status};
 use super::node::serve;
-use super::preparation::prepare;
+use super::preparation::{Evaluate, prepare};
 use super::zookeeper;
 use crate::process::exit_code;
 
 /// The arguments of `kafka-storage format --add-scram`, one in each line.
 const FIRST_USERS: &str = "/etc/kafka/scram-users";
 
-pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<Status> {
+pub(super) fn run(
+    context: &Context,
+    name: &str,
+    arguments: &[&str],
+    evaluate: Evaluate,
+) -> Option<Status> {
     let words = [&[name], arguments].concat();
     let asks_for_help = arguments.iter().any(|it| ["-h", "--help"].contains(it));
     Some(match (name, arguments) {
-        ("kafka-server-start" | "start-kafka", _) => broker(context.clone(), arguments),
+        ("kafka-server-start" | "start-kafka", _) => broker(context.clone(), arguments, evaluate),
         ("kafka-storage", ["format", ..]) => note_users(context, arguments),
         ("zookeeper-server-start", _) => zookeeper::run(context),
         ("rpk", _) if !asks_for_help && starts_redpanda(arguments) => {
@@ -35,7 +40,7 @@ fn starts_redpanda(arguments: &[&str]) -> bool {
 }
 
 /// `kafka-server-start [FILE] [--override KEY=VALUE]...`
-fn broker(mut context: Context, arguments: &[&str]) -> Status {
+fn broker(mut context: Context, arguments: &[&str], evaluate: Evaluate) -> Status {
     let mut words = vec!["node", "--from-environment"];
     for argument in arguments.iter().filter(|it| **it != "--override") {
         let argument = argument.trim_start_matches("--override=");
@@ -44,7 +49,7 @@ fn broker(mut context: Context, arguments: &[&str]) -> Status {
     if let Ok(users) = fs::read_to_string(context.path(FIRST_USERS)) {
         context.set("KAFKA_ADD_SCRAM", &users);
     }
-    prepare(&mut context)?;
+    prepare(&mut context, evaluate)?;
     zookeeper::join(&mut context)?;
     serve(context, &words)
 }

@@ -38,6 +38,7 @@ fn scripts_do_what_they_do_in_bash() {
         r#"echo '{"b":1,"b":2}' | grep -o '"b"' | wc -l; seq 12 | grep -c '1\|2'; seq 12 | grep -vxE '[0-9]' | tail -n 2"#,
         "while :; do echo y; done | head -2; echo a.c | grep -qF . && echo abc | grep -F .",
         "{ echo a; echo b >&2; } > f 2>&1; cat f; mkdir -p d/e; cd d; test -d e && rm -rf e absent; test -e e",
+        r#"printf 'a  1 x\nb\nc' | while read -r name rest; do echo "$name/$rest"; done"#,
         "false | true; echo $?; bash -euo pipefail -c 'false | true; echo never'",
         "for i in {1..12}; do echo $i; done | grep -m3 -e 2 -we 11; echo '{1..2}'",
         "mkdir -pm 755 d/e; echo a > f; cp -f f d/; cp -r d g; cp f f; ls g; cat f g/f; test -e 755",

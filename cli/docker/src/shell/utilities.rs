@@ -39,7 +39,8 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
         ("id", []) => context.print("uid=1000(appuser) gid=1000(appuser)\n"),
         ("ls", [file]) if context.path(file).is_file() => context.print(&format!("{file}\n")),
         ("ls", [] | [_]) if operands == arguments => {
-            context.list(operands.first().unwrap_or(&".")).and_then(|names| {
+            let dir = operands.first().unwrap_or(&".");
+            context.list(dir).map_err(about(dir)).and_then(|names| {
                 let mut shown = names.iter().filter(|it| !it.starts_with('.'));
                 shown.try_fold(0, |_, name| context.print(&format!("{name}\n")))
             })
@@ -58,6 +59,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
                 false if !path.exists() && operands.len() < arguments.len() => Ok(()),
                 false => fs::remove_file(path),
             }
+            .map_err(about(file))
         }),
         ("cat", []) => pour(context, "/dev/stdin", "/dev/stdout").map(|()| 0),
         ("cat", _) if operands == arguments => each(&|file| pour(context, file, "/dev/stdout")),
@@ -119,6 +121,10 @@ fn formatted(format: &str, values: &[&str]) -> Option<String> {
         }
     }
     None
+}
+
+fn about(file: &str) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("{file}: {error}"))
 }
 
 /// `1.5`, `30s` or `2m`.

@@ -39,4 +39,5 @@ pub use defaults::ControllerDefaults;
 pub use registration::replace_process;
 pub use reports::ReportedEnd;
 pub use service::{Controller, MetadataService};
+pub use topics::check_topic_name;
 pub use traced::Start;

@@ -182,24 +182,8 @@ impl<R: Rules> DecisionContext<R> {
                 format!("Topic '{name}' already exists."),
             );
         }
-        let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-        let fault = if name.is_empty() {
-            "the empty string is not allowed".to_owned()
-        } else if name == "." || name == ".." {
-            "'.' and '..' are not allowed".to_owned()
-        } else if name == METADATA_TOPIC {
-            format!("'{name}' is the log of the cluster's metadata")
-        } else if name.len() > MAX_TOPIC_NAME {
-            format!("the length of '{name}' is longer than the max allowed length {MAX_TOPIC_NAME}")
-        } else if !name.chars().all(is_legal) {
-            format!(
-                "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' \
-             and '-'"
-            )
-        } else {
-            return check_collision(image, created, name);
-        };
-        refuse(ErrorCode::InvalidTopic, format!("Topic name is invalid: {fault}"))
+        check_topic_name(name)?;
+        check_collision(image, created, name)
     }
 
     fn more_partitions(
@@ -310,6 +294,29 @@ pub(super) fn check_room(records: &[Record], more: usize, room: usize) -> Result
     let message =
         format!("The request asks for more than {room} changes at once. Send fewer of them");
     refuse(ErrorCode::PolicyViolation, message)
+}
+
+/// # Errors
+/// INVALID_TOPIC_EXCEPTION, if no new topic can have this name.
+pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    let fault = if name.is_empty() {
+        "the empty string is not allowed".to_owned()
+    } else if name == "." || name == ".." {
+        "'.' and '..' are not allowed".to_owned()
+    } else if name == METADATA_TOPIC {
+        format!("'{name}' is the log of the cluster's metadata")
+    } else if name.len() > MAX_TOPIC_NAME {
+        format!("the length of '{name}' is longer than the max allowed length {MAX_TOPIC_NAME}")
+    } else if !name.chars().all(is_legal) {
+        format!(
+            "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' \
+             and '-'"
+        )
+    } else {
+        return Ok(());
+    };
+    refuse(ErrorCode::InvalidTopic, format!("Topic name is invalid: {fault}"))
 }
 
 /// Checks that no other topic has the same name in metrics.
