@@ -103,8 +103,27 @@ pub enum Command {
 
 /// The command in these words. Ends the process if they are wrong, or ask for help.
 pub fn parse(words: impl IntoIterator<Item = OsString>) -> Command {
-    let matches = matches(words.into_iter().collect()).unwrap_or_else(|error| error.exit());
-    Command::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    let words: Vec<_> = words.into_iter().collect();
+    of_a_start(&words).unwrap_or_else(|| {
+        let matches = matches(words).unwrap_or_else(|error| error.exit());
+        Command::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    })
+}
+
+/// The commands that start a cluster, three in a row, do not wait for the definitions of all others. `None` for any other
+/// command, for help and for mistakes.
+fn of_a_start(words: &[OsString]) -> Option<Command> {
+    fn alone<A: clap::Args>(words: &[OsString]) -> Option<A> {
+        let matches = A::augment_args(clap::Command::new("")).try_get_matches_from(&words[1..]);
+        A::from_arg_matches(&matches.ok()?).ok()
+    }
+    match words.get(1)?.to_str()? {
+        "run" => alone(words).map(Command::Run),
+        "up" => alone(words).map(Command::Up),
+        "supervise" => alone(words).map(Command::Supervise),
+        "node" => alone(words).map(Command::Node),
+        _ => None,
+    }
 }
 
 /// Other tools write `--topic orders` where kraft has only the name.

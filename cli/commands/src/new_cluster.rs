@@ -9,12 +9,21 @@ use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
+use kraft_model::metadata::check_topic_name;
 
 use crate::schemas::own_registry;
 use crate::{fixture, report};
 
 /// This file in a cluster's directory says that it has its fixture, because a script starts it with the same arguments again.
 const LOADED: &str = "fixture-loaded";
+
+/// Kafka's defaults are for clusters that live long and have many groups. A test would wait for them: 150 replicas of
+/// `__consumer_offsets` must be created before its first group, and deleted at its end.
+const OF_SHORT_LIFE: [(&str, &str); 3] = [
+    ("group.initial.rebalance.delay.ms", "0"),
+    ("offsets.topic.num.partitions", "3"),
+    ("transaction.state.log.num.partitions", "3"),
+];
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct NewClusterArgs {
@@ -86,6 +95,12 @@ impl NewClusterArgs {
         }
     }
 
+    /// The settings of a cluster that ends with its test. The user's come last, so that they win.
+    pub(crate) fn of_short_life(&self) -> Vec<(String, String)> {
+        let defaults = OF_SHORT_LIFE.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        [&defaults, &self.set[..]].concat()
+    }
+
     pub(crate) fn has_content(&self) -> bool {
         !self.topic.is_empty() || !self.schema.is_empty() || self.fixture.is_some()
     }
@@ -94,6 +109,9 @@ impl NewClusterArgs {
     pub(crate) fn check_for_containers(&self) -> Result<(), Failure> {
         for file in self.fixture.iter().chain(self.schema.iter().map(|it| &it.1)) {
             file.metadata().doing(|| format!("cannot read '{}'", file.display()))?;
+        }
+        for topic in &self.topic {
+            check_topic_name(&topic.name).map_err(|refusal| Failure::usage(refusal.message))?;
         }
         kraft_local::configuration::check_settings(&self.set)
     }

@@ -9,7 +9,7 @@ use kraft_admin::block_on;
 use kraft_admin::output::{self, OutputArgs, line};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
-    self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, READY_LIMIT, Shape,
+    self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, Ports, READY_LIMIT, Shape,
     SupervisorOptions, SupervisorState, create, input_closed, lock_directory, wait_until_ready,
 };
 use kraft_local::configuration::configuration;
@@ -108,7 +108,8 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     if args.ephemeral {
         return block_on(ephemeral(args, began));
     }
-    let (cluster, set) = prepare(args)?;
+    let mut ports = Ports::default();
+    let (cluster, set) = prepare(args, &mut ports)?;
     let here = args.dir.here();
     let dir = std::fs::canonicalize(here).doing(|| format!("cannot use '{}'", here.display()))?;
     let before = SupervisorState::load(&dir)?;
@@ -173,7 +174,7 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
 }
 
 /// The cluster in `--dir`, created if there is none, and the settings that are not in its files.
-fn prepare(args: &UpArgs) -> Result<(Cluster, Vec<String>), Failure> {
+fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<(Cluster, Vec<String>), Failure> {
     let (dir, wanted) = (args.dir.here(), args.new.shape());
     // Two commands at once create one cluster.
     let is_new = !dir.exists();
@@ -184,7 +185,7 @@ fn prepare(args: &UpArgs) -> Result<(Cluster, Vec<String>), Failure> {
             host: args.host.as_deref(),
             ..args.new.wanted(DEFAULT_SHAPE)
         };
-        let cluster = create(dir, new).inspect_err(|_| {
+        let cluster = create(dir, new, ports).inspect_err(|_| {
             if is_new {
                 // Only if it is empty. The reason of the failure matters more.
                 drop(std::fs::remove_dir(dir));
@@ -324,7 +325,9 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     if args.dir.is_named() {
         output::notice("warning: --dir has no effect with --ephemeral: set TMPDIR instead");
     }
-    let new = NewCluster { port: args.port.or(Some(0)), ..args.new.wanted(DEFAULT_SHAPE) };
+    let settings = &args.new.of_short_life();
+    let new =
+        NewCluster { port: args.port.or(Some(0)), settings, ..args.new.wanted(DEFAULT_SHAPE) };
     let running = Ephemeral::start(&this_binary()?, new, false).await?;
     args.new.populate(&running.dir, &running.cluster).await?;
     let chaos = args.chaos.then(|| {
@@ -346,9 +349,10 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
 }
 
 pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
-    rustix::process::setsid()
-        .map_err(|error| Failure::new("cannot begin a session").because(error))?;
-    if args.early && !cluster::await_cluster(&args.dir.dir)? {
+    if !args.early {
+        rustix::process::setsid()
+            .map_err(|error| Failure::new("cannot begin a session").because(error))?;
+    } else if !cluster::await_cluster(&args.dir.dir)? {
         return Ok(());
     }
     let cluster = Cluster::load(&args.dir.dir)?;

@@ -50,6 +50,18 @@ fn a_command_has_a_cluster_with_its_topics_and_passes_its_exit_code_on() {
 }
 
 #[test]
+fn a_cluster_for_a_test_has_few_partitions_for_offsets_unless_the_user_sets_more() {
+    let script = "echo a | \"$0\" produce t && \"$0\" consume t --group g --from-beginning --exit-at-end \
+        && ls \"$KRAFT_DIR\"/node-1/data | grep -c ^__consumer_offsets";
+    let kraft = kraft_tests::binary::binary().to_string_lossy().into_owned();
+    for (set, partitions) in [("num.partitions=1", 3), ("offsets.topic.num.partitions=5", 5)] {
+        let run =
+            ["run", "--combined=1", "--topic=t", "--set", set, "--", "sh", "-c", script, &kraft];
+        assert_eq!(Local::empty().run(&run), format!("a\n{partitions}\n").as_bytes());
+    }
+}
+
+#[test]
 fn only_nodes_whose_data_is_deleted_make_no_fsync() {
     let local = Local::empty();
     let script = "\"$KRAFT\" status --output json; exec cat";

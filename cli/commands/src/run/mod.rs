@@ -12,7 +12,9 @@ use kraft_admin::block_on;
 use kraft_admin::fixture::Selection;
 use kraft_admin::output::{counted, notice};
 use kraft_admin::report::{Context, Failure};
-use kraft_local::cluster::{Cluster, Ephemeral, ProcessId, Shape, Signal, SupervisorState, heal};
+use kraft_local::cluster::{
+    Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, SupervisorState, heal,
+};
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
 use kraft_storage::Depth;
@@ -103,8 +105,9 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         kraft_storage::fs::skip_syncs();
     }
     block_on(async {
-        let cluster =
-            Ephemeral::start(&program, args.new.wanted(Shape::Combined(3)), args.keep).await?;
+        let settings = &args.new.of_short_life();
+        let new = NewCluster { settings, ..args.new.wanted(Shape::Combined(3)) };
+        let cluster = Ephemeral::start(&program, new, args.keep).await?;
         args.new.populate(&cluster.dir, &cluster.cluster).await?;
         let bootstrap = cluster.cluster.bootstrap().join(",");
         let mut command = to_run(&args.command)?;

@@ -3,6 +3,7 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -58,12 +59,9 @@ impl Background {
         let mut command = Command::new(program);
         command.args(["supervise", "--ephemeral", "--early", "--dir"]).arg(&dir);
         command.args(keep.then_some("--keep"));
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-        let mut supervisor = command.spawn().doing(failed)?;
-        // Until it has its own session, a signal to this group of processes would end it, too.
-        if let Some(mut output) = supervisor.stdout.take() {
-            output.read_exact(&mut [0]).doing(failed)?;
-        }
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        // From its first moment, a signal to this group of processes does not reach it.
+        let supervisor = command.process_group(0).spawn().doing(failed)?;
         Ok(Background { supervisor, dir })
     }
 
@@ -89,26 +87,32 @@ impl Background {
         tokio::pin!(ready);
         loop {
             tokio::select! {
-                            ready = &mut ready => {
-                                let why = "they run, but they have not all found each other yet";
-                                return if ready { Ok(()) } else { Err(not_ready(why)) };
-                            }
-                            () = tokio::time::sleep(POLL) => {
-                                let ended = self.supervisor.try_wait();
-                                if let Some(status) = ended.doing(|| "cannot watch the supervisor".to_owned())? {
-                                    let last = last_lines(&log(&self.dir)).join("\n");
-                                    return Err(Failure::new(format!("the supervisor ended at once ({status})"))
-                                        .because(last));
-                                }
-                                let state = SupervisorState::load(&self.dir)?;
-                                // Until the supervisor has written it, the state is that of the last one.
-            let is_current = state.supervisor.is_some_and(|it| u32::try_from(it.pid) == Ok(self.supervisor.id()));
-            if is_current && state.nodes.iter().any(|node| node.restarts >= ATTEMPTS) {
-                                    return Err(not_ready(&state.exits().join("; ")));
-                                }
-                            }
-                        }
+                ready = &mut ready => {
+                    let why = "they run, but they have not all found each other yet";
+                    return if ready { Ok(()) } else { Err(not_ready(why)) };
+                }
+                () = tokio::time::sleep(POLL) => self.check()?,
+            }
         }
+    }
+
+    /// Fails if the cluster will not become ready.
+    fn check(&mut self) -> Result<(), Failure> {
+        let ended = self.supervisor.try_wait();
+        if let Some(status) = ended.doing(|| "cannot watch the supervisor".to_owned())? {
+            let last = last_lines(&log(&self.dir)).join("\n");
+            return Err(
+                Failure::new(format!("the supervisor ended at once ({status})")).because(last)
+            );
+        }
+        let state = SupervisorState::load(&self.dir)?;
+        // Until the supervisor has written it, the state is that of the last one.
+        let is_current =
+            state.supervisor.is_some_and(|it| u32::try_from(it.pid) == Ok(self.supervisor.id()));
+        if is_current && state.nodes.iter().any(|node| node.restarts >= ATTEMPTS) {
+            return Err(not_ready(&state.exits().join("; ")));
+        }
+        Ok(())
     }
 
     /// Whether a node has found its port in use.
@@ -133,11 +137,9 @@ impl Background {
     }
 }
 
-/// The supervisor's side of a temporary directory, in its own session. Returns true when the directory has its cluster.
+/// The supervisor's side of a temporary directory. Returns true when the directory has its cluster.
 /// If standard input closes before that, it deletes what there is.
 pub fn await_cluster(dir: &Path) -> Result<bool, Failure> {
-    // If the other process has ended, the input shows that, too.
-    let _ = io::stdout().write_all(b"\n");
     if io::stdin().read_exact(&mut [0]).is_err() {
         return match std::fs::remove_dir_all(dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),

@@ -39,16 +39,15 @@ impl NewCluster<'_> {
     }
 }
 
-/// Formats `dir`, which must be empty or absent.
-pub fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
+/// Formats `dir`, which must be empty or absent. Keep `ports` at least until the nodes listen: it has the claims to their ports.
+pub fn create(dir: &Path, new: NewCluster<'_>, ports: &mut Ports) -> Result<Cluster, Failure> {
     let dir = prepare(dir)?;
     let NewCluster { shape, port, host, secure, settings, racks } = new;
     let (controllers, brokers) = match shape {
         Shape::Separate { controllers, brokers } => (controllers, brokers),
         Shape::Combined(nodes) => (nodes, nodes),
     };
-    let mut ports = Ports::default();
-    let (broker_ports, controller_ports) = choose_ports(&mut ports, port, brokers, controllers)?;
+    let (broker_ports, controller_ports) = choose_ports(ports, port, brokers, controllers)?;
     let nodes = match shape {
         Shape::Combined(_) => {
             let pairs = controller_ports.into_iter().zip(broker_ports);
@@ -181,6 +180,10 @@ pub fn has_settings(dir: &Path, cluster: &Cluster, settings: &[(String, String)]
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn create(dir: &Path, new: NewCluster<'_>) -> Result<Cluster, Failure> {
+        super::create(dir, new, &mut Ports::default())
+    }
 
     #[test]
     fn an_invalid_setting_leaves_nothing_behind() {

@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 use super::background::Background;
 use super::create::{NewCluster, create};
 use super::layout::Cluster;
+use super::ports::Ports;
 use super::process;
 use super::spawn::Options;
 use super::state::{NodeState, SupervisorState};
@@ -30,6 +31,7 @@ pub struct Ephemeral {
     pub dir: PathBuf,
     pub cluster: Cluster,
     supervisor: Background,
+    _ports: Ports,
 }
 
 impl Ephemeral {
@@ -44,7 +46,9 @@ impl Ephemeral {
             attempt += 1;
             let mut supervisor = Background::temporary(program, keep)?;
             let dir = supervisor.dir().to_owned();
-            let begun = create(&dir, new).and_then(|cluster| supervisor.begin().map(|()| cluster));
+            let mut ports = Ports::default();
+            let begun = create(&dir, new, &mut ports)
+                .and_then(|cluster| supervisor.begin().map(|()| cluster));
             let cluster = match begun {
                 Ok(cluster) => cluster,
                 Err(failure) => {
@@ -54,8 +58,8 @@ impl Ephemeral {
                 }
             };
             match supervisor.ready(&cluster).await {
-                Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor }),
-                // Another process has taken a port in between.
+                Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor, _ports: ports }),
+                // Another program has taken a port in between.
                 Err(_) if attempt < ATTEMPTS && supervisor.lacks_a_port() => supervisor.end()?,
                 Err(failure) => return supervisor.end().and(Err(failure)),
             }
@@ -83,10 +87,24 @@ pub async fn supervise_until_closed(
     let left: Vec<_> = state.nodes.iter().filter_map(NodeState::running).collect();
     process::end(&left, true)?;
     if !keep {
-        let dir = options.dir.display();
-        std::fs::remove_dir_all(&options.dir).doing(|| format!("cannot delete '{dir}'"))?;
+        delete(&options.dir, cluster)
+            .doing(|| format!("cannot delete '{}'", options.dir.display()))?;
     }
     supervised
+}
+
+/// Deletes the nodes' directories at the same time, because a file system may wait for its disk at each file.
+fn delete(dir: &Path, cluster: &Cluster) -> io::Result<()> {
+    std::thread::scope(|scope| {
+        for node in &cluster.nodes {
+            // What is left after a failure causes the error below.
+            drop(
+                std::thread::Builder::new()
+                    .spawn_scoped(scope, || std::fs::remove_dir_all(node.dir(dir))),
+            );
+        }
+    });
+    std::fs::remove_dir_all(dir)
 }
 
 /// Waits until standard input ends. A thread reads it, because a read blocks.

@@ -1,6 +1,7 @@
 //! A node's directory and its configuration.
 
 use std::collections::BTreeMap;
+use std::num::NonZero;
 use std::path::Path;
 
 use kraft_admin::access::properties;
@@ -79,6 +80,9 @@ fn generated(dir: &Path, cluster: &Cluster, node: &Node) -> Keys {
     .into();
     if node.broker_port.is_some() {
         keys.push(("inter.broker.listener.name".to_owned(), protocol.to_owned()));
+        // The brokers share the cores. With more threads than cores, each request takes more processor time.
+        let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+        keys.push(("num.io.threads".to_owned(), cores.div_ceil(brokers.max(1)).to_string()));
         // So that tests of share groups need not wait.
         let times = ["record.lock.duration", "session.timeout", "heartbeat.interval"];
         keys.extend(times.map(|time| (format!("group.share.min.{time}.ms"), "100".to_owned())));

@@ -1,8 +1,9 @@
 //! The ports of a cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
 use kraft_admin::report::Failure;
@@ -19,17 +20,23 @@ const LOGIN_ABOVE: u16 = 100;
 /// The range for `--port 0`. It is below the ephemeral ranges of Linux and macOS, because an outgoing
 /// connection could take a port from there before the node binds it.
 const SEARCH: std::ops::Range<u16> = 10_000..32_000;
+/// Only so many ports stay claimed, the latest ones: each takes a descriptor, and macOS gives a process 256.
+const CLAIMS: usize = 64;
 
 /// Chooses free ports, each once.
+///
+/// A port looks free until its node has started, and again while a test has killed that node. So this value also binds each
+/// number as a UDP port, which does not hinder the node. No other kraft chooses these numbers until it is dropped.
 #[derive(Debug, Default)]
 pub struct Ports {
     taken: BTreeSet<u16>,
+    claims: VecDeque<UdpSocket>,
 }
 
 impl Ports {
     /// Never these, also while they are free.
     pub fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
-        Ports { taken: taken.collect() }
+        Ports { taken: taken.collect(), claims: VecDeque::new() }
     }
 
     /// `count` ports, beginning with `first`. If one of them is in use, others are chosen, unless
@@ -38,7 +45,7 @@ impl Ports {
         let mut ports = Vec::new();
         for index in 0..count {
             let wanted = u16::try_from(index).ok().and_then(|index| first.checked_add(index));
-            let free = wanted.filter(|port| self.is_free(*port));
+            let free = wanted.filter(|port| self.claim(*port) || insist && self.is_free(*port));
             let port = match (free, insist) {
                 (Some(port), _) => port,
                 (None, false) => self.search(wanted.unwrap_or(SEARCH.start))?,
@@ -50,8 +57,7 @@ impl Ports {
         Ok(ports)
     }
 
-    /// `count` free ports, at a random place: clusters that are created at the same time could see
-    /// the same port free.
+    /// `count` free ports, at a random place.
     pub fn take_any(&mut self, count: usize) -> Result<Vec<u16>, Failure> {
         let span = u64::from(SEARCH.end - SEARCH.start);
         let random = RandomState::new().hash_one(std::process::id()) % span;
@@ -59,13 +65,26 @@ impl Ports {
     }
 
     /// The next free port above `from`.
-    fn search(&self, from: u16) -> Result<u16, Failure> {
-        let above = (from.saturating_add(1)..SEARCH.end).chain(SEARCH);
-        let mut free = above.filter(|port| self.is_free(*port));
-        free.next().ok_or_else(|| {
+    fn search(&mut self, from: u16) -> Result<u16, Failure> {
+        let mut above = (from.saturating_add(1)..SEARCH.end).chain(SEARCH);
+        above.find(|port| self.claim(*port)).ok_or_else(|| {
             Failure::new("no port is free")
                 .because(format!("all ports from {} to {} are in use", SEARCH.start, SEARCH.end))
         })
+    }
+
+    /// The claim comes first, because the test of a port would take it from a node that starts at that moment.
+    fn claim(&mut self, port: u16) -> bool {
+        match UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) {
+            Err(error) if error.kind() == ErrorKind::AddrInUse => false,
+            // A sandbox may allow no UDP.
+            claim => {
+                let is_free = self.is_free(port);
+                self.claims.extend(claim.ok().filter(|_| is_free));
+                self.claims.drain(..self.claims.len().saturating_sub(CLAIMS));
+                is_free
+            }
+        }
     }
 
     pub(super) fn is_free(&self, port: u16) -> bool {
@@ -141,6 +160,16 @@ mod tests {
         assert!(!is_served(socket.local_addr().expect("it is bound").port()));
         let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).expect("some port is free");
         assert!(is_served(listener.local_addr().expect("it is bound").port()));
+    }
+
+    #[test]
+    fn the_ports_of_another_cluster_are_avoided_although_no_node_listens_there() {
+        let mut other = Ports::default();
+        let theirs = other.take_any(3).expect("many are free");
+        let ours = Ports::default().take(theirs[0], 3, false).expect("many are free");
+        assert!(ours.iter().all(|port| !theirs.contains(port)), "{ours:?} {theirs:?}");
+        let insisted = Ports::default().take(theirs[0], 1, true).expect("nobody listens");
+        assert_eq!(insisted, theirs[..1]);
     }
 
     #[test]

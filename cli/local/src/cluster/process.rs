@@ -63,13 +63,13 @@ impl ProcessId {
     /// Waits until it has ended; false if `deadline` comes first.
     pub fn wait_until_gone(self, deadline: Instant) -> bool {
         // A killed process is gone within a few milliseconds.
-        let mut pause = Duration::from_micros(500);
+        let began = Instant::now();
         while self.is_alive() {
             if Instant::now() >= deadline {
                 return false;
             }
-            std::thread::sleep(pause);
-            pause = (2 * pause).min(Duration::from_millis(10));
+            let pause = began.elapsed() / 10;
+            std::thread::sleep(pause.clamp(Duration::from_micros(200), Duration::from_millis(10)));
         }
         true
     }

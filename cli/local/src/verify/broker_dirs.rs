@@ -88,7 +88,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory can be made");
         let shape = Shape::Separate { controllers: 1, brokers: 1 };
         let new = NewCluster::of(shape);
-        let cluster = create(dir.path(), new).expect("the directory is empty");
+        let cluster =
+            create(dir.path(), new, &mut Default::default()).expect("the directory is empty");
         let local = ClusterRef { dir: dir.path(), cluster: &cluster };
         let why = |running: &[i32]| brokers(local, running)[&NodeId(2)].dirs.clone().err();
         assert!(

@@ -21,6 +21,9 @@ mod node_keys;
 mod topic_keys;
 pub mod unused;
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use crate::ErrorCode;
 use crate::limits::MAX_CONFIG_VALUE;
 
@@ -127,7 +130,10 @@ pub fn node_keys() -> impl Iterator<Item = NodeKey> {
 
 /// The node key with this name. `None` also for Kafka's keys without effect in kraft.
 pub fn node_key(name: &str) -> Option<NodeKey> {
-    node_keys().find(|key| key.name == name)
+    // Each process of a local cluster looks up several hundred keys before it starts.
+    static BY_NAME: LazyLock<BTreeMap<&str, NodeKey>> =
+        LazyLock::new(|| node_keys().map(|key| (key.name, key)).collect());
+    BY_NAME.get(name).copied()
 }
 
 /// A key for one listener, `listener.name.NAME.KEY`, as its name in lower case and the key (KIP-103). The name
