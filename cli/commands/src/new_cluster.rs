@@ -19,11 +19,10 @@ const LOADED: &str = "fixture-loaded";
 
 /// Kafka's defaults are for clusters that live long and have many groups. A test would wait for them: 150 replicas of
 /// `__consumer_offsets` must be created before its first group, and deleted at its end.
-const OF_SHORT_LIFE: [(&str, &str); 3] = [
-    ("group.initial.rebalance.delay.ms", "0"),
-    ("offsets.topic.num.partitions", "3"),
-    ("transaction.state.log.num.partitions", "3"),
-];
+///
+/// The delay of the first rebalance stays: without it, the second of two consumers waits for a heartbeat of the first.
+const OF_SHORT_LIFE: [(&str, &str); 2] =
+    [("offsets.topic.num.partitions", "3"), ("transaction.state.log.num.partitions", "3")];
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct NewClusterArgs {

@@ -88,7 +88,8 @@ class WholeTest(Workload):
                 return elapsed_s(*self.host(), "fake", *client, "cluster") - runtime_start_s(self.host())
             if system.name == FAKE:
                 return elapsed_s(*client, "fake")
-            return elapsed_s(*meter.prefix(), system.program, "run", "--topic", f"{TOPIC}:{PARTITIONS}", "--", *client, "cluster")
+            options = ["--topic", f"{TOPIC}:{PARTITIONS}", "--set", "group.initial.rebalance.delay.ms=0"]
+            return elapsed_s(*meter.prefix(), system.program, "run", *options, "--", *client, "cluster")
 
         def run_once(meter: Meter) -> Samples:
             return {ONLY: Sample(max(with_runtime_s(meter) - runtime_start_s(client), LEAST_S))}
