@@ -16,10 +16,10 @@ export CONTAINERS_CONF=$here/containers.conf CONTAINERS_STORAGE_CONF=$work/stora
 # podman with the image, in directories of these tests only.
 engine() {
   [ ! -e storage.conf ] || return 0
-  command -v podman podman-compose > /dev/null || {
+  local packages=(podman podman-compose runc containernetworking-plugins iptables golang-github-containernetworking-plugin-dnsname)
+  dpkg -s "${packages[@]}" > /dev/null 2>&1 || {
     apt-get update -qq
-    apt-get install -qq -y --no-install-recommends podman podman-compose runc containernetworking-plugins iptables \
-      golang-github-containernetworking-plugin-dnsname
+    apt-get install -qq -y --no-install-recommends "${packages[@]}"
   }
   dpkg -s busybox-static bash-static > /dev/null 2>&1 || apt-get install -qq -y busybox-static bash-static
   printf '[storage]\ndriver = "overlay"\ngraphroot = "%s"\nrunroot = "%s"\n' "$work/images" "$work/run" > storage.conf
