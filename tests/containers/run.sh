@@ -115,7 +115,7 @@ node() {
   testcontainers
   mkdir -p node
   cp "$here"/node/* node
-  (cd node && npm install --silent --no-audit --no-fund && npm test --silent)
+  (cd node && npm install --loglevel error --no-audit --no-fund && npm test --silent)
 }
 python() {
   testcontainers
