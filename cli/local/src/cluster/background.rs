@@ -52,7 +52,7 @@ impl Background {
     }
 
     /// Starts the supervisor of a temporary directory that does not exist yet, so that there is no moment at which
-    /// nobody would delete it. It does so when this process ends, and runs no nodes before [`Background::begin`].
+    /// nobody would delete it. It does so when this process ends, and runs no nodes before `begin`.
     pub fn temporary(program: &Path, keep: bool) -> Result<Background, Failure> {
         let failed = || "cannot start the supervisor".to_owned();
         let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
