@@ -60,6 +60,7 @@ def test_a_real_container_finds_kafka_by_its_alias(order):
         first, second = [kafka, real.with_kwargs(stop_signal="SIGKILL")][::order]
         with first, second:
             # No stand-in has busybox.
-            done = real.exec(["sh", "-c", "busybox echo real | kraft produce orders --bootstrap-server kafka:9092"])
+            script = "kraft topics create orders -b kafka:9092 && busybox echo real | kraft produce orders -b kafka:9092"
+            done = real.exec(["sh", "-c", script])
             assert done.exit_code == 0, done.output
             assert first_order(kafka) == b"real"
