@@ -12,6 +12,8 @@ case ${2:-release} in
 esac
 # The releases share their dependencies.
 export CARGO_TARGET_DIR=$PWD/target/releases/build CARGO_PROFILE_RELEASE_DEBUG=0 CARGO_PROFILE_DEV_DEBUG=0
+# Otherwise cargo would find the flags in .cargo of this checkout.
+export RUSTFLAGS=${RUSTFLAGS:-}
 
 if [ ! -x "$program" ]; then
   rm -rf "$home/source"
