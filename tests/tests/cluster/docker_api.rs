@@ -218,6 +218,22 @@ fn brokers_of_one_zookeeper_are_a_cluster_with_a_registry_and_survive_the_first(
 }
 
 #[test]
+fn a_cluster_with_too_few_brokers_for_its_topics_is_reported() {
+    let docker = Docker::start(&["--topic", "orders"], None);
+    let variables =
+        ["KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181", "KAFKA_DEFAULT_REPLICATION_FACTOR=2"];
+    let advertised = ["KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:9092"];
+    docker.launch("zookeeper", &in_network("confluentinc/cp-zookeeper:7.6.1", &[]));
+    docker.launch(
+        "a",
+        &in_network("confluentinc/cp-kafka:7.6.1", &[&variables[..], &advertised].concat()),
+    );
+    docker.wait_for_log("a", "] started");
+    let (_, said) = docker.end();
+    assert!(said.contains("only 1 of the 2 brokers"), "{said}");
+}
+
+#[test]
 fn each_cluster_gets_the_fixture_and_the_settings_and_is_in_the_report() {
     let fixture = tempfile::tempdir().expect("a directory");
     std::fs::write(fixture.path().join("orders.jsonl"), "{\"value\": \"old\"}\n")

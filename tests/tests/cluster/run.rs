@@ -62,6 +62,16 @@ fn a_cluster_for_a_test_has_few_partitions_for_offsets_unless_the_user_sets_more
 }
 
 #[test]
+fn the_brokers_of_a_local_cluster_share_the_cores() {
+    let cores = std::thread::available_parallelism().expect("the number is known").get();
+    let script = "sed -n s/^num.io.threads=//p \"$KRAFT_DIR\"/node-1/*.properties";
+    for (shape, threads) in [("--combined=1", cores), ("--combined=2", cores.div_ceil(2))] {
+        let said = Local::empty().run(&["run", shape, "--", "sh", "-c", script]);
+        assert_eq!(said, format!("{threads}\n").as_bytes());
+    }
+}
+
+#[test]
 fn only_nodes_whose_data_is_deleted_make_no_fsync() {
     let local = Local::empty();
     let script = "\"$KRAFT\" status --output json; exec cat";
