@@ -47,7 +47,7 @@ pub(crate) struct NewClusterArgs {
     /// properties are in DIR/secure
     #[arg(long)]
     pub secure: bool,
-    /// A key of every node's configuration; may be repeated
+    /// A key of every node's configuration; may be repeated. A new cluster keeps it, an existing one has it until it stops
     #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
     pub set: Vec<(String, String)>,
     /// Create this topic, if it does not exist; may be repeated

@@ -65,7 +65,7 @@ struct VoterArgs {
     /// Its directory.id, if the quorum knows several [default: the present one]
     #[arg(long)]
     directory_id: Option<kraft_model::DirectoryId>,
-    /// Its address for other controllers, HOST:PORT [default: the one that it registered]
+    /// For add-voter: its address for other controllers, HOST:PORT [default: the one that it registered]
     #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
     endpoint: Option<String>,
 }

@@ -144,6 +144,9 @@ fn partitions_text(status: &ClusterStatus) -> Option<String> {
             lines + "'kraft health' has the remedies"
         }
         Some(Partitions { count: 0, .. }) => "there are no topics yet".to_owned(),
+        Some(Partitions { count: 1, waiting, .. }) if waiting.is_empty() => {
+            "the only partition is in sync".to_owned()
+        }
         Some(Partitions { count, waiting, .. }) if waiting.is_empty() => {
             format!("all {count} partitions are in sync")
         }

@@ -43,7 +43,7 @@ pub struct UpArgs {
     #[command(flatten)]
     dir: Dir,
     /// The first broker's port. The others follow, and controllers use ports 10000 higher. 0: any
-    /// free ports
+    /// free ports [default: those of the last start, or from 9092 on]
     #[arg(long)]
     port: Option<u16>,
     /// Let clients in containers connect, too: each broker gets a second port, on all interfaces, where

@@ -79,6 +79,14 @@ pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
     for key in bounds.filter_map(|name| node_key(&name)) {
         reader.is_given(key.name);
     }
+    let consumer = membership(
+        reader,
+        [
+            "group.consumer.session.timeout.ms",
+            "group.consumer.heartbeat.interval.ms",
+            "group.consumer.max.size",
+        ],
+    );
     GroupConfig {
         min_session_timeout: min as i32,
         max_session_timeout: max as i32,
@@ -87,22 +95,43 @@ pub(super) fn read_groups(reader: &mut Reader) -> GroupConfig {
         max_offset_metadata: reader.count("offset.metadata.max.bytes"),
         offsets_retention: reader.number("offsets.retention.minutes") * MINUTE_MS,
         retention_check_interval: reader.number("offsets.retention.check.interval.ms") as i32,
-        consumer_session_timeout: reader.number("group.consumer.session.timeout.ms") as i32,
-        consumer_heartbeat_interval: reader.number("group.consumer.heartbeat.interval.ms") as i32,
-        consumer_max_size: reader.count("group.consumer.max.size"),
+        consumer_session_timeout: consumer.session_timeout,
+        consumer_heartbeat_interval: consumer.heartbeat_interval,
+        consumer_max_size: consumer.max_size,
         migration: migration(reader),
-        share: Membership {
-            session_timeout: reader.number("group.share.session.timeout.ms") as i32,
-            heartbeat_interval: reader.number("group.share.heartbeat.interval.ms") as i32,
-            max_size: reader.count("group.share.max.size"),
-        },
-        streams: Membership {
-            session_timeout: reader.number("group.streams.session.timeout.ms") as i32,
-            heartbeat_interval: reader.number("group.streams.heartbeat.interval.ms") as i32,
-            max_size: reader.count("group.streams.max.size"),
-        },
+        share: membership(
+            reader,
+            [
+                "group.share.session.timeout.ms",
+                "group.share.heartbeat.interval.ms",
+                "group.share.max.size",
+            ],
+        ),
+        streams: membership(
+            reader,
+            [
+                "group.streams.session.timeout.ms",
+                "group.streams.heartbeat.interval.ms",
+                "group.streams.max.size",
+            ],
+        ),
         standbys: reader.number("group.streams.num.standby.replicas") as i32,
     }
+}
+
+/// Members would expire between two heartbeats if the interval were not below the session timeout. Kafka refuses such a pair.
+/// Here it is enough to set the timeout, because the interval is only an upper limit.
+fn membership(reader: &mut Reader, [session, heartbeat, size]: [&'static str; 3]) -> Membership {
+    let session_timeout = reader.number(session) as i32;
+    let mut heartbeat_interval = reader.number(heartbeat) as i32;
+    if heartbeat_interval >= session_timeout {
+        heartbeat_interval = (session_timeout / 3).max(1);
+        if !reader.has_default(heartbeat) {
+            let message = format!("it is not below {session}, so {heartbeat_interval} is used");
+            reader.warn(heartbeat, message);
+        }
+    }
+    Membership { session_timeout, heartbeat_interval, max_size: reader.count(size) }
 }
 
 pub(super) fn read_shares(reader: &Reader) -> Settings {

@@ -47,6 +47,21 @@ fn file(directory: &Path, name: &str, text: &str) -> Sources {
 }
 
 #[test]
+fn members_of_groups_send_heartbeats_within_their_session_timeout() {
+    let (config, warnings) = loaded(&[
+        "group.consumer.session.timeout.ms=900",
+        "group.share.heartbeat.interval.ms=45000",
+        "group.streams.heartbeat.interval.ms=44999",
+    ])
+    .expect("none of them is refused");
+    let groups = config.groups;
+    let [share, streams] = [groups.share, groups.streams].map(|it| it.heartbeat_interval);
+    assert_eq!([groups.consumer_heartbeat_interval, share, streams], [300, 15_000, 44_999]);
+    let warned = Vec::from_iter(warnings.iter().map(|warning| warning.key.as_str()));
+    assert_eq!(warned, ["group.share.heartbeat.interval.ms"]);
+}
+
+#[test]
 fn a_later_layer_overrides_an_earlier_one() {
     let directory = tempfile::tempdir().expect("a scratch directory");
     let text = format!("{}\nnum.partitions=2\nlog.flush=before-ack\n", BASE.join("\n"));

@@ -72,6 +72,12 @@ fn the_brokers_of_a_local_cluster_share_the_cores() {
 }
 
 #[test]
+fn an_invalid_setting_is_blamed_on_the_command_line() {
+    let (_, said) = Local::empty().failure(&["run", "--set", "num.io.threads=-1", "--", "true"]);
+    assert!(said.contains("--set") && !said.contains("node.properties"), "{said}");
+}
+
+#[test]
 fn only_nodes_whose_data_is_deleted_make_no_fsync() {
     let local = Local::empty();
     let script = "\"$KRAFT\" status --output json; exec cat";

@@ -151,7 +151,7 @@ fn the_metadata_log_is_printed_as_decisions() {
 #[test]
 fn status_names_the_active_controller_and_says_whether_all_is_well() {
     let local = shared();
-    local.run(&["topics", "create", "well", "-p", "1"]);
+    local.run(&["topics", "create", "well", "-p", "2"]);
     local.run(&["wait"]);
     // A status leaves out what the nodes do not tell it at once, as on a busy machine.
     let status = eventually("the status has the controller and the partitions", || {

@@ -53,8 +53,10 @@ pub(super) fn make_node(
     let lines = keys.iter().map(|(key, value)| format!("{key}={}\n", secure::escaped(value)));
     // The settings may contain passwords.
     secure::save(&path, String::from_iter(lines).as_bytes())?;
-    // Otherwise the node would refuse an invalid setting at its start, and at each later one.
-    configuration(&path, &[]).map(drop)
+    // Otherwise the node would refuse an invalid setting at its start, and at each later one. The error names --set, because
+    // the file does not stay.
+    let set = Vec::from_iter(settings.iter().map(|(key, value)| format!("{key}={value}")));
+    configuration(&path, &set).map(drop)
 }
 
 /// A node's configuration in Kafka's own words.
