@@ -36,10 +36,15 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
                 .next("run this from outside, with --dir"));
         }
         stop(dir, args.force)?;
-        std::fs::remove_dir_all(&whole).doing(failed)?;
+        if whole.exists() {
+            std::fs::remove_dir_all(&whole).doing(failed)?;
+        }
         return line(&format!("the cluster is down, and '{}' is deleted", whole.display()));
     }
     let has_run = stop(dir, args.force)?;
+    if !dir.exists() {
+        return line("the cluster is down, and its temporary directory is deleted");
+    }
     line(if has_run { "the cluster is down" } else { "the cluster is not running" })
 }
 

@@ -72,6 +72,24 @@ fn the_brokers_of_a_local_cluster_share_the_cores() {
 }
 
 #[test]
+fn nothing_is_left_when_a_run_returns_whatever_its_command_did() {
+    let kraft = kraft_tests::binary::binary().to_string_lossy().into_owned();
+    let kill = "kill -9 $(\"$0\" status | sed -n 's/.*supervisor pid //p')";
+    let again = "\"$0\" down && \"$0\" up -d --port 0 --combined 1 --no-ui";
+    let scripts = [(kill, 1), (again, 0), ("\"$0\" down --delete", 0)];
+    let commands = scripts.map(|(script, code)| (vec!["sh", "-c", script, &kraft], code));
+    for (command, code) in commands.into_iter().chain([(vec!["/no/such/program"], 127)]) {
+        let temporary = tempfile::tempdir().expect("a directory");
+        let local = Local::empty();
+        let mut run = local.command(&["run", "--combined=1", "--"]);
+        let output = run.args(&command).env("TMPDIR", temporary.path()).output().expect("it runs");
+        assert_eq!(output.status.code(), Some(code), "{command:?}: {output:?}");
+        let left = std::fs::read_dir(temporary.path()).expect("it is ours").count();
+        assert_eq!(left, 0, "{command:?}");
+    }
+}
+
+#[test]
 fn an_invalid_setting_is_blamed_on_the_command_line() {
     let (_, said) = Local::empty().failure(&["run", "--set", "num.io.threads=-1", "--", "true"]);
     assert!(said.contains("--set") && !said.contains("node.properties"), "{said}");

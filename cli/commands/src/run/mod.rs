@@ -108,43 +108,46 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let settings = &args.new.of_short_life();
         let new = NewCluster { settings, ..args.new.wanted(Shape::Combined(3)) };
         let cluster = Ephemeral::start(&program, new, args.keep).await?;
-        args.new.populate(&cluster.dir, &cluster.cluster).await?;
-        let bootstrap = cluster.cluster.bootstrap().join(",");
-        let mut command = to_run(&args.command)?;
-        REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
-        command
-            .env("KRAFT_DIR", &cluster.dir)
-            .envs(cluster.cluster.registry_variables(&cluster.dir));
-        if args.is_reported() {
-            report::start(&cluster.dir)?;
-        }
-        let seed = chaos::seed(args.seed);
-        let chaos =
-            args.chaos.then(|| Chaos::start(&cluster.dir, &cluster.cluster, seed)).transpose()?;
-        let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await;
-        let (schedule, ended) = (chaos.map(Chaos::end), ended?);
-        if !ended.success() && !args.chaos {
-            let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
-            exits.unwrap_or_default().iter().for_each(|exit| notice(exit));
-        }
-        let verified = if args.verify { judge(&cluster).await } else { Ok(()) };
-        let outcome = passed_on(ended).and(verified);
-        let reported = match args.is_reported() {
-            true => last_report(&cluster, args)
-                .await
-                .and_then(|report| conclude(args, &report, schedule.as_ref(), outcome.is_err())),
-            false => Ok(()),
-        };
-        let outcome = both(outcome, reported);
-        if let Some(file) = args.save_on_failure.as_ref().filter(|_| outcome.is_err()) {
-            notice(&save(&cluster, file).await.unwrap_or_else(|failure| failure.to_string()));
-        }
+        let outcome = run_with(&cluster, args).await;
         if args.keep {
             let dir = cluster.dir.display();
             notice(&format!("the cluster is in {dir}: 'kraft up --dir {dir}' starts it again"));
         }
         outcome.and(cluster.end())
     })
+}
+
+async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
+    args.new.populate(&cluster.dir, &cluster.cluster).await?;
+    let bootstrap = cluster.cluster.bootstrap().join(",");
+    let mut command = to_run(&args.command)?;
+    REMOTE_VARIABLES.iter().for_each(|name| _ = command.env_remove(name));
+    command.env("KRAFT_DIR", &cluster.dir).envs(cluster.cluster.registry_variables(&cluster.dir));
+    if args.is_reported() {
+        report::start(&cluster.dir)?;
+    }
+    let seed = chaos::seed(args.seed);
+    let chaos =
+        args.chaos.then(|| Chaos::start(&cluster.dir, &cluster.cluster, seed)).transpose()?;
+    let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await;
+    let (schedule, ended) = (chaos.map(Chaos::end), ended?);
+    if !ended.success() && !args.chaos {
+        let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
+        exits.unwrap_or_default().iter().for_each(|exit| notice(exit));
+    }
+    let verified = if args.verify { judge(cluster).await } else { Ok(()) };
+    let outcome = passed_on(ended).and(verified);
+    let reported = match args.is_reported() {
+        true => last_report(cluster, args)
+            .await
+            .and_then(|report| conclude(args, &report, schedule.as_ref(), outcome.is_err())),
+        false => Ok(()),
+    };
+    let outcome = both(outcome, reported);
+    if let Some(file) = args.save_on_failure.as_ref().filter(|_| outcome.is_err()) {
+        notice(&save(cluster, file).await.unwrap_or_else(|failure| failure.to_string()));
+    }
+    outcome
 }
 
 /// The first failure. The second one is printed.

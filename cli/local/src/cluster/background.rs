@@ -132,8 +132,10 @@ impl Background {
         if ended.success() {
             return Ok(());
         }
+        let mut why = vec![format!("its supervisor ended with {ended}")];
+        why.extend(last_lines(&log(&self.dir)));
         Err(Failure::new(format!("the cluster in '{}' did not end in order", self.dir.display()))
-            .because(last_lines(&log(&self.dir)).join("\n")))
+            .because(why.join("\n")))
     }
 }
 

@@ -31,6 +31,7 @@ pub struct Ephemeral {
     pub dir: PathBuf,
     pub cluster: Cluster,
     supervisor: Background,
+    keep: bool,
     _ports: Ports,
 }
 
@@ -58,7 +59,7 @@ impl Ephemeral {
                 }
             };
             match supervisor.ready(&cluster).await {
-                Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor, _ports: ports }),
+                Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor, keep, _ports: ports }),
                 // Another program has taken a port in between.
                 Err(_) if attempt < ATTEMPTS && supervisor.lacks_a_port() => supervisor.end()?,
                 Err(failure) => return supervisor.end().and(Err(failure)),
@@ -68,7 +69,15 @@ impl Ephemeral {
 
     /// Kills the nodes. Afterwards nothing is left, unless the directory is to be kept.
     pub fn end(self) -> Result<(), Failure> {
-        self.supervisor.end()
+        let ended = self.supervisor.end();
+        if self.keep || !self.dir.exists() {
+            return ended;
+        }
+        // The supervisor was killed, or `kraft up` has started another cluster here.
+        let state = SupervisorState::load(&self.dir).unwrap_or_default();
+        let nodes = state.nodes.iter().filter_map(NodeState::running);
+        let left = Vec::from_iter(state.running().into_iter().chain(nodes));
+        ended.and(process::end(&left, true).and_then(|()| delete(&self.dir, &self.cluster)))
     }
 }
 
@@ -87,14 +96,13 @@ pub async fn supervise_until_closed(
     let left: Vec<_> = state.nodes.iter().filter_map(NodeState::running).collect();
     process::end(&left, true)?;
     if !keep {
-        delete(&options.dir, cluster)
-            .doing(|| format!("cannot delete '{}'", options.dir.display()))?;
+        delete(&options.dir, cluster)?;
     }
     supervised
 }
 
 /// Deletes the nodes' directories at the same time, because a file system may wait for its disk at each file.
-fn delete(dir: &Path, cluster: &Cluster) -> io::Result<()> {
+fn delete(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     std::thread::scope(|scope| {
         for node in &cluster.nodes {
             // What is left after a failure causes the error below.
@@ -104,7 +112,7 @@ fn delete(dir: &Path, cluster: &Cluster) -> io::Result<()> {
             );
         }
     });
-    std::fs::remove_dir_all(dir)
+    std::fs::remove_dir_all(dir).doing(|| format!("cannot delete '{}'", dir.display()))
 }
 
 /// Waits until standard input ends. A thread reads it, because a read blocks.
