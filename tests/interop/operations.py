@@ -187,8 +187,11 @@ def no_move_stops_producers(it):
     it.run("partitions move single --to 1")
     it.run("topics alter single --set min.insync.replicas=2")
     eventually("the new value", lambda: it.partitions("single")[0]["min_isr"] == 2)
-    it.refused("topics alter single --replication-factor 2", "acks=all would fail during the copy")
     assert all(step["topic"] != "single" for step in it.json("balance --dry-run")["partitions"])
+    assert "min.insync.replicas=1 until the moves end" in it.run("partitions move single/0 --to 1,2").stderr
+    eventually("the value from before the move", lambda: it.partitions("single")[0]["min_isr"] == 2)
+    # A lower value would now weaken partition 0.
+    it.refused("topics alter single --replication-factor 2", "acks=all would fail during the copy")
 
 
 def main():
