@@ -11,7 +11,7 @@ def pause(_):
     layer = build.Layer()
     layer.file("bin/busybox", pathlib.Path("/bin/busybox"))
     layer.folder("usr/lib/kraft")
-    layer.add("usr/lib/kraft/start", tarfile.REGTYPE, content=b"#!/bin/busybox sh\nexec /bin/busybox sleep 100000\n")
+    layer.add("usr/lib/kraft/entrypoint", tarfile.REGTYPE, content=b"#!/bin/busybox sh\nexec /bin/busybox sleep 100000\n")
     return layer.close()
 
 
