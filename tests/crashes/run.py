@@ -63,13 +63,13 @@ def attempt(name, is_twin, number, options):
 
 
 def judge(name, outcomes):
-    """The row of one application, and whether it has passed. One miss is allowed, or one in ten."""
+    """The row of one application, and whether it has passed. One miss in ten is allowed."""
     faulty, twins = ([it for it in outcomes if (it.name, it.is_twin) == (name, is_twin)] for is_twin in [False, True])
     missed, accused = (sum(not it.is_expected for it in some) for some in [faulty, twins])
     times = sorted(it.seconds for it in twins)
     median = f"{times[len(times) // 2]:.0f}" if times else "-"
     return [name, f"{len(faulty) - missed}/{len(faulty)}", f"{accused}/{len(twins)}", median], \
-        missed <= max(1, len(faulty) // 10) and not accused
+        missed <= len(faulty) // 10 and not accused
 
 
 def parse():
@@ -101,9 +101,6 @@ def main():
             for is_twin in [False, True] if number < (options.twin_runs if is_twin else options.runs * bool(CASES[name].harms))]
     with ThreadPoolExecutor(options.jobs) as pool:
         outcomes = list(pool.map(lambda it: attempt(*it, options), runs))
-        # Some mistakes show only in a race. So no application is judged by a single miss.
-        again = [(it.name, False, 1) for it in outcomes if options.runs == 1 and not it.is_twin and not it.is_expected]
-        outcomes += pool.map(lambda it: attempt(*it, options), again)
     rows, passes = zip(*(judge(name, outcomes) for name in options.names))
     for row in [["application", "found", "twins accused", "seconds of a twin"], *rows]:
         print(f"{row[0]:34}{row[1]:8}{row[2]:15}{row[3]}")

@@ -49,8 +49,6 @@ MISTAKES = {
 
 # This one makes its mistake every 8 s, and a fault of the coordinator in that time hides it. So it runs twice as long.
 SLOW = "slow-poll"
-# A fault of the coordinator at the wrong moment hides these, in up to a fifth of the runs. They must be found in half.
-OFTEN_HIDDEN = [SLOW, "no-close"]
 
 Outcome = namedtuple("Outcome", "name variant is_expected is_accused has_failed faults")
 
@@ -92,7 +90,7 @@ def judge(name, outcomes):
     """The row of one application, and whether it has passed."""
     faulty, twins = ([it for it in outcomes if (it.name, it.variant) == (name, variant)] for variant in ["faulty", "fixed"])
     found, faults = sum(it.is_expected for it in faulty), [it.faults for it in faulty + twins]
-    allowed_misses = math.ceil(len(faulty) / (2 if name in OFTEN_HIDDEN else 10)) if len(faulty) >= 10 else 0
+    allowed_misses = math.ceil(len(faulty) / 10) if len(faulty) >= 10 else 0
     row = [name, MISTAKES[name].library, f"{found}/{len(faulty)}", f"{sum(it.is_accused for it in twins)}/{len(twins)}",
            str(sum(it.has_failed for it in twins)), f"{min(faults)} to {max(faults)}"]
     return row, len(faulty) - found <= allowed_misses and all(it.is_expected for it in twins) and all(faults)
