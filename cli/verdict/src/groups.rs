@@ -159,6 +159,13 @@ impl Groups {
         } else if matches!(request, Request::CommitOffsets(_)) {
             group.disturbed_ms = Some(entry.at_ms);
         }
+        // A client that has left, and still asks, comes back on another connection after an error.
+        if let Some(left) = group.left.get_mut(&entry.connection)
+            && response.is_none()
+            && entry.at_ms - left.last_ms >= CLOSING_MS
+        {
+            left.excuse();
+        }
         if group::leaves(request) {
             group.has_tried_to_leave = true;
             let member = group

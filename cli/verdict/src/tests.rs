@@ -328,6 +328,25 @@ fn a_fault_at_the_moment_of_leaving_hides_whether_the_next_member_is_the_same() 
 }
 
 #[test]
+fn a_member_that_has_left_is_the_same_on_its_next_connection_if_an_error_has_ended_the_last() {
+    for (error_ms, expected) in [(None, 0), (Some(2_010), 0), (Some(3_000), 1)] {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        story.elapsed_ms = 2_000;
+        story.beat(-1, "t");
+        if let Some(error_ms) = error_ms {
+            story.elapsed_ms = error_ms;
+            let refusal = Response::Heartbeat(Err(ErrorCode::NotCoordinator));
+            story.ask(Request::Heartbeat(caller()), refusal);
+        }
+        story.see(Event::Closed);
+        story.node = 1;
+        story.beat(0, "t");
+        assert_eq!(story.count(Kind::PollInterval), expected);
+    }
+}
+
+#[test]
 fn a_cooperative_member_without_partitions_need_not_leave() {
     for (protocol, topics, expected) in
         [("cooperative-sticky", 0, 0), ("cooperative-sticky", 1, 1), ("range", 0, 1)]

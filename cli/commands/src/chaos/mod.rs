@@ -26,6 +26,9 @@ use traffic::Traffic;
 const POLL: Duration = Duration::from_millis(5);
 /// The milliseconds between two faults, in which clients get some work done.
 const CALM: std::ops::Range<u64> = 400..900;
+/// How long the next fault waits for a rebalance. That may need the session of a dead member to end, and each new
+/// coordinator starts that session again: without this wait, such a group would hardly ever get any work done.
+const REBALANCE: Duration = Duration::from_secs(10);
 
 /// Files beside the orders: its tap, the request to end, and the faults afterwards.
 const TAP: &str = "tap-chaos";
@@ -164,6 +167,7 @@ impl Injector {
             }
         }
         self.follow()?;
+        self.wait(REBALANCE, Traffic::has_no_rebalance)?;
         self.traffic.forget();
         self.wait(Duration::from_millis(deck.random.u64(CALM)), |_| false)
     }

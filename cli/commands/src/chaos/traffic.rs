@@ -23,6 +23,8 @@ pub(super) enum Use {
     Member,
     ClassicMember,
     Join,
+    /// The end of a rebalance of a classic group.
+    Sync,
     /// Of the node that coordinates it.
     Transaction,
     /// An injected error was given. It has no name.
@@ -33,6 +35,8 @@ pub(super) enum Use {
 pub(super) struct Traffic {
     seen: BTreeMap<Use, BTreeSet<String>>,
     expected: Option<(Use, String)>,
+    /// The groups between a join and its assignment.
+    rebalancing: BTreeSet<String>,
 }
 
 impl Traffic {
@@ -43,6 +47,11 @@ impl Traffic {
     /// A client that has not recovered yet gets no further fault.
     pub(super) fn forget(&mut self) {
         self.seen.clear();
+        self.rebalancing.clear();
+    }
+
+    pub(super) fn has_no_rebalance(&self) -> bool {
+        self.rebalancing.is_empty()
     }
 
     pub(super) fn expect(&mut self, sign: (Use, String)) {
@@ -58,6 +67,11 @@ impl Traffic {
     fn note(&mut self, how: Use, name: impl ToString) {
         let (name, all) = (name.to_string(), self.seen.entry(how).or_default());
         self.expected.take_if(|sign| sign.0 == how && sign.1 == name);
+        match how {
+            Use::Join if self.rebalancing.len() < MOST => _ = self.rebalancing.insert(name.clone()),
+            Use::Sync => _ = self.rebalancing.remove(&name),
+            _ => {}
+        }
         all.extend((all.len() < MOST).then_some(name));
     }
 
@@ -85,6 +99,7 @@ impl Traffic {
             Event::Group { request, response } => {
                 let uses: &[Use] = match (&*request, response.as_deref()) {
                     (Request::Join(_), None) => &[Use::Join],
+                    (_, Some(Ok(Response::Sync(Ok(_))))) => &[Use::Sync],
                     (Request::CommitOffsets(_), Some(Ok(Response::CommitOffsets(Ok(_))))) => {
                         &[Use::Commit, Use::Member]
                     }
@@ -109,5 +124,29 @@ impl Traffic {
             Event::Injected(_) => self.note(Use::Error, ""),
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rebalance_lasts_until_its_group_has_an_assignment() {
+        let mut traffic = Traffic::default();
+        let steps = [
+            (Use::Join, "billing", false),
+            (Use::Commit, "billing", false),
+            (Use::Sync, "audit", false),
+            (Use::Sync, "billing", true),
+            (Use::Join, "audit", false),
+        ];
+        for (how, group, expected) in steps {
+            traffic.note(how, group);
+            assert_eq!(traffic.has_no_rebalance(), expected, "{how:?} of {group}");
+        }
+        // A group that never gets one is waited for only once.
+        traffic.forget();
+        assert!(traffic.has_no_rebalance());
     }
 }
