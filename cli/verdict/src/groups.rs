@@ -159,13 +159,6 @@ impl Groups {
         } else if matches!(request, Request::CommitOffsets(_)) {
             group.disturbed_ms = Some(entry.at_ms);
         }
-        // A client that has left, and still asks, comes back on another connection after an error.
-        if let Some(left) = group.left.get_mut(&entry.connection)
-            && response.is_none()
-            && entry.at_ms - left.last_ms >= CLOSING_MS
-        {
-            left.excuse();
-        }
         if group::leaves(request) {
             group.has_tried_to_leave = true;
             let member = group
@@ -174,6 +167,13 @@ impl Groups {
             *room.entry(&mut group.left, &entry.connection)? =
                 Member { last_ms: entry.at_ms, node: entry.node, is_well: true, ..member };
             return None;
+        }
+        // A client that has left, and still asks, comes back on another connection after an error.
+        if let Some(left) = group.left.get_mut(&entry.connection)
+            && response.is_none()
+            && entry.at_ms - left.last_ms >= CLOSING_MS
+        {
+            left.excuse();
         }
         if let Some(terms) = Terms::of(request).filter(|_| response.is_some()) {
             group.join(entry, id, terms, room);

@@ -5,7 +5,7 @@ use std::ops::Range;
 use kraft_base::tap::{Appended, Entry, Event, NamedPartition, Offer, Read};
 use kraft_model::group::{
     Beat, Caller, CommitOffsets, Committed, ConsumerHeartbeat, FetchOffsets, FetchedOffset,
-    FetchedTopic, OffsetToCommit, Request, Response, Sync, Synced, write_assignment,
+    FetchedTopic, Leave, OffsetToCommit, Request, Response, Sync, Synced, write_assignment,
 };
 use kraft_model::replica::{Acks, BatchHeader};
 use kraft_model::share::{Acknowledgement, Verdict};
@@ -329,16 +329,17 @@ fn a_fault_at_the_moment_of_leaving_hides_whether_the_next_member_is_the_same() 
 
 #[test]
 fn a_member_that_has_left_is_the_same_on_its_next_connection_if_an_error_has_ended_the_last() {
-    for (error_ms, expected) in [(None, 0), (Some(2_010), 0), (Some(3_000), 1)] {
+    let beat = Request::Heartbeat(caller());
+    let leave =
+        Request::Leave(Leave { group: caller().group, members: vec![(caller().member, None)] });
+    for (refused, error_ms, expected) in [(&beat, 2_010, 0), (&beat, 3_000, 1), (&leave, 3_000, 0)]
+    {
         let mut story = Story::default();
         story.beat(0, "t");
         story.elapsed_ms = 2_000;
         story.beat(-1, "t");
-        if let Some(error_ms) = error_ms {
-            story.elapsed_ms = error_ms;
-            let refusal = Response::Heartbeat(Err(ErrorCode::NotCoordinator));
-            story.ask(Request::Heartbeat(caller()), refusal);
-        }
+        story.elapsed_ms = error_ms;
+        story.ask(refused.clone(), Response::Heartbeat(Err(ErrorCode::NotCoordinator)));
         story.see(Event::Closed);
         story.node = 1;
         story.beat(0, "t");
