@@ -40,6 +40,10 @@ fn is_raised(kafka: &Operator, metric: &str) -> bool {
     page(kafka, "metrics").any(|line| line.starts_with(metric) && !line.ends_with(" 0"))
 }
 
+fn is_in_sync(status: &str) -> bool {
+    ["the only partition is in sync", "partitions are in sync"].iter().any(|it| status.contains(it))
+}
+
 /// Waits for a problem of this kind, and checks that everything else shows it too.
 fn problem(kafka: &Operator, kind: &str, metric: &str) -> Value {
     let brokers = kafka.json("status")["bootstrap"].as_array().cloned().expect("addresses");
@@ -55,7 +59,7 @@ fn problem(kafka: &Operator, kind: &str, metric: &str) -> Value {
     let status = eventually("kraft status shows it", || {
         Some(kafka.run("status")).filter(|it| it.contains(what))
     });
-    assert!(!status.contains("are in sync"), "{status}");
+    assert!(!is_in_sync(&status), "{status}");
     assert!(page(kafka, "events").any(|line| line.contains(what)), "the page shows: {what}");
     eventually(&format!("{metric} is above 0"), || is_raised(kafka, metric).then_some(()));
     found
@@ -63,7 +67,7 @@ fn problem(kafka: &Operator, kind: &str, metric: &str) -> Value {
 
 fn becomes_healthy(kafka: &Operator, metric: &str) {
     eventually("the cluster is healthy", || kafka.attempt("health").status.success().then_some(()));
-    eventually("kraft status agrees", || kafka.run("status").contains("are in sync").then_some(()));
+    eventually("kraft status agrees", || is_in_sync(&kafka.run("status")).then_some(()));
     eventually(&format!("{metric} is 0"), || (!is_raised(kafka, metric)).then_some(()));
 }
 

@@ -44,6 +44,14 @@ fn find(node: &Node, ending: &str) -> Option<PathBuf> {
     paths.filter(|path| path.to_string_lossy().ends_with(ending)).filter(has_bytes).max()
 }
 
+/// The end of the metadata in the node's files. A node that was behind may have got it as a snapshot.
+fn flushed(node: &Node) -> Option<i64> {
+    let point = find(node, RECOVERY_POINT).and_then(|path| fs::read_to_string(path).ok());
+    let snapshot = find(node, SNAPSHOT)
+        .and_then(|path| Some(path.file_name()?.to_str()?.split('-').next()?.to_owned()));
+    [point, snapshot].iter().flatten().filter_map(|it| it.trim().parse().ok()).max()
+}
+
 /// Changes the file in place, as a disk would.
 fn inflict(damage: Damage, path: &Path, older: &[u8]) {
     let mut bytes = fs::read(path).expect("the file");
@@ -110,8 +118,7 @@ impl Story {
         let end = eventually("the broker's offset", || last.metric("kraft_metadata_offset"));
         for node in self.cluster.nodes().filter(|node| node.is_running()) {
             eventually(&format!("node {} has flushed {name}", node.id), || {
-                let point = fs::read_to_string(find(node, RECOVERY_POINT)?).ok()?;
-                point.trim().parse().ok().filter(|point: &i64| *point >= end)
+                flushed(node).filter(|flushed| *flushed >= end)
             });
             let has_name = |ending| {
                 let bytes = find(node, ending).and_then(|path| fs::read(path).ok());

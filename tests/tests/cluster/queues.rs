@@ -33,7 +33,8 @@ fn queue(shape: &[&str], records: i64) -> Local {
     let local =
         Local::plaintext(&[shape, &["--topic=jobs:1"]].concat(), "members send plain requests");
     assert_eq!(drain(&local), "");
-    local.feed(&["produce", "jobs"], lines(0..records).as_bytes());
+    // `consume` decodes a batch again for each range of it that it gets.
+    local.feed(&["produce", "jobs", "--batch-bytes=1000"], lines(0..records).as_bytes());
     local
 }
 
