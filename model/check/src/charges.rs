@@ -29,8 +29,9 @@ pub(crate) fn step<S: Service, R: Rules>(
     let is_last = machine.held_back().last() == Some(id);
     match machine.waiting_response(id) {
         Some(_) if !is_last => Err(format!("request {id} is charged for another response")),
+        Some(response) => judge_response::<S>(response),
         None if is_last => Err(format!("the response to request {id} waits without a charge")),
-        _ => Ok(()),
+        None => Ok(()),
     }
 }
 
@@ -44,13 +45,15 @@ fn judge<S: Service>(owner: Option<&str>, effect: &Effect<S>) -> Result<(), Stri
                 None => Ok(()),
             }
         }
-        Effect::Reply { response, .. } => {
-            let (contents, charged) = (bytes_in(response), S::response_bytes(response));
-            let words = || format!("a response with {contents} bytes is charged {charged}");
-            is_fair(charged, contents).then_some(()).ok_or_else(words)
-        }
+        Effect::Reply { response, .. } => judge_response::<S>(response),
         _ => Ok(()),
     }
+}
+
+fn judge_response<S: Service>(response: &S::Response) -> Result<(), String> {
+    let (contents, charged) = (bytes_in(response), S::response_bytes(response));
+    let words = || format!("a response with {contents} bytes is charged {charged}");
+    is_fair(charged, contents).then_some(()).ok_or_else(words)
 }
 
 /// Structs take more memory than their contents.

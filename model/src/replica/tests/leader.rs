@@ -66,6 +66,22 @@ fn a_coordinators_batch_is_appended_in_the_leader_epoch_of_its_decision_and_in_n
     assert_eq!(replies(&leader.step(decided(3, 3))), [(3, Ok(0))]);
 }
 
+/// R1: another program may have written to the registry's topic meanwhile.
+#[test]
+fn a_registrys_batch_is_appended_at_the_log_end_of_its_decision_and_at_no_other() {
+    let mut leader = Bench::leader();
+    leader.sees(view(0, 3, 3, &[0, 1, 2]));
+    let decided = |request, end| Event::Append {
+        request,
+        batch: SmallBatch::new(9, None),
+        acks: Acks::Leader,
+        origin: Origin::Registry { epoch: LeaderEpoch(3), end: Offset(end) },
+    };
+    assert_eq!(replies(&leader.step(decided(1, 0))), [(1, Ok(0))]);
+    assert_eq!(replies(&leader.step(decided(2, 0))), [(2, Err(ErrorCode::OffsetOutOfRange))]);
+    assert_eq!(replies(&leader.step(decided(3, 1))), [(3, Ok(1))]);
+}
+
 #[test]
 fn a_repeated_fetch_causes_only_a_response() {
     let mut leader = Bench::leader();
