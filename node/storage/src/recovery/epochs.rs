@@ -7,6 +7,7 @@ use kraft_model::epochs::EpochCache;
 
 use crate::error::{Context, StorageError};
 use crate::files::FileKind;
+use crate::hole::Hole;
 use crate::valid::ValidBatch;
 use crate::{checkpoint, durable};
 
@@ -16,10 +17,12 @@ use super::Opening;
 ///
 /// No checksum covers a batch's epoch. So a single batch counts as damaged if the checkpoint has another epoch for it, and
 /// is right about both of its neighbours. So does one above both neighbours that the checkpoint does not confirm: it would hide all later
-/// epochs. So does a first batch with a negative epoch. Such a batch is then found and repaired like any other (D9).
+/// epochs. So does a first batch with a negative epoch. The epoch that such a batch gets is a guess, because the checkpoint has no
+/// checksum either, and a leader would compare the logs of its followers with it. So the batch is a hole at once (D9).
 pub(super) struct EpochReader {
     stored: EpochCache,
-    previous: Option<Offset>,
+    /// The offsets of the previous batch, and the epoch in its header.
+    previous: Option<(Hole, i32)>,
     /// The previous batch, if its epoch is below -1, which stands for none.
     negative: Option<Offset>,
     /// The number of batches up to the previous one that disagree with the checkpoint.
@@ -39,11 +42,12 @@ impl EpochReader {
         }
     }
 
-    pub(super) fn note(&mut self, epochs: &mut EpochCache, batch: &ValidBatch) {
+    /// Returns the previous batch if this one shows that it is damaged.
+    pub(super) fn note(&mut self, epochs: &mut EpochCache, batch: &ValidBatch) -> Option<Hole> {
         let (epoch, mut start) = (batch.leader_epoch.0, batch.base);
+        let previous = self.previous.map(|(offsets, _)| offsets.from);
         let agrees = self.stored.epoch_at(batch.last_offset()) == Some(epoch);
-        if let Some(at) =
-            self.previous.filter(|_| self.may_repair && agrees && self.disagreeing == 1)
+        if let Some(at) = previous.filter(|_| self.may_repair && agrees && self.disagreeing == 1)
             && let Some(stored) = self.stored.epoch_at(start.plus(-1))
         {
             epochs.truncate(at);
@@ -52,10 +56,10 @@ impl EpochReader {
         self.disagreeing = if agrees { 0 } else { self.disagreeing + 1 };
         // The epoch of a hole is a guess, perhaps from an old checkpoint. It is no evidence against a batch.
         if batch.is_hole() && epochs.last().is_some_and(|last| epoch < last) {
-            return;
+            return None;
         }
         if let Some((&(last, at), earlier)) = epochs.entries().split_last()
-            && self.previous == Some(at)
+            && previous == Some(at)
             && (earlier.last().map_or(0, |it| it.0)..last).contains(&epoch)
             && self.stored.epoch_at(at) != Some(last)
         {
@@ -67,7 +71,10 @@ impl EpochReader {
         }
         epochs.note(epoch, start);
         self.negative = (epoch < -1).then_some(batch.base);
-        self.previous = Some(batch.base);
+        let offsets = Hole { from: batch.base, to: batch.end() };
+        let (before, claimed) = self.previous.replace((offsets, epoch))?;
+        let is_outvoted = epochs.epoch_at(before.to.plus(-1)).is_some_and(|it| it != claimed);
+        (self.may_repair && before.to == batch.base && is_outvoted).then_some(before)
     }
 }
 
@@ -92,11 +99,11 @@ impl Opening<'_> {
             if segment.size == 0 || segment.base >= end {
                 continue;
             }
-            let (file, epochs) = (self.file(segment.base)?, &mut self.log.epochs);
+            let (file, log) = (self.file(segment.base)?, &mut *self.log);
             let mut read = || {
                 let mut batches = segment.batches(&home, &file, segment.base)?;
                 while let Some((_, batch)) = batches.next()? {
-                    reader.note(epochs, &batch);
+                    log.holes.extend(reader.note(&mut log.epochs, &batch));
                 }
                 Ok(())
             };

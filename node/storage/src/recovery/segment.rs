@@ -27,7 +27,7 @@ impl Opening<'_> {
         let mut has_marker = false;
         let scan = scan_below(&file, from, next, |position, batch| {
             has_marker |= batch.marker.is_some();
-            epochs.note(&mut log.epochs, batch);
+            log.holes.extend(epochs.note(&mut log.epochs, batch));
             log.appended.note(base, position, batch);
             log.active.note(position, batch, interval);
             log.active.spill_if_due(&log.home);

@@ -169,6 +169,27 @@ fn the_checkpoint_outvotes_the_epoch_of_the_last_batch_before_the_scan() {
     }
 }
 
+/// A checkpoint that is wrong about one batch looks like a batch with a wrong epoch. Only another replica can tell.
+#[test]
+fn a_batch_whose_epoch_is_outvoted_is_a_hole_from_the_start() {
+    for (start, was_clean) in [(9, false), (9, true), (11, false), (11, true)] {
+        let mut writer = Writer::new();
+        writer.write(14, 100);
+        writer.found.log.roll();
+        writer.write(3, 100);
+        (0..2).for_each(|_| writer.checkpoint(0));
+        let checkpoint = writer.found.log.dir().join(crate::checkpoint::EPOCHS);
+        edit(&checkpoint, |text| {
+            assert_eq!(text, b"0\n2\n0 0\n1 10\n");
+            *text = format!("0\n2\n0 0\n1 {start}\n").into();
+        });
+        let opened = with_repairs(writer.home.path(), was_clean).1;
+        let from = Offset(start.min(10));
+        let holes = [crate::Hole { from, to: from.plus(1) }];
+        assert_eq!(opened.logs[0].1.log.holes(), holes, "{start} {was_clean}");
+    }
+}
+
 #[test]
 fn a_start_finds_damage_behind_the_resume_point() {
     let opened =
