@@ -156,8 +156,10 @@ pub(super) fn remove_snapshots_at(place: &LogPath, offsets: &[Offset]) {
     }
 }
 
+/// Whether there is a valid snapshot at this offset. A power failure can leave an empty file.
 pub(super) fn has_snapshot(place: &LogPath, at: Offset) -> bool {
     place.within(|dir| fs::exists(dir.join(snapshot_name(at)))).unwrap_or(false)
+        && latest_snapshot(place, at).0 == at
 }
 
 fn snapshot_name(at: Offset) -> String {

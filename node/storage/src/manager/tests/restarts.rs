@@ -190,6 +190,33 @@ fn a_batch_whose_epoch_is_outvoted_is_a_hole_from_the_start() {
     }
 }
 
+/// A power failure can leave empty snapshots.
+#[test]
+fn a_repair_corrects_the_aborted_transactions_behind_empty_snapshots() {
+    let mut writer = Writer::new();
+    for batches in [5, 4, 5] {
+        writer.write(batches, 100);
+        writer.found.log.roll();
+    }
+    writer.write(3, 100);
+    (0..2).for_each(|_| writer.checkpoint(0));
+    let aborted = |log: &PartitionLog| log.aborted_transactions(Offset::ZERO, log.end()).ok();
+    let before = &writer.found.log;
+    let expected = aborted(before).expect("an index");
+    let first = before.read(Offset::ZERO, 1 << 20, Offset(5)).and_then(|plan| plan.run());
+    let first = Records::parse(first.expect("a segment")).expect("batches");
+    for at in [5, 9] {
+        edit(&before.dir().join(format!("{at:020}.snapshot")), Vec::clear);
+    }
+    let mut opened = writer.damaged(|bytes| bytes.truncate(200));
+    let log = &mut opened.logs[0].1.log;
+    assert_eq!(log.holes(), [crate::Hole { from: Offset(1), to: Offset(5) }]);
+    let mut job = log.repair_job(Offset::ZERO).expect("a job");
+    job.patch.push(first);
+    assert!(log.repaired(job.run().expect("a repair")) && !log.has_holes());
+    assert_eq!(aborted(log), Some(expected));
+}
+
 #[test]
 fn a_start_finds_damage_behind_the_resume_point() {
     let opened =
