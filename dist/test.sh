@@ -27,7 +27,7 @@ cargo-git() {
   local size
   size=$(wc -c < from-cargo/bin/kraft)
   echo "$size bytes"
-  [ "$size" -le 33000000 ]
+  [ "$size" -le 32000000 ]
   cargo install --quiet --locked --root without-checker --no-default-features --git "file://$top" kraft
   works without-checker/bin
   if without-checker/bin/kraft check --list 2> check.txt; then return 1; fi
