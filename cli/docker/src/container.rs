@@ -23,7 +23,7 @@ use tokio::time::{sleep, timeout};
 use crate::http::{entries, text, texts};
 use crate::image::{Image, START};
 use crate::ports::{self, Dial, Stream, Task};
-use crate::process::{self, Output, ended};
+use crate::process::{self, Life, Output, ended};
 use crate::{files, node};
 
 pub(crate) struct Health {
@@ -120,8 +120,12 @@ impl Container {
         })
     }
 
+    pub(crate) fn life(&self) -> Life {
+        self.output.borrow().life
+    }
+
     pub(crate) fn is_running(&self) -> bool {
-        self.output.borrow().is_running
+        self.life().is_running
     }
 
     /// The names by which the containers of a network know it.

@@ -11,9 +11,16 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::sync::watch;
 
 /// What a container or an `exec` has written.
+///
+/// Other threads change it. Borrowing it twice is a deadlock if one of them comes in between, so copy its [`Life`] out.
 #[derive(Default)]
 pub(crate) struct Output {
     pub lines: Vec<Line>,
+    pub life: Life,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Life {
     pub is_running: bool,
     pub exit_code: i32,
     pub started_ms: Option<u64>,
@@ -36,7 +43,8 @@ pub(crate) fn spawn(
     let (first, second) = (io::pipe()?, io::pipe()?);
     let started_ms = Some(now_ms());
     let mut child = command.stdout(first.1).stderr(second.1).spawn()?;
-    output.send_modify(|it| (it.is_running, it.exit_code, it.started_ms) = (true, 0, started_ms));
+    output
+        .send_modify(|it| it.life = Life { is_running: true, exit_code: 0, started_ms, ..it.life });
     let readers = [(1, first.0), (2, second.0)].map(|(stream, pipe)| {
         let output = output.clone();
         thread::spawn(move || collect(stream, pipe, &output))
@@ -49,9 +57,9 @@ pub(crate) fn spawn(
             let _ = kill_process_group(pid, Signal::KILL);
         }
         readers.into_iter().for_each(|reader| drop(reader.join()));
-        let code = status.map_or(1, exit_code);
+        let (exit_code, finished_ms) = (status.map_or(1, exit_code), Some(now_ms()));
         output.send_modify(|it| {
-            (it.is_running, it.exit_code, it.finished_ms) = (false, code, Some(now_ms()))
+            it.life = Life { is_running: false, exit_code, started_ms, finished_ms }
         });
     });
     Ok(pid)
@@ -68,7 +76,7 @@ fn collect(stream: u8, pipe: PipeReader, output: &watch::Sender<Output>) {
 
 /// Waits for the end, and returns the exit code.
 pub(crate) async fn ended(output: &watch::Sender<Output>) -> i32 {
-    output.subscribe().wait_for(|it| !it.is_running).await.map_or(1, |it| it.exit_code)
+    output.subscribe().wait_for(|it| !it.life.is_running).await.map_or(1, |it| it.life.exit_code)
 }
 
 /// After a signal it is 128 and the signal's number, as in a shell.

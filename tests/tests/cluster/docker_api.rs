@@ -125,6 +125,19 @@ fn a_health_check_shows_why_it_fails() {
     assert_eq!(docker.end().1.matches("keytool").count(), 1);
 }
 
+/// Testcontainers asks for the health again and again, while another thread collects the log.
+#[test]
+fn a_container_with_a_health_check_is_inspected_while_it_writes_its_log() {
+    let (docker, mut kafka) = (Docker::start(&[], None), in_network("apache/kafka", &[]));
+    kafka["Cmd"] = json!(["sh", "-c", "while true; do echo; done"]);
+    kafka["Healthcheck"] = json!({ "Test": ["CMD", "true"] });
+    docker.launch("kafka", &kafka);
+    let state = || docker.ask("GET /containers/kafka/json")["State"].take();
+    eventually("it is healthy", || (state()["Health"]["Status"] == "healthy").then_some(()));
+    (0..1_500).for_each(|_| assert_eq!(state()["Running"], true));
+    assert_eq!(docker.end().0, Some(0));
+}
+
 #[test]
 fn a_container_that_fails_with_a_high_code_is_shown_and_removed() {
     let docker = Docker::start(&[], None);

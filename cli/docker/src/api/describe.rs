@@ -24,7 +24,7 @@ pub(super) fn status(container: &Container) -> &'static str {
     match container.is_running() {
         true if container.is_paused.get() => "paused",
         true => "running",
-        false if container.output.borrow().started_ms.is_some() => "exited",
+        false if container.life().started_ms.is_some() => "exited",
         false => "created",
     }
 }
@@ -74,11 +74,11 @@ pub(super) fn container(container: &Container, networks: &Networks) -> Value {
 }
 
 fn state(container: &Container) -> Value {
-    let (status, output) = (status(container), container.output.borrow());
+    let (status, life) = (status(container), container.life());
     let mut state = json!({
-        "Status": status, "Running": output.is_running, "Paused": status == "paused", "Restarting": false, "OOMKilled": false,
-        "Dead": false, "Error": "", "ExitCode": output.exit_code,
-        "StartedAt": time(output.started_ms), "FinishedAt": time(output.finished_ms),
+        "Status": status, "Running": life.is_running, "Paused": status == "paused", "Restarting": false, "OOMKilled": false,
+        "Dead": false, "Error": "", "ExitCode": life.exit_code,
+        "StartedAt": time(life.started_ms), "FinishedAt": time(life.finished_ms),
     });
     if let Some(health) = &*container.health.borrow() {
         let log = Vec::from_iter(health.results.iter().map(|it| {
@@ -115,9 +115,9 @@ fn network_settings(container: &Container, networks: &Networks) -> Value {
 }
 
 pub(super) fn exec(id: &str, exec: &Exec) -> Value {
-    let output = exec.output.borrow();
-    let code = output.finished_ms.map(|_| output.exit_code);
-    json!({ "ID": id, "ContainerID": exec.container.id, "Running": output.is_running, "ExitCode": code })
+    let life = exec.output.borrow().life;
+    let code = life.finished_ms.map(|_| life.exit_code);
+    json!({ "ID": id, "ContainerID": exec.container.id, "Running": life.is_running, "ExitCode": code })
 }
 
 pub(super) fn time(ms: Option<u64>) -> String {

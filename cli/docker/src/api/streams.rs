@@ -36,7 +36,7 @@ impl Reading {
     fn of(self, output: &watch::Sender<Output>) -> impl Stream<Item = Bytes> + Send + use<> {
         unfold((output.subscribe(), self.first), move |(mut output, next)| async move {
             let seen = output
-                .wait_for(|it| it.lines.len() > next || !it.is_running || !self.follows)
+                .wait_for(|it| it.lines.len() > next || !it.life.is_running || !self.follows)
                 .await
                 .ok()?;
             let frame = self.frame(seen.lines.get(next)?);
@@ -92,8 +92,9 @@ pub(super) fn logs(container: &Container, query: &Query) -> Response {
 pub(super) fn wait(container: &Container) -> Response {
     let mut output = container.output.subscribe();
     let code = async move {
-        let ended = output.wait_for(|it| !it.is_running && it.finished_ms.is_some()).await;
-        json!({ "StatusCode": ended.map_or(0, |it| it.exit_code) }).to_string().into()
+        let ended =
+            output.wait_for(|it| !it.life.is_running && it.life.finished_ms.is_some()).await;
+        json!({ "StatusCode": ended.map_or(0, |it| it.life.exit_code) }).to_string().into()
     };
     response(200, "application/json", streamed(once(code)))
 }

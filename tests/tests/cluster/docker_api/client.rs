@@ -7,6 +7,7 @@ use std::process::{Child, Stdio};
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
+use kraft_tests::wait::PATIENCE;
 use serde_json::{Value, json};
 
 pub struct Docker {
@@ -38,6 +39,7 @@ impl Docker {
     fn exchange(&self, request: &str, headers: &str, body: &Value) -> (u16, Vec<u8>) {
         let (mut stream, mut response, body) =
             (UnixStream::connect(&self.socket).expect("it listens"), Vec::new(), body.to_string());
+        stream.set_read_timeout(Some(PATIENCE)).expect("it is not zero");
         // With HTTP/1.0 a response has no chunks.
         let version = if headers.is_empty() { "1.0" } else { "1.1" };
         let request = format!(
