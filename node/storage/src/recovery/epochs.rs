@@ -23,8 +23,6 @@ pub(super) struct EpochReader {
     stored: EpochCache,
     /// The offsets of the previous batch, and the epoch in its header.
     previous: Option<(Hole, i32)>,
-    /// The previous batch, if its epoch is below -1, which stands for none.
-    negative: Option<Offset>,
     /// The number of batches up to the previous one that disagree with the checkpoint.
     disagreeing: usize,
     /// Without repairs, a batch that the checkpoint wrongly outvotes could never be read again.
@@ -36,7 +34,6 @@ impl EpochReader {
         EpochReader {
             stored: stored.unwrap_or_default(),
             previous: None,
-            negative: None,
             disagreeing: 0,
             may_repair,
         }
@@ -66,11 +63,14 @@ impl EpochReader {
             epochs.truncate(at);
             start = at;
         }
-        if self.may_repair && epochs.last().is_none() {
-            start = self.negative.unwrap_or(start);
+        // -1 stands for no epoch.
+        if self.may_repair
+            && epochs.last().is_none()
+            && let Some((negative, ..-1)) = self.previous
+        {
+            start = negative.from;
         }
         epochs.note(epoch, start);
-        self.negative = (epoch < -1).then_some(batch.base);
         let offsets = Hole { from: batch.base, to: batch.end() };
         let (before, claimed) = self.previous.replace((offsets, epoch))?;
         let is_outvoted = epochs.epoch_at(before.to.plus(-1)).is_some_and(|it| it != claimed);
