@@ -75,9 +75,7 @@ pub use consumer::{
 };
 pub use copied::copied_bytes;
 pub use description::*;
-pub use embedded::{ConsumerMetadata, Protocol};
-#[cfg(feature = "check")]
-pub use embedded::{read_assignment, write_assignment};
+pub use embedded::{ConsumerMetadata, Protocol, read_assignment, write_assignment};
 pub use event::{Effect, Event, Notice, Report, Timer, TimerKey};
 pub use record::{GroupMetadata, Record, StoredMember, StoredOffset};
 pub use request::*;
