@@ -3,7 +3,7 @@
 #   program image deb python java node   the packages of dist/build.sh
 #   names                                the static program on a host with systemd's module for names
 #   arm64 macos                          those of dist/build.sh --target; arm64 needs qemu-user-static and Linux 6.7
-#   cargo-git pip-git                    from the last commit. Each compiles kraft; with CARGO_TARGET_DIR only what is new
+#   cargo-git pip-git                    from the last commit. Each compiles kraft; with CARGO_TARGET_DIR its dependencies only once
 #   crates                               `cargo package`, which compiles each crate from its archive
 # tests/containers/run.sh has more tests of the image.
 set -euo pipefail
@@ -22,7 +22,12 @@ works() {
 }
 
 cargo-git() {
+  # Cargo assumes that sources from Git never change, and would keep the crates of an earlier commit.
+  [ -z "${CARGO_TARGET_DIR:-}" ] || rm -rf "$CARGO_TARGET_DIR"/release/.fingerprint/kraft-*
+  local commit
+  commit=$(git -C "$top" rev-parse --short=8 HEAD)
   cargo install --quiet --locked --root from-cargo --git "file://$top" kraft
+  from-cargo/bin/kraft version | grep "$commit"
   works from-cargo/bin
   local size
   size=$(wc -c < from-cargo/bin/kraft)
