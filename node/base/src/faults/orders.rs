@@ -245,8 +245,7 @@ impl fmt::Display for Answer {
             .find(|it| it.0 == *error && FaultyApi::OF_REGISTRY.contains(api));
         let (api, error) =
             (api.name(), of_registry.map_or(error.name().to_owned(), |it| it.1.to_string()));
-        let plural = if *times == 1 { "" } else { "s" };
-        write!(f, "{api} of '{name}{partition}' is answered with {error}, {times} time{plural}")
+        write!(f, "{api} of '{name}{partition}' is answered with {error}, {times} times")
     }
 }
 
