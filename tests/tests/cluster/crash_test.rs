@@ -161,14 +161,23 @@ fn nothing_passes_without_a_test() {
 fn no_process_and_no_directory_outlives_a_signal() {
     for signal in [Signal::INT, Signal::KILL] {
         let local = Local::empty();
-        let application =
-            "sleep 600 & echo $! $$ > $KRAFT_SCRATCH/pids; mv $KRAFT_SCRATCH/pids .; kill -STOP 0";
+        // The kernel sends SIGHUP to a stopped group whose parent has died, which would do kraft's work.
+        let application = "trap \"\" HUP; sleep 600 & echo $! $$ > $KRAFT_SCRATCH/pids; \
+                           mv $KRAFT_SCRATCH/pids .; kill -STOP 0";
         let script =
             format!("exec kraft crash-test --combined 1 --jobs 1 {LINES} -- sh -c '{application}'");
         let mut test = shell(&local, &script).process_group(0).spawn().expect("it runs");
         let pids = eventually("the application runs", || {
             fs::read_to_string(local.dir.path().join("pids")).ok()
         });
+        // The thread that starts the application does not sleep before the keeper knows the group.
+        for thread in fs::read_dir(format!("/proc/{}/task", test.id())).expect("it runs").flatten()
+        {
+            eventually("each thread of kraft has slept, or ended", || {
+                let stat = fs::read_to_string(thread.path().join("stat"));
+                stat.map_or(true, |it| it.contains(") S ")).then_some(())
+            });
+        }
         kill_process_group(Pid::from_child(&test), signal).expect("it runs");
         test.wait().expect("it ends");
         let runs = |pid| {

@@ -1,6 +1,8 @@
 //! A command in a process group of its own, which ends with this process, even after `kill -9`.
 //!
 //! A shell, the *keeper*, learns the group's number through a pipe, and kills the group when that pipe closes.
+//! It learns it just after the command's start, so a `kill -9` between the two leaves the command running. A shell that
+//! held the command back would drop variables such as `a.b`; in a group that exists before, `timeout` would leave it.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
