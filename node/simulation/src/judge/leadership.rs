@@ -29,10 +29,30 @@ pub(super) struct Leadership {
 
 struct Leader {
     epoch: Epoch,
+    /// Its election, the end of a pause, or the last change of the voters.
     since: Duration,
     voters: Vec<NodeId>,
     /// When each node has fetched from it.
     fetched: BTreeMap<NodeId, Duration>,
+}
+
+impl Leader {
+    /// Q9: a new majority gets a whole timeout. What it did before it was needed does not count against it.
+    fn note_voters(&mut self, voters: Vec<NodeId>, now: Duration) {
+        if voters != self.voters {
+            (self.voters, self.since) = (voters, now);
+        }
+    }
+
+    fn judge(&self, node: NodeId, now: Duration, resign_timeout: Duration) -> Verdict {
+        let Leader { epoch, since, voters, fetched } = self;
+        let is_near = |at: &Duration| now - (*at).min(now) <= resign_timeout;
+        let follows = |id: &NodeId| *id == node || fetched.get(id).is_some_and(is_near);
+        let followers = voters.iter().filter(|voter| follows(voter)).count();
+        ensure(is_near(since) || followers * 2 > voters.len(), RESIGNS, || {
+            format!("node {node} leads epoch {epoch} since {since:?}, now with {followers} voters")
+        })
+    }
 }
 
 impl Leadership {
@@ -116,23 +136,33 @@ impl Leadership {
             let (since, fetched) = (clock::elapsed(), BTreeMap::new());
             let new = Leader { epoch, since, voters: Vec::new(), fetched };
             let voters = quorum.voters().iter().map(|voter| voter.id).collect();
-            self.leaders.entry(node).or_insert(new).voters = voters;
+            self.leaders.entry(node).or_insert(new).note_voters(voters, since);
         }
     }
 
     /// `resign_timeout`: the longest time for which a leader leads without a majority.
     pub(super) fn find_lonely_leader(&self, resign_timeout: Duration) -> Verdict {
         let now = clock::elapsed();
-        let is_near = |at: &Duration| now - (*at).min(now) <= resign_timeout;
-        for (node, Leader { epoch, since, voters, fetched }) in &self.leaders {
-            let follows = |id: &NodeId| id == node || fetched.get(id).is_some_and(is_near);
-            let followers = voters.iter().filter(|voter| follows(voter)).count();
-            ensure(is_near(since) || followers * 2 > voters.len(), RESIGNS, || {
-                format!(
-                    "node {node} leads epoch {epoch} since {since:?}, now with {followers} voters"
-                )
-            })?;
+        self.leaders.iter().try_for_each(|(node, leader)| leader.judge(*node, now, resign_timeout))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_of_the_voters_gives_a_lonely_leader_one_more_timeout() {
+        let at = Duration::from_secs;
+        let ids = |ids: &[i32]| Vec::from_iter(ids.iter().map(|id| NodeId(*id)));
+        let fetched = BTreeMap::from_iter(ids(&[2, 3]).into_iter().map(|id| (id, at(10))));
+        let mut leader =
+            Leader { epoch: Epoch(1), since: at(0), voters: ids(&[1, 2, 3, 4, 5]), fetched };
+        let may_lead = |leader: &Leader, now| leader.judge(NodeId(1), at(now), at(4)).is_ok();
+        assert!(may_lead(&leader, 14) && !may_lead(&leader, 15));
+        for now in [12, 13] {
+            leader.note_voters(ids(&[1, 2, 4, 5]), at(now));
         }
-        Ok(())
+        assert!(may_lead(&leader, 16) && !may_lead(&leader, 17));
     }
 }
