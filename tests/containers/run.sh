@@ -16,7 +16,7 @@ export CONTAINERS_CONF=$here/containers.conf CONTAINERS_STORAGE_CONF=$work/stora
 # podman with the image, in directories of these tests only.
 engine() {
   [ ! -e storage.conf ] || return 0
-  local packages=(podman podman-compose runc containernetworking-plugins iptables golang-github-containernetworking-plugin-dnsname)
+  local packages=(podman podman-compose runc containernetworking-plugins iptables iproute2 golang-github-containernetworking-plugin-dnsname)
   dpkg -s "${packages[@]}" > /dev/null 2>&1 || {
     apt-get update -qq
     apt-get install -qq -y --no-install-recommends "${packages[@]}"
@@ -76,8 +76,14 @@ single() {
 
 compose() {
   engine
+  # A failed run leaves its volumes, and the topic in them.
+  podman volume prune --force > /dev/null
   podman-compose --file "$top/dist/compose.yaml" --project-name kraft up --detach > compose.txt 2>&1
-  local began=$SECONDS
+  local began=$SECONDS bridge
+  # Unless its MAC address is set, the bridge borrows that of a container's link, and changes it when that container ends.
+  # The others then cannot reach podman's name server until their ARP entries expire.
+  bridge=$(podman network inspect kraft_default --format '{{.NetworkInterface}}')
+  ip link set "$bridge" address "$(< "/sys/class/net/$bridge/address")"
   await podman exec kraft_kafka-2_1 kraft topics create orders --replication-factor 3
   seq 1000 | podman exec --interactive kraft_kafka-1_1 kraft produce orders --timeout-ms 20000
   podman kill kraft_kafka-1_1 > /dev/null
