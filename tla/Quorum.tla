@@ -88,7 +88,7 @@ Free(i, r, used) == Step(i, r, used) /\ UNCHANGED spent
 \* Q1, Q4: a timer expires. By symmetry, the voter with the lowest id times out first.
 Timeout(i) ==
     /\ Ready(i) /\ May("timeouts") /\ node[i].role # "Leader"
-    /\ IsVoter(node[i]) \/ node[i].role = "Follower"
+    /\ IsVoter(node[i]) \/ node[i].role # "Unattached"
     /\ spent.timeouts = 0 => \A v \in Voters : i <= v
     /\ Step(i, TimedOut(node[i]), {}) /\ Spend("timeouts")
 

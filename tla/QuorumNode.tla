@@ -185,11 +185,14 @@ Lead(n) ==
         led == AdvanceHighWatermark(leader)
     IN  Sends(led, Announcements(led))
 
+\* Q12: an observer's own vote does not count.
+OwnVote(n) == IF IsVoter(n) THEN {n.id} ELSE {}
+
 \* Q4: a granted pre-vote does not count as a vote, and only a Prospective becomes Candidate.
 BecomeCandidate(n) ==
     LET candidate == [Become(n, "Candidate", None)
             EXCEPT !.epoch = n.epoch + 1, !.vote = Key(n),
-                   !.granted = IF Holds("prevote-is-vote") THEN {n.id} ELSE n.granted]
+                   !.granted = IF Holds("prevote-is-vote") THEN OwnVote(n) ELSE n.granted]
         asks == VoteRequests(candidate)
     IN  IF Cardinality(candidate.granted) >= Majority(VotersOf(n))
         THEN LET l == Lead(candidate) IN Sends(l.n, asks \cup l.out)
@@ -198,9 +201,9 @@ BecomeCandidate(n) ==
 \* Q4: the node first requests pre-votes; it stores nothing.
 BecomeProspective(n) ==
     LET p == [Become(n, "Prospective", IF n.role = "Follower" THEN n.leader ELSE None)
-                EXCEPT !.granted = {n.id}]
+                EXCEPT !.granted = OwnVote(n)]
     IN  IF ~Holds("drop-prevote") THEN BecomeCandidate(p)
-        ELSE IF Majority(VotersOf(n)) = 1
+        ELSE IF Cardinality(p.granted) >= Majority(VotersOf(n))
              THEN LET s == BecomeCandidate(p) IN Sends(s.n, VoteRequests(p) \cup s.out)
              ELSE Sends(p, VoteRequests(p))
 
@@ -210,8 +213,8 @@ AbandonPreVote(n) ==
 
 \* The election timer or a follower's fetch timer expires.
 TimedOut(n) ==
-    CASE n.role = "Follower" /\ ~IsVoter(n) -> SendsNothing(Detach(n, n.epoch))
-      [] n.role = "Prospective" -> SendsNothing(AbandonPreVote(n))
+    CASE ~IsVoter(n) -> SendsNothing(Detach(n, n.epoch))
+      [] IsVoter(n) /\ n.role = "Prospective" -> SendsNothing(AbandonPreVote(n))
       [] OTHER -> BecomeProspective(n)
 
 -----------------------------------------------------------------------------
@@ -248,6 +251,11 @@ VoteAnswer(n, m, granted, error) ==
     Sends(n, {[kind |-> "VoteResponse", from |-> n.id, to |-> m.from, epoch |-> n.epoch,
               leader |-> n.leader, granted |-> granted, preVote |-> m.preVote, error |-> error]})
 
+\* Q12: an observer without a working leader campaigns if a candidate with a shorter log needs its vote.
+MustCampaign(n, m) ==
+    /\ Dynamic /\ ~IsVoter(n) /\ VotersOf(n) # {} /\ m.preVote /\ ~UpToDate(n, m)
+    /\ n.role \in {"Unattached", "Follower"} /\ ~n.fetched
+
 \* Q3: the candidate's log determines the voters, so the receiver checks only its own key (KIP-853).
 OnVote(n, m) ==
     CASE m.epoch < n.epoch -> VoteAnswer(n, m, FALSE, "FencedLeaderEpoch")
@@ -256,7 +264,9 @@ OnVote(n, m) ==
             LET there == IF m.epoch > n.epoch THEN Detach(n, m.epoch) ELSE n
                 granted == IF m.preVote THEN WouldVote(there, m) ELSE MayVote(there, m)
                 voted == IF granted /\ ~m.preVote THEN RecordVote(there, m.candidate) ELSE there
-            IN  VoteAnswer(voted, m, granted, "")
+                answer == VoteAnswer(voted, m, granted, "")
+                campaign == BecomeProspective(Detach(there, there.epoch))
+            IN  IF MustCampaign(there, m) THEN Sends(campaign.n, answer.out \cup campaign.out) ELSE answer
 
 Count(n, from, granted) ==
     IF granted THEN [n EXCEPT !.granted = @ \cup {from}, !.refused = @ \ {from}]

@@ -33,14 +33,16 @@ Spend(what, most) == spent[what] < most /\ spent' = [spent EXCEPT ![what] = @ + 
 Set(next) == node' = next /\ Remember({next[i] : i \in Nodes})
 
 \* Q3, Q5: i wins epoch e, having lost any skipped epochs, with the votes of `some`, a majority of its voter set.
-\* Pre-votes are omitted, because they only prevent elections (Q4).
+\* Pre-votes are omitted, because they only prevent elections (Q4). An observer campaigns if another log has it as a
+\* voter (Q12).
 Elect(i, e, some) ==
     LET n == node[i]
         candidate == [Become(n, "Candidate", None) EXCEPT !.epoch = e, !.vote = Key(n)]
         request(key) == CHOOSE m \in VoteRequests(candidate) : m.voter = key
         answer(key) == OnVote(node[key[1]], request(key))
         voted == {key \in some : key[1] # i}
-    IN  /\ IsVoter(n) /\ i \in Ids(some)
+        isNeeded == \E j \in Nodes : Key(n) \in VotersOf(node[j]) /\ node[j].log # n.log
+    IN  /\ IF IsVoter(n) THEN i \in Ids(some) ELSE isNeeded
         /\ \A key \in voted : \A m \in answer(key).out : m.granted
         /\ Set([j \in Nodes |->
                 CASE j = i -> Flushed(Lead(candidate).n)

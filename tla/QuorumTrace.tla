@@ -191,7 +191,7 @@ TimeRanOut(n, l) ==
     CASE l.timer = "Election" /\ n.role = "Follower" ->
             IF ~IsVoter(n) \/ l.after.role = "Follower" THEN SendsNothing(n) ELSE TimedOut(n)
       [] l.timer = "Election" /\ n.role \notin {"Follower", "Leader"} ->
-            IF IsVoter(n) THEN TimedOut(n) ELSE SendsNothing(n)
+            TimedOut(n)
       [] l.timer = "Fetch" /\ n.role = "Follower" -> TimedOut(n)
       [] l.timer = "CheckQuorum" /\ n.role = "Leader" -> Resign(n)
       [] l.timer = "Announce" /\ n.role = "Leader" -> Sends(n, Announcements(n))

@@ -484,4 +484,6 @@ bugs! {
     ReadFromDeposed = "read-from-deposed",
     /// R7: each spelling of a key gets a tombstone.
     TombstoneOfOwnKey = "tombstone-of-own-key",
+    /// Q12: an observer campaigns if a candidate with a shorter log needs its vote.
+    ObserverNeverCampaigns = "observer-never-campaigns",
 }

@@ -154,6 +154,8 @@ pub fn has_the_right_timers<R: Rules>(node: &Quorum<R>, runs: impl Fn(Timer) -> 
         }
         // A voter may run the election timer too, if its leader was reported dead.
         "Follower" => fetch && !check_quorum && (votes || !election),
+        // An observer can campaign too (Q12).
+        "Prospective" | "Candidate" => election && !fetch && !check_quorum,
         _ => {
             let retries = votes || node.voters().is_empty() || runs(Timer::Retry);
             election == votes && !fetch && !check_quorum && retries

@@ -9,10 +9,11 @@ use crate::{Bug, Epoch, ErrorCode, NodeId, ReplicaKey, Rules};
 /// The side of the candidate.
 impl<R: Rules> Quorum<R> {
     pub(super) fn on_election_timeout<L: RaftLog>(&mut self, io: &mut Io<'_, L>) {
-        if !self.is_voter() {
-            return;
-        }
         match self.role {
+            Role::Prospective { .. } | Role::Candidate { .. } if !self.is_voter() => {
+                self.become_unattached(io, self.epoch, ElectionDelay::Full);
+            }
+            _ if !self.is_voter() => {}
             Role::Unattached | Role::Resigned | Role::Candidate { .. } => {
                 self.become_prospective(io, None);
             }
@@ -197,6 +198,23 @@ impl<R: Rules> Quorum<R> {
         let durable = !self.rules.injects(Bug::VoteBeforeDurable);
         let gate = if durable { Gate::Stored } else { Gate::None };
         io.push(Effect::Send { to: from, message: Message::VoteResponse(response), gate });
+        if vote.pre_vote && answer == Ok(false) && self.must_campaign_as_observer(io) {
+            self.become_prospective(io, None);
+        }
+    }
+
+    /// Q12: whether this observer, which has just refused a pre-vote, did so only because its log is
+    /// longer. The candidate's log counts it as a voter, so the candidate may never win without it.
+    /// Example: the leader of two voters appends its own removal, and restarts before the other one
+    /// has fetched it.
+    fn must_campaign_as_observer<L: RaftLog>(&self, io: &Io<'_, L>) -> bool {
+        let waits =
+            matches!(self.role, Role::Unattached | Role::Follower(_)) && !self.has_fetched();
+        waits
+            && !self.is_voter()
+            && self.voters_at.is_some()
+            && !io.log.is_damaged()
+            && !self.rules.injects(Bug::ObserverNeverCampaigns)
     }
 
     /// Q3: whether the vote is granted, or why the request is refused unread.

@@ -196,10 +196,11 @@ impl<R: Rules> Quorum<R> {
         io.push(Effect::Committed(reached));
         io.push(Effect::WakeFetches);
         self.voters_committed(io);
+        // An observer that was elected resigns here, so its controller never becomes active (Q12).
+        self.change_committed(io);
         if self.is_active() && !served {
             io.push(Effect::Lead { epoch: self.epoch, start: leader.start.plus(1) });
         }
-        self.change_committed(io);
     }
 
     /// Q9: no majority fetches. The others may have elected another leader.

@@ -6,15 +6,17 @@
 //! any           Follower     a leader of this or a higher epoch is known
 //! Unattached    Prospective  the election timer ran out
 //! Follower      Prospective  the leader is silent, dead or has resigned
+//! Unattached or Follower, as an observer
+//!               Prospective  a candidate with a shorter log needs its vote (Q12)
 //! Prospective   Candidate    a majority grants pre-votes (Q4)
 //! Prospective   Follower     no majority, and a leader is known; else Unattached
 //! Candidate     Leader       a majority voted (Q5)
 //! Candidate     Prospective  the election timer ran out
 //! Leader        Resigned     an orderly stop, a restart (Q2), or no majority fetches (Q9)
 //! Resigned      Prospective  the election timer ran out
-//! Leader        Unattached   its removal from the voters is committed (Q12)
+//! Leader        Unattached   a voter set without it is committed (Q12)
 //! any but Leader and Follower
-//!               Unattached   it is no longer a voter (Q12)
+//!               Unattached   it is no longer a voter, or an observer's election timer ran out (Q12)
 //! ```
 
 use super::SnapshotId;

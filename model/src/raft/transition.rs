@@ -60,8 +60,8 @@ impl<R: Rules> Quorum<R> {
                     io.cancel(Timer::Election(ElectionDelay::Full));
                 }
             }
-            _ if self.is_voter() => io.cancel(Timer::Election(ElectionDelay::Full)),
-            _ => io.cancel(Timer::Retry),
+            Role::Unattached if !self.is_voter() => io.cancel(Timer::Retry),
+            _ => io.cancel(Timer::Election(ElectionDelay::Full)),
         }
     }
 

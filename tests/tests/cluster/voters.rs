@@ -2,6 +2,7 @@
 //! disk, and keeps everything that it has committed.
 
 use std::net::SocketAddr;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
@@ -242,4 +243,29 @@ fn a_removed_voter_finds_the_leader_also_if_all_voters_in_its_log_are_gone() {
     eventually("it has replayed its removal", || {
         cluster.node(1).log().contains("voters=[3]").then_some(())
     });
+}
+
+#[test]
+fn a_leader_that_alone_has_its_removal_passes_it_on_after_a_restart() {
+    // The leader must not resign before the request arrives.
+    let layout = Layout::dynamic(2, 1, 0).set("controller.quorum.fetch.timeout.ms", "20000");
+    let mut cluster = Cluster::start(&layout.traced());
+    let removed = eventually("a leader is known", || cluster.active_controller());
+    let other = 3 - removed;
+    cluster.node_mut(other).kill();
+    let address = cluster.node(removed).controller_address().to_string();
+    let mut command = cluster.kraft(&["quorum", "remove-voter", &removed.to_string()]);
+    command.args(["--bootstrap-controller", &address]).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut change = command.spawn().expect("kraft starts");
+    eventually("the removal is in its log", || {
+        cluster.node(removed).log().contains(&format!("voters=[{other}]")).then_some(())
+    });
+    // The command would repeat the request.
+    change.kill().and_then(|()| change.wait()).expect("a process that we started");
+    cluster.node_mut(removed).terminate();
+    cluster.node_mut(removed).wait_for_end();
+    cluster.node_mut(removed).start();
+    cluster.node_mut(other).start();
+    wait_for_voters(&cluster, &[other.into()]);
+    cluster.assert_traces_replay();
 }

@@ -143,6 +143,27 @@ const DESCRIBED: Bounds = Bounds {
 
 pub(super) const ELECTION: Timer = Timer::Election(ElectionDelay::Full);
 
+/// The leader of two voters changes them, and resigns at any time. The longest log can then be that
+/// of an observer.
+pub(super) const OBSERVER_ELECTED: Bounds = Bounds {
+    name: "quorum-observer-elected",
+    epochs: 3,
+    timeouts: 2,
+    resigns: 1,
+    prologue: &[Action::Timeout(0, ELECTION), Action::DeliverAll],
+    checks_electability: true,
+    ..RECONFIG
+};
+
+/// The same without the third node, and with a crash.
+const OBSERVER_CRASHES: Bounds = Bounds {
+    name: "quorum-observer-crashes",
+    adds: 0,
+    crashes: 1,
+    observers: Some(0),
+    ..OBSERVER_ELECTED
+};
+
 /// Four voters and an observer. The first leader has appended a voter set with the observer, and
 /// only the two of them have that record. The second leader is elected by the earlier voter set,
 /// and has received no fetch yet.
@@ -240,6 +261,8 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(SNAPSHOT), Tier::Quick),
         configuration!(QuorumModel::<4>::new(RECONFIG), Tier::Quick),
         configuration!(QuorumModel::<3>::new(DESCRIBED), Tier::Quick),
+        configuration!(QuorumModel::<2>::new(OBSERVER_CRASHES), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(OBSERVER_ELECTED), Tier::Full),
         configuration!(QuorumModel::<3>::new(WIDE), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_LOSS), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_TWICE), Tier::Deep),

@@ -54,7 +54,7 @@ pub(crate) fn rule_of(property: &str) -> &'static str {
             "Q4: the epoch does not change while a majority of the voters receives responses from the leader"
         }
         ELECTABLE => {
-            "Q3: logs compare in dictionary order, so of any two voters one can vote for the other"
+            "Q3, Q12: logs compare in dictionary order, and the node with the longest log campaigns"
         }
         SNAPSHOT_RECORDS => {
             "Q11: a snapshot has exactly the committed records below the offset in its name"

@@ -1,6 +1,7 @@
 //! Updates the history that the invariants need.
 
 use crate::Mutated;
+use kraft_model::Epoch;
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
 use kraft_model::raft::{Event, FetchOutcome, Message, PackedQuorum, Quorum, Timer};
@@ -81,6 +82,13 @@ impl<const N: usize> Turn<'_, N> {
         if !invariant::high_watermark_never_falls(before as usize, now as usize) {
             self.state.violation = Some(Violation::HighWatermarkFell);
         }
+    }
+
+    /// A single voter leads before it has stored its vote, and sends nothing until then. If a crash takes the vote and
+    /// all records of that epoch, no node can learn of this leadership.
+    pub(super) fn forget_unstored_leadership(&mut self, at: usize, restarted_in: Epoch) {
+        let later = self.state.history.leaders.iter_mut().skip(restarted_in.0 as usize + 1);
+        later.filter(|leader| usize::from(**leader) == at + 1).for_each(|leader| *leader = 0);
     }
 
     /// Whether the event is the response to the node's latest fetch.

@@ -38,6 +38,7 @@ mod claims;
 mod configurations;
 pub(crate) mod describe;
 mod disk;
+mod electability;
 mod history;
 mod keys;
 mod mutations;

@@ -2,13 +2,11 @@
 
 use stateright::Property;
 
+use kraft_model::Offset;
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
-use kraft_model::raft::{Effect, Event, Message, Vote};
-use kraft_model::{Epoch, Offset};
 
 use super::disk::DiskLog;
-use super::keys::id;
 use super::packet::Packet;
 use super::record::{Record, Run};
 use super::state::{BlockedLinks, State, Violation};
@@ -218,6 +216,12 @@ fn of_voter_changes<const N: usize>(bounds: &Bounds) -> Vec<Property<QuorumModel
             },
         ));
     }
+    if bounds.checks_electability {
+        reached.push(Property::sometimes("an observer is elected", |_, s: &State<N>| {
+            let mut leaders = s.nodes.iter().enumerate().filter(|(_, it)| it.packed.is_leader());
+            leaders.any(|(at, node)| !node.active && !node.voters().contains(at))
+        }));
+    }
     reached
 }
 
@@ -249,46 +253,4 @@ fn of_failover<const N: usize>() -> Vec<Property<QuorumModel<N>>> {
             s.network.each().any(|(_, _, packet)| matches!(packet, Packet::Diverging { .. }))
         }),
     ]
-}
-
-impl<const N: usize> QuorumModel<N> {
-    /// Whether each majority has a member that all its other members would vote for, according to
-    /// their machines.
-    fn any_majority_can_elect(&self, state: &State<N>) -> bool {
-        let logs: [(i32, Offset); N] =
-            std::array::from_fn(|at| (state.nodes[at].log.last_epoch(), state.nodes[at].log.end()));
-        // Equal logs always vote for each other.
-        if logs.iter().all(|log| *log == logs[0]) {
-            return true;
-        }
-        let votes: [[bool; N]; N] = std::array::from_fn(|voter| {
-            std::array::from_fn(|candidate| {
-                voter == candidate || self.would_vote(state, voter, candidate)
-            })
-        });
-        invariant::any_majority_can_elect(N, |voter, candidate| votes[voter][candidate])
-    }
-
-    /// Sends a vote request with a new epoch to a copy of the voter's machine.
-    fn would_vote(&self, state: &State<N>, voter: usize, candidate: usize) -> bool {
-        let highest = state.nodes.iter().map(|node| node.packed.epoch()).max();
-        let (log, key) = (&state.nodes[candidate].log, |at: usize| {
-            self.new_machine(at, state.nodes[at].wiped).me()
-        });
-        let vote = Vote {
-            epoch: highest.and_then(Epoch::next).unwrap_or_default(),
-            candidate: key(candidate),
-            voter: key(voter),
-            last_epoch: Epoch(log.last_epoch()),
-            end: log.end(),
-            pre_vote: false,
-        };
-        let mut effects = Vec::new();
-        let event = Event::Received { from: id(candidate), message: Message::Vote(vote) };
-        state.machine(self, voter).step(&mut state.nodes[voter].log.clone(), event, &mut effects);
-        effects.iter().any(|effect| {
-            matches!(effect, Effect::Send { message: Message::VoteResponse(answer), .. }
-                if answer.granted)
-        })
-    }
 }

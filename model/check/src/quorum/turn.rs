@@ -270,7 +270,9 @@ impl<'a, const N: usize> Turn<'a, N> {
         let file = QuorumFile { stored, pending: None };
         let node = &self.state.nodes[at];
         let log = node.log.recovered(log, placed);
-        self.reboot(Node::boot(self.model, at, node.wiped, log, file), at);
+        let node = Node::boot(self.model, at, node.wiped, log, file);
+        self.forget_unstored_leadership(at, node.packed.epoch());
+        self.reboot(node, at);
     }
 
     /// The node loses its disk, and restarts with an empty one.

@@ -307,6 +307,71 @@ fn a_removed_voter_follows_the_leader_that_a_controller_names() {
     assert_eq!(cluster.voters(4), [1, 2, 3]);
 }
 
+/// Node 1 has appended its own removal, and has restarted before node 2 has fetched it.
+fn removed_and_restarted() -> Cluster {
+    let mut cluster = led_by_one(2, 0);
+    cluster.change(1, Remove(key(1)));
+    cluster.network.clear();
+    cluster.restart(1);
+    cluster.network.clear();
+    assert_eq!((cluster.voters(1), cluster.voters(2)), (vec![2], vec![1, 2]));
+    cluster.time_out(2, Timer::Fetch);
+    cluster
+}
+
+#[test]
+fn a_removed_leader_campaigns_if_only_it_has_the_record_of_its_removal() {
+    let mut cluster = removed_and_restarted();
+    cluster.deliver();
+    assert_eq!(cluster.voters(2), [2]);
+    assert!(!cluster.node(1).machine.is_leader(), "it resigns when it has committed a record");
+    let became_active = |effect: &_| matches!(effect, Effect::Lead { epoch: Epoch(2), .. });
+    assert!(!cluster.node(1).effects.iter().any(became_active));
+    cluster.time_out(2, ELECTION);
+    cluster.deliver();
+    assert_eq!(cluster.is(2), "Leader in 3 of 2");
+}
+
+#[test]
+fn an_observer_whose_campaign_gets_no_response_asks_for_the_leader_again() {
+    let mut cluster = removed_and_restarted();
+    let (from, to, message) = cluster.network.pop_front().expect("node 2 asks for a pre-vote");
+    cluster.step(to, Event::Received { from: NodeId(from), message });
+    assert_eq!(cluster.is(1), "Prospective in 1", "its own vote does not count");
+    cluster.time_out(1, ELECTION);
+    assert_eq!(cluster.is(1), "Unattached in 1");
+    assert_eq!(cluster.election_timer(1), None);
+    cluster.time_out(1, Timer::Retry);
+}
+
+#[test]
+fn a_removed_follower_campaigns_if_the_leader_dies_before_the_others_have_the_removal() {
+    let mut cluster = led_by_one(4, 0);
+    cluster.change(1, Remove(key(4)));
+    cluster.deliver_among(&[1, 4]);
+    cluster.network.clear();
+    for id in 2..=4 {
+        cluster.step(id, Event::PeerGone(NodeId(1)));
+    }
+    cluster.time_out(2, ELECTION);
+    cluster.deliver_among(&[2, 3, 4]);
+    assert_eq!((cluster.voters(2), cluster.voters(3)), (vec![1, 2, 3], vec![1, 2, 3]));
+    cluster.time_out(2, ELECTION);
+    cluster.deliver_among(&[2, 3]);
+    assert_eq!(cluster.is(2), "Leader in 3 of 2");
+}
+
+#[test]
+fn an_observer_that_has_a_leader_does_not_campaign() {
+    let mut cluster = led_by_one(4, 0);
+    cluster.change(1, Remove(key(4)));
+    cluster.deliver_among(&[1, 4]);
+    cluster.network.clear();
+    cluster.time_out(2, Timer::Fetch);
+    cluster.deliver_among(&[2, 4]);
+    assert_eq!(cluster.is(4), "Follower in 1 of 1");
+}
+
 fn vote_for(candidate: ReplicaKey, voter: ReplicaKey) -> Vote {
     let (epoch, last_epoch, end) = (Epoch(5), Epoch(1), Offset(9));
     Vote { epoch, candidate, voter, last_epoch, end, pre_vote: false }

@@ -37,11 +37,12 @@ pub(in crate::quorum) fn timers_fit(machine: &Quorum<Mutated>, timers: Timers) -
         || (0..machine.voters().len()).filter(|&at| machine.voters()[at].id != machine.me().id);
     let is_unattached = !leads && !follows;
     // A follower that has lost its leader has an election timer too.
-    let may_campaign = machine.is_voter() && !leads && !machine.has_fetched();
+    let campaigns = matches!(machine.role(), "Prospective" | "Candidate");
+    let may_campaign = campaigns || machine.is_voter() && !leads && !machine.has_fetched();
     let is_unknown = leads && others().any(|at| machine.fetched_end(at).is_none());
     let is_between =
         |least: bool, timer, most: bool| if timers.runs(timer) { most } else { !least };
-    let asks = is_unattached && !machine.is_voter();
+    let asks = is_unattached && !may_campaign;
     timers.runs(Timer::Fetch) == follows
         && timers.runs(Timer::CheckQuorum) == (leads && others().count() > 0)
         && is_between(may_campaign && is_unattached, ELECTION, may_campaign)
