@@ -246,6 +246,17 @@ fn a_removed_voter_finds_the_leader_also_if_all_voters_in_its_log_are_gone() {
 }
 
 #[test]
+fn a_removal_that_is_not_committed_is_no_success() {
+    let layout = Layout::dynamic(2, 1, 0).set("controller.quorum.fetch.timeout.ms", "1000");
+    let mut cluster = Cluster::start(&layout);
+    let removed = eventually("a leader is known", || cluster.active_controller());
+    cluster.node_mut(3 - removed).kill();
+    let result = quorum(&cluster, &["remove-voter", &removed.to_string(), "--timeout-ms", "4000"]);
+    let refusal = result.expect_err("only the removed node has that record");
+    assert!(refusal.contains("keep the node running"), "{refusal}");
+}
+
+#[test]
 fn a_leader_that_alone_has_its_removal_passes_it_on_after_a_restart() {
     // The leader must not resign before the request arrives.
     let layout = Layout::dynamic(2, 1, 0).set("controller.quorum.fetch.timeout.ms", "20000");

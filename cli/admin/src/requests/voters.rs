@@ -43,7 +43,10 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// The time in which a node that has just started must appear among the observers.
 const OBSERVER_LAG: Duration = Duration::from_secs(5);
 
-const SEE_REPLICAS: &str = "check the replicas with 'kraft quorum replicas', then try again";
+const MAY_BE_PENDING: &str = "the change may still be committed, so keep the node running. Start the voters \
+    that are down, check the replicas with 'kraft quorum replicas', then try again";
+
+const START_VOTERS: &str = "start a majority of the voters, then try again";
 
 /// The listener's name, if only its address is known.
 const CONTROLLER: &str = "CONTROLLER";
@@ -63,6 +66,29 @@ enum NoTarget {
     Impossible(Failure),
 }
 
+/// A node describes the voters of its log, committed or not (Q12). They are committed when a leader's high
+/// watermark reaches the log end at which it first described them.
+#[derive(Default)]
+struct Commit {
+    /// That leader's epoch, and that log end.
+    awaited: Option<(i32, i64)>,
+}
+
+impl Commit {
+    /// `quorum` has the change.
+    fn is_shown_by(&mut self, quorum: &Quorum) -> bool {
+        let Some(end) = leader_end(quorum) else { return false };
+        self.awaited = self.awaited.filter(|(epoch, _)| *epoch == quorum.epoch);
+        quorum.high_watermark >= self.awaited.get_or_insert((quorum.epoch, end)).1
+    }
+}
+
+/// `None` unless the description is the leader's own.
+fn leader_end(quorum: &Quorum) -> Option<i64> {
+    let leader = quorum.replicas.iter().find(|replica| replica.status == "leader")?;
+    Some(leader.log_end_offset).filter(|end| *end >= 0)
+}
+
 /// Repeats the request until the change is made, is finally refused, or `timeout` is over. If a
 /// response was lost, the change may have been made, so each attempt first describes the quorum.
 pub async fn change(
@@ -72,24 +98,38 @@ pub async fn change(
     timeout: Duration,
 ) -> Result<VotersChanged, Failure> {
     let began = Instant::now();
-    let mut asked = false;
+    let (mut asked, mut commit) = (None, Commit::default());
     loop {
-        let quorum = access.describe().await?;
+        let quorum = match access.describe().await {
+            Err(failure) if asked.is_some() => return Err(failure.next(MAY_BE_PENDING)),
+            described => described?,
+        };
         let left = timeout.saturating_sub(began.elapsed());
+        let failed = |why: &str, next: &str| action.failed(voter.id).because(why).next(next);
         let (failure, until) = match action.target(&quorum, voter) {
-            Err(NoTarget::Done(key)) if asked => return Ok(done(action, key, &quorum)),
-            Err(NoTarget::Done(key)) => return Err(action.is_done(key)),
+            Err(NoTarget::Done(key)) if commit.is_shown_by(&quorum) => {
+                return asked
+                    .map(|key| done(action, key, &quorum))
+                    .ok_or_else(|| action.is_done(key));
+            }
+            Err(NoTarget::Done(_)) => {
+                (failed("no leader confirms that the change is committed", MAY_BE_PENDING), timeout)
+            }
             Err(NoTarget::Impossible(failure)) => return Err(failure),
+            // Only the leader knows the observers.
+            Err(NoTarget::Absent(_)) if leader_end(&quorum).is_none() => {
+                (failed("no leader of the quorum responds", START_VOTERS), timeout)
+            }
             Err(NoTarget::Absent(failure)) => (failure, timeout.min(OBSERVER_LAG)),
             Ok(target) => {
-                asked = true;
+                (asked, commit) = (Some(target.key), Commit::default());
                 match access.change(&quorum, &target.change(action), left).await {
                     Ok(()) => return Ok(done(action, target.key, &access.describe().await?)),
                     Err(ChangeFailed::Refused { why, retriable: false }) => {
                         return Err(action.failed(voter.id).because(why));
                     }
                     Err(ChangeFailed::Refused { why, .. } | ChangeFailed::Unknown(why)) => {
-                        (action.failed(voter.id).because(why).next(SEE_REPLICAS), timeout)
+                        (failed(&why, MAY_BE_PENDING), timeout)
                     }
                 }
             }
@@ -278,6 +318,19 @@ mod tests {
             panic!("as named")
         };
         assert_eq!(target.key.directory, A);
+    }
+
+    #[test]
+    fn a_change_is_committed_when_a_leader_has_committed_the_log_that_showed_it() {
+        let mut commit = Commit::default();
+        let mut shows = |epoch, log_end_offset, high_watermark| {
+            let leader = Replica { log_end_offset, ..replica(1, A, "leader", 9) };
+            commit.is_shown_by(&Quorum { epoch, high_watermark, ..quorum(vec![leader]) })
+        };
+        assert!(!shows(1, -1, 7), "a follower's description");
+        assert!(!shows(1, 8, 7));
+        assert!(!shows(2, 10, 8), "the next leader may have the change at another offset");
+        assert!(shows(2, 12, 10));
     }
 
     #[test]
