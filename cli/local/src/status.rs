@@ -14,7 +14,8 @@ use kraft_client::{Client, ClientOptions};
 use serde::Serialize;
 
 use crate::cluster::{
-    Cluster, LastExit, Node, NodeOrder, NodeState, Stat, SupervisorState, faults_dir, network,
+    Cluster, LastExit, Node, NodeOrder, NodeState, Stat, SupervisorState, avoid_cuts, faults_dir,
+    network,
 };
 use crate::verify::{Report, with_first_names};
 
@@ -41,9 +42,8 @@ pub struct ClusterStatus {
     pub nodes: Vec<NodeStatus>,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
     pub verify: Option<Report>,
-    /// The longest delay that is ordered for a node.
     #[serde(skip)]
-    delay: Duration,
+    orders: Orders,
 }
 
 #[derive(Debug, Serialize)]
@@ -98,7 +98,7 @@ impl ClusterStatus {
             faults: orders.describe(),
             nodes: cluster.nodes.iter().map(node).collect(),
             verify: None,
-            delay: Duration::from_millis(orders.delays.values().copied().max().unwrap_or(0)),
+            orders,
         }
     }
 }
@@ -107,11 +107,12 @@ impl ClusterStatus {
     /// Asks the running nodes for the active controller and the partitions. Both stay unknown unless a node
     /// responds at once, apart from its ordered delay.
     pub async fn ask(&mut self, cluster: &Cluster) {
-        let patience = QUESTION + DELAYS * self.delay.min(LONGEST_DELAY);
+        let delay = Duration::from_millis(self.orders.delays.values().copied().max().unwrap_or(0));
+        let patience = QUESTION + DELAYS * delay.min(LONGEST_DELAY);
         let options = ClientOptions {
             connect_timeout: patience,
             request_timeout: patience,
-            ..cluster.client_options()
+            ..avoid_cuts(&self.orders, cluster, cluster.client_options())
         };
         let client = Client::new(options);
         let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client));

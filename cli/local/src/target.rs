@@ -14,9 +14,10 @@ use kraft_admin::delay;
 use kraft_admin::output::notice;
 use kraft_admin::registry::Registry;
 use kraft_admin::report::Failure;
+use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions, Delays};
 
-use crate::cluster::{Cluster, SupervisorState, is_cluster};
+use crate::cluster::{Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster};
 use crate::named_clusters;
 
 const DEFAULT_DIR: &str = ".kraft";
@@ -154,7 +155,7 @@ impl Target {
                     Some(access) => cluster.options_with(access),
                     None => cluster.client_options(),
                 };
-                (options, DEFAULT_TIMEOUT)
+                (self.dir.avoiding_cuts(&cluster, options), DEFAULT_TIMEOUT)
             }
             false => (access.unwrap_or_default().options(named), REFUSAL),
         };
@@ -236,8 +237,13 @@ impl Dir {
 
     /// A client of the cluster, for commands that work only on local ones.
     pub fn client(&self) -> Result<Client, Failure> {
-        let options = self.running()?.client_options();
+        let cluster = self.running()?;
+        let options = self.avoiding_cuts(&cluster, cluster.client_options());
         Ok(Client::new(ClientOptions { delays: Delays::reported_by(delay::report), ..options }))
+    }
+
+    fn avoiding_cuts(&self, cluster: &Cluster, options: ClientOptions) -> ClientOptions {
+        avoid_cuts(&Orders::load(&faults_dir(&self.dir)).unwrap_or_default(), cluster, options)
     }
 
     fn check_that_it_runs(&self) -> Result<(), Failure> {

@@ -122,3 +122,19 @@ fn the_status_waits_for_nodes_that_are_ordered_to_be_slow() {
     assert_eq!(status["partitions"]["count"], 1, "{status}");
     assert_eq!(status["active_controller"], 1, "{status}");
 }
+
+#[test]
+fn a_separate_controller_fences_a_cut_off_first_broker_and_commands_ask_the_others() {
+    let shape = ["--controllers", "1", "--brokers", "3", "--topic", "t"];
+    let local = Local::up(&[&shape[..], &["--set", "broker.session.timeout.ms=600000"]].concat());
+    local.run(&["cut", "2"]);
+    local.run(&["clock", "advance", "10m"]);
+    let described = local.json(&["topics", "describe", "t"]);
+    let in_sync = described[0]["partitions"][0]["isr"].as_array().expect("a list");
+    assert!(in_sync.len() == 2 && !in_sync.contains(&2.into()), "{described}");
+    let status = String::from_utf8(local.run(&["status"])).expect("text");
+    assert!(!status.contains("are in sync") && !status.contains("is in sync"), "{status}");
+    let (_, why) = local.failure(&["wait", "--timeout-ms", "2000"]);
+    assert!(why.contains("the partitions are not in sync"), "{why}");
+    local.feed(&["produce", "t"], b"during the cut\n");
+}

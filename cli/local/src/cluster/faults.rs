@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Orders, not_yet_seen};
 use kraft_base::tap::{Event, append_to};
+use kraft_client::ClientOptions;
 
 use super::create::lock_directory;
 use super::layout::Cluster;
@@ -77,6 +78,22 @@ pub fn cut_off(orders: &mut Orders, cluster: &Cluster, node: i32, clients: bool)
     let others = cluster.nodes.iter().map(|it| it.id).filter(|id| *id != node);
     orders.cuts.extend(others.map(|other| (node.min(other), node.max(other))));
     orders.unreachable.extend(clients.then_some(node));
+}
+
+/// Lets a client ask the brokers with the fewest cuts first. One that is cut off answers with old metadata.
+pub(crate) fn avoid_cuts(
+    orders: &Orders,
+    cluster: &Cluster,
+    mut options: ClientOptions,
+) -> ClientOptions {
+    options.bootstrap.sort_by_key(|address| {
+        let port = address.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        let broker =
+            cluster.brokers().find(|it| it.broker_port == port || it.login_port == port)?;
+        let cuts = cluster.nodes.iter().filter(|other| orders.cuts(broker.id, other.id)).count();
+        Some((orders.unreachable.contains(&broker.id), cuts))
+    });
+    options
 }
 
 /// Ends all ordered faults.

@@ -92,7 +92,8 @@ impl QuorumActor {
         if self.config.metrics_listener.is_some() {
             self.listener.measure(self.controller.committed());
         }
-        if self.config.roles.broker {
+        // W3: the active controller of a local cluster finds the brokers that it must fence in this image.
+        if self.config.roles.broker || self.config.faults.is_some() {
             self.listener.published(Arc::new(self.committed().clone()));
         }
     }
