@@ -19,6 +19,7 @@ impl Cluster {
             let error_ms = sign * self.random.i64(DAY_MS..40 * DAY_MS);
             tracing::info!(node = at + 1, error_ms, "has a wrong clock");
             self.nodes[at].clock_error_ms = error_ms;
+            self.workload.borrow_mut().has_had_fast_clock |= error_ms > 0;
         }
         true
     }

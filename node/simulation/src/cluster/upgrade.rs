@@ -12,6 +12,10 @@ impl Cluster {
     pub(super) fn change_release(&mut self) {
         let Some(last) = self.upgraded_last else { return };
         let (at, back) = (self.random.usize(..self.nodes.len()), self.later());
+        // K7: until its first leader has committed its first records, a cluster is a fresh one, and may begin at any level.
+        if !self.judge.is_founded() {
+            return;
+        }
         if self.random.usize(..self.faults.count) == 0 {
             if !self.has_failed_disk() {
                 self.complete_upgrade();

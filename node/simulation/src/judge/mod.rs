@@ -223,6 +223,11 @@ impl Judge {
         })
     }
 
+    /// Whether the records with which a cluster begins are committed.
+    pub(crate) fn is_founded(&self) -> bool {
+        !self.state.borrow().metadata.image.features.is_empty()
+    }
+
     /// Whether the committed metadata has the topic.
     pub(crate) fn has_topic(&self, name: &str) -> bool {
         self.state.borrow().metadata.image.topic_ids.contains_key(name)

@@ -76,6 +76,8 @@ pub(crate) struct Shared {
     pub history: History,
     /// What the clients of some runs have done, so that totals show a client that does nothing.
     pub done: Counts,
+    /// Whether the wall clock of some node is ahead, or was.
+    pub has_had_fast_clock: bool,
     /// No new records.
     pub is_over: bool,
     /// Since when a writer waits for the acknowledgement of each partition.
@@ -96,6 +98,7 @@ impl Shared {
             has_busy_administrators: shape.has_busy_administrators,
             history: History::default(),
             done: Counts::new(),
+            has_had_fast_clock: false,
             is_over: false,
             waiting: BTreeMap::new(),
             running: Vec::new(),

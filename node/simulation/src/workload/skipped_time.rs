@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_client::{Client, ClientError, NewTopic};
 use kraft_node::faults::{Done, MaintenanceRequest, Orders};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Workload, count, create, producer, retry};
 use crate::history::History;
@@ -20,6 +20,8 @@ const MOST_SKIPS: usize = 8;
 
 /// The time in which nodes must answer an order. Those that are down or paused catch up later.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// Retention has had many chances after this time.
+const EXPIRY: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(50);
 
 struct Operator {
@@ -49,7 +51,12 @@ pub(super) async fn run(client: Client, dir: PathBuf, nodes: u8, shared: Workloa
     }
     let old = operator.write().await;
     let young = operator.skip().await;
-    while operator.start_below(young).await <= old {
+    let deadline = Instant::now() + EXPIRY;
+    loop {
+        let start = operator.start_below(young).await;
+        if start > old || Instant::now() >= deadline && operator.may_be_from_future(start).await {
+            return;
+        }
         sleep(Duration::from_millis(100)).await;
     }
 }
@@ -75,6 +82,12 @@ impl Operator {
             self.shared.borrow_mut().history.breaks(what);
         }
         start
+    }
+
+    /// W1: a segment without timestamps has the time of its file, which is that of the latest clock if no time was confirmed.
+    async fn may_be_from_future(&self, start: i64) -> bool {
+        let first_dated = retry(async || self.client.offsets_at(TOPIC, &[0], 0).await).await[&0];
+        first_dated > start && self.shared.borrow().has_had_fast_clock
     }
 
     /// The steps of the command. Returns the offset of a later record.
