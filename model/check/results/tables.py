@@ -41,7 +41,7 @@ truncate-to-high-watermark hw-under-min-isr unclean-keeps-elr elect-dead-last-le
 elr-outside-replicas reassign-below-min-isr two-min-isrs unfence-at-once bump-on-shrink drop-check-quorum drop-prevote
 drop-end-quorum new-epoch-same-process fenced-init-aborts epoch-stays timeout-keeps-epoch act-on-uncommitted
 failover-forgets-markers marker-epoch-equal marker-needs-state late-answer-joins stable-is-inclusive
-deposed-responds fenced-twice abort-known-transaction state-before-append batch-needs-marker
+deposed-responds fenced-twice abort-known-transaction state-before-append batch-needs-marker observer-never-campaigns
 """.split())
 
 # Why simulated clusters keep their promises with these mutations.

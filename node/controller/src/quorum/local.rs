@@ -9,6 +9,11 @@ use kraft_model::metadata::Timer;
 use super::QuorumActor;
 
 impl QuorumActor {
+    /// W3: a skip finds the brokers that it must fence in the active controller's published image, also if that is no broker.
+    pub(super) fn needs_images_for_skips(&self) -> bool {
+        self.config.faults.is_some()
+    }
+
     /// W3: shortens the sessions of these brokers. Returns those that end now, or `None` if this is not the active controller.
     pub(super) fn shorten_sessions(
         &mut self,

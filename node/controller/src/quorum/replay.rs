@@ -92,8 +92,7 @@ impl QuorumActor {
         if self.config.metrics_listener.is_some() {
             self.listener.measure(self.controller.committed());
         }
-        // W3: the active controller of a local cluster finds the brokers that it must fence in this image.
-        if self.config.roles.broker || self.config.faults.is_some() {
+        if self.config.roles.broker || self.needs_images_for_skips() {
             self.listener.published(Arc::new(self.committed().clone()));
         }
     }
