@@ -67,11 +67,11 @@ impl PartitionLog {
         // Also if the log stays empty, an orderly stop must sync the name of its file.
         log.names_changed = true;
         let fill = |unfinished: &Path| {
-            fs::write(unfinished.join(topic_file::NAME), topic_file::text(topic))?;
+            // The note comes first. If a power failure left only the topic's file, the log would lack its predecessor's records.
             if is_named {
                 log.truncation_notes.push(TruncationNote::ALL.note(unfinished)?);
             }
-            Ok(())
+            fs::write(unfinished.join(topic_file::NAME), topic_file::text(topic))
         };
         log_path::create_atomically(dir, fill, free_name)?;
         Ok(PartitionLog::of(log, topic))

@@ -11,6 +11,7 @@ mod faults;
 mod history;
 mod process;
 mod promise;
+mod recreated;
 mod shortcuts;
 mod stories;
 mod voter;
