@@ -32,7 +32,6 @@ mod moving;
 mod new_cluster;
 pub mod partitions;
 pub mod produce;
-mod program;
 mod progress;
 pub mod quorum;
 pub mod quotas;

@@ -13,6 +13,7 @@ use kraft_local::cluster::{
     SupervisorOptions, SupervisorState, create, input_closed, lock_directory, wait_until_ready,
 };
 use kraft_local::configuration::configuration;
+pub use kraft_local::program::this_binary;
 use kraft_local::target::Dir;
 use kraft_page::{self as ui, Site, Ui};
 
@@ -21,7 +22,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::chaos::{self, Chaos};
 use super::display::Display;
 use super::new_cluster::NewClusterArgs;
-pub use super::program::this_binary;
 use super::started::{Started, ready_message};
 use super::{down, report, whole};
 

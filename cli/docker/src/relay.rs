@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use kraft_admin::block_on;
 use kraft_admin::report::{Context, Failure};
+use kraft_local::program;
 use kraft_platform::stand_in::StandIn;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -101,7 +102,7 @@ fn request(container: &Container, network: &str, socket: &str) -> io::Result<Val
     let command =
         loader.iter().flatten().map(String::as_str).chain(["/kraft", "container-relay", socket]);
     let mount = |source: &Path, target: &str| json!({ "Type": "bind", "Source": source.to_string_lossy(), "Target": target, "ReadOnly": true });
-    let own = [mount(&std::env::current_exe()?, "/kraft"), mount(&container.dir.0, MOUNT)];
+    let own = [mount(&program::path()?, "/kraft"), mount(&container.dir.0, MOUNT)];
     Ok(json!({
         "Image": IMAGE,
         "Cmd": Vec::from_iter(command),

@@ -16,7 +16,7 @@ pub mod format;
 mod founding;
 pub mod joining;
 pub mod named_clusters;
-
+pub mod program;
 pub mod status;
 pub mod storage;
 pub mod target;

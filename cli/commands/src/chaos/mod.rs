@@ -17,9 +17,9 @@ use kraft_admin::report::{Context, Failure};
 use kraft_admin::visible::visible;
 use kraft_base::tap::{TapKind, TapReader};
 use kraft_local::cluster::{Cluster, faults_dir, open_tap};
+use kraft_local::program::this_binary;
 use kraft_local::target::REMOTE_VARIABLES;
 
-use crate::program::this_binary;
 use moves::{Deck, Step};
 use traffic::Traffic;
 

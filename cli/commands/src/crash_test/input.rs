@@ -8,6 +8,7 @@ use kraft_admin::input::FileLimit;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, Consumer, ConsumerConfig, Start};
 use kraft_local::cluster::{Ephemeral, NewCluster, Shape};
+use kraft_local::program::this_binary;
 use kraft_model::schemas::SCHEMAS_TOPIC;
 
 use super::args::CrashTestArgs;
@@ -16,7 +17,6 @@ use super::results::{owned, read_to_end};
 use super::schemas::{Encoding, encoded};
 use crate::fixture::{self, lines};
 use crate::produce::encoding::Encoder;
-use crate::program::this_binary;
 use crate::records::{FileRecord, Purpose, RecordReader, Syntax};
 
 /// The records of a file are kept in memory, and fed in each scenario.

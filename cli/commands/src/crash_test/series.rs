@@ -10,6 +10,7 @@ use kraft_admin::block_on;
 use kraft_admin::output::counted;
 use kraft_admin::report::Failure;
 use kraft_local::cluster::{Ephemeral, Shape};
+use kraft_local::program::this_binary;
 use kraft_verdict::crash::{
     Baseline, Disturbance, Habits, Harm, HarmKind, Judge, Outcome, Run, Scenario, Summary,
 };
@@ -20,7 +21,6 @@ use super::schemas::populate;
 use super::script::{Plan, Variant, play};
 use super::trial::Trial;
 use crate::chaos;
-use crate::program::this_binary;
 use crate::progress::Progress;
 
 /// Unless `--set` has them. Old timestamps must not delete records, and nobody should wait for a heartbeat.

@@ -14,10 +14,9 @@ use kraft_base::tap::{Event, TapKind};
 use kraft_local::cluster::{
     ProcessId, REPORT_TAP, SupervisorState, answer_path, has_report, open_tap,
 };
+use kraft_local::program::this_binary;
 use kraft_local::target::Dir;
 use kraft_verdict::Observer;
-
-use crate::program::this_binary;
 
 const POLL: Duration = Duration::from_millis(20);
 

@@ -10,6 +10,7 @@ use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use kraft_local::program;
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -114,7 +115,7 @@ impl Context {
     pub(super) fn command(&self, arguments: &[&str]) -> io::Result<Command> {
         let dir = self.path(".");
         fs::create_dir_all(&dir)?;
-        let mut command = Command::new(std::env::current_exe()?);
+        let mut command = Command::new(program::path()?);
         command.args(arguments).current_dir(dir).env_clear().envs(&self.variables);
         command.env(StandIn::VARIABLE, &self.container.0);
         Ok(command)

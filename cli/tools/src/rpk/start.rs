@@ -9,6 +9,7 @@ use kraft_admin::input::FileLimit;
 use kraft_admin::report::{Context, Failure};
 use kraft_client::ScramMechanism;
 use kraft_config::{HttpApi, HttpPort, Redpanda, variable_of_key};
+use kraft_local::program;
 use serde_json::Value;
 
 use super::addresses::{self, ADMIN, KAFKA, Keys, PROXY, REGISTRY, add};
@@ -70,7 +71,7 @@ pub(super) fn run(mut flags: Flags) -> Result<(), Failure> {
     };
 
     let failed = || "cannot start the node".to_owned();
-    let mut node = Command::new(std::env::current_exe().doing(failed)?);
+    let mut node = Command::new(program::path().doing(failed)?);
     for (key, value) in keys {
         // The node reads these values as in a file of properties.
         node.env(

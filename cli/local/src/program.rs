@@ -1,11 +1,17 @@
 //! This program, for the commands that start it again.
 
+use std::io;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::report::{Context, Failure};
 
 pub fn this_binary() -> Result<PathBuf, Failure> {
-    let path = std::env::current_exe().doing(|| "cannot find the kraft binary".to_owned())?;
+    path().doing(|| "cannot find the kraft binary".to_owned())
+}
+
+/// The path of this program, or of the one that has replaced it.
+pub fn path() -> io::Result<PathBuf> {
+    let path = std::env::current_exe()?;
     Ok(replacement(&path).unwrap_or(path))
 }
 
