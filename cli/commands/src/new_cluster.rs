@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::config_value;
-use kraft_admin::output::notice;
+use kraft_admin::output::{counted, notice};
 use kraft_admin::registry::SchemaFile;
 use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
@@ -104,6 +104,15 @@ impl NewClusterArgs {
         !self.topic.is_empty() || !self.schema.is_empty() || self.fixture.is_some()
     }
 
+    /// Refuses an invalid name before a cluster is created for it.
+    pub(crate) fn check_topic_names(&self) -> Result<(), Failure> {
+        self.topic.iter().try_for_each(|NewTopic { name, .. }| {
+            check_topic_name(name).map_err(|refusal| {
+                Failure::new(format!("cannot create topic '{name}'")).because(refusal.message)
+            })
+        })
+    }
+
     /// Finds the mistakes that would otherwise show only when the tests start a container.
     pub(crate) fn check_for_containers(&self) -> Result<(), Failure> {
         for file in self.fixture.iter().chain(self.schema.iter().map(|it| &it.1)) {
@@ -139,7 +148,9 @@ impl NewClusterArgs {
         }
         let client = Client::new(cluster.client_options());
         for topic in &self.topic {
-            topics::create(&client, topic, true, false).await?;
+            if topics::create(&client, topic, true, false).await?.done == topics::EXISTS {
+                warn_of_other_partitions(&client, topic).await;
+            }
         }
         for files in lines {
             self.load(dir, cluster, files).await?;
@@ -164,6 +175,19 @@ impl NewClusterArgs {
         .await?;
         std::fs::write(dir.join(LOADED), "")
             .doing(|| format!("cannot write to '{}'", dir.display()))
+    }
+}
+
+/// An earlier start, the fixture or another `--topic` has created the topic. A warning is no reason to fail the start.
+async fn warn_of_other_partitions(client: &Client, NewTopic { name, partitions, .. }: &NewTopic) {
+    if let Some(wanted) = *partitions
+        && let Ok(topic) = client.existing_topic(name).await
+        && usize::try_from(wanted) != Ok(topic.partitions.len())
+    {
+        notice(&format!(
+            "warning: --topic {name}:{wanted} has no effect, because the topic exists with {}",
+            counted(topic.partitions.len(), "partition")
+        ));
     }
 }
 

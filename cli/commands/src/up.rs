@@ -105,6 +105,7 @@ pub struct SuperviseArgs {
 
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let began = Instant::now();
+    args.new.check_topic_names()?;
     if args.ephemeral {
         return block_on(ephemeral(args, began));
     }

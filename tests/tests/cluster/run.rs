@@ -96,6 +96,17 @@ fn an_invalid_setting_is_blamed_on_the_command_line() {
 }
 
 #[test]
+fn a_number_of_partitions_that_has_no_effect_causes_a_warning() {
+    let topics = ["--topic=a:2", "--topic=a:5", "--topic=a:2", "--topic=a"];
+    let output = Local::empty().output(&[&["run"], &topics[..], &["--", "true"]].concat());
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(
+        String::from_utf8_lossy(&output.stderr),
+        "warning: --topic a:5 has no effect, because the topic exists with 2 partitions\n"
+    );
+}
+
+#[test]
 fn only_nodes_whose_data_is_deleted_make_no_fsync() {
     let local = Local::empty();
     let script = "\"$KRAFT\" status --output json; exec cat";

@@ -191,6 +191,9 @@ pub async fn waiting(
     Ok(waiting.collect())
 }
 
+/// What [`create`] reports for a topic that it has left as it was.
+pub const EXISTS: &str = "exists";
+
 /// `dry_run`: only checks whether the topic could be created.
 pub async fn create(
     client: &Client,
@@ -200,7 +203,7 @@ pub async fn create(
 ) -> Result<Done, Failure> {
     let exists = ErrorCode::TopicAlreadyExists.code();
     let done = match client.create_topic(topic, dry_run).await {
-        Err(error) if if_not_exists && error.code() == Some(exists) => "exists",
+        Err(error) if if_not_exists && error.code() == Some(exists) => EXISTS,
         result => {
             result.doing(|| format!("cannot create topic '{}'", topic.name))?;
             if dry_run { "could be created" } else { "created" }

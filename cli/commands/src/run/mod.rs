@@ -101,6 +101,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
     if args.docker_api {
         return block_on(LocalSet::new().run_until(containers::run(args, &program)));
     }
+    args.new.check_topic_names()?;
     if !args.keep {
         kraft_storage::fs::skip_syncs();
     }
