@@ -32,6 +32,14 @@ pub struct Quorum {
     pub replicas: Vec<Replica>,
 }
 
+impl Quorum {
+    /// The leader's log end offset. `None` unless the description is the leader's own.
+    pub fn leader_end(&self) -> Option<i64> {
+        let leader = self.replicas.iter().find(|replica| replica.status == "leader")?;
+        Some(leader.log_end_offset).filter(|end| *end >= 0)
+    }
+}
+
 #[derive(Clone, Debug, Serialize)]
 pub struct Replica {
     pub id: i32,

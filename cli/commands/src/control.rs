@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_local::cluster::{
-    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState, note_fault,
+    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState, note_fault, resume_all,
 };
 use kraft_local::target::Dir;
 
@@ -102,13 +102,14 @@ pub fn pause(args: &PauseArgs) -> Result<(), Failure> {
 }
 
 pub fn resume(args: &ResumeArgs) -> Result<(), Failure> {
-    let mut nodes = args.nodes.clone();
-    if nodes.is_empty() {
-        let state = SupervisorState::load(&args.dir.dir)?;
-        let running = state.nodes.iter().filter(|node| node.running().is_some());
-        nodes.extend(running.map(|node| node.id));
+    if !args.nodes.is_empty() {
+        return signal(&args.dir, args.nodes.clone(), Signal::CONT, "resumed");
     }
-    signal(&args.dir, nodes, Signal::CONT, "resumed")
+    let resumed = resume_all(&args.dir.dir)?;
+    if resumed.is_empty() {
+        return line("no node is paused");
+    }
+    resumed.iter().try_for_each(|(id, it)| line(&format!("node {id} (pid {}) is resumed", it.pid)))
 }
 
 fn signal(

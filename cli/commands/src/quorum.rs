@@ -5,8 +5,8 @@ use std::time::Duration;
 use kraft_admin::access::Access;
 use kraft_admin::block_on;
 use kraft_admin::moment::now_ms;
-use kraft_admin::output::{OutputArgs, duration, list, or_dash, table};
-use kraft_admin::quorum::Replica;
+use kraft_admin::output::{OutputArgs, duration, list, notice, or_dash, table};
+use kraft_admin::quorum::{Quorum, Replica};
 use kraft_admin::report::Failure;
 use kraft_admin::requests::quorum::{QuorumAccess, Status, status};
 use kraft_admin::requests::voters::{self, Voter, VoterAction, VotersChanged};
@@ -84,16 +84,32 @@ pub fn run(args: &QuorumArgs) -> Result<(), Failure> {
     };
     match &args.command {
         QuorumCommand::Status => {
-            let status = status(&block_on(access.describe())?);
+            let status = status(&describe(&access)?);
             args.output.answer(&status, status_table)
         }
         QuorumCommand::Replicas => {
-            let replicas = block_on(access.describe())?.replicas;
+            let replicas = describe(&access)?.replicas;
             args.output.answer(&replicas, |replicas| replica_table(replicas))
         }
         QuorumCommand::AddVoter(voter) => change(voter, VoterAction::Add),
         QuorumCommand::RemoveVoter(voter) => change(voter, VoterAction::Remove),
     }
+}
+
+fn describe(access: &QuorumAccess) -> Result<Quorum, Failure> {
+    let quorum = block_on(access.describe())?;
+    if quorum.leader_end().is_none() {
+        let what = match quorum.leader {
+            Some(id) => {
+                format!("node {id} is the last known leader, but does not confirm that it leads")
+            }
+            None => "no leader is known".to_owned(),
+        };
+        notice(&format!(
+            "warning: {what}, so these voters may be outdated or uncommitted. Check that a majority of them runs"
+        ));
+    }
+    Ok(quorum)
 }
 
 impl From<&VoterArgs> for Voter {

@@ -85,7 +85,7 @@ pub fn add(args: &AddArgs) -> Result<(), Failure> {
 pub fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     let (mut cluster, id) = (args.dir.running()?, args.node);
     block_on(async {
-        check_removal(&cluster, id).await?;
+        check_removal(&args.dir.dir, &cluster, id).await?;
         if cluster.node(id)?.broker_port.is_some() {
             let client = args.dir.client()?;
             let survey = Survey::of(&client).await?;

@@ -34,7 +34,7 @@ pub struct ClusterStatus {
     pub page: Option<String>,
     pub schema_registry: Option<String>,
     pub supervisor_pid: Option<i32>,
-    /// `None` if no controller has responded yet, or nobody asked.
+    /// `None` if the last one has ended, no controller has responded yet, or nobody asked.
     pub active_controller: Option<i32>,
     pub partitions: Option<Partitions>,
     /// The faults that `kraft cut` and similar commands have ordered, a text for each.
@@ -115,13 +115,17 @@ impl ClusterStatus {
             ..avoid_cuts(&self.orders, cluster, cluster.client_options())
         };
         let client = Client::new(options);
-        let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client));
+        // Without a quorum, the metadata never shows that these have ended.
+        let down = self.nodes.iter().filter(|node| node.pid.is_none()).map(|node| node.id);
+        let down = BTreeSet::from_iter(down);
+        let partitions = tokio::time::timeout(2 * patience, Partitions::ask(&client, &down));
         let stuck = tokio::time::timeout(4 * patience, Troubles::glance(&client, patience));
         let controllers = cluster.controllers();
         let views = quorum::views(&controllers, &cluster.access, patience);
         let (views, partitions, stuck) = tokio::join!(views, partitions, stuck);
         let newest = views.values().max_by_key(|view| (view.epoch, view.leader));
-        self.active_controller = newest.and_then(|view| view.leader).map(|leader| leader.0);
+        let leader = newest.and_then(|view| view.leader).map(|leader| leader.0);
+        self.active_controller = leader.filter(|id| views.contains_key(id) || !down.contains(id));
         let stuck =
             stuck.ok().and_then(Result::ok).into_iter().flatten().map(|it| it.what).collect();
         self.partitions = partitions.ok().and_then(Result::ok).map(|it| Partitions { stuck, ..it });
@@ -129,8 +133,8 @@ impl ClusterStatus {
 }
 
 impl Partitions {
-    async fn ask(client: &Client) -> Result<Partitions, Failure> {
-        let waiting = topics::waiting(client, &[], false, &BTreeSet::new()).await?;
+    async fn ask(client: &Client, down: &BTreeSet<i32>) -> Result<Partitions, Failure> {
+        let waiting = topics::waiting(client, &[], false, down).await?;
         let topics = topics::list(client, true).await?;
         Ok(Partitions {
             count: topics.iter().map(|topic| topic.partitions).sum(),

@@ -179,6 +179,19 @@ fn a_paused_node_is_shown_as_paused_and_continues_when_resumed() {
     local.run(&["resume", "2"]);
     assert_eq!(wait_for(&local, 2, "running")["pid"], pid);
     local.run(&["topics", "create", "t"]);
+    assert_eq!(local.run(&["resume"]), b"no node is paused\n");
+    local.run(&["pause", "2"]);
+    wait_for(&local, 2, "paused");
+    assert_eq!(local.run(&["resume"]), format!("node 2 (pid {pid}) is resumed\n").as_bytes());
+    wait_for(&local, 2, "running");
+}
+
+#[test]
+fn an_invalid_topic_name_is_refused_before_a_cluster_is_created() {
+    let local = Local::empty();
+    let (code, said) = local.failure(&["up", "--detach", "--port", "0", "--topic", "a b"]);
+    assert!(code == 1 && said.contains("cannot create topic 'a b'"), "{code}: {said}");
+    assert!(!local.cluster_dir().exists());
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod logins;
 mod lost_logs;
 mod metadata_damage;
 mod names;
+mod no_majority;
 mod ordered_faults;
 mod panics;
 mod peer_logins;

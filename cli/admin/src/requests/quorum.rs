@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_client::{Client, VoterListener};
-use kraft_model::ReplicaKey;
+use kraft_client::{Client, ClientError, VoterListener};
 use kraft_model::raft::VoterChange;
+use kraft_model::{ErrorCode, ReplicaKey};
 use kraft_storage::VoterEndpoint;
 use serde::Serialize;
 
@@ -104,9 +104,23 @@ pub fn status(quorum: &Quorum) -> Status {
     }
 }
 
+/// A broker passes DescribeQuorum on to the leader. Without one, either the broker or this client gives up first.
+fn is_timeout(error: &ClientError) -> bool {
+    matches!(error, ClientError::Timeout { .. })
+        || error.code() == Some(ErrorCode::RequestTimedOut.code())
+}
+
 async fn through_broker(client: &Client) -> Result<Quorum, Failure> {
     let failed = || "cannot describe the quorum".to_owned();
-    let response = client.describe_quorum().await.doing(failed)?;
+    let response = match client.describe_quorum().await {
+        Err(error) if is_timeout(&error) => {
+            return Err(Failure::new(failed()).because(error).next(
+                "check that the broker and a majority of the controllers run. Controllers respond also \
+                 without a leader: 'kraft quorum status --bootstrap-controller HOST:PORT'",
+            ));
+        }
+        response => response.doing(failed)?,
+    };
     let endpoints = response.nodes.iter().filter_map(|node| {
         let at = node.listeners.first()?;
         let (name, host) = (at.name.to_string(), at.host.to_string());

@@ -77,16 +77,10 @@ struct Commit {
 impl Commit {
     /// `quorum` has the change.
     fn is_shown_by(&mut self, quorum: &Quorum) -> bool {
-        let Some(end) = leader_end(quorum) else { return false };
+        let Some(end) = quorum.leader_end() else { return false };
         self.awaited = self.awaited.filter(|(epoch, _)| *epoch == quorum.epoch);
         quorum.high_watermark >= self.awaited.get_or_insert((quorum.epoch, end)).1
     }
-}
-
-/// `None` unless the description is the leader's own.
-fn leader_end(quorum: &Quorum) -> Option<i64> {
-    let leader = quorum.replicas.iter().find(|replica| replica.status == "leader")?;
-    Some(leader.log_end_offset).filter(|end| *end >= 0)
 }
 
 /// Repeats the request until the change is made, is finally refused, or `timeout` is over. If a
@@ -99,13 +93,15 @@ pub async fn change(
 ) -> Result<VotersChanged, Failure> {
     let began = Instant::now();
     let (mut asked, mut commit) = (None, Commit::default());
+    let failed = |why: &str, next: &str| action.failed(voter.id).because(why).next(next);
     loop {
         let quorum = match access.describe().await {
-            Err(failure) if asked.is_some() => return Err(failure.next(MAY_BE_PENDING)),
+            Err(failure) if asked.is_some() => {
+                return Err(failed(failure.reason(), MAY_BE_PENDING));
+            }
             described => described?,
         };
         let left = timeout.saturating_sub(began.elapsed());
-        let failed = |why: &str, next: &str| action.failed(voter.id).because(why).next(next);
         let (failure, until) = match action.target(&quorum, voter) {
             Err(NoTarget::Done(key)) if commit.is_shown_by(&quorum) => {
                 return asked
@@ -117,7 +113,7 @@ pub async fn change(
             }
             Err(NoTarget::Impossible(failure)) => return Err(failure),
             // Only the leader knows the observers.
-            Err(NoTarget::Absent(_)) if leader_end(&quorum).is_none() => {
+            Err(NoTarget::Absent(_)) if quorum.leader_end().is_none() => {
                 (failed("no leader of the quorum responds", START_VOTERS), timeout)
             }
             Err(NoTarget::Absent(failure)) => (failure, timeout.min(OBSERVER_LAG)),
@@ -244,7 +240,7 @@ fn parsed(address: &str) -> Option<VoterEndpoint> {
 fn absent(id: i32) -> NoTarget {
     NoTarget::Absent(
         VoterAction::Add.failed(id).because("no observer with this id follows the quorum").next(
-            "format it with --no-initial-controllers, give it \
+            "check that it runs. If it is new, format it with --no-initial-controllers, give it \
                  controller.quorum.bootstrap.servers, start it, and look for it in \
                  'kraft quorum replicas'",
         ),

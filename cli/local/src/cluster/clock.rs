@@ -10,7 +10,7 @@ use kraft_admin::output::list;
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Compacted, Done, MaintenanceRequest, Orders};
 
-use super::faults::order;
+use super::faults::{electable, order};
 use super::layout::Cluster;
 use super::process::Stat;
 use super::spawn::faults_dir;
@@ -134,11 +134,8 @@ impl<'a> Maintenance<'a> {
                 self.silent()?,
                 Orders::load(&faults_dir(self.dir)).doing(|| self.failed.clone())?,
             );
-            let running = || voters.iter().copied().filter(|id| !silent.contains(id));
-            let has_majority = |id: &i32| {
-                2 * running().filter(|other| !orders.cuts(*id, *other)).count() > voters.len()
-            };
-            let controllers: BTreeSet<_> = running().filter(has_majority).collect();
+            let running = Vec::from_iter(voters.iter().copied().filter(|id| !silent.contains(id)));
+            let controllers = electable(&orders, &running, voters.len());
             let done = match controllers.is_empty() {
                 true => Vec::new(),
                 false => self.run(

@@ -80,6 +80,12 @@ pub fn cut_off(orders: &mut Orders, cluster: &Cluster, node: i32, clients: bool)
     orders.unreachable.extend(clients.then_some(node));
 }
 
+/// Those of the `running` voters that reach a majority of all `voters` in spite of the cuts.
+pub(super) fn electable(orders: &Orders, running: &[i32], voters: usize) -> BTreeSet<i32> {
+    let reached = |id: i32| running.iter().filter(|other| !orders.cuts(id, **other)).count();
+    running.iter().copied().filter(|id| 2 * reached(*id) > voters).collect()
+}
+
 /// Lets a client ask the brokers with the fewest cuts first. One that is cut off answers with old metadata.
 pub(crate) fn avoid_cuts(
     orders: &Orders,
@@ -106,14 +112,22 @@ pub fn end_all(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
 
 /// Resumes all paused nodes, and ends all ordered faults. Returns the nodes that were paused.
 pub fn heal(dir: &Path, cluster: &Cluster) -> Result<Vec<(i32, ProcessId)>, Failure> {
+    let resumed = resume_all(dir)?;
+    end_all(dir, cluster)?;
+    Ok(resumed)
+}
+
+/// Returns the nodes that were paused.
+pub fn resume_all(dir: &Path) -> Result<Vec<(i32, ProcessId)>, Failure> {
     let mut resumed = Vec::new();
     for node in &SupervisorState::load(dir)?.nodes {
-        if let Some(process) = node.running().filter(|it| it.stat() == Some(Stat::Paused)) {
-            process.signal(Signal::CONT);
+        let Some(process) = node.running() else { continue };
+        if process.stat() == Some(Stat::Paused) {
             resumed.push((node.id, process));
         }
+        // The others get it too, because it cancels a SIGSTOP that is still pending.
+        process.signal(Signal::CONT);
     }
-    end_all(dir, cluster)?;
     Ok(resumed)
 }
 

@@ -44,7 +44,7 @@ pub use clock::{advance, compact, end_sessions};
 pub use create::{NewCluster, create, has_settings, lock_directory};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
 pub(crate) use faults::avoid_cuts;
-pub use faults::{REPORT_TAP, cut_off, end_all, heal, network, note_fault, order};
+pub use faults::{REPORT_TAP, cut_off, end_all, heal, network, note_fault, order, resume_all};
 pub(crate) use files::is_cluster;
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;

@@ -10,15 +10,18 @@ use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::brokers;
 use kraft_admin::requests::quorum::QuorumAccess;
 use kraft_admin::requests::voters::{self, Voter, VoterAction};
+use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions};
 
 use super::create::lock_directory;
+use super::faults::electable;
 use super::layout::{Cluster, Node};
 use super::node_files::{inherited, make_node, name_controllers};
 use super::ports::{self, Ports};
 use super::process::{self, Signal};
 use super::readiness::READY_LIMIT;
 use super::secure;
+use super::spawn::faults_dir;
 use super::state::{NodeOrder, NodeState, SupervisorState};
 
 const POLL: Duration = Duration::from_millis(10);
@@ -38,7 +41,7 @@ pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Fail
     let before = Cluster::load(dir)?;
     let (mut cluster, node) = (before.clone(), next_node(dir, &before, new)?);
     let failed = || Failure::new(format!("cannot add node {}", node.id));
-    check_majority(&before, None, &failed).await?;
+    check_majority(dir, &before, None, &failed).await?;
     if new.is_controller && before.controllers().len() >= kraft_model::limits::MAX_VOTERS {
         return Err(failed()
             .because("the quorum has as many voters as it can")
@@ -62,7 +65,7 @@ pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Fail
 }
 
 /// Whether the other nodes are a cluster without this one. Its replicas are not checked.
-pub async fn check_removal(cluster: &Cluster, id: i32) -> Result<(), Failure> {
+pub async fn check_removal(dir: &Path, cluster: &Cluster, id: i32) -> Result<(), Failure> {
     let (node, failed) = (cluster.node(id)?, || Failure::new(format!("cannot remove node {id}")));
     for (role, port, all) in [
         ("controller", node.controller_port, cluster.controllers()),
@@ -74,13 +77,13 @@ pub async fn check_removal(cluster: &Cluster, id: i32) -> Result<(), Failure> {
                 .next(format!("run 'kraft add {role}' first")));
         }
     }
-    check_majority(cluster, Some(id), &failed).await
+    check_majority(dir, cluster, Some(id), &failed).await
 }
 
 pub async fn remove_node(dir: &Path, id: i32) -> Result<Cluster, Failure> {
     let _lock = lock_directory(dir)?;
     let before = Cluster::load(dir)?;
-    check_removal(&before, id).await?;
+    check_removal(dir, &before, id).await?;
     let (node, mut cluster) = (before.node(id)?, before.clone());
     cluster.nodes.retain(|it| it.id != id);
     let replicas = quorum::ask(&before.controllers(), &before.access).await?.replicas;
@@ -107,6 +110,7 @@ pub async fn remove_node(dir: &Path, id: i32) -> Result<Cluster, Failure> {
 }
 
 async fn check_majority(
+    dir: &Path,
     cluster: &Cluster,
     without: Option<i32>,
     failed: &dyn Fn() -> Failure,
@@ -117,6 +121,7 @@ async fn check_majority(
         .filter(|it| !it.voters.is_empty())
         .max_by_key(|it| (it.epoch, it.high_watermark));
     let voters = Vec::from_iter(newest.iter().flat_map(|it| &it.voters).map(|it| it.id.0));
+    let orders = Orders::load(&faults_dir(dir)).map_err(|error| failed().because(error))?;
     for left_out in [None, without] {
         let (running, down): (Vec<i32>, Vec<i32>) = voters
             .iter()
@@ -130,6 +135,11 @@ async fn check_majority(
                     running.len() + down.len()
                 ))
                 .next("start the controllers that are down: see 'kraft status'"));
+        }
+        if electable(&orders, &running, running.len() + down.len()).is_empty() {
+            return Err(failed()
+                .because("no voter would reach a majority, because links between them are cut")
+                .next("end the cuts with 'kraft heal'"));
         }
     }
     Ok(())

@@ -1,0 +1,51 @@
+//! What commands say if the controllers of a local cluster have no majority, or would lose it.
+
+use kraft_tests::eventually;
+use kraft_tests::local::Local;
+
+fn leader(local: &Local) -> i64 {
+    eventually("there is a leader", || local.json(&["quorum", "status"])["leader"].as_i64())
+}
+
+#[test]
+fn quorum_status_warns_unless_the_leader_responds() {
+    let local = Local::up(&["--controllers", "2", "--brokers", "0"]);
+    let said = || String::from_utf8(local.output(&["quorum", "status"]).stderr).expect("text");
+    eventually("it does not warn", || said().is_empty().then_some(()));
+    local.run(&["kill", "--controller", "--stay-down"]);
+    eventually("it warns", || said().contains("may be outdated or uncommitted").then_some(()));
+}
+
+#[test]
+fn status_does_not_count_on_nodes_that_have_ended() {
+    let local = Local::up(&["--combined", "2", "--topic", "t"]);
+    local.run(&["wait"]);
+    let killed = leader(&local);
+    local.run(&["kill", &killed.to_string(), "--stay-down"]);
+    let status = eventually("the other node responds", || {
+        Some(local.json(&["status"])).filter(|status| status["partitions"].is_object())
+    });
+    assert_ne!(status["active_controller"], killed, "{status}");
+    let waiting = status["partitions"]["waiting"].to_string();
+    assert!(waiting.contains(&format!("the replicas {killed}")), "{status}");
+}
+
+#[test]
+fn a_broker_without_a_controller_refers_to_the_controllers() {
+    let local = Local::up(&["--controllers", "1", "--brokers", "1"]);
+    local.run(&["kill", "1", "--stay-down"]);
+    eventually("the broker is reached in time, and the error has the advice", || {
+        let (_, said) = local.failure(&["quorum", "status", "--timeout-ms", "2000"]);
+        said.contains("--bootstrap-controller").then_some(())
+    });
+}
+
+#[test]
+fn a_controller_is_not_removed_if_the_others_are_cut_from_each_other() {
+    let local = Local::up(&["--controllers", "3", "--brokers", "0"]);
+    local.run(&["cut", "2"]);
+    let (_, said) = local.failure(&["remove", "3"]);
+    assert!(said.contains("links between them are cut"), "{said}");
+    local.run(&["heal"]);
+    local.run(&["remove", "3"]);
+}
