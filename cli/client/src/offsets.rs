@@ -125,7 +125,10 @@ impl Client {
             let missing: Vec<i32> = missing.collect();
             for (leader, partitions) in self.by_leader(topic, &missing).await? {
                 let wanted = (timestamp, isolation);
-                self.list_offsets_of(leader, topic, &partitions, wanted, &mut offsets).await?;
+                let listed = self.list_offsets_of(leader, topic, &partitions, wanted, &mut offsets);
+                listed.await.inspect_err(|_| {
+                    partitions.iter().for_each(|&partition| self.forget_leader(topic, partition));
+                })?;
             }
             Ok(())
         })
@@ -156,9 +159,6 @@ impl Client {
         let timeout = self.options().request_timeout;
         let response = self.broker(leader).await?.call(&request, timeout).await?;
         for answer in response.topics.into_iter().flat_map(|topic| topic.partitions) {
-            if answer.error_code != 0 {
-                self.forget_leader(topic, answer.partition_index);
-            }
             ClientError::check(ApiKey::ListOffsets, answer.error_code, None)?;
             offsets.insert(answer.partition_index, answer.offset);
         }

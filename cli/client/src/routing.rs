@@ -288,7 +288,7 @@ impl Client {
         partitions.iter().find(|known| known.index == partition)?.leader
     }
 
-    /// Forgets a partition's leader, after that broker refused a request as not the leader.
+    /// Forgets a partition's leader, after a request to it has failed.
     pub fn forget_leader(&self, topic: &str, partition: i32) {
         let mut state = self.state();
         let Some(known) = state.topics.get_mut(topic) else { return };

@@ -138,6 +138,7 @@ impl Client {
         Ok(IdRange::of(ProducerId(producer_id(self).await?.0)))
     }
 
+    /// Retries `attempt`, and looks the leader up again after any error: a dead one cannot say that it no longer leads.
     pub(crate) async fn at_leader<T>(
         &self,
         topic: &str,

@@ -1,4 +1,7 @@
-//! What commands say if the controllers of a local cluster have no majority, or would lose it.
+//! What commands do if the controllers of a local cluster have no majority, or would lose it.
+
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -48,4 +51,27 @@ fn a_controller_is_not_removed_if_the_others_are_cut_from_each_other() {
     assert!(said.contains("links between them are cut"), "{said}");
     local.run(&["heal"]);
     local.run(&["remove", "3"]);
+}
+
+#[test]
+fn commands_that_began_with_a_dead_leader_find_the_next_one() {
+    let local = Local::up(&["--controllers", "1", "--brokers", "3", "--topic", "t"]);
+    local.feed(&["produce", "t"], b"a\n");
+    let leader = local.json(&["topics", "describe", "t"])[0]["partitions"][0]["leader"].to_string();
+    // The brokers name the dead leader until the controller is back.
+    local.run(&["kill", "1", "--stay-down"]);
+    local.run(&["kill", &leader, "--stay-down"]);
+    let commands = ["consume t --from-beginning --exit-at-end", "transactions find-hanging t"];
+    let waiting = commands.map(|words| {
+        let mut command = local.command(&Vec::from_iter(words.split(' ')));
+        command.args(["--timeout-ms", "60000"]).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let (mut child, mut said) = (command.spawn().expect("kraft starts"), String::new());
+        BufReader::new(child.stderr.as_mut().expect("a pipe")).read_line(&mut said).expect("text");
+        assert!(said.starts_with("waiting: "), "{words}: {said}");
+        child
+    });
+    local.run(&["restart", "1"]);
+    let outputs = waiting.map(|child| child.wait_with_output().expect("it ends"));
+    assert!(outputs.iter().all(|it| it.status.success()), "{outputs:?}");
+    assert_eq!(outputs[0].stdout, b"a\n");
 }

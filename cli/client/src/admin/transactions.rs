@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use kraft_model::ErrorCode;
 use proto_kafka::messages::describe_producers_request::TopicRequest;
 use proto_kafka::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use proto_kafka::messages::{
@@ -117,7 +116,7 @@ impl Client {
             .with_name(topic_name(topic))
             .with_partition_indexes(vec![partition]);
         let request = DescribeProducersRequest::default().with_topics(vec![wanted]);
-        retrying(self.options(), async || {
+        self.at_leader(topic, partition, async || {
             let replica = match broker {
                 Some(broker) => self.broker(broker).await?,
                 None => self.leader_of(topic, partition).await?,
@@ -126,12 +125,7 @@ impl Client {
             let partitions = response.topics.into_iter().flat_map(|topic| topic.partitions);
             let found = first(ApiKey::DescribeProducers, "the partition", partitions.collect())?;
             let message = found.error_message.as_deref();
-            self.check_leader(
-                ApiKey::DescribeProducers,
-                (topic, partition),
-                found.error_code,
-                message,
-            )?;
+            ClientError::check(ApiKey::DescribeProducers, found.error_code, message)?;
             let producers = found.active_producers.into_iter().map(|it| ActiveProducer {
                 id: it.producer_id.0,
                 epoch: it.producer_epoch,
@@ -162,13 +156,13 @@ impl Client {
             .with_transaction_result(false)
             .with_topics(vec![at]);
         let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        retrying(self.options(), async || {
+        self.at_leader(topic, partition, async || {
             let leader = self.leader_of(topic, partition).await?;
             let response = leader.call(&request, self.options().request_timeout).await?;
             let topics = response.markers.into_iter().flat_map(|marker| marker.topics);
             let partitions = topics.flat_map(|topic| topic.partitions).collect();
             let written = first(ApiKey::WriteTxnMarkers, "the partition", partitions)?;
-            self.check_leader(ApiKey::WriteTxnMarkers, (topic, partition), written.error_code, None)
+            ClientError::check(ApiKey::WriteTxnMarkers, written.error_code, None)
         })
         .await
     }
@@ -186,19 +180,5 @@ impl Client {
         let leader = self.by_leader(topic, &[partition]).await?.into_keys().next();
         let missing = || ClientError::NoLeader { topic: topic.to_owned(), partition };
         self.broker(leader.ok_or_else(missing)?).await
-    }
-
-    /// The next attempt asks for the leader again.
-    fn check_leader(
-        &self,
-        api: ApiKey,
-        (topic, partition): (&str, i32),
-        code: i16,
-        message: Option<&str>,
-    ) -> Result<(), ClientError> {
-        if code == ErrorCode::NotLeaderOrFollower.code() {
-            self.forget_leader(topic, partition);
-        }
-        ClientError::check(api, code, message)
     }
 }
