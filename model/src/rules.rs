@@ -486,4 +486,6 @@ bugs! {
     TombstoneOfOwnKey = "tombstone-of-own-key",
     /// Q12: an observer campaigns if a candidate with a shorter log needs its vote.
     ObserverNeverCampaigns = "observer-never-campaigns",
+    /// Q13: a node without a working leader connects to a voter whose addition it has missed.
+    IgnoreNewVoters = "ignore-new-voters",
 }

@@ -42,6 +42,7 @@ elr-outside-replicas reassign-below-min-isr two-min-isrs unfence-at-once bump-on
 drop-end-quorum new-epoch-same-process fenced-init-aborts epoch-stays timeout-keeps-epoch act-on-uncommitted
 failover-forgets-markers marker-epoch-equal marker-needs-state late-answer-joins stable-is-inclusive
 deposed-responds fenced-twice abort-known-transaction state-before-append batch-needs-marker observer-never-campaigns
+ignore-new-voters
 """.split())
 
 # Why simulated clusters keep their promises with these mutations.

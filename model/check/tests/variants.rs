@@ -42,12 +42,13 @@ const ABSENT: [(&str, &str); 1] =
     [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 35] = [
+const MODELS: [&str; 36] = [
     "mirror",
     "balancer-disks",
     "quorum-described",
     "quorum-probed",
     "quorum-probed-elections",
+    "quorum-probed-voters",
     "broker-unfinished",
     "cluster-crashes",
     "damage-deletion",

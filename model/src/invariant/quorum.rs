@@ -3,7 +3,7 @@
 //! All functions are pure. [`Replica`] is the state of one node at one moment. The caller keeps the
 //! history, for example the leader of each epoch.
 
-use crate::raft::{ElectionDelay, Quorum, Timer};
+use crate::raft::{Effect, Effects, ElectionDelay, Event, Message, Quorum, RaftLog, Timer, Vote};
 use crate::{Epoch, NodeId, Offset, Rules};
 
 /// A record of the metadata log: it can be compared, and has an epoch.
@@ -124,6 +124,35 @@ pub fn any_majority_can_elect(voters: usize, accepts: impl Fn(usize, usize) -> b
         members()
             .any(|candidate| members().all(|voter| voter == candidate || accepts(voter, candidate)))
     })
+}
+
+/// The effects of a request for a vote on a copy of a voter's machine, for the judges of
+/// [`any_majority_can_elect`]. The copy has lost its leader. It knows the candidate only if its own
+/// log names it, or if it asks for a link to it (Q13). Then the candidate repeats its request.
+pub fn request_vote_without_leader<R: Rules, L: RaftLog>(
+    mut voter: Quorum<R>,
+    log: &mut L,
+    vote: Vote,
+) -> Effects<L::Batch> {
+    let candidate = vote.candidate.id;
+    let loss = match voter.leader() {
+        Some(leader) if !voter.is_leader() => Event::PeerGone(leader),
+        _ => Event::Resign,
+    };
+    let mut step = |event| {
+        let mut effects = Vec::new();
+        voter.step(log, event, &mut effects);
+        effects
+    };
+    step(loss);
+    step(Event::Disconnected(candidate));
+    let request = || Event::Received { from: candidate, message: Message::Vote(vote) };
+    let effects = step(request());
+    if !matches!(effects[..], [Effect::Connect(node)] if node == candidate) {
+        return effects;
+    }
+    step(Event::Connected(candidate));
+    step(request())
 }
 
 /// At most one uncommitted record of a log is a voter set (Q12). `sets` has an entry for each

@@ -4,10 +4,10 @@
 //!   message ──▶ can it be true? ──no──▶ Reject: the link closes
 //!                    │ yes
 //!                    ▼
-//!               may this peer send it? ──no──▶ it is ignored
-//!                    │ yes
-//!                    ▼
-//!               the role handles it
+//!               may this peer send it? ──no──▶ may it be a new voter? ──no──▶ it is ignored
+//!                    │ yes                          │ yes
+//!                    ▼                              ▼
+//!               the role handles it            Connect: its next message counts
 //! ```
 //!
 //! No message stops this node: [`Effect::Violation`] is for what the node itself did or stored.
@@ -56,6 +56,51 @@ impl<R: Rules> Quorum<R> {
             || self.leader() == Some(from)
             || self.bootstrap_controllers.contains(&from)
             || self.rules.injects(Bug::HeedStrangers)
+    }
+
+    /// `from` has sent a message that it may not send, as far as this node knows.
+    ///
+    /// The log of this node may lack the record that has made `from` a voter. Only a leader could
+    /// bring that record, and there may be none without this node's vote. So a node without a
+    /// working leader connects to a sender that behaves as such a voter would.
+    pub(super) fn on_stranger<L: RaftLog>(
+        &self,
+        io: &mut Io<'_, L>,
+        from: NodeId,
+        message: &Message<L::Batch>,
+    ) {
+        let voters_can_change = self.configured.is_empty() || self.voters_at.is_some();
+        let has_working_leader = self.is_leader() || self.has_fetched();
+        if voters_can_change
+            && !has_working_leader
+            && self.refute(io.log, message).is_none()
+            && self.may_be_from_new_voter(io.log, from, message)
+            && !self.rules.injects(Bug::IgnoreNewVoters)
+        {
+            io.push(Effect::Connect(from));
+        }
+    }
+
+    /// Whether the sender knows this node as a voter, with its directory id, and may have records
+    /// that are missing here. A voter that was removed fails the second test, and a controller of
+    /// another quorum the first.
+    fn may_be_from_new_voter<B>(
+        &self,
+        log: &impl RaftLog,
+        from: NodeId,
+        message: &Message<B>,
+    ) -> bool {
+        let last_epoch = Epoch(log.last_epoch());
+        match message {
+            Message::Vote(vote) => {
+                let has_more_records = (vote.last_epoch, vote.end) > (last_epoch, log.end());
+                vote.candidate.id == from && vote.voter == self.me && has_more_records
+            }
+            Message::BeginQuorumEpoch(begin) => {
+                begin.leader == from && begin.voter == self.me && begin.epoch >= last_epoch
+            }
+            _ => false,
+        }
     }
 
     /// `peer` has sent something that cannot be true.

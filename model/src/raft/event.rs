@@ -22,8 +22,8 @@ pub enum Event<B> {
     /// The log is flushed up to this offset.
     Flushed(Offset),
     /// There is a link to the controller `node`, and its identity is proved: the configuration, the
-    /// log or another controller names it. It may take part in elections (Q13). Sent again for
-    /// every open link of this kind after [`Effect::VotersChanged`].
+    /// log, another controller or [`Effect::Connect`] names it. It may take part in elections (Q13).
+    /// Sent again for every open link of this kind after [`Effect::VotersChanged`].
     Connected(NodeId),
     /// The link to `node` is down. This does not mean that the node is dead; the link may be back
     /// in a moment.
@@ -47,6 +47,9 @@ pub enum Event<B> {
     /// The process is about to stop in an orderly way: a leader resigns and sends EndQuorumEpoch
     /// (Q10).
     Resign,
+    /// A message arrived over a link that is not proved to be with `from`. It changes nothing, but
+    /// it may lead to [`Effect::Connect`] (Q13).
+    Unproved { from: NodeId, message: Message<B> },
 }
 
 /// Something for the shell to do. The effects of one step are carried out in order.
@@ -118,6 +121,9 @@ pub enum Effect<B> {
     },
     /// This node has broken an invariant by what it did or has stored. The process must stop.
     Violation(&'static str),
+    /// This node may have missed that the other one has become a voter, or has moved (Q13). If both
+    /// are controllers, connect to the endpoint that it reports, and report [`Event::Connected`].
+    Connect(NodeId),
 }
 
 /// The effects of a step, in order. The shell owns the vector and reuses it.

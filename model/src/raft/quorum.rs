@@ -165,6 +165,7 @@ impl<R: Rules> Quorum<R> {
             Event::SnapshotInstalled(snapshot) => self.on_snapshot_installed(io, snapshot),
             Event::ChangeVoters { id, change } => self.change_voters(io, id, change),
             Event::Resign => self.resign(io),
+            Event::Unproved { from, message } => self.on_stranger(io, from, &message),
         }
         variants::note_each(fx);
     }
@@ -211,7 +212,7 @@ impl<R: Rules> Quorum<R> {
             return self.reject(io, from, why);
         }
         if !self.may_send(from, &message) {
-            return;
+            return self.on_stranger(io, from, &message);
         }
         variants::note(&message);
         match message {

@@ -38,7 +38,7 @@ impl<R: Rules, L: RaftLog + RecordedLog> Traced<L> for Quorum<R> {
 
     fn input(event: &Event<L::Batch>) -> Event<BatchSummary> {
         let of_chunk = match event {
-            Event::Received { message, .. } => is_chunk(message),
+            Event::Received { message, .. } | Event::Unproved { message, .. } => is_chunk(message),
             _ => false,
         };
         event.map(&mut |batch| extents::<L>(batch, of_chunk))
@@ -132,6 +132,9 @@ impl<B> Event<B> {
             Event::SnapshotInstalled(snapshot) => Event::SnapshotInstalled(*snapshot),
             Event::ChangeVoters { id, change } => Event::ChangeVoters { id: *id, change: *change },
             Event::Resign => Event::Resign,
+            Event::Unproved { from, message } => {
+                Event::Unproved { from: *from, message: message.map(f) }
+            }
         }
     }
 }
@@ -165,6 +168,7 @@ impl<B> Effect<B> {
             }
             Effect::Reject { peer, why } => Effect::Reject { peer: *peer, why },
             Effect::Violation(invariant) => Effect::Violation(invariant),
+            Effect::Connect(node) => Effect::Connect(*node),
         }
     }
 }

@@ -5,6 +5,7 @@ mod damage;
 mod headers;
 mod injection;
 mod messages;
+mod missed_voters;
 mod moments;
 mod progress;
 mod quiet;

@@ -75,3 +75,33 @@ fn commands_that_began_with_a_dead_leader_find_the_next_one() {
     assert!(outputs.iter().all(|it| it.status.success()), "{outputs:?}");
     assert_eq!(outputs[0].stdout, b"a\n");
 }
+
+/// Pauses a controller that is not the active one while `change` runs. `change` gets the active controller and the third one.
+fn elects_after_a_missed(change: impl FnOnce(&Local, &str, &str)) {
+    let local = Local::up(&["--controllers", "3", "--brokers", "1"]);
+    let active = leader(&local);
+    let [active, away, third] =
+        [active, active % 3 + 1, (active + 1) % 3 + 1].map(|id| id.to_string());
+    local.run(&["pause", &away]);
+    change(&local, &active, &third);
+    local.run(&["resume", &away]);
+    local.run(&["topics", "create", "after", "--timeout-ms", "60000"]);
+}
+
+#[test]
+fn a_controller_that_has_missed_a_replacement_votes_for_the_new_voter() {
+    elects_after_a_missed(|local, active, third| {
+        local.run(&["add", "controller"]);
+        local.run(&["remove", third]);
+        local.run(&["kill", active, "--stay-down"]);
+    });
+}
+
+#[test]
+fn a_controller_that_has_missed_two_additions_makes_a_majority_with_them() {
+    elects_after_a_missed(|local, active, third| {
+        local.run(&["add", "controller"]);
+        local.run(&["add", "controller"]);
+        local.run(&["kill", active, third, "--stay-down"]);
+    });
+}

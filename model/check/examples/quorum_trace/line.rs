@@ -104,6 +104,7 @@ fn stepped(
         Event::SnapshotWritten(id) => ("SnapshotWritten", "", 0, Some(covers(*id))),
         Event::SnapshotInstalled(id) => ("SnapshotInstalled", "", 0, Some(covers(*id))),
         Event::Resign => ("Resign", "", 0, None),
+        Event::Unproved { from, .. } => ("Unproved", "", from.0, None),
         Event::ChangeVoters { id, change } => {
             let (name, key) = match change {
                 VoterChange::Add(key) => ("AddVoter", key),

@@ -58,7 +58,7 @@ pub struct Bounds {
     /// Check that at most one voter set is uncommitted. Off in a configuration that looks for the
     /// consequences of two.
     pub checks_voter_sets: bool,
-    /// Check that any majority of the voters can elect one of its members.
+    /// Check that any majority of the committed voters can elect one of its members.
     pub checks_electability: bool,
 }
 

@@ -164,6 +164,34 @@ const OBSERVER_CRASHES: Bounds = Bounds {
     ..OBSERVER_ELECTED
 };
 
+/// A third voter is added while the second one fetches nothing. These two must be able to elect a
+/// leader, although one of them has never heard of the other.
+pub(super) const MISSED_VOTER: Bounds = Bounds {
+    name: "quorum-missed-voter",
+    epochs: 2,
+    timeouts: 3,
+    removes: 0,
+    peers_gone: 1,
+    prologue: &[Action::Timeout(0, ELECTION), Action::DeliverAll],
+    candidates: 0b110,
+    checks_electability: true,
+    ..RECONFIG
+};
+
+/// One of three voters is replaced, and another one may miss both changes.
+const MISSED_REPLACEMENT: Bounds = Bounds {
+    name: "quorum-missed-replacement",
+    timeouts: 0,
+    prologue: &[
+        Action::Timeout(0, ELECTION),
+        Action::DeliverAll,
+        Action::Ask { at: 3, place: 0 },
+        Action::DeliverAll,
+    ],
+    checks_electability: true,
+    ..RECONFIG
+};
+
 /// Four voters and an observer. The first leader has appended a voter set with the observer, and
 /// only the two of them have that record. The second leader is elected by the earlier voter set,
 /// and has received no fetch yet.
@@ -262,6 +290,8 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<4>::new(RECONFIG), Tier::Quick),
         configuration!(QuorumModel::<3>::new(DESCRIBED), Tier::Quick),
         configuration!(QuorumModel::<2>::new(OBSERVER_CRASHES), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(MISSED_VOTER), Tier::Quick),
+        configuration!(QuorumModel::<4>::new(MISSED_REPLACEMENT), Tier::Quick),
         configuration!(QuorumModel::<3>::new(OBSERVER_ELECTED), Tier::Full),
         configuration!(QuorumModel::<3>::new(WIDE), Tier::Full),
         configuration!(QuorumModel::<3>::new(DEEP_NET_LOSS), Tier::Full),

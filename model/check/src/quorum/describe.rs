@@ -54,7 +54,7 @@ pub(crate) fn rule_of(property: &str) -> &'static str {
             "Q4: the epoch does not change while a majority of the voters receives responses from the leader"
         }
         ELECTABLE => {
-            "Q3, Q12: logs compare in dictionary order, and the node with the longest log campaigns"
+            "Q3, Q12, Q13: logs compare in dictionary order, and the node with the longest log campaigns and is heard"
         }
         SNAPSHOT_RECORDS => {
             "Q11: a snapshot has exactly the committed records below the offset in its name"

@@ -17,6 +17,8 @@
 //! * **Flushes are immediate after the last crash** (`immediate_flushes`). A slow disk then looks
 //!   like a slow network. (With `RequestsAtOnce`, this and the previous reduction hide late
 //!   requests, as that does.)
+//! * **A node finds no controller through bootstrap servers.** It knows the voters of its own log, and
+//!   the nodes to which its machine asks to connect. Elections must work with that alone.
 //! * **Timers have no lengths.** A running timer can expire at any time. State that only determines
 //!   a length is left out ([`kraft_model::raft::PackedQuorum`]).
 //! * **Ignored responses are dropped** (`drop_ignored_responses`): a response from an epoch that

@@ -2,8 +2,8 @@
 //! holds with it.
 
 use super::configurations::{
-    ELECTION, FOUR_AND_ONE, LIES, NO_FAULTS, OBSERVER_ELECTED, PREVOTE, RECONFIG, SNAPSHOT,
-    STRANGERS, THREE_AND_TWO, WIPED,
+    ELECTION, FOUR_AND_ONE, LIES, MISSED_VOTER, NO_FAULTS, OBSERVER_ELECTED, PREVOTE, RECONFIG,
+    SNAPSHOT, STRANGERS, THREE_AND_TWO, WIPED,
 };
 use super::{Action, Bounds, Delivery, QuorumModel, Reductions};
 use crate::{Mutated, Mutation, mutated};
@@ -115,6 +115,7 @@ fn of_voters() -> Vec<Mutation> {
         mutation!(VotersOnCommit is killed among 4 by RECONFIG),
         mutation!(VotersSurviveTruncation is killed among 4 by TRUNCATED_VOTERS),
         mutation!(ObserverNeverCampaigns is killed by OBSERVER_ELECTED),
+        mutation!(IgnoreNewVoters is killed by MISSED_VOTER),
         mutation!(AddBeforeCaughtUp survives among 4 in RECONFIG),
         mutation!(RemovedLeaderLeads survives among 4 in RECONFIG),
     ]

@@ -7,6 +7,7 @@ use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
 
 use super::disk::DiskLog;
+use super::keys::index;
 use super::packet::Packet;
 use super::record::{Record, Run};
 use super::state::{BlockedLinks, State, Violation};
@@ -216,7 +217,19 @@ fn of_voter_changes<const N: usize>(bounds: &Bounds) -> Vec<Property<QuorumModel
             },
         ));
     }
-    if bounds.checks_electability {
+    let checks_second_election = bounds.checks_electability && bounds.epochs > 1;
+    if checks_second_election && bounds.removes == 0 {
+        reached.push(Property::sometimes(
+            "a voter follows a leader that its log does not name",
+            |_, s: &State<N>| {
+                s.nodes.iter().any(|node| {
+                    let leader = node.packed.other_leader();
+                    leader.is_some_and(|leader| !node.voters().contains(index(leader)))
+                })
+            },
+        ));
+    }
+    if checks_second_election && bounds.removes > 0 {
         reached.push(Property::sometimes("an observer is elected", |_, s: &State<N>| {
             let mut leaders = s.nodes.iter().enumerate().filter(|(_, it)| it.packed.is_leader());
             leaders.any(|(at, node)| !node.active && !node.voters().contains(at))

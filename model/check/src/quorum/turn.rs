@@ -7,7 +7,7 @@ use kraft_model::raft::{Effect, Effects, Event, Gate, Message, RaftLog, VoterCha
 use super::disk::{DiskLog, QuorumFile, Stored};
 use super::keys::{id, index};
 use super::packet::Packet;
-use super::record::Run;
+use super::record::{Run, VoterMask};
 use super::state::{Node, State, Violation};
 use super::{Delivery, QuorumModel};
 
@@ -49,14 +49,18 @@ impl<'a, const N: usize> Turn<'a, N> {
         self.settle();
     }
 
-    /// Starts the process of node `at`. Links are reported only if there can be observers: voters
-    /// do not need them.
+    /// Starts the process of node `at`. A node knows only the voters of its own log as controllers.
+    /// Links are reported only if there can be observers: voters do not need them.
     pub(super) fn start(&mut self, at: usize) {
         self.run(at, Event::Started);
-        if self.model.has_observers() {
-            for other in (0..N).filter(|&other| other != at) {
-                self.run(at, Event::Connected(id(other)));
-                self.run(other, Event::Connected(id(at)));
+        if !self.model.has_observers() {
+            return;
+        }
+        for other in (0..N).filter(|&other| other != at) {
+            for (node, peer) in [(at, other), (other, at)] {
+                if self.state.nodes[node].voters().contains(peer) {
+                    self.run(node, Event::Connected(id(peer)));
+                }
             }
         }
     }
@@ -106,7 +110,7 @@ impl<'a, const N: usize> Turn<'a, N> {
         machine.step(&mut node.log, event, &mut fx);
         node.packed = machine.packed();
         for effect in fx.drain(..) {
-            self.carry_out(at, effect);
+            self.carry_out(at, effect, VoterMask::of(before.voters()));
         }
         self.fx = fx;
         if self.model.bounds.lies == 0 {
@@ -117,7 +121,8 @@ impl<'a, const N: usize> Turn<'a, N> {
         }
     }
 
-    fn carry_out(&mut self, at: usize, effect: Effect<Run>) {
+    /// `earlier_voters` are those that the node had before the step.
+    fn carry_out(&mut self, at: usize, effect: Effect<Run>, earlier_voters: VoterMask) {
         // After the last crash, a slow disk looks like a slow network.
         let bounds = &self.model.bounds;
         let immediate =
@@ -132,6 +137,10 @@ impl<'a, const N: usize> Turn<'a, N> {
             Effect::Send { to, .. } if index(to) >= N => {}
             Effect::ParkFetch { from, .. } if index(from) >= N => {}
             Effect::Reject { peer, .. } if index(peer) >= N => {}
+            Effect::Connect(node) if index(node) >= N => {
+                self.state.violation = Some(Violation::Reported);
+            }
+            Effect::Connect(node) => self.next.push(Next::Connected(at, index(node))),
             Effect::Send { to, message, gate } => {
                 let packet = Packet::pack(&message);
                 if gate == Gate::Stored && node.file.pending.is_some() {
@@ -161,8 +170,11 @@ impl<'a, const N: usize> Turn<'a, N> {
             Effect::Reject { .. } | Effect::Violation(_) => {
                 self.state.violation = Some(Violation::Reported)
             }
+            // The link to a voter that was removed stays open.
             Effect::VotersChanged => {
-                let others = (0..N).filter(|&other| other != at);
+                let voters = node.voters();
+                let is_known = |other| voters.contains(other) || earlier_voters.contains(other);
+                let others = (0..N).filter(|&other| other != at && is_known(other));
                 self.next.extend(others.map(|other| Next::Connected(at, other)));
             }
             Effect::LeaderChanged { .. } | Effect::ChangeVotersResponse { .. } => {}

@@ -4,7 +4,7 @@
 use kraft_model::limits::MAX_EPOCH_RISE;
 use kraft_model::raft::{
     BeginQuorumEpoch, Effect, ElectionDelay, EndQuorumEpoch, Event, Fetch, FetchOutcome,
-    FetchResponse, Message, StoredState, Timer, Vote, VoteResponse,
+    FetchResponse, Message, StoredState, Timer, Vote, VoteResponse, VoterChange,
 };
 use kraft_model::{Epoch, EpochEnd, NodeId, Offset};
 
@@ -154,4 +154,53 @@ fn at_the_last_epoch_a_node_stops_with_an_explanation() {
         "{effects:?}"
     );
     assert_eq!(cluster.node(1).stored.epoch, Epoch(i32::MAX));
+}
+
+/// The nodes to which node `id` has asked for a link.
+fn asked_links(cluster: &Cluster, id: i32) -> Vec<i32> {
+    let effects = cluster.node(id).effects.iter();
+    effects
+        .filter_map(|effect| if let Effect::Connect(node) = effect { Some(node.0) } else { None })
+        .collect()
+}
+
+#[test]
+fn a_voter_that_has_missed_an_addition_votes_for_the_new_voter() {
+    let mut cluster = Cluster::dynamic(2, 1);
+    cluster.elect(1);
+    cluster.step(3, Event::Connected(NodeId(1)));
+    cluster.deliver();
+    cluster.change(1, VoterChange::Add(key(3)));
+    cluster.deliver_among(&[1, 3]);
+    assert_eq!((cluster.answer(1), cluster.voters(2)), (Some(Ok(())), vec![1, 2]));
+
+    cluster.time_out(3, Timer::Fetch);
+    cluster.deliver_among(&[2, 3]);
+    assert_eq!(asked_links(&cluster, 2), [0; 0], "its leader has not failed yet");
+
+    cluster.step(2, Event::PeerGone(NodeId(1)));
+    let ask_again = |cluster: &mut Cluster| {
+        // The first timeout ends the pre-vote, and the second begins another one.
+        (0..2).for_each(|_| cluster.time_out(3, Timer::Election(ElectionDelay::Full)));
+        cluster.deliver_among(&[2, 3]);
+    };
+    ask_again(&mut cluster);
+    assert_eq!(
+        (asked_links(&cluster, 2), cluster.is(3)),
+        (vec![3], "Prospective in 1 of 1".into())
+    );
+
+    cluster.step(2, Event::Connected(NodeId(3)));
+    ask_again(&mut cluster);
+    assert_eq!((cluster.is(2), cluster.voters(2)), ("Follower in 2 of 3".into(), vec![1, 2, 3]));
+}
+
+#[test]
+fn a_static_quorum_asks_for_no_link_to_a_stranger() {
+    let mut cluster = Cluster::new(3, 0);
+    for message in of_elections(Epoch(1), 1) {
+        cluster.step(1, Event::Unproved { from: NodeId(STRANGER), message: message.clone() });
+        receives(&mut cluster, 1, STRANGER, message);
+    }
+    assert_eq!((asked_links(&cluster, 1), cluster.is(1)), (vec![], "Unattached in 0".into()));
 }

@@ -6,19 +6,21 @@
 //!   no leader, or no link to it:
 //!     bootstrap servers ──▶ identify themselves ──▶ connect
 //!     connected controllers ──▶ DescribeQuorum ──▶ connect to the voters
+//!     a candidate or leader that the machine takes for a new voter ──▶ connect
 //! ```
 //!
 //! The quorum machine then finds the leader through these links. Only controllers that were found
-//! in this way take part in elections. A node that connects to this one and claims to be a
-//! controller does not.
+//! in this way take part in elections. It is not enough that a node connects to this one, and
+//! claims to be a controller.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_base::quorum_view::QuorumView;
 use kraft_config::NodeConfig;
 use kraft_model::NodeId;
+use kraft_model::limits::MAX_VOTERS;
 use kraft_model::raft::Event;
 use kraft_peer as peer;
 use kraft_peer::Endpoint;
@@ -45,6 +47,8 @@ pub(super) struct VoterDiscovery {
     /// The endpoints of the controllers from the configuration, the log, the bootstrap servers and
     /// other controllers.
     controllers: BTreeMap<NodeId, Endpoint>,
+    /// The controllers that only their own messages have named, the earliest first.
+    newcomers: VecDeque<NodeId>,
     /// For each node with a link: whether it claims to be a controller, and the endpoint that it
     /// reports.
     peers: HashMap<NodeId, (bool, Endpoint)>,
@@ -90,6 +94,36 @@ impl QuorumActor {
         self.links.ensure(id, endpoint);
     }
 
+    /// Q13: `peer` may be a voter whose addition or new address this node has missed. Like any
+    /// other controller, it counts only when it has answered at its endpoint.
+    pub(super) fn connect_to_newcomer(&mut self, peer: NodeId) {
+        let Some((claims_role, endpoint)) = self.discovery.of(peer).cloned() else { return };
+        if !claims_role || !self.config.roles.controller {
+            return;
+        }
+        let (is_known, is_up) = (self.is_controller(peer), self.is_up(peer));
+        // A known controller that answers at its endpoint keeps it, whoever else uses its id.
+        let has_moved = !is_up && self.discovery.controllers.get(&peer) != Some(&endpoint);
+        if !is_known || has_moved {
+            info!(
+                controller = %peer, host = %endpoint.0, port = endpoint.1,
+                "connects to a controller that may have become a voter while this one was away"
+            );
+            self.add_controller(peer, endpoint);
+        }
+        if !is_known {
+            self.discovery.newcomers.push_back(peer);
+        }
+        if self.discovery.newcomers.len() > MAX_VOTERS
+            && let Some(earliest) = self.discovery.newcomers.pop_front()
+        {
+            self.forget_controller(earliest);
+        }
+        if is_up {
+            self.shell.add_work(Work::Quorum(Event::Connected(peer), None));
+        }
+    }
+
     /// The last link with `peer` is closed. Removes its data, unless it is a controller or broker
     /// of the cluster.
     pub(super) fn forget_peer(&mut self, peer: NodeId) {
@@ -109,12 +143,14 @@ impl QuorumActor {
             let id = voter.key.id;
             if id != self.me.id && self.discovery.named.get(&id) != Some(&endpoint) {
                 self.discovery.named.insert(id, endpoint.clone());
+                self.discovery.newcomers.retain(|newcomer| *newcomer != id);
                 self.add_controller(id, endpoint);
             }
         }
     }
 
     /// When the removal of a voter is committed, closes the link to it, unless it is a broker too.
+    /// The same holds for a newcomer that is not among the committed voters.
     pub(super) fn forget_removed(&mut self) {
         let committed = self.quorum.voters_at() < Some(self.quorum.high_watermark());
         if !committed || self.quorum.voters_at().is_none() {
@@ -125,13 +161,19 @@ impl QuorumActor {
         let removed = |id: &NodeId| {
             voters.iter().all(|v| v.id != *id) && leader != Some(*id) && !brokers.contains_key(id)
         };
-        let gone: Vec<NodeId> = self.discovery.named.keys().copied().filter(removed).collect();
-        for id in gone {
-            self.discovery.named.remove(&id);
-            self.discovery.controllers.remove(&id);
-            // The end of this link will not be reported later.
-            self.shell.add_work(Work::Quorum(Event::Disconnected(id), None));
-            self.links.know_controllers(self.discovery.controllers.clone());
+        let known = self.discovery.named.keys().chain(&self.discovery.newcomers);
+        let gone: Vec<NodeId> = known.copied().filter(removed).collect();
+        gone.into_iter().for_each(|id| self.forget_controller(id));
+    }
+
+    fn forget_controller(&mut self, id: NodeId) {
+        self.discovery.named.remove(&id);
+        self.discovery.newcomers.retain(|newcomer| *newcomer != id);
+        self.discovery.controllers.remove(&id);
+        // The end of this link will not be reported later.
+        self.shell.add_work(Work::Quorum(Event::Disconnected(id), None));
+        self.links.know_controllers(self.discovery.controllers.clone());
+        if !self.committed().brokers.contains_key(&id) {
             self.links.forget(id);
         }
     }

@@ -65,6 +65,7 @@ impl QuorumActor {
                 self.store_snapshot_chunk(snapshot, position, &bytes, last, context);
             }
             Effect::Reject { peer, why } => self.reject(peer, why),
+            Effect::Connect(peer) => self.connect_to_newcomer(peer),
             Effect::Violation(invariant) => {
                 self.fatal(format!("the quorum violates an invariant: {invariant}"));
             }
@@ -112,7 +113,9 @@ impl QuorumActor {
         context: &mut Context<Self>,
     ) {
         if !is_proved && !self.is_allowed_without_proof(peer, &message) {
-            return debug!(%peer, "ignored a controller's message from a node that has not proved its identity");
+            debug!(%peer, "a controller's message from a node that has not proved its identity");
+            let event = Event::Unproved { from: peer, message };
+            return self.run(Work::Quorum(event, Some(link)), context);
         }
         if let Message::FetchResponse(response) = &message
             && let FetchOutcome::Records { batch: Some(records), .. } = &response.outcome

@@ -121,12 +121,7 @@ impl Cluster {
                 network.cut(other, here);
             }
             Fault::OneWay if here != other => network.cut(here, other),
-            Fault::Isolation => {
-                for id in (1..=self.shape.nodes()).filter(|id| address(*id) != here) {
-                    network.cut(here, address(id));
-                    network.cut(address(id), here);
-                }
-            }
+            Fault::Isolation => self.isolate(self.nodes[at].id),
             Fault::Break if here != other => network.break_connections(here, other),
             Fault::Reset if here != other => return network.reset_one(here, other),
             Fault::Block if here != other => {
@@ -136,6 +131,14 @@ impl Cluster {
             _ => return false,
         }
         true
+    }
+
+    /// Nothing passes between this node and the others. Clients still reach it.
+    pub(super) fn isolate(&self, id: u8) {
+        for other in (1..=self.shape.nodes()).filter(|other| *other != id) {
+            self.network.cut(address(id), address(other));
+            self.network.cut(address(other), address(id));
+        }
     }
 
     fn inject_message(&mut self, fault: Fault, at: usize, other: usize) -> bool {

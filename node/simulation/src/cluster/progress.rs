@@ -46,6 +46,7 @@ impl Cluster {
             0 | 5 => self.stay_calm(),
             1 | 2 => self.silence_follower(),
             3 | 4 => self.keep_single_link(),
+            _ if self.shape.is_dynamic => self.miss_new_voters(),
             _ => Ok(()),
         }
     }

@@ -63,6 +63,10 @@ impl Leadership {
         self.leaders.remove(&node);
     }
 
+    pub(super) fn is_following(&self, node: NodeId) -> bool {
+        self.following.contains(&node)
+    }
+
     /// The process was paused, and could not resign.
     pub(super) fn resumes(&mut self, node: NodeId, at: Duration) {
         self.leaders.entry(node).and_modify(|leader| leader.since = at);

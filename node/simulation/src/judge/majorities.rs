@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kraft_model::epochs::EpochCache;
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
-use kraft_model::raft::{Effect, Event, Message, Quorum, RaftLog, Vote};
+use kraft_model::raft::{Effect, Message, Quorum, RaftLog, Vote};
 use kraft_model::trace::{ExtentLog, LogState};
 use kraft_model::{Epoch, NodeId, Offset, Shipped};
 use kraft_storage::MetadataLog;
@@ -63,15 +63,11 @@ impl Majorities {
 impl Voter {
     /// Whether this voter would vote for the candidate in a new epoch.
     fn accepts(&self, candidate: &Voter, epoch: Epoch) -> bool {
-        let (mut machine, (last_epoch, end)) = (self.quorum, candidate.end);
-        let (voter, candidate) = (machine.me(), candidate.quorum.me());
+        let (last_epoch, end) = candidate.end;
+        let (voter, candidate) = (self.quorum.me(), candidate.quorum.me());
         let last_epoch = Epoch(last_epoch);
         let vote = Vote { epoch, candidate, voter, last_epoch, end, pre_vote: false };
-        let (from, message) = (candidate.id, Message::Vote(vote));
-        let (mut log, mut effects) = (self.log(), Vec::new());
-        // A request needs a link.
-        machine.step(&mut log, Event::Connected(from), &mut effects);
-        machine.step(&mut log, Event::Received { from, message }, &mut effects);
+        let effects = invariant::request_vote_without_leader(self.quorum, &mut self.log(), vote);
         effects.iter().any(|effect| {
             matches!(effect, Effect::Send { message: Message::VoteResponse(answer), .. }
                 if answer.granted)

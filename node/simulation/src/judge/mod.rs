@@ -114,6 +114,11 @@ impl Judge {
         self.state.borrow().elections.leader()
     }
 
+    /// Whether this node leads the quorum, or follows a leader that has answered it.
+    pub(crate) fn has_working_leader(&self, node: NodeId) -> bool {
+        self.state.borrow().leadership.is_following(node)
+    }
+
     /// The latest epoch of the quorum that has a leader.
     pub(crate) fn epoch(&self) -> Epoch {
         self.state.borrow().elections.epoch()

@@ -31,6 +31,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_client::{Client, ClientError, ClientOptions, NewTopic};
+use kraft_model::NodeId;
 use tokio::time::sleep;
 
 use crate::Counts;
@@ -73,6 +74,8 @@ pub(crate) struct Shared {
     /// A factor for the rests of writers.
     slowness: u64,
     pub has_busy_administrators: bool,
+    /// While the cluster asks for certain voters, the administrators make no other changes.
+    pub wanted_voters: Option<Vec<NodeId>>,
     pub history: History,
     /// What the clients of some runs have done, so that totals show a client that does nothing.
     pub done: Counts,
@@ -96,6 +99,7 @@ impl Shared {
             judge,
             slowness: shape.slowness,
             has_busy_administrators: shape.has_busy_administrators,
+            wanted_voters: None,
             history: History::default(),
             done: Counts::new(),
             has_had_fast_clock: false,

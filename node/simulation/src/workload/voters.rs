@@ -21,14 +21,23 @@ pub(super) fn pick_permanent() -> Vec<NodeId> {
 
 pub(super) async fn run(client: Client, permanent: Vec<NodeId>, shared: Workload) {
     while !shared.borrow().is_over {
-        administrator_pause(&shared, 2_000).await;
+        let is_in_a_hurry = shared.borrow().wanted_voters.is_some();
+        administrator_pause(&shared, if is_in_a_hurry { 100 } else { 2_000 }).await;
         let judge = Rc::clone(&shared.borrow().judge);
+        let wanted = shared.borrow().wanted_voters.clone();
         // If this fails, the next change comes soon.
-        let _ = change(&client, &permanent, &judge).await;
+        let _ = change(&client, &permanent, wanted.as_deref(), &judge).await;
     }
 }
 
-async fn change(client: &Client, permanent: &[NodeId], judge: &Judge) -> Option<()> {
+/// Adds or removes a random controller. With `wanted` voters, it makes only changes that lead to them.
+async fn change(
+    client: &Client,
+    permanent: &[NodeId],
+    wanted: Option<&[NodeId]>,
+    judge: &Judge,
+) -> Option<()> {
+    let permanent = wanted.unwrap_or(permanent);
     let since = judge.since();
     // DescribeQuorum would wait for a new leader's first commit, and then no change would arrive before that commit.
     let voters = judge.voters();
@@ -43,6 +52,9 @@ async fn change(client: &Client, permanent: &[NodeId], judge: &Judge) -> Option<
         }
         client.remove_voter(id.0, Uuid::from_u128(voter.directory.0)).await.ok()?;
     } else {
+        if wanted.is_some_and(|wanted| !wanted.contains(&id)) {
+            return None;
+        }
         let directory = Uuid::from_u128(judge.key(id)?.directory.0);
         let (name, host) = ("CONTROLLER".to_owned(), address_of(id).to_string());
         let listener = VoterListener { name, host, port: 9093 };

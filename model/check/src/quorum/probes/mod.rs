@@ -7,6 +7,7 @@ mod messages;
 mod negative_controls;
 mod probe;
 mod shell;
+mod strangers;
 
 use stateright::Property;
 
@@ -20,7 +21,10 @@ pub(super) fn invariants<const N: usize>() -> [Property<QuorumModel<N>>; 5] {
     [
         Property::always(TIMERS, |model, state| all(model, state, shell::has_right_timers)),
         Property::always(CHANGES, |model, state| all(model, state, changes::are_decided_rightly)),
-        Property::always(REQUESTS, |model, state| all(model, state, messages::refuses_requests)),
+        Property::always(REQUESTS, |model, state| {
+            all(model, state, messages::refuses_requests)
+                && all(model, state, strangers::doubts_strangers)
+        }),
         Property::always(RESPONSES, |model, state| all(model, state, messages::doubts_responses)),
         Property::always(LIMITS, |model, state| all(model, state, shell::stops_at_limits)),
     ]
