@@ -41,8 +41,11 @@ impl FormatLevel {
     /// Nodes log in at listeners that ask for a login or a certificate, and get no link there otherwise. Also the
     /// purge points and imprints of compacted logs, and requests to the schema registry on another broker.
     pub const PEER_LOGINS: FormatLevel = FormatLevel(9);
+    /// Nodes store their commit points and tell them to their peers. Also the checksums of `meta.properties` and of the small
+    /// files beside the metadata log.
+    pub const COMMIT_POINTS: FormatLevel = FormatLevel(10);
     /// The highest level that this release supports. It supports all lower ones.
-    pub const NEWEST: FormatLevel = FormatLevel::PEER_LOGINS;
+    pub const NEWEST: FormatLevel = FormatLevel::COMMIT_POINTS;
 
     /// The level of a cluster or a registration that names none: the releases up to it know no levels.
     pub const UNRECORDED: FormatLevel = FormatLevel::GROUPS;

@@ -14,6 +14,7 @@
 //! `transition`, the only place where epoch, vote and role change.
 
 mod claims;
+mod commit_point;
 mod election;
 mod event;
 mod follower;
@@ -33,6 +34,7 @@ mod voter_change;
 mod voters;
 
 pub use crate::log::{RaftLog, SnapshotId, Voters, VotersRecord};
+pub use commit_point::{AtCommitPoint, CommitPoint};
 pub use event::{Effect, Effects, ElectionDelay, Event, Gate, StoredState, Timer};
 pub use message::{
     BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchOutcome, FetchResponse, FetchSnapshot,

@@ -40,8 +40,8 @@ pub(super) async fn ask(
     };
     let Ok(stream) = local.encrypt(stream, Some(peer)).await else { return Answer::Broken };
     let Ok(wire) = Wire::dialled(stream).await else { return Answer::Broken };
-    let (newest, purpose) = (FormatLevel::NEWEST, Purpose::Probe(ticket));
-    match handshake::greet(wire, local, newest, peer, purpose, |_| Ok(())).await {
+    let (announced, purpose) = (handshake::Announced::IN_PROBE, Purpose::Probe(ticket));
+    match handshake::greet(wire, local, announced, peer, purpose, |_| Ok(())).await {
         Ok((_, hello)) => {
             // The release of the first level has no tickets. There the incarnation at the endpoint is all the evidence.
             let has_dialled = match hello.newest() {

@@ -58,9 +58,10 @@ pub enum FrameKind {
     Transaction = 30,
     TransactionAnswer = 31,
     Repair = 32,
+    NotContinued = 33,
 }
 
-const KINDS: [FrameKind; 21] = [
+const KINDS: [FrameKind; 22] = [
     FrameKind::Hello,
     FrameKind::Refusal,
     FrameKind::Ready,
@@ -82,6 +83,7 @@ const KINDS: [FrameKind; 21] = [
     FrameKind::Transaction,
     FrameKind::TransactionAnswer,
     FrameKind::Repair,
+    FrameKind::NotContinued,
 ];
 
 impl FrameKind {

@@ -16,6 +16,7 @@ use futures_util::{SinkExt, StreamExt};
 use kraft_base::limits::HANDSHAKE_TIME;
 use kraft_config::Roles;
 use kraft_model::metadata::FormatLevel;
+use kraft_model::raft::CommitPoint;
 use kraft_model::{ClusterId, DirectoryId, Incarnation, NodeId};
 use kraft_platform::Connection;
 use serde::Serialize;
@@ -47,6 +48,20 @@ pub struct LocalPeer {
     pub endpoint: Endpoint,
     /// With certificates all connections between nodes are encrypted.
     pub credentials: Option<Credentials>,
+}
+
+/// The parts of a node's Hello that are not fixed at its start.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Announced {
+    /// The highest format level that the node supports.
+    pub newest: FormatLevel,
+    pub commit_point: Option<CommitPoint>,
+}
+
+impl Announced {
+    /// A probe opens no link, so nothing depends on these.
+    pub(super) const IN_PROBE: Announced =
+        Announced { newest: FormatLevel::NEWEST, commit_point: None };
 }
 
 /// Why a node dials another one.
@@ -231,7 +246,7 @@ impl LocalPeer {
         }
     }
 
-    fn hello(&self, newest: FormatLevel, purpose: Purpose) -> Hello {
+    fn hello(&self, announced: Announced, purpose: Purpose) -> Hello {
         let (probe, ticket, received) = match purpose {
             Purpose::Link { ticket, received } => (false, ticket, received),
             Purpose::Probe(ticket) => (true, ticket, 0),
@@ -243,11 +258,12 @@ impl LocalPeer {
             controller: self.roles.controller,
             broker: self.roles.broker,
             incarnation: self.incarnation,
-            versions: (byte(FormatLevel::TOPICS), byte(newest)),
+            versions: (byte(FormatLevel::TOPICS), byte(announced.newest)),
             endpoint: self.endpoint.clone(),
             probe,
             ticket,
             received,
+            commit_point: announced.commit_point,
         }
     }
 
@@ -289,12 +305,12 @@ impl LocalPeer {
 pub(super) async fn greet<S: Stream>(
     mut wire: Wire<S>,
     local: &LocalPeer,
-    newest: FormatLevel,
+    announced: Announced,
     peer: NodeId,
     purpose: Purpose,
     admit: impl FnOnce(&Hello) -> Result<(), String>,
 ) -> Result<(Wire<S>, Hello), HandshakeError> {
-    wire.send(FrameKind::Hello, &local.hello(newest, purpose)).await?;
+    wire.send(FrameKind::Hello, &local.hello(announced, purpose)).await?;
     let hello = wire.receive_hello().await?;
     let checked = local.check(&hello).and_then(|()| match hello.node == peer {
         true => Ok(()),
@@ -331,7 +347,7 @@ pub async fn identify(
 /// The Hello of the node that was dialled.
 pub(super) async fn who_listens<S: Stream>(mut wire: Wire<S>) -> Result<Hello, HandshakeError> {
     let tool = LocalPeer::tool(ClusterId::ZERO, None);
-    wire.send(FrameKind::Hello, &tool.hello(FormatLevel::NEWEST, Purpose::Probe(0))).await?;
+    wire.send(FrameKind::Hello, &tool.hello(Announced::IN_PROBE, Purpose::Probe(0))).await?;
     wire.receive_hello().await
 }
 
@@ -341,7 +357,7 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     mut wire: Wire<S>,
     hello: Hello,
     local: &LocalPeer,
-    newest: FormatLevel,
+    announced: Announced,
     judge: impl FnOnce(Hello) -> J,
 ) -> Result<Option<(Wire<S>, Hello, bool)>, HandshakeError> {
     let judged = match local.check(&hello) {
@@ -354,7 +370,10 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     };
     let ticket = if judged.has_dialled { hello.ticket } else { 0 };
     let answer = Purpose::Link { ticket, received: 0 };
-    wire.send(FrameKind::Hello, &local.hello(newest, answer)).await?;
+    // A secured listener answers probes without a login.
+    let commit_point = announced.commit_point.filter(|_| !hello.probe);
+    let announced = Announced { commit_point, ..announced };
+    wire.send(FrameKind::Hello, &local.hello(announced, answer)).await?;
     if hello.probe {
         return Ok(None);
     }

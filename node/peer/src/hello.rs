@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_config::Roles;
 use kraft_model::metadata::FormatLevel;
+use kraft_model::raft::CommitPoint;
 use kraft_model::{ClusterId, DirectoryId, Incarnation, NodeId};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -43,6 +44,9 @@ pub struct Hello {
     /// the receiver cannot dial any more. 0: none.
     #[serde(default)]
     pub received: u64,
+    /// The last batch of metadata that the node has replayed (Q15). It has none below format level 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit_point: Option<CommitPoint>,
 }
 
 impl Hello {

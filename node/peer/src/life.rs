@@ -179,7 +179,7 @@ async fn dial_with(
         }
         let received = shared.table().received_from(peer);
         let purpose = Purpose::Link { ticket, received };
-        handshake::greet(wire, &shared.local, shared.newest(), peer, purpose, admit).await
+        handshake::greet(wire, &shared.local, shared.announced(), peer, purpose, admit).await
     };
     let greeted = timeout(shared.timing.handshake, greeting).await;
     let (wire, hello) = greeted.unwrap_or(Err(HandshakeError::Slow))?;
@@ -271,7 +271,8 @@ async fn answer<S: Stream>(
         return Ok(None);
     };
     let judge = |hello| judge(shared, hello, certificate.as_ref(), is_authenticated);
-    let welcomed = handshake::welcome(wire, hello, &shared.local, shared.newest(), judge).await?;
+    let welcomed =
+        handshake::welcome(wire, hello, &shared.local, shared.announced(), judge).await?;
     Ok(welcomed.map(|(wire, hello, is_proved)| Opened {
         wire,
         hello,

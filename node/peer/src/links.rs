@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use kraft_base::faults::Faults;
 use kraft_base::rarely::Rarely;
 use kraft_model::metadata::{FormatLevel, Image};
+use kraft_model::raft::CommitPoint;
 use kraft_model::{Incarnation, NodeId};
 use kraft_platform::WorkerPool;
 use tokio::runtime::Handle;
@@ -17,7 +18,7 @@ use tracing::{debug, warn};
 use super::event::{LinkError, LinkEvent, LinkId, Timing};
 use super::gone::{self, Verdict};
 use super::guard::Guard;
-use super::handshake::LocalPeer;
+use super::handshake::{Announced, LocalPeer};
 use super::handshake_limits::HandshakeLimits;
 use super::hello::Hello;
 use super::known::Endpoint;
@@ -152,6 +153,16 @@ impl Links {
         self.shared.newest.get_or_init(|| newest);
     }
 
+    /// Q15: sets the commit point that this node announces to its next peers.
+    pub fn announce_commit_point(&self, point: Option<CommitPoint>) {
+        self.shared.table().commit_point = point;
+    }
+
+    /// The commit point that the peer had when this link was opened.
+    pub fn commit_point_on(&self, link: LinkId) -> Option<CommitPoint> {
+        self.shared.table().commit_point_on(link)
+    }
+
     /// K8: closes the links of nodes whose releases lack this level, and refuses them from now on.
     pub fn require(&self, level: FormatLevel) {
         self.shared.table().require(level);
@@ -266,8 +277,9 @@ impl Shared {
         &self.dialling[turn % self.dialling.len()]
     }
 
-    pub(crate) fn newest(&self) -> FormatLevel {
-        self.newest.get().copied().unwrap_or(FormatLevel::NEWEST)
+    pub(crate) fn announced(&self) -> Announced {
+        let newest = self.newest.get().copied().unwrap_or(FormatLevel::NEWEST);
+        Announced { newest, commit_point: self.table().commit_point }
     }
 
     pub(crate) fn pass(&self, is_to_controller: bool) -> Option<&Pass> {

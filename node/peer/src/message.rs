@@ -86,6 +86,8 @@ pub enum Message {
         id: TopicPartition,
         repair: Repair<Records>,
     },
+    /// From the leader of the quorum to a node that fetches from it: its log lacks that node's commit point (Q15).
+    NotContinued(raft::CommitPoint),
 }
 
 impl Message {
@@ -124,6 +126,7 @@ impl Message {
                 ..
             } => FormatLevel::PEER_LOGINS,
             Message::Repair { .. } => FormatLevel::REPAIRS,
+            Message::NotContinued(_) => FormatLevel::COMMIT_POINTS,
             Message::Controller { request, .. } => request.level(),
             Message::ControllerReply { response, .. } => response.level(),
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_base::limits::UNPROVED_LINKS;
 use kraft_model::metadata::{FormatLevel, Image, LinkCondition, PeerAccess};
+use kraft_model::raft::CommitPoint;
 use kraft_model::{Incarnation, NodeId};
 use tokio::sync::watch;
 
@@ -30,6 +31,8 @@ pub(super) struct Table {
     /// The level that nodes must support.
     required: Option<FormatLevel>,
     pub access: PeerAccess,
+    /// This node's own.
+    pub commit_point: Option<CommitPoint>,
     next: u64,
     closed: bool,
 }
@@ -114,6 +117,10 @@ impl Table {
     pub(crate) fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
         let hellos = self.links.values().map(|up| &up.hello);
         hellos.filter(|hello| hello.node == peer && has_role(hello)).map(Hello::newest).min()
+    }
+
+    pub(crate) fn commit_point_on(&self, link: LinkId) -> Option<CommitPoint> {
+        self.links.get(&link)?.hello.commit_point
     }
 
     pub(crate) fn add_ticket(&mut self, ticket: u64, peer: NodeId) {

@@ -94,6 +94,7 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
             let body = repair.try_map(|it| Ok::<_, FrameError>(attach(it)))?;
             Outgoing::new(FrameKind::Repair, &(id, body), attachments)
         }
+        Message::NotContinued(point) => Outgoing::new(FrameKind::NotContinued, &point, attachments),
         Message::Ping => Outgoing::new(FrameKind::Ping, &(), attachments),
         Message::Pong => Outgoing::new(FrameKind::Pong, &(), attachments),
     }
@@ -156,6 +157,7 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
             Ok(Message::VotersChanged { id, result })
         }
         FrameKind::Repair => repair(frame),
+        FrameKind::NotContinued => plain(frame).map(Message::NotContinued),
         FrameKind::Ping => plain(frame).map(|()| Message::Ping),
         FrameKind::Pong => plain(frame).map(|()| Message::Pong),
         kind @ (FrameKind::Hello | FrameKind::Refusal | FrameKind::Ready | FrameKind::Login) => {

@@ -188,6 +188,7 @@ impl ControlEvents {
             Message::ControllerReply { .. }
             | Message::VotersChanged { .. }
             | Message::QuorumDescribed { .. }
+            | Message::NotContinued(_)
                 if !is_proved =>
             {
                 debug!(%peer, "a response from a node whose identity is not proved");
@@ -228,6 +229,9 @@ impl ControlEvents {
                 post_or_drop(&self.quorum, Input::Time { by: peer, id, view });
             }
             Message::QuorumDescribed { id, view } => self.answer(id, Answer::Quorum(view)),
+            Message::NotContinued(point) => {
+                post_or_drop(&self.quorum, Input::NotContinued { by: peer, point });
+            }
             // A controller has no partitions to fetch.
             Message::ReplicaFetch(_)
             | Message::ReplicaFetched(_)

@@ -127,6 +127,7 @@ impl NodeSupervisor {
         let credentials = peer_credentials(&config, &metrics, &children)?;
         let links = start_links(&config, &identity, endpoint, credentials, &workers, dispatcher)?;
         links.log_in_with(passes, level);
+        links.announce_commit_point(log.commit_point());
         witness::with(|witness| witness.linked(&links));
         certificates::start_issuing(&config, &links, &children)?;
         let requests = ControllerRequests::new(config.node_id, links.clone());

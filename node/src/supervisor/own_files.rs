@@ -33,6 +33,12 @@ pub(super) fn open(
     for path in &recovery.damaged_snapshots {
         error!(path = %path.display(), "a metadata snapshot is damaged, and is not used: its disk may be failing");
     }
+    for file in &recovery.damaged_files {
+        error!(
+            file,
+            "a file beside the metadata log is damaged, and is written again: its disk may be failing"
+        );
+    }
     let is_damaged = recovery.damaged.is_some();
     if let Some(damage) = &recovery.log.damage
         && log.rescue_after_snapshot(damage)?
@@ -60,7 +66,7 @@ pub(super) fn open(
     }
     let has_damage =
         is_damaged || recovery.damaged.is_some() || !recovery.damaged_snapshots.is_empty();
-    if has_lost_state || has_damage {
+    if has_lost_state || has_damage || !recovery.damaged_files.is_empty() {
         metrics.metadata_damage.inc();
     }
     Ok((log, recovery, stored))

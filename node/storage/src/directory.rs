@@ -226,11 +226,13 @@ pub fn read_meta(dir: &Path) -> Result<MetaProperties, StorageError> {
         .ok()
         .filter(|id| *id >= 0)
         .ok_or_else(|| invalid("node.id is not a number from 0 to 2147483647".to_owned()))?;
-    Ok(MetaProperties {
+    let properties = MetaProperties {
         cluster: required("cluster.id")?.parse().map_err(|error| id("cluster.id", error))?,
         node: NodeId(node),
         directory: required("directory.id")?.parse().map_err(|error| id("directory.id", error))?,
-    })
+    };
+    level::check_ids(dir, &text)?;
+    Ok(properties)
 }
 
 /// Whether all data of the last process in `dir` is still there: it stopped in an orderly way, or

@@ -8,6 +8,8 @@ use kraft_model::{ClusterId, NodeId, Offset, TopicId};
 
 use kraft_records::BatchError;
 
+use crate::level::CHECKSUM_KEY;
+
 /// A failed storage operation.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
@@ -82,6 +84,14 @@ pub enum StorageError {
 
     #[error("{}: {reason}", path.display())]
     MetaProperties { path: PathBuf, reason: String },
+
+    #[error(
+        "{} is damaged: cluster.id, node.id and directory.id do not match the checksum {CHECKSUM_KEY}. Restore the file \
+         from a copy, or correct the id ('The metadata is damaged' in docs/recovery.md). If you have changed an id on \
+         purpose, delete the line with {CHECKSUM_KEY}",
+        path.display()
+    )]
+    ChangedIds { path: PathBuf },
 
     #[error(
         "{} is in use by {}", dir.display(),

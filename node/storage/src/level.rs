@@ -1,4 +1,4 @@
-//! The format level of a directory, in its `meta.properties` (K8).
+//! The keys that kraft adds to `meta.properties`: the directory's format level (K8), and the checksum of its ids.
 
 use std::path::Path;
 
@@ -11,6 +11,9 @@ pub(super) const META_PROPERTIES: &str = "meta.properties";
 
 /// Only kraft writes this key. Without it, the file is from Apache Kafka.
 pub(super) const FORMAT_KEY: &str = "kraft.format";
+
+/// From format level 10 on, the file has the checksum of its ids.
+pub(super) const CHECKSUM_KEY: &str = "kraft.crc32c";
 
 /// A new directory may be for a cluster of any level, so every release must accept it.
 pub(super) const NEW_DIRECTORY: FormatLevel = FormatLevel::TOPICS;
@@ -39,8 +42,29 @@ pub fn raise_level(dir: &Path, level: FormatLevel) -> Result<(), StorageError> {
         Some(_) => format!("{FORMAT_KEY}={level}\n"),
         None => format!("{line}\n"),
     });
+    let mut raised: String = raised.collect();
+    if level >= FormatLevel::COMMIT_POINTS && value(&text, CHECKSUM_KEY).is_none() {
+        raised.push_str(&format!("{CHECKSUM_KEY}={}\n", checksum_of_ids(&text)));
+    }
     let path = dir.join(META_PROPERTIES);
-    durable::replace_file(&path, raised.collect::<String>().as_bytes()).context("write", &path)
+    durable::replace_file(&path, raised.as_bytes()).context("write", &path)
+}
+
+/// The checksum of the three ids. Comments and the order of the lines do not matter.
+fn checksum_of_ids(text: &str) -> String {
+    let ids =
+        ["cluster.id", "node.id", "directory.id"].map(|key| value(text, key).unwrap_or_default());
+    format!("{:08x}", crc32c::crc32c(ids.join(" ").as_bytes()))
+}
+
+/// Q14: with one changed letter in an id the node would be another one.
+pub(super) fn check_ids(dir: &Path, text: &str) -> Result<(), StorageError> {
+    match value(text, CHECKSUM_KEY) {
+        Some(checksum) if checksum != checksum_of_ids(text) => {
+            Err(StorageError::ChangedIds { path: dir.join(META_PROPERTIES) })
+        }
+        _ => Ok(()),
+    }
 }
 
 /// The text of the directory's `meta.properties`.

@@ -21,6 +21,7 @@ const SEGMENT: &str = ".log";
 const SNAPSHOT: &str = ".checkpoint";
 const VOTE: &str = "quorum-state";
 const RECOVERY_POINT: &str = "recovery-point";
+const COMMIT_POINT: &str = "commit-point";
 const PROPERTIES: &str = "meta.properties";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -49,7 +50,7 @@ fn flushed(node: &Node) -> Option<i64> {
     let point = find(node, RECOVERY_POINT).and_then(|path| fs::read_to_string(path).ok());
     let snapshot = find(node, SNAPSHOT)
         .and_then(|path| Some(path.file_name()?.to_str()?.split('-').next()?.to_owned()));
-    [point, snapshot].iter().flatten().filter_map(|it| it.trim().parse().ok()).max()
+    [point, snapshot].iter().flatten().filter_map(|text| text.lines().next()?.parse().ok()).max()
 }
 
 /// Changes the file in place, as a disk would.
@@ -213,7 +214,7 @@ fn cells(files: &[&'static str]) -> Vec<(&'static str, Damage)> {
 fn a_running_node_finds_damage_and_writes_the_file_again() {
     let mut story = Story::begin(checked_often());
     (1..=4).for_each(|id| story.drop_segments(id));
-    let cells = cells(&[SEGMENT, SNAPSHOT, VOTE, RECOVERY_POINT, PROPERTIES]);
+    let cells = cells(&[SEGMENT, SNAPSHOT, VOTE, RECOVERY_POINT, COMMIT_POINT, PROPERTIES]);
     for (number, (file, damage)) in cells.into_iter().enumerate() {
         let id = story.role(number);
         eprintln!("{file} of node {id}: {damage:?}");
@@ -303,14 +304,54 @@ fn a_voter_without_its_vote_or_its_identity_does_not_start_and_says_what_to_do()
             whole.get_or_init(|| (path.clone(), fs::read(&path).expect("the file")));
             inflict(damage, &path, &older);
         };
-        // The changed bit is that of the node's id.
-        let advice = if (file, damage) == (PROPERTIES, Bit) { "node.id" } else { "disk is dead" };
-        assert_refuses(&inflict, advice);
+        assert_refuses(&inflict, "disk is dead");
         let (path, bytes) = whole.get().expect("it was read");
         fs::write(path, bytes).expect("room");
     }
     let remove_log = |node: &Node| fs::remove_dir_all(node.data_dir().join(LOG)).expect("the log");
     assert_refuses(&remove_log, "disk is dead");
+}
+
+/// Replaces the first `from` in the node's file.
+fn change_text(node: &Node, file: &str, from: &str, to: &str) {
+    let path = find(node, file).expect("the file");
+    let text = fs::read_to_string(&path).expect("text");
+    assert!(text.contains(from), "{text}");
+    fs::write(path, text.replacen(from, to, 1)).expect("room");
+}
+
+#[test]
+fn the_only_controller_leads_although_its_small_files_name_later_offsets() {
+    let mut story = Story::begin(Layout::split(1, 1));
+    for (id, file) in [(1, RECOVERY_POINT), (1, COMMIT_POINT), (2, COMMIT_POINT)] {
+        story.stop(id, false);
+        change_text(story.node(id), file, "0000", "0001");
+        story.start(id);
+        assert_eq!(story.node(id).metric("kraft_metadata_damage_total"), Some(1), "{file}");
+    }
+}
+
+#[test]
+fn a_controller_with_a_changed_directory_id_names_the_file() {
+    let mut story = Story::begin(Layout::dynamic(1, 1, 0));
+    story.stop(1, false);
+    let text =
+        fs::read_to_string(find(story.node(1), PROPERTIES).expect("the file")).expect("text");
+    let right = text.lines().find(|line| line.starts_with("directory.id=")).expect("an id");
+    let wrong = "directory.id=bm90IHRoZSBzYW1lIGRpcg";
+    change_text(story.node(1), PROPERTIES, right, wrong);
+    let node = story.cluster.node_mut(1);
+    node.start();
+    assert_eq!(node.wait_for_end().code(), Some(1));
+    assert!(node.log().contains("meta.properties is damaged"), "{}", node.log());
+
+    // Files of lower format levels have no checksum. There the voters in the log show the change.
+    change_text(story.node(1), PROPERTIES, "kraft.crc32c", "#");
+    story.cluster.node_mut(1).start();
+    story.wait_for_more(1, &format!("among_voters={}", &right["directory.id=".len()..]), "");
+    story.stop(1, true);
+    change_text(story.node(1), PROPERTIES, wrong, right);
+    story.start(1);
 }
 
 /// No other controller has the records, so a restart would lose them.

@@ -129,3 +129,71 @@ fn an_old_backup_keeps_the_logs_of_younger_topics() {
     // The name can be used again.
     write_topic(&brokers, "young");
 }
+
+/// Q15: `lose` gives the only controller another log, while the brokers are stopped or while they run. They keep their
+/// copies, from which the topics are then restored.
+fn brokers_keep_their_copies(
+    layout: &Layout,
+    are_stopped: bool,
+    lose: impl FnOnce(&Cluster, &Path),
+) {
+    let mut cluster = Cluster::start(layout);
+    let brokers = cluster.brokers();
+    let addresses: Vec<SocketAddr> = brokers.iter().map(|id| cluster.node(*id).address()).collect();
+    cluster.node_mut(1).kill();
+    let older = copy(&cluster, 1, "older");
+    cluster.node_mut(1).start();
+    write_topic(&addresses, "t");
+    for id in &brokers {
+        eventually("the broker knows the topic", || {
+            wire::describe(cluster.node(*id).address(), "t").ok()?.pop()
+        });
+    }
+    cluster.node_mut(1).kill();
+    if are_stopped {
+        brokers.iter().for_each(|id| cluster.node_mut(*id).kill());
+    }
+    lose(&cluster, &older);
+    cluster.node_mut(1).start();
+    if are_stopped {
+        brokers.iter().for_each(|id| cluster.node_mut(*id).start());
+    }
+    for id in &brokers {
+        eventually("the broker says why it waits", || {
+            cluster.node(*id).log().contains("this node keeps its copy").then_some(())
+        });
+    }
+    assert!(cluster.node(1).log().contains("restore the metadata from that node"));
+
+    [1].iter().chain(&brokers).for_each(|id| cluster.node_mut(*id).kill());
+    let copies = [copy(&cluster, brokers[0], "of-a-broker")];
+    fs::remove_dir_all(cluster.node(1).data_dir()).expect("a disk");
+    for command in &commands("Most controllers are lost")[..2] {
+        run(&mut cluster, 1, command, &copies);
+    }
+    brokers.iter().for_each(|id| cluster.node_mut(*id).start());
+    cluster.wait_until_ready();
+    assert_eq!(read_all("t", &addresses), [(0, b"t".to_vec())]);
+}
+
+#[test]
+fn brokers_do_not_follow_a_controller_that_has_begun_an_empty_quorum() {
+    brokers_keep_their_copies(&Layout::dynamic(1, 3, 0), true, |cluster, _| {
+        cluster.node(1).replace_disk(&cluster.cluster_id, &["--standalone"]);
+    });
+}
+
+#[test]
+fn running_brokers_do_not_follow_a_static_voter_with_an_empty_disk() {
+    brokers_keep_their_copies(&Layout::split(1, 3), false, |cluster, _| {
+        cluster.node(1).replace_disk(&cluster.cluster_id, &[]);
+    });
+}
+
+#[test]
+fn brokers_do_not_follow_a_controller_on_an_older_copy_of_its_disk() {
+    brokers_keep_their_copies(&Layout::dynamic(1, 3, 0), true, |cluster, older| {
+        let log = cluster.node(1).data_dir().join(METADATA);
+        fs::remove_dir_all(&log).and_then(|()| fs::rename(older, log)).expect("our directories");
+    });
+}

@@ -102,11 +102,17 @@ impl QuorumActor {
                 return self.fatal(format!("a damaged file stays damaged: {}", explain(&error)));
             }
         }
-        match self.log.mend_recovery_point() {
-            Ok(false) => {}
-            Ok(true) => self.report_damage("recovery-point"),
-            Err(error) => {
-                return self.fatal(format!("a damaged file stays damaged: {}", explain(&error)));
+        for (file, mended) in [
+            ("recovery-point", self.log.mend_recovery_point()),
+            ("commit-point", self.log.mend_commit_point()),
+        ] {
+            match mended {
+                Ok(false) => {}
+                Ok(true) => self.report_damage(file),
+                Err(error) => {
+                    return self
+                        .fatal(format!("a damaged file stays damaged: {}", explain(&error)));
+                }
             }
         }
         let is_same = version == self.log.version() && !self.snapshot_in_progress;

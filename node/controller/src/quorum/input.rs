@@ -88,6 +88,11 @@ pub enum Input {
         by: std::time::Duration,
         answer: tokio::sync::oneshot::Sender<Option<Vec<NodeId>>>,
     },
+    /// Q15: the log of this leader lacks this node's commit point.
+    NotContinued {
+        by: NodeId,
+        point: raft::CommitPoint,
+    },
 }
 
 impl Handler<Input> for QuorumActor {
@@ -98,6 +103,13 @@ impl Handler<Input> for QuorumActor {
             Input::Peer { peer, link, is_proved, message } => {
                 self.received(peer, link, is_proved, message, context);
             }
+            // Q15: a broker does not obey a controller whose metadata it does not follow.
+            Input::RemoteRequest { link, id, .. } if self.missing_commit_point(link).is_some() => {
+                let response = metadata::Response::NotController { leader: None };
+                let reply = kraft_peer::Message::ControllerReply { id, response };
+                replies::respond(&self.links, link, reply);
+            }
+            Input::NotContinued { by, point } => self.on_not_continued(by, point),
             Input::RemoteRequest { link, id, request } => {
                 let id = self.replies.expect(Sender::Remote { link, id });
                 self.request(id, request, context);

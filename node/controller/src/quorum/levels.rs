@@ -3,6 +3,7 @@
 use actix::Context;
 use kraft_model::NodeId;
 use kraft_model::metadata::{Event, FormatLevel, Notice};
+use kraft_storage::explain;
 use tracing::info;
 
 use super::QuorumActor;
@@ -51,6 +52,9 @@ impl QuorumActor {
         }
         if let Err(reason) = self.listener.level(level) {
             return self.fatal(reason);
+        }
+        if let Err(error) = self.log.follow_level(level) {
+            return self.fatal(format!("the format level cannot be stored: {}", explain(&error)));
         }
         info!(%level, %newest, "format level of the cluster");
         self.level = Some(level);

@@ -17,6 +17,7 @@
 mod answer_links;
 mod balancer;
 mod clocks;
+mod continuity;
 mod controller_effects;
 mod damage;
 mod describe;
@@ -152,6 +153,7 @@ pub struct QuorumActor {
     received_on: Option<LinkId>,
     discovery: VoterDiscovery,
     changes: Changes,
+    continuity: continuity::Continuity,
     clocks: clocks::Clocks,
     files: damage::Files,
     /// The endpoints of this controller.
@@ -233,6 +235,7 @@ impl QuorumActor {
             received_on: None,
             discovery: VoterDiscovery::default(),
             changes: Changes::default(),
+            continuity: continuity::Continuity::default(),
             clocks: clocks::Clocks::new(parts.clock),
             files: damage::Files::new(properties, stored),
             endpoints,
@@ -359,6 +362,7 @@ impl Actor for QuorumActor {
         for voter in &self.config.voters.clone() {
             self.add_controller(voter.id, (voter.host.clone(), voter.port));
         }
+        self.warn_of_other_disk();
         self.connect_to_voters();
         self.run(Work::Quorum(raft::Event::Started, None), context);
         self.find_voters(context);

@@ -125,6 +125,13 @@ impl QuorumActor {
             // This node fetches them again over a new link.
             return self.links.reject(link, "it brings damaged records");
         }
+        // The machine answers a fetch of an earlier epoch without looking at the logs.
+        if matches!(message, Message::Fetch(_) | Message::FetchSnapshot(_))
+            && message.epoch() >= self.quorum.epoch()
+            && let Some(point) = self.missing_commit_point(link)
+        {
+            return self.refuse_to_overwrite(peer, link, point);
+        }
         match &message {
             Message::Vote(_)
             | Message::BeginQuorumEpoch(_)
@@ -196,6 +203,7 @@ impl QuorumActor {
     pub(super) fn link_down(&mut self, peer: NodeId, link: LinkId, context: &mut Context<Self>) {
         let was_proved = self.up.remove(&link).is_some_and(|up| up.is_proved);
         self.answer_links.link_down(peer, link);
+        self.continuity.link_down(link);
         if self.up.values().all(|up| up.peer != peer) {
             self.drop_fetch(peer, context);
             self.forget_peer(peer);

@@ -80,6 +80,7 @@ impl QuorumActor {
         self.replayed = end;
         self.replayed_epoch = Epoch(batch.last_epoch());
         self.unsnapshotted += batch.bytes.len() as u64;
+        self.advance_commit_point(batch);
         if changes_brokers {
             self.know_brokers();
         }

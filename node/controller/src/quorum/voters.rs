@@ -10,7 +10,7 @@ use kraft_model::{NodeId, ReplicaKey, metadata};
 use kraft_peer::{LinkId, Message};
 use kraft_storage::{VoterEndpoint, VoterNode};
 use tokio::sync::oneshot;
-use tracing::info;
+use tracing::{info, warn};
 
 use super::replies;
 use super::timers::TimerKey;
@@ -98,6 +98,7 @@ impl QuorumActor {
     pub(super) fn on_voters_changed(&mut self, context: &mut Context<Self>) {
         let ids: Vec<i32> = self.quorum.voters().iter().map(|voter| voter.id.0).collect();
         info!(voters = ?ids, at = ?self.quorum.voters_at().map(|at| at.0), "the voters have changed");
+        self.warn_of_other_disk();
         self.connect_to_voters();
         self.note_voters(context);
         // This includes removed voters: the record may be lost, and one of them may become the
@@ -113,6 +114,23 @@ impl QuorumActor {
             self.step_controller(metadata::Event::Appended { end }, context);
         }
         self.keep_endpoints_updated(context);
+    }
+
+    /// Q3: a controller is no voter if the voters have its id with another directory id. Nothing else would say why.
+    pub(super) fn warn_of_other_disk(&self) {
+        let listed = self.quorum.voters().iter().find(|voter| voter.id == self.me.id);
+        if let Some(listed) = listed
+            && self.config.roles.controller
+            && !self.quorum.is_voter()
+            && !self.config.auto_join
+        {
+            warn!(
+                among_voters = %listed.directory, in_file = %self.me.directory,
+                "this controller does not vote, because the voters have another directory.id for it than its \
+                 meta.properties. If its disk is new, replace the voter ('A controller's disk is dead' in \
+                 docs/recovery.md). Otherwise the file is damaged: correct the id"
+            );
+        }
     }
 
     /// Auto-join of KIP-853: makes an operator's two changes, until this node is a committed voter. If it is removed after

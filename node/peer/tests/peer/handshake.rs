@@ -134,6 +134,7 @@ fn hello() -> Hello {
         probe: false,
         ticket: 0,
         received: 0,
+        commit_point: None,
     }
 }
 

@@ -145,6 +145,15 @@ impl MetadataLog {
     ///
     /// I/O errors.
     pub fn mend_recovery_point(&mut self) -> Result<bool, crate::StorageError> {
-        self.recovery_point.mend(&self.log.dir())
+        self.recovery_point.mend()
+    }
+
+    /// The same for the commit point.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn mend_commit_point(&mut self) -> Result<bool, crate::StorageError> {
+        self.commit_point.mend()
     }
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_model::Offset;
 
+use super::offset_text::OffsetText;
 use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::fs;
@@ -24,8 +25,7 @@ pub(super) fn remembered_damage(
     let path = damage_path(dir);
     let mut former = recovery.damage.as_ref().map(|damage| damage.former_end);
     if let Some(bytes) = durable::read_if_there(&path).context("read", &path)? {
-        let text = String::from_utf8_lossy(&bytes);
-        let stored = text.trim().parse().map(Offset).map_err(|_| StorageError::Checkpoint {
+        let stored = OffsetText::read(&bytes).ok_or_else(|| StorageError::Checkpoint {
             path: path.clone(),
             reason: "it does not contain an offset".to_owned(),
         })?;
@@ -46,8 +46,8 @@ pub(super) fn remembered_damage(
 
 /// Records that the log is damaged, and has reached `end` before.
 pub(super) fn remember(dir: &Path, end: Offset) -> Result<(), StorageError> {
-    let path = damage_path(dir);
-    durable::replace_file(&path, format!("{end}\n").as_bytes()).context("write", &path)
+    let (path, text) = (damage_path(dir), OffsetText::for_log_in(dir).write(end));
+    durable::replace_file(&path, text.as_bytes()).context("write", &path)
 }
 
 fn set_aside(dir: &Path) -> Result<Vec<PathBuf>, StorageError> {

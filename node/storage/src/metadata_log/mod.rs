@@ -5,10 +5,13 @@
 //! recent records stay in memory, so that followers that keep up cause no reads.
 
 mod check;
+mod commit_point;
 mod damage;
 mod machine;
+mod offset_text;
 mod recovery_point;
 mod refetch;
+mod sector_file;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -16,6 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bytes::BytesMut;
+use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::SnapshotId;
 use kraft_model::{Offset, ReplicaKey};
 
@@ -31,9 +35,11 @@ use crate::voters::{VoterEndpoint, VoterHistory, VoterNode, VoterSet};
 use kraft_records::Records;
 
 pub use check::{LogVersion, MetadataCheck};
+use commit_point::CommitPointFile;
 pub use damage::ForgetDamage;
 pub(super) use damage::damage_path;
 use damage::remembered_damage;
+use offset_text::OffsetText;
 use recovery_point::RecoveryPoint;
 
 /// The directory's name in `metadata.log.dir`.
@@ -58,6 +64,8 @@ pub struct MetadataRecovery {
     pub damaged: Option<Offset>,
     /// Snapshots that are damaged.
     pub damaged_snapshots: Vec<PathBuf>,
+    /// The names of small files that were damaged. The log does without them.
+    pub damaged_files: Vec<&'static str>,
 }
 
 /// The log of the quorum machine.
@@ -65,6 +73,7 @@ pub struct MetadataRecovery {
 pub struct MetadataLog {
     log: SegmentedLog,
     recovery_point: RecoveryPoint,
+    commit_point: CommitPointFile,
     /// The latest appends in order and without a gap, up to the log's end.
     tail: VecDeque<Records>,
     tail_bytes: usize,
@@ -97,6 +106,10 @@ impl MetadataLog {
         snapshots.delete_parts()?;
         let (latest, damaged_snapshots) = snapshots.newest()?;
         let recovery_point = RecoveryPoint::open(dir)?;
+        let commit_point = CommitPointFile::open(dir)?;
+        let mut damaged_files = Vec::new();
+        damaged_files.extend(recovery_point.was_damaged.then_some(recovery_point::NAME));
+        damaged_files.extend(commit_point.was_damaged.then_some(commit_point::NAME));
         let state = OpenState {
             scan_all: true,
             recovery_point: recovery_point.offset(),
@@ -109,6 +122,7 @@ impl MetadataLog {
         let mut opened = MetadataLog {
             log,
             recovery_point,
+            commit_point,
             tail: VecDeque::new(),
             tail_bytes: 0,
             read_bytes: READ_BYTES,
@@ -122,8 +136,19 @@ impl MetadataLog {
         };
         opened.cut_log_to_latest_snapshot()?;
         opened.recover_voters()?;
-        let recovery = MetadataRecovery { log: recovery, damaged, damaged_snapshots };
+        let recovery =
+            MetadataRecovery { log: recovery, damaged, damaged_snapshots, damaged_files };
         Ok((opened, recovery))
+    }
+
+    /// The directory has this format level from now on.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn follow_level(&mut self, level: FormatLevel) -> Result<(), StorageError> {
+        let changed = self.recovery_point.change_form(OffsetText::at_level(level));
+        changed.context("write", &self.log.dir().join(recovery_point::NAME))
     }
 
     /// Lowers the size of a read. It still returns all batches of one append.

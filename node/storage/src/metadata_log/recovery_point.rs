@@ -8,47 +8,62 @@ use std::path::Path;
 
 use kraft_model::Offset;
 
-use crate::durable;
-use crate::error::{Context, StorageError};
-use crate::fs::{self, File, Mode};
+use super::offset_text::OffsetText;
+use super::sector_file::{self, SectorFile};
+use crate::error::StorageError;
 
 pub(super) const NAME: &str = "recovery-point";
 
 #[derive(Debug)]
 pub(super) struct RecoveryPoint {
-    file: File,
+    file: SectorFile,
+    form: OffsetText,
     stored: Offset,
+    /// Whether the file was damaged when it was opened.
+    pub was_damaged: bool,
 }
 
 impl RecoveryPoint {
     /// Without a valid file nothing is known to be flushed.
     pub(super) fn open(dir: &Path) -> Result<RecoveryPoint, StorageError> {
-        let path = dir.join(NAME);
-        let text = durable::read_if_there(&path).context("read", &path)?.unwrap_or_default();
-        let stored = String::from_utf8(text).ok().and_then(|text| text.trim().parse().ok());
-        let file = fs::open_with(Mode::Create, &path).context("open", &path)?;
-        Ok(RecoveryPoint { file, stored: Offset(stored.unwrap_or(0)) })
+        let content = SectorFile::read(&dir.join(NAME))?;
+        let stored = OffsetText::read(&content);
+        let mut point = RecoveryPoint {
+            file: SectorFile::open(dir.join(NAME))?,
+            form: OffsetText::for_log_in(dir),
+            stored: stored.unwrap_or(Offset::ZERO),
+            was_damaged: stored.is_none() && sector_file::is_written(&content),
+        };
+        // The file has another form if the process ended just after the level was raised.
+        if !content.is_empty() {
+            point.mend()?;
+        }
+        Ok(point)
     }
 
     pub(super) fn offset(&self) -> Offset {
         self.stored
     }
 
-    /// Writes the offset again if the file has another one, and returns whether it had.
-    pub(super) fn mend(&mut self, dir: &Path) -> Result<bool, StorageError> {
-        let found = RecoveryPoint::open(dir)?;
-        let is_wrong = found.stored != self.stored;
-        self.file = found.file;
-        if is_wrong {
-            let written = self.file.set_len(0).and_then(|()| self.write(self.stored));
-            written.context("write", &dir.join(NAME))?;
+    /// The file has this form from now on.
+    pub(super) fn change_form(&mut self, form: OffsetText) -> std::io::Result<()> {
+        if form == OffsetText::Checksummed && self.form != form {
+            self.file.write(&form.write(self.stored))?;
+            self.form = form;
         }
-        Ok(is_wrong)
+        Ok(())
+    }
+
+    /// Writes the offset again if the file has something else, and returns whether it had.
+    pub(super) fn mend(&mut self) -> Result<bool, StorageError> {
+        let was_wrong = self.file.mend(&self.form.write(self.stored))?;
+        // The file of an empty log is empty, too.
+        Ok(was_wrong && self.stored > Offset::ZERO)
     }
 
     /// The log is flushed up to `flushed`. If this cannot be stored, less is known, which is safe.
     pub(super) fn raise(&mut self, flushed: Offset) {
-        if flushed > self.stored && self.write(flushed).is_ok() {
+        if flushed > self.stored && self.file.write(&self.form.write(flushed)).is_ok() {
             self.stored = flushed;
         }
     }
@@ -57,15 +72,10 @@ impl RecoveryPoint {
     /// like lost records.
     pub(super) fn lower(&mut self, end: Offset) -> std::io::Result<()> {
         if end < self.stored {
-            self.write(end)?;
-            self.file.sync_data()?;
+            self.file.write(&self.form.write(end))?;
+            self.file.sync()?;
             self.stored = end;
         }
         Ok(())
-    }
-
-    /// The text always has the same length and lies in one sector, so it is never incomplete.
-    fn write(&self, offset: Offset) -> std::io::Result<()> {
-        self.file.write_all_at(format!("{:020}\n", offset.0).as_bytes(), 0)
     }
 }

@@ -373,6 +373,7 @@ fn messages() -> Vec<(String, Message)> {
         ),
         ("ping", Message::Ping),
         ("pong", Message::Pong),
+        ("not-continued", Message::NotContinued(super::requests::COMMIT_POINT)),
     ];
     let quorum = quorum_messages()
         .into_iter()

@@ -15,6 +15,7 @@ use kraft_model::metadata::{
     ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated, TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
+use kraft_model::raft::CommitPoint;
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, EpochEnd, ErrorCode, Incarnation, LeaderEpoch, NodeId,
     Offset, PartitionEpoch, Secret, TopicId, TopicPartition,
@@ -26,6 +27,8 @@ use super::file::golden;
 const ID: TopicPartition = TopicPartition { topic: TopicId(0xa1b2), partition: 3 };
 const BROKER: NodeId = NodeId(1001);
 const EPOCH: BrokerEpoch = BrokerEpoch(40);
+pub const COMMIT_POINT: CommitPoint =
+    CommitPoint { base: Offset(512), epoch: kraft_model::Epoch(3), checksum: 0xc0ff_ee00 };
 
 fn nodes(ids: &[i32]) -> Nodes {
     ids.iter().map(|&id| NodeId(id)).collect()
@@ -302,8 +305,13 @@ fn the_encoding_of_a_hello_has_not_changed() {
         probe: true,
         ticket: 7,
         received: 0,
+        commit_point: None,
     };
     let bytes = cbor::encode(&hello).expect("plain types");
     golden(FormatLevel::GROUPS, "handshake", "hello", &bytes);
+    assert_eq!(cbor::decode::<Hello>(&bytes).expect("what was written"), hello);
+    let hello = Hello { commit_point: Some(COMMIT_POINT), ..hello };
+    let bytes = cbor::encode(&hello).expect("plain types");
+    golden(FormatLevel::COMMIT_POINTS, "handshake", "hello", &bytes);
     assert_eq!(cbor::decode::<Hello>(&bytes).expect("what was written"), hello);
 }
