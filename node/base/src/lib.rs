@@ -21,6 +21,7 @@ pub mod quorum_view;
 pub mod rarely;
 pub mod registry;
 pub mod reload;
+pub mod schemas_topic;
 pub mod secure;
 pub mod shares;
 pub mod tap;

@@ -7,16 +7,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use kraft_base::controller_requests::create_topics;
+use kraft_base::limits::CLIENT_FRAME;
 use kraft_base::limits::budget::Budget;
-use kraft_base::limits::{CLIENT_FRAME, REGISTRY_BODY};
 use kraft_base::partitions::{ListOffset, PartitionView, Question};
 use kraft_base::registry::{Checked, Misfit, RegistryAnswer, RegistryQuestion};
+use kraft_base::schemas_topic::schemas_topic;
 use kraft_base::trace::{Origin, Recorder, TraceError};
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
-use kraft_model::metadata::{Image, NewTopic, Refusal};
-use kraft_model::schemas::{SCHEMAS_TOPIC, Standing};
+use kraft_model::metadata::{Image, Refusal};
+use kraft_model::schemas::Standing;
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kraft_peer::{TransactionAnswer, TransactionQuestion};
 use kraft_registry::{Broker, Router, Validator};
@@ -131,18 +132,7 @@ impl Broker for RegistryBroker {
     }
 
     async fn create_topic(&self, only_ask: bool) -> Result<(), Refusal> {
-        // A schema can grow when it is printed.
-        let configs = [
-            ("cleanup.policy", "compact".to_owned()),
-            ("max.message.bytes", (2 * REGISTRY_BODY).to_string()),
-        ];
-        let topic = NewTopic {
-            name: SCHEMAS_TOPIC.to_owned(),
-            partitions: Some(1),
-            replication_factor: Some(self.config.offsets_topic.replication_factor),
-            assignments: Vec::new(),
-            configs: configs.map(|(key, value)| (key.to_owned(), value)).into(),
-        };
+        let topic = schemas_topic(self.config.offsets_topic.replication_factor);
         let results =
             self.controller.call(create_topics(vec![topic], only_ask), QUESTION_TIME).await;
         results.ok().and_then(|mut it| it.pop()).ok_or(ErrorCode::RequestTimedOut)?.1.map(drop)

@@ -39,6 +39,7 @@ mod restarts;
 mod restore;
 mod run;
 mod schemas;
+mod schemas_topic;
 mod secrets;
 mod secure;
 mod seed_flow;

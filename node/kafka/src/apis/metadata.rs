@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kraft_base::limits::AUTO_CREATION_ENDS;
+use kraft_base::schemas_topic::schemas_topic;
 use kraft_model::metadata::{Broker, NewTopic, Partition, Topic};
+use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_model::{ErrorCode, TopicId};
 use proto_kafka::messages::metadata_request::MetadataRequestTopic;
 use proto_kafka::messages::metadata_response::{
@@ -173,6 +175,9 @@ async fn create_missing(
 
 /// As in Kafka, the broker's file comes before the controller's.
 fn new_topic(call: &Call, name: &str) -> NewTopic {
+    if name == SCHEMAS_TOPIC {
+        return schemas_topic(call.config().offsets_topic.replication_factor);
+    }
     NewTopic {
         name: name.to_owned(),
         partitions: call.config().given_number("num.partitions"),

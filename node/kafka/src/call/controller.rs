@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use kraft_base::controller_requests::{self as requests, ControllerRequest};
 use kraft_base::quorum_view::QuorumView;
+use kraft_base::schemas_topic;
 use kraft_model::access::{Acl, AclFilter};
 use kraft_model::metadata::{
     AlterUsers, ConfigChange, CreatePartitions, ElectLeaders, Feature, FeatureUpdate, Image,
@@ -112,8 +113,10 @@ impl Call {
         validate_only: bool,
         timeout: Duration,
     ) -> Results<(String, Result<TopicCreated, Refusal>)> {
-        let results =
-            self.controller(requests::create_topics(all(topics), validate_only), timeout).await?;
+        let replicas = self.config().offsets_topic.replication_factor;
+        let topics = all(topics).into_iter().map(|topic| schemas_topic::complete(topic, replicas));
+        let request = requests::create_topics(topics.collect(), validate_only);
+        let results = self.controller(request, timeout).await?;
         if !validate_only {
             self.wait_for_created(&results).await;
         }
