@@ -8,11 +8,13 @@ tests/pages.py calls this. A mark follows the block's language, where readers do
     ```text output           After a block with `exit`: its commands must print these lines. See `shape` for what may differ.
 """
 
+import os
 import re
 import shlex
-import subprocess
 import sys
 from pathlib import Path
+
+import shells
 
 MARKED = re.compile(r"```(\w+) (file|exit)=(\S+)")
 BLOCK = re.compile(r"^(```[^\n]*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -41,8 +43,7 @@ def shape(line: str) -> str:
 
 def check(commands: str, code: int, shown: str) -> None:
     print(commands, end="", flush=True)
-    shell = ["bash", "-euo", "pipefail", "-c", commands]
-    done = subprocess.run(shell, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    done = shells.run(os.environ.get(shells.VARIABLE, "bash"), commands, capture=True)
     print(done.stdout, end="", flush=True)
     if done.returncode != code:
         sys.exit(f"the exit code is {done.returncode}, and the page says {code}")

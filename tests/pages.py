@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Runs the commands of the pages, as their readers would type them: tests/pages.py [PAGE]...
 
-Each page has an empty directory, in which all its blocks that are marked as `sh` are one script. KRAFT is the program, by
-default that of the last debug build. The unit tests of the command line parse all other `kraft` commands of the pages.
+Each page has an empty directory, in which all its blocks that are marked as `sh` are one script. It runs in bash, and
+again as if it were pasted into zsh. KRAFT is the program, by default that of the last debug build. The unit tests of the
+command line parse all other `kraft` commands of the pages.
 page_blocks.py describes how a page shows files, failures and output."""
 
 import fnmatch
@@ -14,6 +15,7 @@ import sys
 import tempfile
 
 import page_blocks
+import shells
 from harness import enter_venv
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -109,28 +111,26 @@ def commands(page):
 def script(page, used):
     """The commands of the page that run here; `used` gets the reasons for the others."""
     for section, command in commands(page):
-        plain = re.split(r"\s+#", command)[0]
-        reasons = [it for it in NOT_RUN if it == section or fnmatch.fnmatchcase(plain, it)]
+        reasons = [it for it in NOT_RUN if it == section or fnmatch.fnmatchcase(command, it)]
         used.update(reasons)
         if reasons:
             continue
-        if any(fnmatch.fnmatchcase(plain, it) for it in ENDLESS):
-            command = f"timeout 3 {plain} || test $? = 124"
+        if any(fnmatch.fnmatchcase(command, it) for it in ENDLESS):
+            command = f"timeout 3 {command} || test $? = 124"
         yield command
 
 
-def run(page, lines):
+def run(page, lines, shell):
     with tempfile.TemporaryDirectory() as work:
         bin = pathlib.Path(work, ".local/bin")
         bin.mkdir(parents=True)
         (bin / "kraft").symlink_to(os.environ.get("KRAFT", ROOT / "target/debug/kraft"))
         pathlib.Path(work, "target").symlink_to(ROOT / "target")
         clean = {key: value for key, value in os.environ.items() if not key.startswith("KRAFT")}
-        environment = clean | {"HOME": work, "PATH": f"{bin}:{sys.prefix}/bin:{os.environ['PATH']}"}
+        environment = clean | {"HOME": work, shells.VARIABLE: shell, "PATH": f"{bin}:{sys.prefix}/bin:{os.environ['PATH']}"}
         whole = "\n".join([BEFORE.get(page, ""), *lines, AFTER.get(page, "")])
-        shell = ["bash", "-euvo", "pipefail", "-c", whole]
         try:
-            subprocess.run(shell, cwd=work, env=environment, stdin=subprocess.DEVNULL, check=True)
+            shells.run(shell, whole, cwd=work, env=environment).check_returncode()
         finally:
             subprocess.run([bin / "kraft", "down"], cwd=work, env=environment, capture_output=True)
 
@@ -143,8 +143,9 @@ def main():
         lines = list(script(page, used))
         count += len(lines)
         if lines and (page in sys.argv[1:] or not sys.argv[1:]):
-            print(f"\n== {page}", flush=True)
-            run(page, lines)
+            for shell in shells.SHELLS:
+                print(f"\n== {page} in {shell}", flush=True)
+                run(page, lines, shell)
     assert count > 40, f"the pages have only {count} commands"
     assert used == set(NOT_RUN), f"no page has {set(NOT_RUN) - used}"
     print("the commands of the pages work")

@@ -80,3 +80,20 @@ fn every_promise_of_the_threat_model_names_tests_that_exist() {
         assert!(exists, "there is no test '{name}'");
     }
 }
+
+/// At the prompt of zsh, the shell of macOS, `#` is an ordinary word. `tests/pages.py` pastes the blocks that it can run.
+#[test]
+fn no_command_in_the_documents_has_a_comment() {
+    let mut commented = Vec::new();
+    for (page, text) in files(".", &["md"]) {
+        let blocks = text.split("```").skip(1).step_by(2);
+        // A block with `file=` is a script, which nobody pastes.
+        let pasted = blocks.filter(|block| block.starts_with("sh\n") || block.starts_with("sh exit="));
+        for line in pasted.flat_map(str::lines) {
+            if line.split_whitespace().any(|word| word.starts_with('#')) {
+                commented.push(format!("{}: {line}", page.display()));
+            }
+        }
+    }
+    assert!(commented.is_empty(), "say this in the text beside the block: {commented:#?}");
+}
