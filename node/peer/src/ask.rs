@@ -36,6 +36,7 @@ pub(super) async fn ask(
     let stream = match dial::connect(host, *port).await {
         Ok(stream) => stream,
         Err(error) if dial::is_refusal(&error) => return Answer::Refused,
+        Err(error) if dial::is_reset(&error) => return Answer::Broken,
         Err(_) => return Answer::Unreachable,
     };
     let Ok(stream) = local.encrypt(stream, Some(peer)).await else { return Answer::Broken };

@@ -48,6 +48,13 @@ pub(super) fn is_refusal(error: &Error) -> bool {
     error.kind() == ErrorKind::ConnectionRefused
 }
 
+/// Whether the other side has reset a connection that its kernel had accepted, as it does when the listener's process
+/// dies. macOS reports that as an invalid argument when an option of the socket is set.
+pub(super) fn is_reset(error: &Error) -> bool {
+    use ErrorKind::{ConnectionAborted, ConnectionReset, InvalidInput};
+    matches!(error.kind(), ConnectionReset | ConnectionAborted | InvalidInput)
+}
+
 /// The pause between attempts. It doubles each time, and is shortened at random, so that the nodes
 /// of a cluster that start together do not dial at the same moments.
 #[derive(Debug)]

@@ -87,6 +87,7 @@ impl Evidence {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
     use kraft_model::DirectoryId;
 
     use super::*;
@@ -122,12 +123,8 @@ mod tests {
         assert_eq!(verdict([Refused, Broken, Refused]), None);
     }
 
-    #[tokio::test]
-    async fn there_is_a_pause_between_two_refusals() {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let port = listener.local_addr().expect("bound").port();
-        drop(listener);
-        let local = LocalPeer {
+    fn local() -> LocalPeer {
+        LocalPeer {
             cluster: kraft_model::ClusterId(1),
             node: NodeId(1),
             directory: kraft_model::DirectoryId(1),
@@ -135,7 +132,28 @@ mod tests {
             incarnation: Incarnation(9),
             endpoint: ("127.0.0.1".to_owned(), 1),
             credentials: None,
-        };
+        }
+    }
+
+    /// A killed process closes its links before its listener, so a fast probe still gets into the backlog.
+    #[tokio::test]
+    async fn a_connection_that_the_dying_listener_resets_does_not_end_the_probe() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let endpoint = ("127.0.0.1".to_owned(), listener.local_addr().expect("bound").port());
+        let local = local();
+        let probe = look(&local, NodeId(2), &endpoint, ASKED, 0, Duration::from_secs(9));
+        let mut probe = std::pin::pin!(probe);
+        assert_eq!(probe.as_mut().now_or_never(), None, "the connection has only begun");
+        drop(listener);
+        assert_eq!(probe.await, Verdict::Gone);
+    }
+
+    #[tokio::test]
+    async fn there_is_a_pause_between_two_refusals() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = listener.local_addr().expect("bound").port();
+        drop(listener);
+        let local = local();
         let started = std::time::Instant::now();
         let endpoint = ("127.0.0.1".to_owned(), port);
         let verdict = look(&local, NodeId(2), &endpoint, ASKED, 0, Duration::from_secs(9)).await;

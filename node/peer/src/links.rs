@@ -200,6 +200,11 @@ impl Links {
         }
     }
 
+    /// Ends the pause before the next attempt to dial `peer`, which grows while that node is down.
+    pub fn dial_now(&self, peer: NodeId) {
+        self.shared.table().dial_now(peer);
+    }
+
     /// Stops dialling `peer`, and closes the link that was dialled.
     pub fn forget(&self, peer: NodeId) {
         self.shared.table().forget(peer);

@@ -91,6 +91,12 @@ impl Table {
         Some(receiver)
     }
 
+    pub(crate) fn dial_now(&self, peer: NodeId) {
+        if let Some(wanted) = self.wanted.get(&peer) {
+            wanted.send_modify(|_| {});
+        }
+    }
+
     pub(crate) fn forget(&mut self, peer: NodeId) {
         self.wanted.remove(&peer);
         self.sent.remove(&peer);

@@ -166,7 +166,7 @@ fn main() {
     {
         let times: Vec<Duration> = (0..runs).map(|_| figure()).collect();
         let all: Vec<u128> = times.iter().map(Duration::as_millis).collect();
-        eprintln!("{name}: {all:?}");
+        eprintln!("{name}: {all:?}; the slowest took {}", all.iter().max().unwrap_or(&0));
         results.insert(name.to_owned(), (median(times).as_millis() as u64).into());
     }
     println!("{}", serde_json::Value::Object(results));

@@ -88,7 +88,8 @@ fn no_command_in_the_documents_has_a_comment() {
     for (page, text) in files(".", &["md"]) {
         let blocks = text.split("```").skip(1).step_by(2);
         // A block with `file=` is a script, which nobody pastes.
-        let pasted = blocks.filter(|block| block.starts_with("sh\n") || block.starts_with("sh exit="));
+        let pasted =
+            blocks.filter(|block| block.starts_with("sh\n") || block.starts_with("sh exit="));
         for line in pasted.flat_map(str::lines) {
             if line.split_whitespace().any(|word| word.starts_with('#')) {
                 commented.push(format!("{}: {line}", page.display()));

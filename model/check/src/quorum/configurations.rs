@@ -169,11 +169,12 @@ const OBSERVER_CRASHES: Bounds = Bounds {
 pub(super) const MISSED_VOTER: Bounds = Bounds {
     name: "quorum-missed-voter",
     epochs: 2,
+    records: 1,
     timeouts: 3,
     removes: 0,
     peers_gone: 1,
     prologue: &[Action::Timeout(0, ELECTION), Action::DeliverAll],
-    candidates: 0b110,
+    candidates: 0b100,
     checks_electability: true,
     ..RECONFIG
 };

@@ -236,6 +236,11 @@ impl QuorumActor {
         context: &mut Context<Self>,
     ) {
         warn!(%peer, %incarnation, "the process is dead: its port refuses connections");
+        if self.quorum.leader() == Some(peer) {
+            // The next leader may be a voter that has just restarted.
+            let others = self.quorum.voters().iter().filter(|voter| !self.is_up(voter.id));
+            others.for_each(|voter| self.links.dial_now(voter.id));
+        }
         if self.is_controller(peer) {
             self.run(Work::Quorum(Event::PeerGone(peer), None), context);
             // Only that process is dead. There may already be a link to the next one.
