@@ -106,7 +106,7 @@ impl Shape {
             slowness,
             has_busy_administrators: random.bool(),
             is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
-            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 5) as i16),
+            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 6) as i16),
             has_bad_disk: setup.seed.is_multiple_of(2),
             has_balancer: setup.seed % 5 == 2 && setup.has("balancer"),
             has_two_dirs: setup.seed.is_multiple_of(3),

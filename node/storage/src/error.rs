@@ -8,8 +8,6 @@ use kraft_model::{ClusterId, NodeId, Offset, TopicId};
 
 use kraft_records::BatchError;
 
-use crate::level::CHECKSUM_KEY;
-
 /// A failed storage operation.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
@@ -86,9 +84,9 @@ pub enum StorageError {
     MetaProperties { path: PathBuf, reason: String },
 
     #[error(
-        "{} is damaged: cluster.id, node.id and directory.id do not match the checksum {CHECKSUM_KEY}. Restore the file \
+        "{} is damaged: cluster.id, node.id and directory.id do not match the checksum kraft.crc32c. Restore the file \
          from a copy, or correct the id ('The metadata is damaged' in docs/recovery.md). If you have changed an id on \
-         purpose, delete the line with {CHECKSUM_KEY}",
+         purpose, delete the line with kraft.crc32c",
         path.display()
     )]
     ChangedIds { path: PathBuf },

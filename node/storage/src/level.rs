@@ -13,7 +13,7 @@ pub(super) const META_PROPERTIES: &str = "meta.properties";
 pub(super) const FORMAT_KEY: &str = "kraft.format";
 
 /// From format level 10 on, the file has the checksum of its ids.
-pub(super) const CHECKSUM_KEY: &str = "kraft.crc32c";
+const CHECKSUM_KEY: &str = "kraft.crc32c";
 
 /// A new directory may be for a cluster of any level, so every release must accept it.
 pub(super) const NEW_DIRECTORY: FormatLevel = FormatLevel::TOPICS;

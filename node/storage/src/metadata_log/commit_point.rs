@@ -41,7 +41,7 @@ impl CommitPointFile {
     fn store(&mut self, point: CommitPoint) -> Result<(), StorageError> {
         let file = match self.file.take() {
             Some(file) => file,
-            None => SectorFile::open(self.path.clone())?,
+            None => SectorFile::at(self.path.clone())?,
         };
         self.file.insert(file).write(&text(point)).context("write", &self.path)?;
         self.stored = Some(point);
@@ -51,7 +51,7 @@ impl CommitPointFile {
     /// Writes the point again if the file has something else, and returns whether it had.
     pub(super) fn mend(&mut self) -> Result<bool, StorageError> {
         let Some(point) = self.stored else { return Ok(false) };
-        self.file.insert(SectorFile::open(self.path.clone())?).mend(&text(point))
+        self.file.insert(SectorFile::at(self.path.clone())?).mend(&text(point))
     }
 }
 

@@ -29,7 +29,7 @@ impl RecoveryPoint {
         let content = SectorFile::read(&dir.join(NAME))?;
         let stored = OffsetText::read(&content);
         let mut point = RecoveryPoint {
-            file: SectorFile::open(dir.join(NAME))?,
+            file: SectorFile::at(dir.join(NAME))?,
             form: OffsetText::for_log_in(dir),
             stored: stored.unwrap_or(Offset::ZERO),
             was_damaged: stored.is_none() && sector_file::is_written(&content),

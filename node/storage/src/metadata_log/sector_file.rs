@@ -16,7 +16,7 @@ pub(super) struct SectorFile {
 
 impl SectorFile {
     /// Opens the file, or creates an empty one.
-    pub(super) fn open(path: PathBuf) -> Result<SectorFile, StorageError> {
+    pub(super) fn at(path: PathBuf) -> Result<SectorFile, StorageError> {
         let file = fs::open_with(Mode::Create, &path).context("open", &path)?;
         Ok(SectorFile { path, file })
     }
@@ -38,7 +38,7 @@ impl SectorFile {
     /// because it may have been removed or replaced.
     pub(super) fn mend(&mut self, text: &str) -> Result<bool, StorageError> {
         let is_wrong = SectorFile::read(&self.path)? != text.as_bytes();
-        *self = SectorFile::open(self.path.clone())?;
+        *self = SectorFile::at(self.path.clone())?;
         if is_wrong {
             let written = self.file.set_len(0).and_then(|()| self.write(text));
             written.context("write", &self.path)?;

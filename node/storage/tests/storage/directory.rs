@@ -2,7 +2,7 @@
 
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, NodeId};
-use kraft_storage::{LogDirectory, StorageError, format, raise_level, read_level};
+use kraft_storage::{LogDirectory, StorageError, format, raise_level, read_level, read_meta};
 
 use crate::support::directory;
 
@@ -37,7 +37,8 @@ fn a_level_is_stored_only_when_old_releases_must_refuse_the_directory() {
     raise_level(dir.path(), new).unwrap();
     raise_level(dir.path(), old).unwrap();
     let after = before.replace("kraft.format=1", &format!("kraft.format={new}"));
-    assert_eq!(std::fs::read_to_string(&path).unwrap(), after);
+    let raised = std::fs::read_to_string(&path).unwrap();
+    assert!(raised.starts_with(&format!("{after}kraft.crc32c=")), "{raised}");
     assert_eq!(read_level(dir.path(), new).unwrap(), new);
     assert!(matches!(read_level(dir.path(), old), Err(StorageError::FormatVersion { .. })));
 }
@@ -134,4 +135,19 @@ fn other_users_cannot_read_a_new_directory() {
     let dir = parent.path().join("data");
     format(&dir, CLUSTER, NodeId(1)).unwrap();
     assert_eq!(std::fs::metadata(dir).unwrap().permissions().mode() & 0o007, 0);
+}
+
+#[test]
+fn no_changed_bit_gives_a_directory_other_ids() {
+    let dir = directory();
+    let (path, ids) =
+        (dir.path().join("meta.properties"), format(dir.path(), CLUSTER, NodeId(1)).unwrap());
+    raise_level(dir.path(), FormatLevel::COMMIT_POINTS).unwrap();
+    let whole = std::fs::read(&path).unwrap();
+    for bit in 0..8 * whole.len() {
+        let mut changed = whole.clone();
+        changed[bit / 8] ^= 1 << (bit % 8);
+        std::fs::write(&path, changed).unwrap();
+        assert_eq!(read_meta(dir.path()).unwrap_or(ids), ids, "bit {bit}");
+    }
 }
