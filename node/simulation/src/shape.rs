@@ -41,6 +41,8 @@ pub(crate) struct Shape {
     pub brokers: RangeInclusive<u8>,
     /// Whether controllers can join the voters and leave them.
     pub is_dynamic: bool,
+    /// After the faults, a voter misses the addition of two others.
+    pub misses_voters: bool,
     /// Whether a record is on the disk before it is acknowledged. Only then all nodes may lose
     /// their power.
     pub flushes: bool,
@@ -99,6 +101,7 @@ impl Shape {
             controllers,
             brokers,
             is_dynamic,
+            misses_voters: is_dynamic && setup.seed % 3 == 2 && setup.has("voters"),
             flushes,
             fetch_timeout,
             longest_lag,

@@ -104,3 +104,14 @@ fn bugs_in_the_machines_are_found() {
         assert!(is_found, "{bug}");
     }
 }
+
+#[test]
+fn a_voter_that_has_missed_two_additions_makes_a_majority_with_them() {
+    // This seed has that story. Its other clients would only take time.
+    let without = "--without=groups,transactions,share group,generated requests,flood,schemas";
+    let story = ["--seed=8", "--faults=0", without];
+    let totals = text(&run(&story).stdout);
+    assert!(totals.contains(" 1 elections with missed voters"), "{totals}");
+    let failure = text(&run(&[&story[..], &["--bug=ignore-new-voters"]].concat()).stdout);
+    assert!(failure.contains("majority"), "{failure}");
+}

@@ -49,7 +49,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Returns whether exactly these controllers have become the voters. Some runs have no administrators for that.
+    /// Returns whether exactly these controllers have become the voters. An earlier fault can prevent that.
     fn change_voters_to(&mut self, ids: RangeInclusive<u8>) -> Result<bool, Failure> {
         let wanted: Vec<NodeId> = ids.map(|id| NodeId(id.into())).collect();
         self.workload.borrow_mut().wanted_voters = Some(wanted.clone());

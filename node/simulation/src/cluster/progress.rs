@@ -42,11 +42,13 @@ impl Cluster {
     /// Most runs try one promise of progress while the clients still write.
     pub(super) fn try_progress(&mut self) -> Result<(), Failure> {
         self.run_for(Duration::from_secs(2))?;
+        if self.shape.misses_voters {
+            return self.miss_new_voters();
+        }
         match self.random.u8(..8) {
             0 | 5 => self.stay_calm(),
             1 | 2 => self.silence_follower(),
             3 | 4 => self.keep_single_link(),
-            _ if self.shape.is_dynamic => self.miss_new_voters(),
             _ => Ok(()),
         }
     }
