@@ -332,6 +332,15 @@ fn the_only_controller_leads_although_its_small_files_name_later_offsets() {
 }
 
 #[test]
+fn the_only_controller_does_without_the_damaged_list_of_its_first_voters() {
+    let mut story = Story::begin(Layout::dynamic(1, 1, 0));
+    story.stop(1, false);
+    inflict(Bit, &find(story.node(1), SNAPSHOT).expect("the first voters"), &[]);
+    story.start(1);
+    assert_eq!(story.node(1).metric("kraft_metadata_damage_total"), Some(1));
+}
+
+#[test]
 fn a_controller_with_a_changed_directory_id_names_the_file() {
     let mut story = Story::begin(Layout::dynamic(1, 1, 0));
     story.stop(1, false);

@@ -104,7 +104,7 @@ impl MetadataLog {
         durable::create_dir_all(dir).context("create", dir)?;
         let snapshots = Snapshots::new(dir);
         snapshots.delete_parts()?;
-        let (latest, damaged_snapshots) = snapshots.newest()?;
+        let (latest, mut damaged_snapshots) = snapshots.newest()?;
         let recovery_point = RecoveryPoint::open(dir)?;
         let commit_point = CommitPointFile::open(dir)?;
         let mut damaged_files = Vec::new();
@@ -135,7 +135,7 @@ impl MetadataLog {
             noted: BTreeMap::new(),
         };
         opened.cut_log_to_latest_snapshot()?;
-        opened.recover_voters()?;
+        damaged_snapshots.extend(opened.recover_voters()?);
         let recovery =
             MetadataRecovery { log: recovery, damaged, damaged_snapshots, damaged_files };
         Ok((opened, recovery))
@@ -218,9 +218,24 @@ impl MetadataLog {
         })
     }
 
-    /// Finds the voters in the snapshot and the log.
-    fn recover_voters(&mut self) -> Result<(), StorageError> {
-        self.voters.begin(self.voters_before()?);
+    /// Finds the voters in the snapshot and the log. If the file with the first voters is damaged, but
+    /// the log has voters of its own, that file is set aside, and the result is its path.
+    fn recover_voters(&mut self) -> Result<Option<PathBuf>, StorageError> {
+        match self.voters_before() {
+            Err(StorageError::Snapshot { path, reason }) if self.latest.is_none() => {
+                self.read_voters(None)?;
+                if self.voters.last().is_none() {
+                    return Err(StorageError::Snapshot { path, reason });
+                }
+                refetch::set_snapshot_aside(&path)?;
+                Ok(Some(path))
+            }
+            before => self.read_voters(before?).map(|()| None),
+        }
+    }
+
+    fn read_voters(&mut self, before: Option<VoterSet>) -> Result<(), StorageError> {
+        self.voters.begin(before);
         // The snapshot already covers what the log still has below its end.
         let mut from = self.latest.map_or(self.log.start(), |snapshot| snapshot.end);
         while from < self.log.end() {

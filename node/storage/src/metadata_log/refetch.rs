@@ -35,10 +35,7 @@ impl MetadataLog {
             match MetadataLog::open(dir, config) {
                 Err(StorageError::NoSnapshot { .. }) => set_segments_aside(dir)?,
                 // That of the first voters. The leader's log has them, too.
-                Err(StorageError::Snapshot { path, .. }) => {
-                    let away = path.with_extension("checkpoint.damaged-snapshot");
-                    fs::rename(&path, away).context("rename", &path)?;
-                }
+                Err(StorageError::Snapshot { path, .. }) => set_snapshot_aside(&path)?,
                 // The record of earlier damage. Only the leader's end can replace it.
                 Err(StorageError::Checkpoint { .. }) => remember(dir, Offset(i64::MAX))?,
                 opened => return opened,
@@ -132,6 +129,10 @@ fn last_bytes(paths: &[PathBuf]) -> std::io::Result<Bytes> {
         room -= taken;
     }
     Ok(parts.concat().into())
+}
+
+pub(super) fn set_snapshot_aside(path: &Path) -> Result<(), StorageError> {
+    fs::rename(path, path.with_extension("checkpoint.damaged-snapshot")).context("rename", path)
 }
 
 /// The last one first, so that a kill leaves a log without a gap. The names tell the next start of the damage.
