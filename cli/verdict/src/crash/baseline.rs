@@ -138,8 +138,7 @@ impl Agreement {
     }
 
     pub(super) fn project<'a>(&self, record: &'a Record) -> Projection<'a> {
-        let fields = record.fields.iter().filter(|(name, _)| self.stable.contains(*name));
-        fields.map(|(name, value)| (name.as_str(), value.as_str())).collect()
+        record.fields.iter().filter(|(name, _)| self.stable.contains(*name)).collect()
     }
 }
 
@@ -152,8 +151,8 @@ fn last_of_each<'a>(run: &'a [Record], id: Option<&IdRule>) -> Vec<&'a Record> {
 
 fn values_by_field<'a>(run: &[&'a Record]) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     let mut values = BTreeMap::<_, BTreeSet<_>>::new();
-    for (name, value) in run.iter().flat_map(|it| &it.fields) {
-        values.entry(name.as_str()).or_default().insert(value.as_str());
+    for (name, value) in run.iter().flat_map(|record| record.fields.iter()) {
+        values.entry(name).or_default().insert(value);
     }
     values
 }
@@ -162,8 +161,7 @@ fn values_by_field<'a>(run: &[&'a Record]) -> BTreeMap<&'a str, BTreeSet<&'a str
 fn agree(runs: &[Vec<&Record>], names: &[&str]) -> bool {
     let names = BTreeSet::from_iter(names.iter().copied());
     let combinations = Vec::from_iter(runs.iter().map(|run| {
-        let fields =
-            run.iter().map(|it| it.fields.iter().filter(|(name, _)| names.contains(name.as_str())));
+        let fields = run.iter().map(|it| it.fields.iter().filter(|(name, _)| names.contains(name)));
         BTreeSet::from_iter(fields.map(Vec::from_iter))
     }));
     combinations.iter().all(|it| *it == combinations[0])

@@ -12,6 +12,7 @@ mod baseline;
 mod calm;
 mod comparison;
 mod diagnosis;
+mod fields;
 mod harm;
 mod judge;
 mod order;

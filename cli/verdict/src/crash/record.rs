@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use serde_json::Value;
 
+use super::fields::Fields;
+
 const KEY: &str = "key";
 const FIRST_COLUMN: &str = "column 1";
 /// The characters of a record that a finding shows.
@@ -21,7 +23,7 @@ pub struct Record {
     text: String,
     /// `topic`, `key` and `header NAME`. The parts of JSON have their pointers, those of other text are `column N`, and
     /// bytes are one `value`.
-    pub(super) fields: BTreeMap<String, String>,
+    pub(super) fields: Fields,
 }
 
 /// `--id`: what an input and its result have in common.
@@ -38,46 +40,20 @@ impl Record {
         value: Option<&[u8]>,
         headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
     ) -> Record {
-        let mut record = match value.map(str::from_utf8) {
-            Some(Ok(text)) => Record::of_line(text),
-            _ => {
-                let text = readable(value);
-                Record { place: None, fields: [("value".to_owned(), text.clone())].into(), text }
-            }
+        let (text, mut fields) = match value.map(str::from_utf8) {
+            Some(Ok(text)) => (text.to_owned(), fields_of(text)),
+            _ => (readable(value), [("value".to_owned(), readable(value))].into()),
         };
         let headers =
             headers.map(|(name, it)| (format!("header {}", readable(Some(name))), readable(it)));
-        record.fields.extend(headers);
-        record.fields.extend(key.map(|_| (KEY.to_owned(), readable(key))));
-        record.fields.insert("topic".to_owned(), place.0.0.clone());
-        Record { place: Some(place), ..record }
+        fields.extend(headers);
+        fields.extend(key.map(|_| (KEY.to_owned(), readable(key))));
+        fields.insert("topic".to_owned(), place.0.0.clone());
+        Record { place: Some(place), text, fields: Fields::of(&fields) }
     }
 
     pub fn of_line(text: &str) -> Record {
-        let mut fields = BTreeMap::new();
-        match serde_json::from_str(text) {
-            Ok(json @ (Value::Object(_) | Value::Array(_))) => {
-                flatten(String::new(), json, &mut fields)
-            }
-            _ => {
-                // The rows of databases have spaces in their times.
-                let is_table = text.contains(['|', '\t']);
-                let columns = text
-                    .split(|it: char| {
-                        if is_table {
-                            "|\t".contains(it)
-                        } else {
-                            it.is_whitespace() || ",;".contains(it)
-                        }
-                    })
-                    .map(str::trim);
-                let columns = columns.filter(|it| !it.is_empty()).zip(1..);
-                fields.extend(columns.map(|(it, number)| {
-                    (format!("column {number}"), it.trim_matches('"').to_owned())
-                }));
-            }
-        }
-        Record { place: None, text: text.to_owned(), fields }
+        Record { place: None, text: text.to_owned(), fields: Fields::of(&fields_of(text)) }
     }
 
     /// That of a line is its first column, or its field "key".
@@ -89,7 +65,7 @@ impl Record {
     }
 
     pub(super) fn field(&self, name: &str) -> Option<&str> {
-        self.fields.get(name).map(String::as_str)
+        self.fields.get(name)
     }
 }
 
@@ -111,6 +87,35 @@ fn readable(bytes: Option<&[u8]>) -> String {
             text
         })
     })
+}
+
+fn fields_of(text: &str) -> BTreeMap<String, String> {
+    let mut fields = BTreeMap::new();
+    match serde_json::from_str(text) {
+        Ok(json @ (Value::Object(_) | Value::Array(_))) => {
+            flatten(String::new(), json, &mut fields)
+        }
+        _ => {
+            // The rows of databases have spaces in their times.
+            let is_table = text.contains(['|', '\t']);
+            let columns = text
+                .split(|it: char| {
+                    if is_table {
+                        "|\t".contains(it)
+                    } else {
+                        it.is_whitespace() || ",;".contains(it)
+                    }
+                })
+                .map(str::trim);
+            let columns = columns.filter(|it| !it.is_empty()).zip(1..);
+            fields.extend(
+                columns.map(|(it, number)| {
+                    (format!("column {number}"), it.trim_matches('"').to_owned())
+                }),
+            );
+        }
+    }
+    fields
 }
 
 fn flatten(pointer: String, json: Value, fields: &mut BTreeMap<String, String>) {
