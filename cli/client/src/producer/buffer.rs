@@ -39,8 +39,10 @@ pub(super) struct State {
 pub(super) enum Appended {
     /// The batch can still grow.
     Growing,
-    /// The record began or filled a batch: the sender must look at it.
-    WakeSender,
+    /// The record began a batch: the sender must know when it is due.
+    Opened,
+    /// The record filled a batch, which can leave.
+    Filled,
     /// The record was not taken.
     BufferFull,
 }
@@ -58,6 +60,7 @@ impl Buffer {
     pub(super) fn append(
         &self,
         stamp: Option<Instant>,
+        partition: Option<i32>,
         record: &NewRecord<'_>,
     ) -> Result<Appended, ClientError> {
         let config = &self.config;
@@ -70,7 +73,8 @@ impl Buffer {
         if state.buffered > 0 && state.buffered + size > config.buffer_bytes {
             return Ok(Appended::BufferFull);
         }
-        let index = match (config.partition, record.key) {
+        let partition = partition.or(config.partition);
+        let index = match (partition, record.key) {
             (Some(partition), _) => partition as usize,
             (None, Some(key)) if !state.rotates => partition_of_key(key, state.queues.len()),
             (None, _) => state.sticky,
@@ -79,11 +83,14 @@ impl Buffer {
         let appended = queue.append(stamp, record, config.batch_bytes);
         state.buffered += appended.bytes;
         // Records without a key fill one batch after the other, not all of them a little.
-        if state.rotates || appended.filled && config.partition.is_none() && record.key.is_none() {
+        if state.rotates || appended.filled && partition.is_none() && record.key.is_none() {
             state.sticky = (index + 1) % state.queues.len();
         }
-        let wakes = appended.filled || appended.opened;
-        Ok(if wakes { Appended::WakeSender } else { Appended::Growing })
+        Ok(match (appended.filled, appended.opened) {
+            (true, _) => Appended::Filled,
+            (false, true) => Appended::Opened,
+            (false, false) => Appended::Growing,
+        })
     }
 
     /// Ends the producer: every later `send` and `flush` fails with this error.

@@ -27,6 +27,7 @@ use crate::routing::Client;
 /// A producer of one topic.
 #[derive(Debug)]
 pub struct Producer {
+    topic: String,
     buffer: Arc<Buffer>,
     sender: JoinHandle<()>,
 }
@@ -52,7 +53,7 @@ impl Producer {
         let queues = indexes.map(|index| PartitionQueue::new(index, id, in_flight)).collect();
         let buffer = Arc::new(Buffer::new(config, queues));
         let run = sender::run(Arc::clone(&buffer), client.clone(), topic.to_owned());
-        Ok(Producer { sender: tokio::spawn(run), buffer })
+        Ok(Producer { topic: topic.to_owned(), sender: tokio::spawn(run), buffer })
     }
 
     /// Sends each record to the next partition, whatever its key, as Kafka's `RoundRobinPartitioner` does.
@@ -76,7 +77,21 @@ impl Producer {
     /// As [`send`](Self::send), with headers.
     pub async fn send_record(&self, record: &NewRecord<'_>) -> Result<(), ClientError> {
         let stamp = self.buffer.config.reports.as_ref().map(|_| Instant::now());
-        self.send_stamped(stamp, record).await
+        self.send_stamped(stamp, None, record).await
+    }
+
+    /// As [`send_record`](Self::send_record), to this partition, whatever the key and the configuration say.
+    pub async fn send_record_to(
+        &self,
+        partition: i32,
+        record: &NewRecord<'_>,
+    ) -> Result<(), ClientError> {
+        let partitions = self.buffer.lock().queues.len();
+        if !usize::try_from(partition).is_ok_and(|index| index < partitions) {
+            return Err(ClientError::UnknownPartition { topic: self.topic.clone(), partition });
+        }
+        let stamp = self.buffer.config.reports.as_ref().map(|_| Instant::now());
+        self.send_stamped(stamp, Some(partition), record).await
     }
 
     /// Like [`send`](Self::send); the record's latency is reported from `due` on.
@@ -88,19 +103,25 @@ impl Producer {
         value: Option<&[u8]>,
     ) -> Result<(), ClientError> {
         let record = NewRecord { timestamp_ms, key, value, headers: &[] };
-        self.send_stamped(Some(due), &record).await
+        self.send_stamped(Some(due), None, &record).await
     }
 
     async fn send_stamped(
         &self,
         stamp: Option<Instant>,
+        partition: Option<i32>,
         record: &NewRecord<'_>,
     ) -> Result<(), ClientError> {
         loop {
             let progress = self.buffer.progress.notified();
-            match self.buffer.append(stamp, record)? {
+            match self.buffer.append(stamp, partition, record)? {
                 Appended::Growing => return Ok(()),
-                Appended::WakeSender => {
+                // Such a caller may open a batch with each record, and in each turn the sender looks at all partitions.
+                Appended::Opened if partition.is_some() => {
+                    self.buffer.work.notify_one();
+                    return Ok(());
+                }
+                Appended::Opened | Appended::Filled => {
                     self.buffer.work.notify_one();
                     // The sender shares this thread: let it dispatch what is full.
                     tokio::task::yield_now().await;
