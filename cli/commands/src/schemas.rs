@@ -7,10 +7,11 @@ use kraft_admin::output::{OutputArgs, list, or_dash, table};
 use kraft_admin::registry::{Entry, Registry, SchemaFile};
 use kraft_admin::report::Failure;
 use kraft_admin::visible::visible;
+use kraft_isolation::Schema;
 use kraft_local::cluster::{Cluster, REGISTRY_VARIABLES};
 use kraft_local::target::Target;
 use kraft_schemas::wire::SchemaId;
-use kraft_schemas::{Format, Level, Schema};
+use kraft_schemas::{Format, Level};
 use serde::Serialize;
 use serde_json::json;
 
@@ -162,7 +163,9 @@ pub fn run(args: &SchemasArgs) -> Result<(), Failure> {
                 if SchemaFile::is_named(name) =>
             {
                 let schema = SchemaFile::read(Path::new(name))?.schema;
-                let text = schema.printed();
+                let text = schema.printed().map_err(|why| {
+                    Failure::new(format!("cannot print the schema '{name}'")).because(why)
+                })?;
                 output.answer(&json!({"schema_type": schema.format(), "schema": text}), |_| {
                     text.clone()
                 })
@@ -240,8 +243,13 @@ impl CheckArgs {
                 ));
             }
         }
-        let problems =
-            Vec::from_iter(earlier.iter().flat_map(|(name, old)| level.problems(&new, old, name)));
+        let mut problems = Vec::new();
+        for (name, old) in &earlier {
+            problems.extend(new.problems(level, old, name).map_err(|why| {
+                Failure::new(format!("cannot compare '{}' with {name}", self.file.display()))
+                    .because(why)
+            })?);
+        }
         Ok(Checked {
             compatible: problems.is_empty(),
             level: level.name(),

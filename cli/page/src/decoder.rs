@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use kraft_admin::registry::{Decoded, Schemas, framed};
+use kraft_admin::registry::{Decoded, DecodedBatch, Schemas, framed};
 use kraft_client::Fetched;
 use kraft_records::{Record, RecordBatch};
 
@@ -50,7 +50,17 @@ impl<'a> Decoder<'a> {
         if !self.learn(fetched).await {
             self.renewal.get_or_insert(Instant::now() + ASKING_AGAIN);
         }
-        records(fetched, first, |batch, record| see(batch, record, self.decode(record)));
+        let mut scratch = Vec::new();
+        for batch in &fetched.batches {
+            let decode = |schemas: &Schemas| schemas.decode(batch, first..i64::MAX, u64::MAX);
+            let mut decoded = self.schemas.as_ref().map(decode).unwrap_or_default();
+            // The readable records of a damaged batch are shown.
+            let _ = batch.for_each_record(&mut scratch, |record| {
+                if record.offset.0 >= first {
+                    see(&batch.header, &record, self.parts(&mut decoded, &record));
+                }
+            });
+        }
     }
 
     /// Returns whether it has all schemas.
@@ -66,9 +76,9 @@ impl<'a> Decoder<'a> {
         self.failure.is_none() && schemas.ids().all(|(_, is_found)| is_found)
     }
 
-    fn decode(&self, record: &Record<'_>) -> Parts {
+    fn parts(&self, decoded: &mut DecodedBatch, record: &Record<'_>) -> Parts {
         let Some(schemas) = &self.schemas else { return Parts::default() };
-        let mut parts = schemas.decode(record);
+        let mut parts = decoded.take(record);
         for part in parts.iter_mut().flatten() {
             if let Some(why) = &self.failure
                 && schemas.ids().all(|(id, _)| id != part.id)

@@ -3,6 +3,7 @@
 
 use hyper::header::{HOST, HeaderMap, HeaderValue};
 use hyper::{Method, StatusCode};
+use kraft_base::http::host::HostName;
 use subtle::ConstantTimeEq;
 
 /// The page sends its token in this header, which other sites cannot do.
@@ -28,7 +29,7 @@ pub(crate) fn check(
     token: &str,
 ) -> Result<(), Refusal> {
     // DNS rebinding: the name of another site leads to this machine, and its scripts may read the answers.
-    if !headers.get(HOST).is_some_and(is_loopback) {
+    if !headers.get(HOST).is_some_and(|host| HostName::of(host).is_loopback()) {
         let why = "open the page at http://127.0.0.1 or http://localhost";
         return Err((StatusCode::MISDIRECTED_REQUEST, why));
     }
@@ -44,15 +45,6 @@ pub(crate) fn check(
         Method::POST => Err((StatusCode::FORBIDDEN, "the token is missing: load the page again")),
         _ => Err((StatusCode::METHOD_NOT_ALLOWED, "use GET or POST")),
     }
-}
-
-/// Any port: a person may forward one.
-fn is_loopback(host: &HeaderValue) -> bool {
-    let Ok(host) = host.to_str() else { return false };
-    let is_port = |port: &str| port.bytes().all(|digit| digit.is_ascii_digit());
-    let name =
-        host.rsplit_once(':').filter(|(_, port)| is_port(port)).map_or(host, |(name, _)| name);
-    ["127.0.0.1", "localhost", "[::1]"].iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 #[cfg(test)]

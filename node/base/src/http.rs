@@ -1,6 +1,7 @@
 //! The HTTP/1 server. A node's services, such as its metrics, are a [`Service`] with [`Routes`]. The live page and the
 //! stand-in for Docker use [`serve`].
 
+pub mod host;
 mod logins;
 pub mod percent;
 mod routes;

@@ -1,10 +1,13 @@
-//! Where a broker serves the schema registry, and how it is secured.
+//! Where a broker serves the schema registry, how it is secured, and what the work on a schema may cost.
+
+use std::time::Duration;
 
 use super::endpoint;
 use super::listeners::{EXPOSED, Listeners};
 use super::reader::Reader;
 
 const LISTENER: &str = "schema.registry.listener";
+const HOSTS: &str = "schema.registry.allowed.hosts";
 const SECURITY: &str = "schema.registry.security.listener.name";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -15,6 +18,20 @@ pub struct RegistryConfig {
     pub has_shared_socket: bool,
     /// The listener whose TLS and logins apply.
     pub secured_like: String,
+    /// `schema.registry.allowed.hosts`
+    pub allowed_hosts: Vec<String>,
+    /// `schema.worker.max.cpu.ms`
+    pub worker_time: Duration,
+    /// `schema.worker.max.memory.bytes`
+    pub worker_memory_bytes: u64,
+}
+
+impl RegistryConfig {
+    /// Whether its own listener is meant for this machine, or is that of a local cluster.
+    pub fn is_local(&self) -> bool {
+        self.has_shared_socket
+            || self.listener.as_ref().is_some_and(|(host, _)| endpoint::is_loopback(host))
+    }
 }
 
 pub(super) fn read(reader: &mut Reader, listeners: &Listeners) -> RegistryConfig {
@@ -43,5 +60,16 @@ pub(super) fn read(reader: &mut Reader, listeners: &Listeners) -> RegistryConfig
         Some((host.to_string(), port))
     });
     let secured_like = secured_like.cloned().unwrap_or_default();
-    RegistryConfig { listener, has_shared_socket: false, secured_like }
+    let is_name = |name: &str| !name.contains([':', '/']) && (name == "*" || !name.contains('*'));
+    let allowed_hosts = reader.parsed(HOSTS, "a host's name without a port, or *", |name| {
+        is_name(name).then(|| name.to_owned())
+    });
+    RegistryConfig {
+        listener,
+        has_shared_socket: false,
+        secured_like,
+        allowed_hosts,
+        worker_time: reader.millis("schema.worker.max.cpu.ms"),
+        worker_memory_bytes: reader.count("schema.worker.max.memory.bytes") as u64,
+    }
 }

@@ -1,11 +1,12 @@
-//! The registry's side of its HTTP service: the body, the permission, and the response's headers.
+//! The registry's side of its HTTP service: the body, the host's name, the permission, and the response's headers.
 
 use std::rc::Rc;
 
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::StatusCode;
 use hyper::body::Body;
-use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, ORIGIN};
+use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, HOST, ORIGIN};
+use kraft_base::http::host::HostName;
 use kraft_base::http::{Request, Response, Routes, response};
 use kraft_base::limits::{REGISTRY_BODIES, REGISTRY_BODY, REGISTRY_CONNECTIONS};
 use kraft_base::registry::{ApiRequest, ApiResponse};
@@ -29,17 +30,44 @@ pub trait Gate: 'static {
     async fn pass(&self, call: &Call, execute: impl Future<Output = ApiResponse>) -> ApiResponse;
 }
 
+/// The names under which a listener answers.
+pub enum Hosts {
+    Any,
+    /// Those that no site of the Internet can have, and these. `*` stands for all.
+    PrivateAnd(Vec<String>),
+}
+
+impl Hosts {
+    fn check(&self, name: &HostName) -> Result<(), Error> {
+        let is_it = |known: &String| known == "*" || known.eq_ignore_ascii_case(name.as_str());
+        match self {
+            Hosts::PrivateAnd(known) if !name.is_private() && !known.iter().any(is_it) => {
+                Err(Error::new(
+                    421,
+                    format!(
+                        "The registry does not answer under the name {:.255}, which a foreign web site may have: use its address, or add the name to schema.registry.allowed.hosts",
+                        name.as_str()
+                    ),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 struct Server<B, G> {
     router: Rc<Router<B>>,
     gate: G,
+    hosts: Hosts,
     bodies: Semaphore,
 }
 
 pub fn routes<B: Broker, G: Gate>(
     router: Rc<Router<B>>,
     gate: G,
+    hosts: Hosts,
 ) -> Routes<impl Sized + use<B, G>> {
-    let server = Server { router, gate, bodies: Semaphore::new(REGISTRY_BODIES) };
+    let server = Server { router, gate, hosts, bodies: Semaphore::new(REGISTRY_BODIES) };
     Routes::new(server).route("*", async |server, request| {
         let ApiResponse { status, body } =
             server.respond(request).await.unwrap_or_else(Error::into);
@@ -78,6 +106,10 @@ impl<B: Broker, G: Gate> Server<B, G> {
                 ),
                 false => Error::new(400, format!("The request's body cannot be read: {why}")),
             })?;
+        // Every browser sends this header. A health check with `nc` may not.
+        if let Some(host) = head.headers.get(HOST) {
+            self.hosts.check(&HostName::of(host))?;
+        }
         let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
         let request = ApiRequest { method: head.method.to_string(), target, body: body.to_bytes() };
         // A page of any site may send a form or plain text without asking.

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use kraft_base::limits::REGISTRY_JOBS;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
 use kraft_base::trace::Recorder;
+use kraft_isolation::Workers;
 use kraft_model::coordinator::Fold;
 use kraft_model::metadata::{Image, ResourceKind};
 use kraft_model::schemas::{
@@ -21,11 +21,12 @@ use kraft_model::shell::coordinator::Chunk;
 use kraft_model::trace::Track;
 use kraft_model::{Epoch, ErrorCode, LeaderEpoch, Offset, Shipped, TopicPartition};
 use kraft_records::{BatchBuilder, BatchIter, Codec, Identity, RecordError};
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 
-use crate::api::{self, Call, Error, Forms, Plan, Route};
+use crate::api::{self, Call, Error, Parser, Plan, Route};
 use crate::broker::Broker;
 use crate::codec;
+use crate::lanes::Lanes;
 
 /// The topic may be created again, and an unclean election may change its records.
 type Leadership = (TopicPartition, LeaderEpoch);
@@ -36,8 +37,8 @@ pub(crate) struct Leader<B> {
     shell: Mutex<Shell>,
     /// The machine's committed state, for reads that need not wait for a change.
     published: RefCell<(Option<Leadership>, Registry)>,
-    forms: Arc<Forms>,
-    jobs: Arc<Semaphore>,
+    pub parser: Parser,
+    pub lanes: Lanes,
 }
 
 #[derive(Default)]
@@ -77,18 +78,9 @@ fn storage_error(error: impl std::fmt::Display) -> ErrorCode {
 }
 
 impl<B: Broker> Leader<B> {
-    pub(crate) fn new(broker: B) -> Leader<B> {
-        let (shell, published, forms) = Default::default();
-        Leader { broker, shell, published, forms, jobs: Arc::new(Semaphore::new(REGISTRY_JOBS)) }
-    }
-
-    /// Runs work that takes long in the blocking pool. It keeps its place there if its request is dropped.
-    pub(crate) async fn in_pool<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, ErrorCode> {
-        let place = Arc::clone(&self.jobs).acquire_owned().await;
-        kraft_platform::spawn_blocking(move || (work(), place).0).await.map_err(storage_error)
+    pub(crate) fn new(broker: B, workers: Arc<Workers>) -> Leader<B> {
+        let (shell, published, lanes) = Default::default();
+        Leader { broker, shell, published, parser: Parser::new(workers), lanes }
     }
 
     pub(crate) async fn plan(
@@ -96,13 +88,20 @@ impl<B: Broker> Leader<B> {
         registry: Registry,
         request: &ApiRequest,
     ) -> Result<Plan, ErrorCode> {
-        // Deserializers ask for these, and nothing is parsed for them.
-        let is_quick = Call::of(request).is_ok_and(|it| {
-            matches!(it.route, Route::Schema(..)) && it.parameter("format").is_none()
-        });
-        let (request, forms) = (request.clone(), Arc::clone(&self.forms));
-        let plan = move || api::plan(&registry, &request, &forms);
-        if is_quick { Ok(plan()) } else { self.in_pool(plan).await }
+        let (call, request, alive) = (Call::of(request), request.clone(), Arc::new(()));
+        let parser = self.parser.while_alive(&alive);
+        let plan = move || api::plan(&registry, &request, &parser);
+        match call {
+            Ok(call) if call.parses() => self.lanes.schemas.run(plan).await,
+            // Deserializers ask for these, and each has one schema.
+            Ok(call)
+                if matches!(call.route, Route::Schema(..))
+                    && call.parameter("format").is_none() =>
+            {
+                Ok(plan())
+            }
+            _ => self.lanes.reads.run(plan).await,
+        }
     }
 
     pub(crate) async fn answer(

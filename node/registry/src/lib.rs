@@ -7,7 +7,8 @@
 //!                                      _schemas ◀── codec ◀── kraft_model::schemas decides
 //! ```
 //!
-//! All of it runs on one thread, except [`api`], which is pure and runs in the blocking pool. [`Broker`] is what it needs
+//! All of it runs on one thread, except [`api`] and the judging of batches, which run in the blocking pool (`lanes`).
+//! They parse no schema themselves, and wait for the workers of `kraft-isolation`. [`Broker`] is what the registry needs
 //! of the rest of the node.
 
 #![warn(unreachable_pub)]
@@ -17,11 +18,12 @@ mod broker;
 pub mod codec;
 mod http;
 mod identity;
+mod lanes;
 mod leader;
 mod router;
 mod validation;
 
 pub use broker::Broker;
-pub use http::{Gate, routes};
+pub use http::{Gate, Hosts, routes};
 pub use router::Router;
 pub use validation::Validator;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kraft_base::limits::REGISTRY_TIME;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
+use kraft_isolation::{Limits, Workers};
 use kraft_model::metadata::Image;
 use kraft_model::schemas::{Registry, SCHEMAS_TOPIC};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
@@ -27,8 +28,8 @@ fn place(image: &Image) -> Option<(TopicPartition, Option<NodeId>)> {
 }
 
 impl<B: Broker> Router<B> {
-    pub fn new(broker: B) -> Router<B> {
-        Router { leader: Leader::new(broker) }
+    pub fn new(broker: B, limits: Limits) -> Router<B> {
+        Router { leader: Leader::new(broker, Workers::new(limits)) }
     }
 
     pub fn broker(&self) -> &B {

@@ -16,11 +16,11 @@ pub type Replace<'a> = &'a dyn Fn(&[&str], Leaf<'_>) -> Option<String>;
 
 /// Without spaces, unless nothing was replaced.
 pub fn replace_leaves(text: &str, replace: Replace<'_>) -> Result<String, Problem> {
-    Ok(replaced(text, replace)?.unwrap_or_else(|| text.to_owned()))
+    Ok(replaced_leaves(text, replace)?.unwrap_or_else(|| text.to_owned()))
 }
 
 /// `None` if nothing was replaced.
-pub(crate) fn replaced(text: &str, replace: Replace<'_>) -> Result<Option<String>, Problem> {
+pub fn replaced_leaves(text: &str, replace: Replace<'_>) -> Result<Option<String>, Problem> {
     let json = Json::parse(text)?;
     let new = visit(&json, &mut Vec::new(), replace)?;
     // Of a name that comes twice the parser has dropped the first value, which the text must not keep.

@@ -7,6 +7,7 @@
 //! ```
 //!
 //! [`wire`] finds the schema's id in a record. Schemas and payloads are input: `limits` bounds the work for each.
+//! Nodes and commands do not rely on that, and call [`Schema`] only through `kraft-isolation`.
 
 #![warn(unreachable_pub)]
 
@@ -28,7 +29,7 @@ pub mod wire;
 
 pub use compatibility::Level;
 pub use import::Import;
-pub use leaves::{Leaf, Replace, replace_leaves};
+pub use leaves::{Leaf, Replace, replace_leaves, replaced_leaves};
 pub use limits::SCHEMA_BYTES;
 pub use problem::Problem;
 pub use schema::{Format, Schema};

@@ -6,10 +6,9 @@ use crate::avro::Avro;
 use crate::import::Import;
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
-use crate::leaves::{Replace, replaced};
 use crate::limits::SCHEMA_BYTES;
 use crate::problem::{Problem, wrong};
-use crate::protobuf::Protobuf;
+use crate::protobuf::{Age, Protobuf};
 use crate::wire::Framed;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
@@ -42,11 +41,20 @@ enum Parsed {
 impl Schema {
     /// Protobuf may also be a `FileDescriptorProto` in Base64. Nothing but `imports` is read.
     pub fn parse(format: Format, text: &str, imports: &[Import]) -> Result<Schema, Problem> {
+        Schema::of(format, text, imports, Age::New)
+    }
+
+    /// As [`parse`](Self::parse), without the rules that an earlier release did not have. Records of the schema exist.
+    pub fn parse_stored(format: Format, text: &str, imports: &[Import]) -> Result<Schema, Problem> {
+        Schema::of(format, text, imports, Age::Stored)
+    }
+
+    fn of(format: Format, text: &str, imports: &[Import], age: Age) -> Result<Schema, Problem> {
         check_size(text)?;
         imports.iter().try_for_each(|it| check_size(&it.text))?;
         Ok(Schema(match format {
             Format::Avro => Parsed::Avro(Avro::parse(text, imports)?),
-            Format::Protobuf => Parsed::Protobuf(Protobuf::parse(text, imports)?),
+            Format::Protobuf => Parsed::Protobuf(Protobuf::parse(text, imports, age)?),
             Format::Json => Parsed::Json(JsonSchema::parse(text, imports)?),
         }))
     }
@@ -148,30 +156,21 @@ impl Schema {
         }
     }
 
-    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
-    /// dropped, because `replace` cannot see them.
-    pub fn rewrite(
-        &self,
-        bytes: &[u8],
-        framed: &Framed<'_>,
-        replace: Replace<'_>,
-    ) -> Result<Vec<u8>, Problem> {
-        let text = match &self.0 {
-            Parsed::Json(_) => str::from_utf8(framed.payload).map_err(Problem::new)?.to_owned(),
-            Parsed::Avro(schema) => schema.decode(framed.payload, true)?.to_string(),
-            Parsed::Protobuf(schema) => schema.decode(framed)?,
-        };
-        let json = match replaced(&text, replace)? {
-            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
-            json => json.unwrap_or(text),
-        };
-        let payload = match &self.0 {
-            Parsed::Protobuf(schema) => schema.encode_like(&json, framed),
-            _ => self.encode(&json, None),
-        };
-        let payload = payload
-            .map_err(|why| Problem::new(format!("its schema refuses the new value: {why}")))?;
-        Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat())
+    /// The payload as JSON that loses nothing which the schema knows, such as the branches of Avro's unions.
+    pub fn editable(&self, framed: &Framed<'_>) -> Result<String, Problem> {
+        match &self.0 {
+            Parsed::Json(_) => Ok(str::from_utf8(framed.payload).map_err(Problem::new)?.to_owned()),
+            Parsed::Avro(schema) => Ok(schema.decode(framed.payload, true)?.to_string()),
+            Parsed::Protobuf(schema) => schema.decode(framed),
+        }
+    }
+
+    /// The inverse of [`editable`](Self::editable): a payload that takes the place of the one in `old`.
+    pub fn edited(&self, old: &Framed<'_>, json: &str) -> Result<Vec<u8>, Problem> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.encode_like(json, old),
+            _ => self.encode(json, None),
+        }
     }
 
     /// What follows the id in a record with this JSON. `message` chooses one of Protobuf's, by default the first.

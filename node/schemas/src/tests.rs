@@ -351,10 +351,9 @@ fn a_rewritten_payload_keeps_its_branches_and_loses_unknown_fields() {
         );
         let replace =
             |path: &[&str], _: crate::Leaf<'_>| (path == ["a"]).then(|| "\"y\"".to_owned());
-        schema
-            .rewrite(&bytes, &crate::wire::Framed::of(&bytes, None).expect("an id"), &replace)
-            .expect("it fits")[5..]
-            .to_vec()
+        let framed = Framed::of(&bytes, None).expect("an id");
+        let json = schema.editable(&framed).and_then(|json| crate::replace_leaves(&json, &replace));
+        json.and_then(|json| schema.edited(&framed, &json)).expect("it fits")
     };
     let avro = r#"{"type": "record", "name": "R", "fields": [{"name": "a", "type": ["null", "string"]}, {"name": "b", "type": ["int", "long"]}]}"#;
     assert_eq!(rewritten(Format::Avro, avro, b"\x02\x02x\x02\x0a"), b"\x02\x02y\x02\x0a");

@@ -5,7 +5,9 @@ use std::fmt;
 pub const KEY_HEADER: &[u8] = b"__key_schema_id";
 pub const VALUE_HEADER: &[u8] = b"__value_schema_id";
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize,
+)]
 pub enum SchemaId {
     Number(i32),
     Guid(u128),
@@ -16,8 +18,8 @@ pub enum SchemaId {
 pub struct Framed<'a> {
     pub id: SchemaId,
     /// What follows the id in the header. Without a header, the indexes of Protobuf's message begin the payload.
-    pub(crate) of_header: Option<&'a [u8]>,
-    pub(crate) payload: &'a [u8],
+    pub of_header: Option<&'a [u8]>,
+    pub payload: &'a [u8],
 }
 
 impl<'a> Framed<'a> {

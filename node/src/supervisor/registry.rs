@@ -20,7 +20,7 @@ use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_platform::Socket;
 use kraft_protocol::{Authorizer, Backend, Encryption, Resource};
 use kraft_registry::api::Call;
-use kraft_registry::{Gate, Router, routes};
+use kraft_registry::{Gate, Hosts, Router, routes};
 use tokio::sync::{mpsc, watch};
 
 use super::children::Children;
@@ -59,6 +59,17 @@ fn socket(config: &NodeConfig) -> Result<Option<Socket>, NodeError> {
     listener.map(|(host, port)| listeners::bind_http(NAME, host, *port)).transpose()
 }
 
+/// Other machines reach a registry through balancers and services whose names the node cannot know.
+fn hosts(config: &NodeConfig, is_local: bool) -> Hosts {
+    let allowed = &config.registry.allowed_hosts;
+    if !is_local && allowed.is_empty() {
+        return Hosts::Any;
+    }
+    let advertised = config.advertised_listeners.iter().map(|endpoint| &endpoint.host);
+    let own = config.registry.listener.iter().map(|(host, _)| host);
+    Hosts::PrivateAnd(allowed.iter().chain(advertised).chain(own).cloned().collect())
+}
+
 /// Also a broker without a listener may lead `_schemas`, or validate records.
 pub(super) fn start(
     parts: RegistryParts,
@@ -69,25 +80,32 @@ pub(super) fn start(
     let socket = socket(&backend.config)?;
     let ports = redpanda::bind(&backend)?;
     children.spawn_on("the schema registry", &worker.arbiter, move || async move {
-        let router = Rc::new(Router::new(RegistryBroker {
+        let config = &backend.config;
+        let broker = RegistryBroker {
             config: Arc::clone(&backend.config),
             origin,
             cluster_name: Arc::clone(&backend.cluster_name),
             images: backend.image.clone(),
             partitions: backend.partitions.clone(),
             controller: backend.controller.clone(),
-        }));
-        let routes = |has_acls| {
-            let local = LocalRegistry::of(&backend.partitions);
-            routes(Rc::clone(&router), Guard { backend: backend.clone(), local, has_acls })
         };
+        let (time, memory_bytes) =
+            (config.registry.worker_time, config.registry.worker_memory_bytes);
+        let limits = kraft_isolation::Limits::of_node(time, memory_bytes);
+        let router = Rc::new(Router::new(broker, limits));
+        let routes = |has_acls, is_local| {
+            let local = LocalRegistry::of(&backend.partitions);
+            let guard = Guard { backend: backend.clone(), local, has_acls };
+            routes(Rc::clone(&router), guard, hosts(config, is_local))
+        };
+        let own_routes = || routes(true, config.registry.is_local());
         let mut services =
-            vec![Responder::new(NAME, routes(true), LIMITS).take_over(handed).boxed_local()];
-        services
-            .extend(socket.map(|it| serve(|| routes(true), &backend, it, security).boxed_local()));
+            vec![Responder::new(NAME, routes(true, false), LIMITS).take_over(handed).boxed_local()];
+        services.extend(socket.map(|it| serve(own_routes, &backend, it, security).boxed_local()));
         if let Some(redpanda) = &backend.config.redpanda {
-            let serve =
-                |port: Port| port.serve(&backend, redpanda, routes(false), LIMITS).boxed_local();
+            let serve = |port: Port| {
+                port.serve(&backend, redpanda, routes(false, false), LIMITS).boxed_local()
+            };
             services.extend(ports.into_iter().map(serve));
         }
         let serves = async {

@@ -6,12 +6,12 @@ use kraft_base::registry::ApiRequest;
 use kraft_model::Shipped;
 use kraft_model::coordinator::Fold;
 use kraft_model::schemas::Registry;
-use kraft_registry::api::{Forms, Plan, plan};
+use kraft_registry::api::{Parser, Plan, plan};
 use kraft_registry::codec;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
-    let (mut registry, forms) = (Registry::default(), Forms::default());
+    let (mut registry, parser) = (Registry::default(), Parser::default());
     for line in String::from_utf8_lossy(bytes).lines() {
         if let Some((key, value)) = line.split_once('\t') {
             let value = Some(value.as_bytes()).filter(|it| !it.is_empty());
@@ -22,7 +22,7 @@ fuzz_target!(|bytes: &[u8]| {
         }
         let mut words = line.splitn(3, ' ');
         let [method, target, body] = [(); 3].map(|()| words.next().unwrap_or_default().to_owned());
-        match plan(&registry, &ApiRequest { method, target, body: body.into() }, &forms) {
+        match plan(&registry, &ApiRequest { method, target, body: body.into() }, &parser) {
             Plan::Lasting(response) | Plan::Current(response) => assert!(response.status < 500),
             Plan::Change(change, _) => {
                 for record in registry.decide(&change, Shipped).expect("it was tried").records {

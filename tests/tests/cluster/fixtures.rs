@@ -261,6 +261,33 @@ fn a_directory_of_lines_is_a_fixture() {
     assert!(local.failure(&load).1.contains("'a' exists, with records"));
 }
 
+/// A producer for each partition would need time and memory by the square of their number.
+#[test]
+fn the_lines_of_all_partitions_have_one_producer_and_keep_their_order() {
+    let (local, dir) = (Local::up(&["--combined", "1"]), tempfile::tempdir().expect("a directory"));
+    let line = |number: usize| {
+        // The key "k" belongs to one of these partitions, and so comes between its other lines.
+        let partition = (number % 21 < 20).then_some(number % 21);
+        format!("{}\n", json!({"key": "k", "value": number.to_string(), "partition": partition}))
+    };
+    fs::write(dir.path().join("a.jsonl"), String::from_iter((0..63).map(line)))
+        .expect("it is ours");
+    let next_id = || wire::producer_id(local.first_broker()).expect("the broker answers");
+    let before = next_id();
+    local.run(&["fixture", "load", dir.path().to_str().expect("a plain path")]);
+    assert_eq!(next_id(), before + 2);
+
+    let lines = local.run(&["consume", "a", "--from-beginning", "--exit-at-end", "-f", "%p %s\n"]);
+    let (mut last, lines) = ([None; 20], String::from_utf8_lossy(&lines));
+    for line in lines.lines() {
+        let (partition, number) = line.split_once(' ').expect("two numbers");
+        let [partition, number] = [partition, number].map(|text| text.parse().expect("a number"));
+        assert!([partition, 20_usize].contains(&(number % 21)), "{line}");
+        assert!(last[partition].replace(number) < Some(number), "{line}");
+    }
+    assert_eq!(lines.lines().count(), 63);
+}
+
 #[test]
 fn a_start_whose_fixture_fails_leaves_no_cluster_running_and_can_be_repeated() {
     let local = Local::empty();

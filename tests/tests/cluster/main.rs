@@ -38,6 +38,7 @@ mod report;
 mod restarts;
 mod restore;
 mod run;
+mod schema_workers;
 mod schemas;
 mod schemas_topic;
 mod secrets;

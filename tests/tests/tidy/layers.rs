@@ -9,6 +9,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-storage", "kraft-client"],
     &["kraft-base", "kraft-tests"],
     &["kraft-config", "kraft-schemas"],
+    &["kraft-isolation"],
     &["kraft-peer", "kraft-protocol", "kraft-registry"],
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],

@@ -16,7 +16,7 @@ use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 
 use crate::output::stdout_failed;
-use crate::registry::Schemas;
+use crate::registry::{Decoded, Schemas};
 use crate::report::Failure;
 use crate::signals::Signals;
 
@@ -32,8 +32,8 @@ pub struct Origin<'a> {
     pub topic: &'a str,
     pub partition: i32,
     pub batch: &'a BatchView,
-    /// They know the schemas of this batch.
-    pub schemas: Option<&'a Schemas>,
+    /// Its key and its value, if they name a schema and a registry is asked.
+    pub decoded: [Option<Decoded>; 2],
 }
 
 /// Appends the text of a record.
@@ -153,7 +153,9 @@ impl<'a> Printer<'a> {
         Range { start: from, end }: Range<i64>,
     ) -> Printed {
         let Printer { left, count, format, text, marks, scratch, schemas, .. } = self;
-        let origin = &Origin { topic, partition, batch, schemas: schemas.as_ref() };
+        let in_use = schemas.as_ref().filter(|schemas| schemas.ids().next().is_some());
+        let mut decoded =
+            in_use.map(|schemas| schemas.decode(batch, from..end, *left)).unwrap_or_default();
         let (mut next, mut rest, mut result) = (from.max(batch.header.base.0), None, Ok(()));
         let read = batch.for_each_record(scratch, |record| {
             let (offset, length) = (record.offset.0, text.len());
@@ -164,7 +166,8 @@ impl<'a> Printer<'a> {
                 return;
             }
             (*left, *count, next) = (*left - 1, *count + 1, offset + 1);
-            match format(text, origin, &record) {
+            let origin = Origin { topic, partition, batch, decoded: decoded.take(&record) };
+            match format(text, &origin, &record) {
                 Ok(()) => marks.push((text.len(), offset)),
                 // As for Kafka's tool, the next run begins behind it.
                 Err(failure) => {

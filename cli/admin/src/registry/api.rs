@@ -1,7 +1,8 @@
 //! The requests to a registry.
 
+use kraft_isolation::{Error, Schema, Source, Workers};
 use kraft_schemas::wire::SchemaId;
-use kraft_schemas::{Format, Import, Level, Schema};
+use kraft_schemas::{Format, Import, Level};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -200,19 +201,30 @@ impl Registry {
                 due.extend(references.into_iter().rev().map(|it| (it, None)));
             }
         }
-        Ok(Schema::parse(entry.schema_type, &entry.schema, &imports).map_err(|why| why.to_string()))
+        let (format, text) = (entry.schema_type, entry.schema.clone());
+        let source = Source { format, text, imports, is_stored: true };
+        match Workers::of_command().and_then(|workers| Schema::parse(&workers, source)) {
+            Err(error @ Error::Unavailable(_)) => {
+                Err(Failure::new("cannot parse a schema of the registry").because(error))
+            }
+            parsed => Ok(parsed.map_err(|why| why.to_string())),
+        }
     }
 
     /// Each import becomes a subject of its name, as with Confluent's serializers.
     pub async fn register(&self, subject: &str, file: &SchemaFile) -> Result<Entry, Failure> {
         let mut known = Vec::<Reference>::new();
-        let references = |text, known: &[Reference]| {
-            let needed = Schema::needs(file.schema.format(), text).unwrap_or_default();
-            Vec::from_iter(known.iter().filter(|it| needed.contains(&it.name)).cloned())
+        let references = |text, known: &[Reference]| -> Result<Vec<Reference>, Failure> {
+            let needed = Workers::of_command()
+                .and_then(|workers| workers.needs(file.schema.format(), text))
+                .map_err(|why| {
+                    Failure::new(format!("cannot register a schema for '{subject}'")).because(why)
+                })?;
+            Ok(known.iter().filter(|known| needed.contains(&known.name)).cloned().collect())
         };
         for Import { name, text } in &file.imports {
             let entry = self
-                .register_text(name, file.schema.format(), text, references(text, &known))
+                .register_text(name, file.schema.format(), text, references(text, &known)?)
                 .await?;
             known.push(Reference {
                 name: name.clone(),
@@ -224,7 +236,7 @@ impl Registry {
             subject,
             file.schema.format(),
             &file.text,
-            references(&file.text, &known),
+            references(&file.text, &known)?,
         )
         .await
     }

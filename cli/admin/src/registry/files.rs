@@ -3,7 +3,8 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use kraft_schemas::{Format, Import, SCHEMA_BYTES, Schema};
+use kraft_isolation::{Error, Schema, Source, Workers};
+use kraft_schemas::{Format, Import, SCHEMA_BYTES};
 
 use crate::input::{FileLimit, read_text};
 use crate::report::Failure;
@@ -21,6 +22,13 @@ fn wrong(path: &Path, why: impl Display) -> Failure {
     Failure::new(format!("cannot use the schema '{}'", path.display())).because(why)
 }
 
+fn unparsed(path: &Path, format: Format, error: &Error) -> Failure {
+    match error {
+        Error::Unavailable(_) => wrong(path, error),
+        _ => wrong(path, format!("as {}: {error}", format.name())),
+    }
+}
+
 impl SchemaFile {
     /// Whether a word that may be a subject is meant as a file.
     pub fn is_named(word: &str) -> bool {
@@ -32,8 +40,11 @@ impl SchemaFile {
         let text = read_text(path, LIMIT).map_err(|why| wrong(path, why))?;
         let (format, mut imports) = (format_of(path, &text), Vec::new());
         gather(format, (path, &text), &mut Vec::new(), &mut imports)?;
-        let schema = Schema::parse(format, &text, &imports)
-            .map_err(|why| wrong(path, format!("as {}: {why}", format.name())))?;
+        let source =
+            Source { format, text: text.clone(), imports: imports.clone(), is_stored: false };
+        let schema = Workers::of_command()
+            .and_then(|workers| Schema::parse(&workers, source))
+            .map_err(|error| unparsed(path, format, &error))?;
         Ok(SchemaFile { schema, text, imports })
     }
 }
@@ -62,9 +73,8 @@ fn gather(
     open: &mut Vec<String>,
     imports: &mut Vec<Import>,
 ) -> Result<(), Failure> {
-    for name in Schema::needs(format, text)
-        .map_err(|why| wrong(path, format!("as {}: {why}", format.name())))?
-    {
+    let needed = Workers::of_command().and_then(|workers| workers.needs(format, text));
+    for name in needed.map_err(|error| unparsed(path, format, &error))? {
         if imports.iter().any(|it| it.name == name) {
             continue;
         } else if open.contains(&name) || open.len() > DEPTH {

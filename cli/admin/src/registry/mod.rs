@@ -11,4 +11,4 @@ mod schemas;
 pub use api::{Entry, Reference};
 pub use files::SchemaFile;
 pub use http::Registry;
-pub use schemas::{Decoded, Schemas, framed};
+pub use schemas::{Decoded, DecodedBatch, Schemas, framed};

@@ -1,9 +1,10 @@
 //! The schemas of the records that a consumer has fetched.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
+use kraft_isolation::{Payloads, Schema};
 use kraft_records::{BatchView, Record};
-use kraft_schemas::Schema;
 use kraft_schemas::wire::{Framed, SchemaId};
 
 use super::http::Registry;
@@ -119,17 +120,63 @@ impl Schemas {
         }
     }
 
-    /// Its key and its value, after [`learn`](Self::learn).
-    pub fn decode(&self, record: &Record<'_>) -> [Option<Decoded>; 2] {
-        let has_id = |it: &Framed<'_>| {
-            self.known.get(&it.id).map_or(!self.is_unused, |it| !matches!(it, Known::NoId))
+    /// Decodes the first `most` records of a batch with these offsets, after [`learn`](Self::learn).
+    pub fn decode(&self, batch: &BatchView, offsets: Range<i64>, most: u64) -> DecodedBatch {
+        let has_id = |framed: &Framed<'_>| {
+            self.known
+                .get(&framed.id)
+                .map_or(!self.is_unused, |known| !matches!(known, Known::NoId))
         };
-        let decoded = |framed: Framed<'_>| {
-            let json = self
-                .schema(&framed)
-                .and_then(|it| it.decode(&framed).map_err(|why| why.to_string()));
-            Decoded { id: framed.id, json }
-        };
-        framed(record).map(|it| it.filter(has_id).map(decoded))
+        let (mut decoded, mut waiting) =
+            (DecodedBatch::default(), Payloads::<Place, String>::default());
+        let mut left = most;
+        // Whoever reads the records reports damage.
+        let _ = batch.for_each_record(&mut Vec::new(), |record| {
+            if !offsets.contains(&record.offset.0) || left == 0 {
+                return;
+            }
+            left -= 1;
+            for (part, framed) in framed(&record).into_iter().enumerate() {
+                let Some(framed) = framed.filter(has_id) else { continue };
+                let place = Place { offset: record.offset.0, part, id: framed.id };
+                match self.schema(&framed) {
+                    Ok(schema) => waiting.decode(place, schema, &framed),
+                    Err(why) => decoded.put(&place, Err(why)),
+                }
+            }
+            if waiting.is_full() {
+                decoded.fill(&mut waiting);
+            }
+        });
+        decoded.fill(&mut waiting);
+        decoded
+    }
+}
+
+/// The keys and values of a batch that name a schema, by the offsets of their records.
+#[derive(Default)]
+pub struct DecodedBatch(BTreeMap<i64, [Option<Decoded>; 2]>);
+
+struct Place {
+    offset: i64,
+    /// It is 0 for the key, and 1 for the value.
+    part: usize,
+    id: SchemaId,
+}
+
+impl DecodedBatch {
+    /// Takes out the key and the value of a record.
+    pub fn take(&mut self, record: &Record<'_>) -> [Option<Decoded>; 2] {
+        self.0.remove(&record.offset.0).unwrap_or_default()
+    }
+
+    fn put(&mut self, place: &Place, json: Result<String, String>) {
+        self.0.entry(place.offset).or_default()[place.part] = Some(Decoded { id: place.id, json });
+    }
+
+    fn fill(&mut self, waiting: &mut Payloads<Place, String>) {
+        for (place, json) in std::iter::from_fn(|| waiting.take()).flatten() {
+            self.put(&place, json.map_err(|why| why.to_string()));
+        }
     }
 }

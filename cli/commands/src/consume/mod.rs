@@ -113,9 +113,9 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     );
     let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
         has_printed.set(true);
-        let decoded = origin.schemas.map(|it| it.decode(record)).unwrap_or_default();
+        let decoded = &origin.decoded;
         for (part, Decoded { id, json }) in
-            ["key", "value"].iter().zip(&decoded).filter_map(|it| Some((it.0, it.1.as_ref()?)))
+            ["key", "value"].iter().zip(decoded).filter_map(|it| Some((it.0, it.1.as_ref()?)))
         {
             if let Err(why) = json
                 && line.output != Format::Json
@@ -129,7 +129,7 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
                 ));
             }
         }
-        write_line(out, &line, (origin.topic, origin.partition), record, &decoded)
+        write_line(out, &line, (origin.topic, origin.partition), record, decoded)
             .map_err(stdout_failed)
     };
     block_on(async {

@@ -1,15 +1,20 @@
 //! `--schema`: keys and values from plain JSON, or made up.
 
+use std::collections::VecDeque;
 use std::path::Path;
 
 use kraft_admin::registry::{Registry, SchemaFile};
 use kraft_admin::report::Failure;
+use kraft_isolation::{Error, Payloads, Schema};
 use kraft_local::target::Target;
+use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
-use kraft_schemas::{Format, Problem, Schema};
 
 use crate::records::FileRecord;
 use crate::schemas::{RegistryArgs, of_subject};
+
+/// So many random records are asked for at once.
+const GENERATED: usize = 256;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SchemaArgs {
@@ -41,10 +46,28 @@ struct Part {
     message: Option<String>,
 }
 
+impl Part {
+    fn misfit(&self, line: usize, why: impl std::fmt::Display) -> String {
+        format!("the {} in line {line} does not fit its schema: {why}", self.name)
+    }
+
+    /// The JSON of a key or a value, and the same as a string: one has lost its quotes in a record of JSON or CSV.
+    fn spellings(&self, line: usize, bytes: &[u8]) -> Result<[String; 2], String> {
+        if bytes.first() == Some(&0) {
+            let why = "it is encoded already, as in a dump; leave out the option for its schema";
+            return Err(self.misfit(line, why));
+        }
+        let text = str::from_utf8(bytes).map_err(|_| self.misfit(line, "it is not JSON"))?;
+        Ok([text.to_owned(), serde_json::json!(text).to_string()])
+    }
+}
+
 pub(crate) struct Encoder {
     /// Of the key and of the value.
     parts: [Option<Part>; 2],
     random: fastrand::Rng,
+    /// The next keys and values of `--generate`, in their order.
+    generated: VecDeque<Result<Vec<u8>, Error>>,
 }
 
 impl SchemaArgs {
@@ -66,6 +89,7 @@ impl SchemaArgs {
         Ok(Encoder {
             parts,
             random: self.seed.map_or_else(fastrand::Rng::new, fastrand::Rng::with_seed),
+            generated: VecDeque::new(),
         })
     }
 }
@@ -110,48 +134,83 @@ impl Encoder {
             *part =
                 Some(Part { name, id: id.unwrap_or_default(), schema: file.schema, message: None });
         }
-        Ok(Encoder { parts, random: fastrand::Rng::new() })
+        Ok(Encoder { parts, random: fastrand::Rng::new(), generated: VecDeque::new() })
     }
 
     pub(super) fn has_schema_of_values(&self) -> bool {
         self.parts[1].is_some()
     }
 
-    /// Null stays null. The error names the line and the field.
-    pub(crate) fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
-        for (part, bytes) in self.parts.iter().zip([&mut record.key, &mut record.value]) {
-            let (Some(Part { name, id, schema, message }), Some(bytes)) = (part, bytes) else {
-                continue;
-            };
-            let wrong = |why: String| {
-                format!("the {name} in line {} does not fit its schema: {why}", record.line)
-            };
-            if bytes.first() == Some(&0) {
-                return Err(wrong(
-                    "it is encoded already, as in a dump; leave out the option for its schema"
-                        .to_owned(),
-                ));
-            }
-            let text = str::from_utf8(bytes).map_err(|_| wrong("it is not JSON".to_owned()))?;
-            // A string has lost its quotes in a record of JSON or CSV.
-            let as_string = |why: Problem| {
-                schema
-                    .encode(&serde_json::json!(text).to_string(), message.as_deref())
-                    .map_err(|_| wrong(why.to_string()))
-            };
-            *bytes = framed(*id, &schema.encode(text, message.as_deref()).or_else(as_string)?);
-        }
-        Ok(())
+    pub(super) fn has_schemas(&self) -> bool {
+        self.parts.iter().any(Option::is_some)
     }
 
-    pub(super) fn generate(&mut self, line: usize) -> Result<FileRecord, String> {
-        let mut made = |Part { name, id, schema, message }: &Part| {
-            schema
-                .generate(&mut self.random, message.as_deref())
-                .map(|it| framed(*id, &it))
-                .map_err(|why| format!("cannot make a {name}: {why}"))
-        };
-        let [key, value] = self.parts.each_ref().map(|it| it.as_ref().map(&mut made).transpose());
-        Ok(FileRecord { line, key: key?, value: value?, ..FileRecord::default() })
+    /// Null stays null. The error names the line and the field.
+    pub(crate) fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
+        self.encode_each(std::slice::from_mut(record)).map_err(|(_, why)| why)
     }
+
+    /// After an error only the records before the bad one are left.
+    pub(super) fn encode_all(&self, records: &mut Vec<FileRecord>) -> Result<(), String> {
+        self.encode_each(records).map_err(|(index, why)| {
+            records.truncate(index);
+            why
+        })
+    }
+
+    /// The error has the index of the first bad record.
+    fn encode_each(&self, records: &mut [FileRecord]) -> Result<(), (usize, String)> {
+        let mut waiting = Payloads::default();
+        let queued = records.iter_mut().enumerate().try_for_each(|(index, record)| {
+            let line = record.line;
+            for (part, bytes) in self.parts.iter().zip([&mut record.key, &mut record.value]) {
+                let (Some(part), Some(bytes)) = (part, bytes) else { continue };
+                let spellings = part.spellings(line, bytes).map_err(|why| (index, why))?;
+                let place = Place { index, line, part, bytes };
+                waiting.encode(place, &part.schema, spellings, part.message.clone());
+            }
+            Ok(())
+        });
+        for (place, encoded) in std::iter::from_fn(|| waiting.take()).flatten() {
+            let Place { index, line, part, bytes } = place;
+            let encoded = encoded.map_err(|error| match error {
+                Error::Invalid(why) => (index, part.misfit(line, why)),
+                _ => {
+                    (index, format!("the {} in line {line} cannot be encoded: {error}", part.name))
+                }
+            })?;
+            *bytes = framed(part.id, &encoded);
+        }
+        queued
+    }
+
+    /// Makes the record of a line, of which `last_line` is the last.
+    pub(super) fn generate(&mut self, line: usize, last_line: usize) -> Result<FileRecord, String> {
+        let mut record = FileRecord { line, ..FileRecord::default() };
+        let parts = self.parts.iter().zip([&mut record.key, &mut record.value]);
+        let parts = parts.filter_map(|(part, bytes)| Some((part.as_ref()?, bytes)));
+        for (done, (part, bytes)) in parts.enumerate() {
+            let failed = |why: Error| format!("cannot make a {}: {why}", part.name);
+            if self.generated.is_empty() {
+                let lines = (line..=last_line).take(GENERATED);
+                let wanted = lines.flat_map(|_| self.parts.iter().flatten()).skip(done);
+                let wanted =
+                    Vec::from_iter(wanted.map(|part| (&part.schema, part.message.as_deref())));
+                self.generated =
+                    Schema::generate(&wanted, &mut self.random).map_err(failed)?.into();
+            }
+            let payload = self.generated.pop_front().expect("a worker makes at least one");
+            *bytes = Some(framed(part.id, &payload.map_err(failed)?));
+        }
+        Ok(record)
+    }
+}
+
+/// A key or a value that waits for its encoding.
+struct Place<'a> {
+    /// That of its record.
+    index: usize,
+    line: usize,
+    part: &'a Part,
+    bytes: &'a mut Vec<u8>,
 }

@@ -1,5 +1,6 @@
 //! `kraft produce`: lines, JSON or CSV as records.
 
+mod encoded;
 pub(crate) mod encoding;
 mod writer;
 
@@ -16,6 +17,7 @@ use kraft_client::{Acks, Producer, ProducerConfig};
 use kraft_local::target::Target;
 use kraft_records::Codec;
 
+pub(crate) use self::encoded::EncodedReader;
 use self::encoding::SchemaArgs;
 pub(crate) use self::writer::Writer;
 use crate::records::{LineForm, Purpose, RecordReader, Syntax};
@@ -125,7 +127,7 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
         (args.target.client()?, || format!("cannot produce to '{}'", args.topic));
     let file = args.file.as_deref().filter(|it| it.as_os_str() != "-");
     let open = || RecordReader::open(file, args.syntax(), Purpose::Produce, failed());
-    let mut reader = args.schemas.generate.is_none().then(open).transpose()?;
+    let reader = args.schemas.generate.is_none().then(open).transpose()?;
     block_on(async {
         let delivery_timeout = client.options().total_timeout;
         let config = ProducerConfig { delivery_timeout, ..args.options.config() };
@@ -134,27 +136,21 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
         let (mut writer, mut signals) =
             (Writer::new(&client, &args.topic, failed()), Signals::catch()?);
         let sending = async {
-            for number in 0..args.schemas.generate.unwrap_or(0) {
+            let count = args.schemas.generate.unwrap_or(0);
+            for line in 1..=count {
                 let record = encoder
-                    .generate(number + 1)
+                    .generate(line, count)
                     .map_err(|why| Failure::new(failed()).because(why))?;
                 writer.write(&producer, &record).await?;
             }
-            while let Some(reader) = &mut reader
-                && let Some(mut record) = reader.next().await?
-            {
-                let is_blank = !args.json
-                    && !args.csv
-                    && record.key.is_none()
-                    && record.value.as_ref().is_some_and(|it| it.trim_ascii().is_empty());
-                if !(is_blank && encoder.has_schema_of_values()) {
-                    encoder.encode(&mut record).map_err(|why| {
-                        Failure::new(failed())
-                            .because(why)
-                            .next("all records before it are written")
-                    })?;
-                    writer.write(&producer, &record).await?;
-                }
+            let Some(reader) = reader else { return Ok(()) };
+            let misfit = |why: String| {
+                Failure::new(failed()).because(why).next("all records before it are written")
+            };
+            let mut reader = EncodedReader::new(reader, &encoder, &misfit);
+            reader.skips_blank_lines = !args.json && !args.csv;
+            while let Some(record) = reader.next().await? {
+                writer.write(&producer, &record).await?;
             }
             Ok(())
         };

@@ -19,6 +19,8 @@ pub(crate) struct Writer<'a> {
     rules: Option<Rules>,
     /// It has reported the failure of the producer.
     pub has_failed: bool,
+    /// A record that names a partition goes there.
+    pub keeps_partitions: bool,
 }
 
 /// What a topic demands of each record.
@@ -83,7 +85,7 @@ impl Rules {
 
 impl<'a> Writer<'a> {
     pub(crate) fn new(client: &'a Client, topic: &'a str, failed: String) -> Writer<'a> {
-        Writer { client, topic, failed, rules: None, has_failed: false }
+        Writer { client, topic, failed, rules: None, has_failed: false, keeps_partitions: false }
     }
 
     /// A record that may be refused goes alone. So all before it are written, and none behind it.
@@ -102,7 +104,12 @@ impl<'a> Writer<'a> {
         if doubt.is_some() {
             producer.flush().await.doing(failed)?;
         }
-        record.send(now_ms, async |it| producer.send_record(it).await).await.doing(failed)?;
+        let partition = record.partition.filter(|_| self.keeps_partitions);
+        let sending = record.send(now_ms, async |new| match partition {
+            Some(partition) => producer.send_record_to(partition, new).await,
+            None => producer.send_record(new).await,
+        });
+        sending.await.doing(failed)?;
         let Some((fault, cure)) = doubt else { return Ok(()) };
         let flushed = producer.flush().await;
         self.has_failed = flushed.is_err();

@@ -80,7 +80,7 @@ impl Call {
         // Producers repeat their batch after this error.
         let unavailable = |why| {
             let message = format!(
-                "the topic validates schemas, and the schema registry does not answer: {why}"
+                "the topic validates schemas, and the schema registry has no verdict: {why}; see the broker's log"
             );
             Refusal::new(ErrorCode::RequestTimedOut, message)
         };

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use kraft_base::registry::{ApiResponse, REGISTRY_ERRORS};
+use kraft_isolation::Error as WorkError;
 use kraft_model::ErrorCode;
 use kraft_model::schemas::{Change, Mode, Refusal, SCHEMAS_TOPIC};
 use serde_json::json;
@@ -27,9 +28,31 @@ impl From<Error> for ApiResponse {
     }
 }
 
+/// Each is a response, so no broker repeats the request at another leader.
+impl From<WorkError> for Error {
+    fn from(error: WorkError) -> Error {
+        match error {
+            WorkError::Invalid(why) => Error::invalid(why),
+            WorkError::Aborted(why) => {
+                tracing::warn!("the schema registry refuses a schema: {why}");
+                Error::invalid(why)
+            }
+            WorkError::Unavailable(_) => {
+                tracing::warn!("the schema registry cannot answer: {error}");
+                Error::new(500, format!("The schema is not at fault, so try again: {error}"))
+            }
+        }
+    }
+}
+
 impl Error {
     pub fn new(code: u32, message: impl Into<String>) -> Error {
         Error { code, message: message.into() }
+    }
+
+    /// Whether its status is 500 or above.
+    pub(super) fn is_of_server(&self) -> bool {
+        matches!(self.code, 500..600 | 50_000..)
     }
 
     pub(super) fn no_route() -> Error {

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Registry, Schema};
-use kraft_schemas::Schema as Parsed;
 use serde_json::Value as Json;
 
+use super::Answer;
 use crate::codec::canonical;
 use crate::identity::with_guid;
 
@@ -60,9 +61,9 @@ pub(super) fn reserved_problems(
     subject: &str,
     new: &Schema,
     parsed: &Parsed,
-) -> Vec<String> {
+) -> Answer<Vec<String>> {
     if registry.settings(subject).get("validateFields").is_none_or(|it| it != "true") {
-        return Vec::new();
+        return Ok(Vec::new());
     }
     let reserved = |schema: &Schema| {
         let metadata: Json = schema
@@ -78,14 +79,14 @@ pub(super) fn reserved_problems(
         reserved(new),
         registry.live_versions(subject).last().map(|it| reserved(&it.1.schema)).unwrap_or_default(),
     );
-    let used = now
-        .iter()
-        .filter(|it| parsed.has_field(it))
-        .map(|it| format!("a field conflicts with the reserved field {it}"));
-    used.chain(
-        before
-            .difference(&now)
-            .map(|it| format!("the metadata has the reserved field {it} removed")),
-    )
-    .collect()
+    let mut problems = Vec::new();
+    for name in &now {
+        if parsed.has_field(name)? {
+            problems.push(format!("a field conflicts with the reserved field {name}"));
+        }
+    }
+    for name in before.difference(&now) {
+        problems.push(format!("the metadata has the reserved field {name} removed"));
+    }
+    Ok(problems)
 }

@@ -1,8 +1,9 @@
-//! The REST API as a pure function of the registry's state. docs/schemas.md lists the routes.
+//! The REST API as a function of the registry's state. docs/schemas.md lists the routes.
 
 mod error;
 mod imports;
 mod metadata;
+mod parser;
 mod proposal;
 mod reads;
 mod registration;
@@ -17,7 +18,7 @@ use kraft_model::schemas::{Change, Outcome, Registry};
 use serde_json::{Value as Json, json};
 
 pub use error::Error;
-pub use imports::Forms;
+pub use parser::Parser;
 pub use route::{Call, Route};
 
 /// What a request needs after it was read.
@@ -48,29 +49,29 @@ pub fn constant(route: &Route, cluster: &str) -> Option<ApiResponse> {
     }))
 }
 
-pub fn plan(registry: &Registry, request: &ApiRequest, forms: &Forms) -> Plan {
-    let plan = Call::of(request).and_then(|call| dispatch(registry, &call, &request.body, forms));
+pub fn plan(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
+    let plan = Call::of(request).and_then(|call| dispatch(registry, &call, &request.body, parser));
     plan.unwrap_or_else(|error| Plan::Current(error.into()))
 }
 
-fn dispatch(registry: &Registry, call: &Call, body: &[u8], forms: &Forms) -> Answer<Plan> {
+fn dispatch(registry: &Registry, call: &Call, body: &[u8], parser: &Parser) -> Answer<Plan> {
     let current = |json: Json| Plan::Current(ok(&json));
     let is_permanent = call.flag("permanent");
     Ok(match &call.route {
-        Route::Schema(id, part) => reads::by_id(registry, call, *id, *part)?,
+        Route::Schema(id, part) => reads::by_id(registry, call, *id, *part, parser)?,
         Route::Schemas => current(reads::schemas(registry, call)),
         Route::Contexts => current(reads::contexts(registry, call)),
         Route::Subjects => current(reads::subjects(registry, call)),
         Route::Versions(subject) => current(reads::versions(registry, call, subject)?),
         Route::Version(subject, which, part) => {
-            Plan::Current(reads::version(registry, call, subject, *which, *part)?)
+            Plan::Current(reads::version(registry, call, subject, *which, *part, parser)?)
         }
-        Route::Register(subject) => registration::register(registry, call, subject, body, forms)?,
+        Route::Register(subject) => registration::register(registry, call, subject, body, parser)?,
         Route::LookUp(subject) => {
-            current(registration::look_up(registry, call, subject, body, forms)?)
+            current(registration::look_up(registry, call, subject, body, parser)?)
         }
         Route::Check(subject, which) => {
-            current(registration::check(registry, call, subject, *which, body)?)
+            current(registration::check(registry, call, subject, *which, body, parser)?)
         }
         Route::DeleteSubject(subject) => {
             let change = Change::DeleteSubject { subject: subject.clone(), is_permanent };

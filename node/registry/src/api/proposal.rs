@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kraft_base::limits::REGISTRY_BODY_VALUES;
+use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Reference, Registry, Schema};
-use kraft_schemas::{Format, Schema as Parsed};
+use kraft_schemas::Format;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use super::Answer;
 use super::error::Error;
-use super::imports::parsed;
+use super::parser::Parser;
 use super::route::Call;
 use crate::codec::canonical;
 use crate::identity::{parse_guid, with_guid};
@@ -50,12 +52,30 @@ struct RuleSet {
 }
 
 pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {
+    if count_values(body) > REGISTRY_BODY_VALUES {
+        let why = format!("more than {REGISTRY_BODY_VALUES} values of JSON, which is the limit");
+        return Err(Error::new(422, format!("The request's body has {why}")));
+    }
     let json: Map<String, Json> = serde_json::from_slice(body).map_err(|why| match body {
         [] => Error::new(422, "The request needs a body: an object of JSON"),
         _ => Error::new(400, format!("The request's body is no object of JSON: {why}")),
     })?;
     T::deserialize(Json::Object(json))
         .map_err(|why| Error::new(422, format!("The request's body is not valid: {why}")))
+}
+
+/// Counts about as many values as a parser would build. Each begins a list or an object, or follows a comma.
+fn count_values(json: &[u8]) -> usize {
+    let (mut count, mut is_in_text, mut bytes) = (0, false, json.iter());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_text = !is_in_text,
+            b'\\' => _ = bytes.next(),
+            b'[' | b'{' | b',' if !is_in_text => count += 1,
+            _ => {}
+        }
+    }
+    count
 }
 
 pub(super) struct Proposal {
@@ -75,6 +95,7 @@ impl Proposal {
         call: &Call,
         subject: &str,
         body: Body,
+        parser: &Parser,
     ) -> Answer<Proposal> {
         let mut schema = Schema {
             guid: 0,
@@ -94,7 +115,7 @@ impl Proposal {
             let latest = registry.live_versions(&reference.place(subject).0).last();
             reference.version = latest.map_or(-1, |it| it.0);
         }
-        let mut parsed = parsed(registry, subject, &schema)?;
+        let mut parsed = parser.proposed(registry, subject, &schema)?;
         let descriptor = (parsed.format() == Format::Protobuf
             && !schema.text.contains([';', '{', ' ']))
         .then(|| schema.text.clone());
@@ -106,14 +127,10 @@ impl Proposal {
             schema.references.sort();
             schema.references.dedup();
         }
-        schema.text = if is_normalized {
-            parsed.normalized().map_err(Error::invalid)?
-        } else {
-            parsed.printed()
-        };
+        schema.text = if is_normalized { parsed.normalized()? } else { parsed.printed()? };
         // A descriptor can say what no text can. The text is what readers get.
         if parsed.format() == Format::Protobuf {
-            parsed = self::parsed(registry, subject, &schema)?;
+            parsed = parser.proposed(registry, subject, &schema)?;
         }
         // Headers of records may have the GUID of another registry's text.
         let schema = match body.guid.filter(|_| id.is_some()).as_deref().and_then(parse_guid) {

@@ -8,7 +8,8 @@ use kraft_schemas::wire::SchemaId;
 use serde_json::{Map, Value as Json, json};
 
 use super::error::Error;
-use super::imports::{imports, parsed};
+use super::imports::imports;
+use super::parser::Parser;
 use super::route::{Call, Part};
 use super::{Answer, Plan, ok};
 use crate::codec;
@@ -46,10 +47,11 @@ pub(super) fn entry(
     call: &Call,
     subject: &str,
     (number, version): (i32, &Version),
+    parser: &Parser,
 ) -> Answer {
     let mut entry = codec::entry(subject, number, version);
     entry.extend(version.is_deleted.then(|| ("deleted".to_owned(), true.into())));
-    formatted(registry, call, subject, &version.schema, entry)
+    formatted(registry, call, subject, &version.schema, entry, parser)
 }
 
 /// With the text in the `format` that is asked for.
@@ -59,10 +61,13 @@ fn formatted(
     subject: &str,
     schema: &Schema,
     mut json: Map<String, Json>,
+    parser: &Parser,
 ) -> Answer {
     let text = match (call.parameter("format"), &*schema.format) {
-        (Some("serialized"), "PROTOBUF") => parsed(registry, subject, schema)?.serialized(),
-        (Some("resolved"), "AVRO") => parsed(registry, subject, schema)?.inlined(),
+        (Some("serialized"), "PROTOBUF") => {
+            parser.stored(registry, subject, schema)??.serialized()?
+        }
+        (Some("resolved"), "AVRO") => parser.stored(registry, subject, schema)??.inlined()?,
         // For a broker that validates records.
         (Some("imports"), _) => {
             json.insert(
@@ -100,7 +105,13 @@ fn users<'a>(registry: &'a Registry, id: SchemaId, subject: &str) -> Vec<&'a Pla
     others.filter(|it| split_context(&it.0).1 == name).collect()
 }
 
-pub(super) fn by_id(registry: &Registry, call: &Call, id: SchemaId, part: Part) -> Answer<Plan> {
+pub(super) fn by_id(
+    registry: &Registry,
+    call: &Call,
+    id: SchemaId,
+    part: Part,
+    parser: &Parser,
+) -> Answer<Plan> {
     let users = users(registry, id, &call.subject("subject"));
     let first = users.first().and_then(|place| {
         let (context, version) = (split_context(&place.0).0, registry.version(place)?);
@@ -131,7 +142,7 @@ pub(super) fn by_id(registry: &Registry, call: &Call, id: SchemaId, part: Part) 
                 );
             }
             return Ok(Plan::Lasting(whole_or_text(
-                &formatted(registry, call, subject, schema, json)?,
+                &formatted(registry, call, subject, schema, json, parser)?,
                 part,
             )));
         }
@@ -184,10 +195,11 @@ pub(super) fn version(
     subject: &str,
     which: Option<i32>,
     part: Part,
+    parser: &Parser,
 ) -> Answer<ApiResponse> {
     let found = find(registry, subject, which, call.flag("deleted"))?;
     if part != Part::Referrers {
-        return Ok(whole_or_text(&entry(registry, call, subject, found)?, part));
+        return Ok(whole_or_text(&entry(registry, call, subject, found, parser)?, part));
     }
     let referrers = registry.referrers(&(subject.to_owned(), found.0));
     Ok(ok(

@@ -97,6 +97,17 @@ impl Call {
         Ok(Call { route, context, query })
     }
 
+    /// Whether its response may need a parsed schema.
+    pub fn parses(&self) -> bool {
+        match self.route {
+            Route::Register(_) | Route::LookUp(_) | Route::Check(..) => true,
+            Route::Schema(..) | Route::Version(..) => {
+                matches!(self.parameter("format"), Some("serialized" | "resolved"))
+            }
+            _ => false,
+        }
+    }
+
     pub fn parameter(&self, name: &str) -> Option<&str> {
         self.query.iter().find(|it| it.0 == name).map(|it| &*it.1)
     }

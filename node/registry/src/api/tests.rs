@@ -11,7 +11,7 @@ const ADDRESS: &str = r#"{"type": "record", "name": "Address", "namespace": "sho
 #[derive(Default)]
 struct Story {
     registry: Registry,
-    forms: Forms,
+    parser: Parser,
     log: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
@@ -32,7 +32,7 @@ impl Story {
             target: target.into(),
             body: Bytes::from(body.to_string()),
         };
-        match plan(&self.registry, &request, &self.forms) {
+        match plan(&self.registry, &request, &self.parser) {
             Plan::Lasting(it) | Plan::Current(it) => {
                 serde_json::from_slice(&it.body).expect("JSON")
             }

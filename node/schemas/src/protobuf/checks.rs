@@ -42,6 +42,13 @@ pub(super) fn check_file(file: &FileDescriptorProto, is_text: bool) -> Result<us
     Ok(count)
 }
 
+pub(super) fn check_count(declarations: usize) -> Result<(), Problem> {
+    if declarations > DECLARATIONS {
+        return wrong(format!("it has more than {DECLARATIONS} declarations, which is the limit"));
+    }
+    Ok(())
+}
+
 fn too_long<T>() -> Result<T, Problem> {
     wrong(format!("a full name has more than {NAME_BYTES} bytes, which is the limit"))
 }
@@ -62,14 +69,12 @@ fn check_declaration(
     count: &mut usize,
 ) -> Result<(), Problem> {
     *count += 1;
+    check_count(*count)?;
     let kind = part.descriptor();
     let get = |name| part.get_field_by_name(name).filter(|_| part.has_field_by_name(name));
     let length = |name| get(name).and_then(|it| Some(it.as_list()?.len())).unwrap_or_default();
     let number = |name| get(name).and_then(|it| it.as_i32().or(it.as_enum_number()));
     let problem = match kind.name() {
-        _ if *count > DECLARATIONS => {
-            format!("it has more than {DECLARATIONS} declarations, which is the limit")
-        }
         _ if length("reserved_range") + length("extension_range") > RANGES => {
             format!("it has more than {RANGES} ranges in one place, which is the limit")
         }

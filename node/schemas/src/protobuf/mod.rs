@@ -2,11 +2,13 @@
 
 mod checks;
 mod compatibility;
+mod extensions;
 mod generate;
 mod options;
+mod outline;
 mod parse;
 mod payload;
 mod print;
 mod serialized;
 
-pub(crate) use parse::Protobuf;
+pub(crate) use parse::{Age, Protobuf};

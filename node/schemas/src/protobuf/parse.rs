@@ -10,7 +10,9 @@ use prost_reflect::{FileDescriptor, MessageDescriptor};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
 
-use super::checks::{EDITIONS, check_file, check_options};
+use super::checks::{EDITIONS, check_count, check_file, check_options};
+use super::extensions::{check_numbers, check_used_options};
+use super::outline::Outline;
 use crate::import::Import;
 use crate::problem::{Problem, wrong};
 
@@ -32,6 +34,13 @@ pub(crate) struct Protobuf {
     pub(super) maps: BTreeSet<String>,
     /// It is printed with full type names, and with its imports and fields sorted.
     pub(super) is_normal: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Age {
+    New,
+    /// A registry has it.
+    Stored,
 }
 
 struct Files(BTreeMap<String, File>);
@@ -61,11 +70,15 @@ fn is_built_in(name: &str) -> bool {
 }
 
 impl Protobuf {
-    pub(crate) fn parse(text: &str, imports: &[Import]) -> Result<Protobuf, Problem> {
+    pub(crate) fn parse(text: &str, imports: &[Import], age: Age) -> Result<Protobuf, Problem> {
         if imports.len() > IMPORTS {
             return wrong(format!("it has more than {IMPORTS} imports, which is the limit"));
         }
         let (own, mut files) = (file(OWN, text)?, BTreeMap::new());
+        let (is_text, written) = (own.source().is_some(), without_positions(&own));
+        if age == Age::New {
+            check_numbers(&written)?;
+        }
         // Clients register Google's files too. The compiler needs its own descriptor.proto.
         for Import { name, text } in imports
             .iter()
@@ -73,13 +86,16 @@ impl Protobuf {
         {
             files.insert(name.clone(), checked(file(name, text)?)?);
         }
-        files.insert(OWN.to_owned(), checked(own.clone())?);
+        files.insert(OWN.to_owned(), checked(own)?);
         let mut compiler = Compiler::with_file_resolver(Files(files));
         compiler.open_file(OWN).map_err(problem)?;
         let file = compiler
             .descriptor_pool()
             .get_file_by_name(OWN)
             .ok_or_else(|| Problem::new("it has no file"))?;
+        if age == Age::New {
+            check_used_options(&file, text)?;
+        }
         check_options(&file)?;
         let mut parsed = Protobuf {
             file,
@@ -87,13 +103,7 @@ impl Protobuf {
             maps: BTreeSet::new(),
             is_normal: false,
         };
-        let written = own.file_descriptor_proto();
-        parsed.note(
-            written.package(),
-            &written.extension,
-            &written.message_type,
-            own.source().is_some(),
-        );
+        parsed.note(written.package(), &written.extension, &written.message_type, is_text);
         Ok(parsed)
     }
 
@@ -158,9 +168,12 @@ fn file(name: &str, text: &str) -> Result<File, Problem> {
         return file.map_err(|why| {
             Problem::new(format!("it is neither a .proto file nor a descriptor in Base64: {why}"))
         });
-    } else if nesting(text) > NESTING {
+    }
+    let outline = Outline::of(text);
+    if outline.nesting > NESTING {
         return wrong(format!("it has more than {NESTING} levels of brackets, which is the limit"));
     }
+    check_count(outline.declarations)?;
     File::from_source(name, text).map_err(|error| {
         match text.lines().any(|it| it.trim_start().starts_with("edition")) {
             true => Problem::new(EDITIONS),
@@ -171,14 +184,30 @@ fn file(name: &str, text: &str) -> Result<File, Problem> {
 
 /// The library searches a file's positions for each of its errors, so a large file is linked without them.
 fn checked(file: File) -> Result<File, Problem> {
-    let descriptor = file.file_descriptor_proto();
-    if check_file(descriptor, file.source().is_some())? <= LOCATED || file.source().is_none() {
+    let descriptor = without_positions(&file);
+    if check_file(&descriptor, file.source().is_some())? <= LOCATED || file.source().is_none() {
         return Ok(file);
     }
-    Ok(File::from_file_descriptor_proto(FileDescriptorProto {
+    Ok(File::from_file_descriptor_proto(descriptor))
+}
+
+/// The positions are several times as large as the declarations.
+fn without_positions(file: &File) -> FileDescriptorProto {
+    let whole = file.file_descriptor_proto();
+    FileDescriptorProto {
+        name: whole.name.clone(),
+        package: whole.package.clone(),
+        dependency: whole.dependency.clone(),
+        public_dependency: whole.public_dependency.clone(),
+        weak_dependency: whole.weak_dependency.clone(),
+        message_type: whole.message_type.clone(),
+        enum_type: whole.enum_type.clone(),
+        service: whole.service.clone(),
+        extension: whole.extension.clone(),
+        options: whole.options.clone(),
         source_code_info: None,
-        ..descriptor.clone()
-    }))
+        syntax: whole.syntax.clone(),
+    }
 }
 
 fn problem(error: Error) -> Problem {
@@ -192,33 +221,4 @@ fn problem(error: Error) -> Problem {
             _ => rest.trim().to_owned(),
         }
     }))
-}
-
-/// The most brackets that are open at once, outside of strings and comments.
-fn nesting(text: &str) -> usize {
-    let (mut rest, mut open, mut most) = (text.as_bytes(), 0_usize, 0);
-    let behind = |text: &[u8], end: &[u8]| {
-        text.windows(end.len()).position(|it| it == end).map_or(text.len(), |at| at + end.len())
-    };
-    while let [byte, following @ ..] = rest {
-        rest = &following[match (byte, following) {
-            (b'/', [b'/', ..]) => behind(following, b"\n"),
-            (b'/', [b'*', comment @ ..]) => 1 + behind(comment, b"*/"),
-            (b'"' | b'\'', _) => {
-                let mut is_escaped = false;
-                let ends = |it: &u8| {
-                    !{
-                        let escapes = *it == b'\\' && !is_escaped;
-                        std::mem::replace(&mut is_escaped, escapes)
-                    } && it == byte
-                };
-                following.iter().position(ends).map_or(following.len(), |at| at + 1)
-            }
-            _ => 0,
-        }..];
-        open = (open + usize::from(b"{<[".contains(byte)))
-            .saturating_sub(b"}>]".contains(byte).into());
-        most = most.max(open);
-    }
-    most
 }

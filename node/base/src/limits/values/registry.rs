@@ -18,8 +18,23 @@ pub const REGISTRY_BODY: usize = 8 << 20;
 /// Bodies of all requests to one broker together. Others wait.
 pub const REGISTRY_BODIES: usize = 8 * REGISTRY_BODY;
 
-/// Requests that parse or compare schemas at once. They share the blocking pool with the disks' work.
+/// Requests that parse nothing, and are answered at once. A list of all schemas can take long.
+pub const REGISTRY_READS: usize = 2;
+
+/// Requests that parse or compare schemas at once. Each has a thread of the blocking pool, and a worker process.
 pub const REGISTRY_JOBS: usize = 2;
+
+/// Produced batches that are validated at once, each with a thread and a worker process, too.
+pub const REGISTRY_VALIDATIONS: usize = 2;
+
+/// After this time the validation of a batch lets the batches that wait go first.
+pub const REGISTRY_VALIDATION_TURN: Duration = Duration::from_millis(500);
+
+/// After this time the validation of a batch is given up. Producers wait 30 s by default.
+pub const REGISTRY_VALIDATION_TIME: Duration = Duration::from_secs(60);
+
+/// The values of JSON in a request's body, where a schema is one. Each can take some hundred bytes of the broker's memory.
+pub const REGISTRY_BODY_VALUES: usize = 50_000;
 
 /// Batches that wait for a check of their records for `kraft report`.
 pub const REGISTRY_OBSERVED: usize = 64;

@@ -1,0 +1,113 @@
+//! A schema that a worker has parsed.
+
+use std::sync::Arc;
+
+use fastrand::Rng;
+use kraft_schemas::wire::Framed;
+use kraft_schemas::{Format, Level, Problem, Replace, replaced_leaves};
+use serde::de::DeserializeOwned;
+use serde_bytes::ByteBuf;
+
+use crate::error::Error;
+use crate::message::{Generated, Operation, Payload, Source, Task};
+use crate::worker::Named;
+use crate::workers::Workers;
+
+/// It holds only the source, which any worker can parse again. The methods are those of [`kraft_schemas::Schema`].
+#[derive(Clone)]
+pub struct Schema {
+    pub(crate) workers: Arc<Workers>,
+    pub(crate) named: Arc<Named>,
+}
+
+impl Schema {
+    pub fn parse(workers: &Arc<Workers>, source: Source) -> Result<Schema, Error> {
+        let named = Arc::new(Named { digest: source.digest(), source });
+        let schema = Schema { workers: Arc::clone(workers), named };
+        schema.result(Operation::Parse).map(|()| schema)
+    }
+
+    fn result<T: DeserializeOwned>(&self, operation: Operation) -> Result<T, Error> {
+        self.workers.result(&[&self.named], Task::On(self.named.digest, operation))
+    }
+
+    pub fn format(&self) -> Format {
+        self.named.source.format
+    }
+
+    pub fn printed(&self) -> Result<String, Error> {
+        self.result(Operation::Printed)
+    }
+
+    pub fn inlined(&self) -> Result<String, Error> {
+        self.result(Operation::Inlined)
+    }
+
+    pub fn normalized(&self) -> Result<String, Error> {
+        self.result(Operation::Normalized)
+    }
+
+    pub fn serialized(&self) -> Result<String, Error> {
+        self.result(Operation::Serialized)
+    }
+
+    pub fn has_field(&self, name: &str) -> Result<bool, Error> {
+        self.result(Operation::HasField(name.to_owned()))
+    }
+
+    /// Why it may not follow `old`, as sentences. `name` is that of `old`, such as "version 3".
+    pub fn problems(&self, level: Level, old: &Schema, name: &str) -> Result<Vec<String>, Error> {
+        let (level, name) = (level.name().to_owned(), name.to_owned());
+        let operation = Operation::Problems { level, old: old.named.digest, name };
+        self.workers.result(&[&self.named, &old.named], Task::On(self.named.digest, operation))
+    }
+
+    /// [`Payloads`](crate::Payloads) decodes many at once.
+    pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Error> {
+        self.result(Operation::Decode(Payload::of(framed)))
+    }
+
+    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
+    /// dropped, because `replace` cannot see them.
+    pub fn rewrite(
+        &self,
+        bytes: &[u8],
+        framed: &Framed<'_>,
+        replace: Replace<'_>,
+    ) -> Result<Vec<u8>, Error> {
+        let text: String = self.result(Operation::Editable(Payload::of(framed)))?;
+        let json = match replaced_leaves(&text, replace)? {
+            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
+            json => json.unwrap_or(text),
+        };
+        match self.result::<ByteBuf>(Operation::Edited { old: Payload::of(framed), json }) {
+            Ok(payload) => Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat()),
+            Err(Error::Invalid(why)) => {
+                let reason = format!("its schema refuses the new value: {why}");
+                Err(Problem { path: String::new(), reason }.into())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Makes a payload for the first of these schemas, each with its message of Protobuf: as many as a worker makes in a
+    /// moment. They are the same as if they were made one by one.
+    pub fn generate(
+        wanted: &[(&Schema, Option<&str>)],
+        random: &mut Rng,
+    ) -> Result<Vec<Result<Vec<u8>, Error>>, Error> {
+        let Some((first, _)) = wanted.first() else { return Ok(Vec::new()) };
+        let (mut seed, mut sources, mut tasks) = (Some(random.get_seed()), Vec::new(), Vec::new());
+        for (schema, message) in wanted {
+            let (seed, message) = (seed.take(), message.map(str::to_owned));
+            sources.push(&*schema.named);
+            tasks.push(Task::On(schema.named.digest, Operation::Generate { seed, message }));
+        }
+        let payload = |result: Result<Generated, Error>| {
+            let Generated { bytes, seed } = result?;
+            random.seed(seed);
+            Ok(bytes.into_vec())
+        };
+        Ok(first.workers.results(&sources, &tasks)?.into_iter().map(payload).collect())
+    }
+}
