@@ -279,6 +279,7 @@ fn the_registry_waits_for_its_broker_and_outlives_it() {
     let registry = registry.after(RELAY_IS_READY);
     let address = registry.address("HTTP");
     expect(send(&address, "GET /config", ""), 200, "FULL");
+    expect(send(&address, "GET /config", "Host: registry.example.org:8081\r\n"), 200, "FULL");
     expect(send(&address, REGISTER, ""), 200, r#""id":1"#);
     drop(broker);
     let waiting = send(&address, "GET /subjects", "");

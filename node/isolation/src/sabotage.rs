@@ -3,15 +3,17 @@
 //! A worker obeys only if its environment has [`VARIABLE`]. No key sets it, and no request.
 
 use std::hint::black_box;
+use std::time::Duration;
 use std::{env, thread};
 
 const VARIABLE: &str = "KRAFT_TEST_SABOTAGE";
+/// This is longer than the turn of a batch, and than the processor time that tests allow.
+const DAWDLING: Duration = Duration::from_millis(800);
 
 pub(crate) fn is_allowed() -> bool {
     env::var_os(VARIABLE).is_some()
 }
 
-/// It returns if the request has none of the words.
 pub(crate) fn obey(request: &[u8]) {
     let text = String::from_utf8_lossy(request);
     if text.contains("sabotage_panic") {
@@ -30,6 +32,8 @@ pub(crate) fn obey(request: &[u8]) {
         loop {
             thread::park();
         }
+    } else if text.contains("sabotage_dawdle") {
+        thread::sleep(DAWDLING);
     }
 }
 

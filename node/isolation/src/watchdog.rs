@@ -73,9 +73,13 @@ impl Watchdog {
     }
 }
 
+/// That of the other threads. The watchdog's own grows while a step waits.
 fn processor_time() -> Duration {
-    let time = clock_gettime(ClockId::ProcessCPUTime);
-    Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
+    let [own, all] = [ClockId::ThreadCPUTime, ClockId::ProcessCPUTime].map(|clock| {
+        let time = clock_gettime(clock);
+        Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
+    });
+    all.saturating_sub(own)
 }
 
 /// The most memory that this process has had resident. Linux's `getrusage` would count that of the parent before `exec`.

@@ -7,6 +7,8 @@ use std::process::Output;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
+use kraft_tests::producer::{Producer, batch};
+use kraft_tests::wire::{self, Connection};
 use serde_json::{Value, json};
 
 const SABOTAGE: (&str, &str) = ("KRAFT_TEST_SABOTAGE", "1");
@@ -45,6 +47,11 @@ impl Response {
 
 fn avro(note: &str) -> Value {
     json!({"schema": json!({"type": "string", "note": note}).to_string()})
+}
+
+/// A short string of Avro, behind the id of its schema.
+fn framed(id: u8, text: &str) -> Vec<u8> {
+    [&[0, 0, 0, 0, id, 2 * text.len() as u8], text.as_bytes()].concat()
 }
 
 fn protobuf(text: &str) -> Value {
@@ -119,8 +126,7 @@ impl Registry {
 
     /// Writes a string of Avro to the topic `t`, without the help of a schema.
     fn produce(&self, id: u8, text: &str) -> Output {
-        let bytes = [&[0, 0, 0, 0, id, 2 * text.len() as u8], text.as_bytes()].concat();
-        let hex = String::from_iter(bytes.iter().map(|byte| format!("{byte:02x}")));
+        let hex = String::from_iter(framed(id, text).iter().map(|byte| format!("{byte:02x}")));
         let file = self.file("record", &json!({"value_hex": hex}).to_string());
         self.local.output(&["produce", "t", "--json", "--file", &file])
     }
@@ -167,6 +173,23 @@ fn a_record_that_ends_its_worker_is_refused_and_the_next_one_is_written() {
     let written = registry.local.run(&["consume", "t", "--from-beginning", "--exit-at-end"]);
     assert_eq!(String::from_utf8_lossy(&written), "\"good\"\n".repeat(FAILURES.len()));
     assert_eq!(registry.pids(), pids);
+}
+
+#[test]
+fn waiting_uses_up_no_limit_and_a_slow_batch_is_validated_to_its_end_in_turns() {
+    const INVALID_RECORD: i16 = 87;
+    let registry = Registry::up(&["--combined", "1"], &SMALL_LIMITS);
+    registry.succeed("POST /subjects/t-value/versions", &avro("text"));
+    registry.local.run(&["topics", "create", "t", "--config", VALIDATES]);
+    assert!(registry.produce(1, "good").status.success());
+    let mut connection = Connection::open(registry.local.first_broker()).expect("it listens");
+    let (slow, good) = (framed(1, "sabotage_dawdle"), framed(1, "good"));
+    // A worker gets 512 records at once, so the second turn begins with the last one.
+    for (last, error) in [(&good[..], 0), (&good[..good.len() - 1], INVALID_RECORD)] {
+        let values = [vec![&slow[..]; 512], vec![last]].concat();
+        let produced = wire::produce(&mut connection, "t", 0, 1, batch(&values, Producer::NONE));
+        assert_eq!(produced.expect("the broker answers").0, error);
+    }
 }
 
 #[test]
