@@ -1,11 +1,12 @@
 //! What a release has offered still works, and what it has stored still opens.
 //!
 //! Each release has a folder in `tests/releases`, which `record.sh` there has written with the release's own
-//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster and a fixture ([`clusters`]).
+//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster and fixtures ([`clusters`]).
 
 mod clusters;
 mod offers;
 mod program;
+mod registry;
 mod requests;
 mod sim;
 
@@ -27,7 +28,7 @@ fn killed_clusters_open_whole() {
 
 #[test]
 fn fixtures_load_whole() {
-    assert!(releases().iter().filter(|release| clusters::fixture::load(release)).count() > 0);
+    assert!(releases().iter().map(|release| clusters::fixture::load(release)).sum::<usize>() > 0);
 }
 
 #[test]

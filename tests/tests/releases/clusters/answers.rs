@@ -8,8 +8,9 @@ use kraft_tests::wait::PATIENCE;
 use serde_json::{Value, json};
 
 use crate::program::{run, words};
+use crate::registry::Registry;
 
-/// By their commands.
+/// By their commands, or their requests to the schema registry.
 pub type Answers = BTreeMap<String, Value>;
 
 /// The end of a log moves when its open transaction is aborted.
@@ -37,6 +38,9 @@ pub fn assert_same(local: &Local, recorded: &Answers) {
 }
 
 fn answer(local: &Local, command: &str) -> Value {
+    if command.starts_with("GET ") {
+        return Registry::of(local).answer(command);
+    }
     if command.starts_with("kafka-") {
         return run(local, command).into();
     }

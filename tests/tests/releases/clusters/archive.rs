@@ -94,6 +94,8 @@ pub fn unpack(archive: &Path, local: &Local) -> String {
         replace(&config, "\nlisteners=", &format!("\nlisteners=LOGIN://{HOST}:{login},"));
         replace(&config, "protocol.map=", "protocol.map=LOGIN:SASL_PLAINTEXT,");
         append(&config, "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n");
+        // Otherwise the registry would ask for the logins of that listener.
+        append(&config, "schema.registry.security.listener.name=PLAINTEXT\n");
         for file in files(&home.join("data/__cluster_metadata-0")) {
             if has_extension(&file, "log") || has_extension(&file, "checkpoint") {
                 move_ports(&file, &ports);

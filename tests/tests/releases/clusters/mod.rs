@@ -4,6 +4,7 @@ mod answers;
 mod archive;
 pub mod fixture;
 mod level_8;
+mod level_9;
 mod story;
 
 use std::path::Path;
@@ -32,7 +33,8 @@ pub fn record(offered: &Items, end: End, archive: &Path) {
     let local = Local::empty();
     let contents = story::tell(&local, offered, end);
     if contents.has_level_8 && end == End::Stopped {
-        fixture::record(&local, archive.parent().expect("the release's folder"));
+        let release = archive.parent().expect("the release's folder");
+        fixture::record(&local, release, contents.has_level_9);
     }
     match end {
         End::Stopped => drop(run(&local, "down")),
@@ -91,6 +93,9 @@ pub fn open(archive: &Path) {
     }
     if contents.has_level_8 {
         level_8::continue_with(&local);
+    }
+    if contents.has_level_9 {
+        level_9::continue_with(&local);
     }
     write_more(&local);
     let raise = run(&local, "features upgrade --dry-run");

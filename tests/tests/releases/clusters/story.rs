@@ -5,7 +5,7 @@ use kraft_tests::local::Local;
 use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
-use super::{End, level_8};
+use super::{End, level_8, level_9};
 use crate::offers::Items;
 use crate::program::{files, has_extension, run, words, write};
 use crate::requests::{Brokers, Member};
@@ -25,7 +25,7 @@ const SETTINGS_SINCE_GROUPS: [&str; 8] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:ANONYMOUS",
 ];
-const CENTURY_MS: u64 = 100 * 365 * 86_400_000;
+pub const CENTURY_MS: u64 = 100 * 365 * 86_400_000;
 
 /// The archives of all releases have this in JSON, so a new field needs a default.
 #[derive(Default, Serialize, Deserialize)]
@@ -38,6 +38,8 @@ pub struct Contents {
     pub has_users: bool,
     #[serde(default)]
     pub has_level_8: bool,
+    #[serde(default)]
+    pub has_level_9: bool,
 }
 
 pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
@@ -83,6 +85,13 @@ pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
             "acls list",
             "quotas list",
         ]);
+    }
+    if offered.contains("command schemas") {
+        level_9::tell(local);
+        contents.has_level_9 = true;
+        questions.extend(level_9::QUESTIONS_ABOUT_RECORDS);
+        questions.extend(level_9::QUESTIONS_ABOUT_REGISTRY);
+        questions.extend(level_9::QUESTIONS_ABOUT_TOPICS);
     }
     if has_level_8 {
         contents.members.push(level_8::tell(local, &brokers));

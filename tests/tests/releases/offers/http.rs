@@ -1,4 +1,4 @@
-//! The routes of a node, of the live page and of `kraft run --docker-api`, and the metrics.
+//! The routes of a node, of the schema registry, of the live page and of `kraft run --docker-api`, and the metrics.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -6,6 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::process::Stdio;
 
 use kraft_tests::wait::PATIENCE;
+use serde_json::Value;
 
 use super::observer::Observer;
 use crate::program::words;
@@ -50,6 +51,59 @@ const OF_DAILY_WORK: [(&str, bool); 9] = [
     (r#"POST /topics/daily "delete""#, false),
 ];
 
+/// Since ce1c4341.
+const OF_SCHEMAS: [(&str, bool); 6] = [
+    ("GET /schemas", true),
+    ("GET /schemas/orders-value", true),
+    ("GET /schemas/orders-value/1", true),
+    ("GET /topics/orders/fates?at=0:0", false),
+    ("GET /topics/orders/messages/0/0/key", false),
+    ("GET /topics/orders/messages/0/0/value?decoded", false),
+];
+
+/// The subject `orders-value` refers to `Address`, whose schema has the id 1. `{guid}` stands for its GUID.
+const OF_REGISTRY: [&str; 39] = [
+    "GET /",
+    "GET /schemas/types",
+    "GET /v1/metadata/id",
+    "GET /v1/metadata/version",
+    r#"POST /subjects/names/versions {"schema":"\"string\""}"#,
+    r#"POST /subjects/names {"schema":"\"string\""}"#,
+    r#"POST /compatibility/subjects/names/versions?verbose=true {"schema":"\"int\""}"#,
+    r#"POST /compatibility/subjects/names/versions/latest {"schema":"\"int\""}"#,
+    r#"POST /contexts/.staging/subjects/names/versions {"schema":"\"int\""}"#,
+    "GET /contexts",
+    "GET /schemas",
+    "GET /schemas/ids/1?fetchMaxId=true",
+    "GET /schemas/ids/1/schema",
+    "GET /schemas/ids/1/subjects",
+    "GET /schemas/ids/1/versions",
+    "GET /schemas/guids/{guid}",
+    "GET /schemas/guids/{guid}/ids",
+    "GET /subjects",
+    "GET /subjects/orders-value/versions",
+    "GET /subjects/orders-value/versions/latest",
+    "GET /subjects/orders-value/versions/1?format=resolved",
+    "GET /subjects/payments-value/versions/-1?format=serialized",
+    "GET /subjects/payments-value/versions/1/schema",
+    "GET /subjects/Address/versions/1/referencedby",
+    r#"PUT /config {"compatibility":"FULL"}"#,
+    "GET /config",
+    "DELETE /config",
+    r#"PUT /config/names {"compatibility":"NONE","normalize":true}"#,
+    "GET /config/names",
+    "DELETE /config/names",
+    r#"PUT /mode {"mode":"READWRITE"}"#,
+    "GET /mode",
+    r#"PUT /mode/names {"mode":"READONLY"}"#,
+    "GET /mode/names",
+    "DELETE /mode/names",
+    "DELETE /subjects/names/versions/1",
+    "DELETE /subjects/names/versions/1?permanent=true",
+    "DELETE /subjects/copies-value",
+    "DELETE /subjects/copies-value?permanent=true",
+];
+
 /// `tests/containers/run.sh` starts containers, too.
 const OF_DOCKER: [&str; 13] = [
     "GET /_ping",
@@ -87,7 +141,7 @@ fn exchange(mut stream: impl Read + Write, request: &str, token: &str) -> Option
     Some((head.split(' ').nth(1)?.parse().ok()?, body))
 }
 
-fn over_tcp(address: &str, request: &str, token: &str) -> Option<(u16, String)> {
+pub fn over_tcp(address: &str, request: &str, token: &str) -> Option<(u16, String)> {
     let stream = TcpStream::connect(address).ok()?;
     stream.set_read_timeout(Some(PATIENCE)).ok()?;
     exchange(stream, request, token)
@@ -117,6 +171,17 @@ pub fn node(observer: &mut Observer, address: &str) {
     }
 }
 
+pub fn registry(observer: &mut Observer, address: &str) {
+    let (_, first) = over_tcp(address, "GET /schemas/ids/1", "").unwrap_or_default();
+    let first: Value = serde_json::from_str(&first).unwrap_or_default();
+    let guid = first["guid"].as_str().unwrap_or_default();
+    for request in OF_REGISTRY {
+        let send = || over_tcp(address, &request.replace("{guid}", guid), "");
+        // The text of a schema is not the registry's own JSON.
+        visit(observer, &format!("registry {request}"), !request.ends_with("/schema"), send);
+    }
+}
+
 /// Each metric with its type, and each of its labels.
 pub fn metrics(observer: &mut Observer, address: &str) {
     let (_, text) = over_tcp(address, "GET /metrics", "").unwrap_or_default();
@@ -137,6 +202,10 @@ pub fn page(observer: &mut Observer, address: &str) {
 
 pub fn daily_work(observer: &mut Observer, address: &str) {
     visit_page(observer, address, &OF_DAILY_WORK);
+}
+
+pub fn page_with_schemas(observer: &mut Observer, address: &str) {
+    visit_page(observer, address, &OF_SCHEMAS);
 }
 
 fn visit_page(observer: &mut Observer, address: &str, requests: &[(&str, bool)]) {

@@ -43,7 +43,7 @@ fn with_parameters(function: &str, parameters: &[&str]) -> Vec<String> {
 
 fn python(text: &str) -> Vec<String> {
     // A list of parameters can have several lines.
-    let text = text.replace(",\n", ", ");
+    let text = without_brackets(&text.replace(",\n", ", "));
     let (mut items, mut class) = (Vec::new(), "");
     let is_public = |name: &str| !name.starts_with('_') || name.starts_with("__");
     for line in text.lines() {
@@ -54,6 +54,13 @@ fn python(text: &str) -> Vec<String> {
             line.trim().strip_prefix("def ").and_then(signature)
             && is_public(name)
         {
+            if !line.starts_with(' ') {
+                class = "";
+            }
+            // A function inside a function, or a hook that only pytest calls.
+            if (class.is_empty() && line.starts_with(' ')) || name.starts_with("pytest_runtest_") {
+                continue;
+            }
             let owner = if line.starts_with(' ') { format!("{class}.") } else { String::new() };
             let names = parameters.iter().filter_map(|it| it.trim().split([':', '=']).next());
             let names: Vec<_> = names.filter(|name| *name != "self").collect();
@@ -63,10 +70,21 @@ fn python(text: &str) -> Vec<String> {
             items.extend(names[ordered..].iter().map(|it| format!("{owner}{name} {it}")));
         } else if let Some((targets, _)) = line.split_once(" = ") {
             let names = targets.trim().split(", ").filter_map(|it| it.strip_prefix("self."));
+            let names = names.filter_map(|typed| typed.split(':').next());
             items.extend(names.filter(|it| is_public(it)).map(|name| format!("{class}.{name}")));
         }
     }
     items
+}
+
+/// A comma in a type such as `Mapping[str, str]` does not end a parameter.
+fn without_brackets(text: &str) -> String {
+    let mut depth = 0;
+    let is_outside = |letter: &char| {
+        depth += i32::from(*letter == '[') - i32::from(*letter == ']');
+        depth == 0 && *letter != ']'
+    };
+    text.chars().filter(is_outside).collect()
 }
 
 /// What the types declare, if the code has it too.

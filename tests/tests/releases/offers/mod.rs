@@ -5,17 +5,19 @@
 //!   exit 1: topics describe no-such        json topics list: [].id string    model quorum
 //!   key log.flush                          variable KRAFT_DIR                metric kraft_topics gauge
 //!   route node GET /health 200             notice READY=1                    kit go func Node(int) Which
-//!   config topic retention.ms
+//!   config topic retention.ms               json crash-test: /verdict = "broken"
 //! ```
 //!
 //! The same code asks a release and this build. Source code only suggests what to ask, except for the kits.
 
 pub mod command_line;
-mod http;
+mod crash_test;
+pub mod http;
 pub mod keys;
 pub mod kits;
 mod observer;
 mod operations;
+mod schemas;
 pub mod tour;
 pub mod variables;
 

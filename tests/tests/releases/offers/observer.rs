@@ -78,6 +78,14 @@ impl<'a> Observer<'a> {
         }
     }
 
+    /// Notes the values at these JSON pointers, which scripts compare with constants.
+    pub fn note_values(&mut self, label: &str, json: &Value, pointers: &[&str]) {
+        for pointer in pointers {
+            let value = json.pointer(pointer);
+            self.items.extend(value.map(|value| format!("json {label}: {pointer} = {value}")));
+        }
+    }
+
     /// Notes each field, and its type unless it is null.
     pub fn note_json(&mut self, label: &str, path: &str, value: &Value) {
         let kind = match value {

@@ -8,8 +8,10 @@ use kraft_tests::cluster::free_ports;
 use kraft_tests::eventually;
 use serde_json::Value;
 
+use super::crash_test::with_application;
 use super::observer::Observer;
 use super::operations::with_changing_cluster;
+use super::schemas::with_registry;
 use super::{Items, http};
 use crate::program::{append, files, has_extension, printed, words, write};
 use crate::requests::Brokers;
@@ -28,8 +30,15 @@ controller.quorum.bootstrap.servers=127.0.0.1:19093
 const ENDLESS: [&str; 4] = ["node", "supervise", "observe", "ui"];
 
 pub fn offered(wanted: &Items) -> Items {
-    let parts =
-        [without_cluster, simulations, with_cluster, with_secure_cluster, with_changing_cluster];
+    let parts = [
+        without_cluster,
+        simulations,
+        with_cluster,
+        with_secure_cluster,
+        with_changing_cluster,
+        with_registry,
+        with_application,
+    ];
     std::thread::scope(|scope| {
         let visit = |part: fn(&mut Observer)| {
             scope.spawn(move || {

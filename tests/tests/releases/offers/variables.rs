@@ -6,7 +6,7 @@ use super::Items;
 use crate::program::{printed, words, write};
 
 /// A variable, a value, and a command that prints something else with it. None of them starts a node.
-const READ: [(&str, &str, &str); 13] = [
+const READ: [(&str, &str, &str); 17] = [
     ("KRAFT_OUTPUT", "json", "check --list"),
     ("KRAFT_DIR", "elsewhere", "status"),
     ("KRAFT_CONFIG", "elsewhere", "node"),
@@ -15,7 +15,11 @@ const READ: [(&str, &str, &str); 13] = [
     ("XDG_CONFIG_HOME", "elsewhere", "topics list --cluster staging"),
     ("KRAFT_JOIN_TOKEN", "no-token", "storage format --join -N --config node.properties"),
     ("KRAFT_LOG", "off", "node --config node.properties"),
+    ("SCHEMA_REGISTRY_URL", "no-url", "schemas list"),
+    ("KAFKA_ADD_SCRAM", "no-user", "node --from-environment --config node.properties"),
     // These stand for all keys.
+    ("SCHEMA_REGISTRY_AUTHENTICATION_METHOD", "BASIC", "schema-registry-start"),
+    ("KAFKA_SCHEMA_REGISTRY_LISTENER", "none", "node --from-environment --config node.properties"),
     ("KRAFT_LOG_FLUSH", "never", "node --config node.properties"),
     ("KAFKA_LOG_FLUSH", "never", "node --from-environment --config node.properties"),
     ("KAFKA_CFG_LOG_FLUSH", "never", "node --from-environment --config node.properties"),
@@ -51,9 +55,23 @@ pub fn offered() -> Items {
     }
     for line in ["run --combined 1", "run --docker-api"] {
         let set = printed_with(&format!("{line} -- /usr/bin/env"), None);
-        let names = set.lines().filter_map(|line| Some(line.split_once('=')?.0));
-        let names = names.filter(|name| *name != "HOME" && !name.contains(' '));
-        items.extend(names.map(|name| format!("variable {name} is set by {line}")));
+        items.extend(set_by(line, &set));
     }
+    // The application reads nothing, so the test ends without a verdict.
+    write(&local.dir.path().join("in.jsonl"), "{\"value\": 1}\n".repeat(10));
+    write(&local.dir.path().join("app.sh"), "/usr/bin/env > set");
+    let options = "--combined 1 --jobs 1 --input in=in.jsonl --output-topic out";
+    printed_with(&format!("crash-test {options} -- /bin/sh app.sh"), None);
+    let set = std::fs::read_to_string(local.dir.path().join("set")).unwrap_or_default();
+    items.extend(set_by("crash-test", &set));
     items
+}
+
+/// `listed` is the output of `env`.
+fn set_by(command: &str, listed: &str) -> Vec<String> {
+    // The test has set the first, and a shell sets the others.
+    let others = ["HOME", "PWD", "OLDPWD", "SHLVL", "_"];
+    let names = listed.lines().filter_map(|line| Some(line.split_once('=')?.0));
+    let names = names.filter(|name| !others.contains(name) && !name.contains(' '));
+    names.map(|name| format!("variable {name} is set by {command}")).collect()
 }
