@@ -17,6 +17,16 @@ function binary() {
   return process.env.KRAFT || (existsSync(bundled) ? bundled : 'kraft')
 }
 
+/** Lets this process reach the schema registry directly, if its environment names a proxy. */
+function bypassProxy() {
+  if (!Object.entries(process.env).some(([name, value]) => value && /^(https?|all)_proxy$/i.test(name))) return
+  const fallback = process.env.no_proxy || process.env.NO_PROXY || ''
+  for (const name of ['no_proxy', 'NO_PROXY']) {
+    const hosts = (process.env[name] || fallback).split(',').map(host => host.trim()).filter(Boolean)
+    if (hosts.join() !== '*' && !hosts.includes('127.0.0.1')) process.env[name] = [...hosts, '127.0.0.1'].join()
+  }
+}
+
 /** A running cluster. It ends with `stop`, or with this process. */
 class Kafka {
   /**
@@ -43,6 +53,7 @@ class Kafka {
     if (chaos) options.push('--chaos')
     if (seed !== undefined) options.push('--seed', String(seed))
     if (secure) options.push('--secure')
+    bypassProxy()
     const child = spawn(binary(), ['up', '--ephemeral', '--output', 'json', ...options])
     let errors = ''
     child.stderr.on('data', text => { errors += text })

@@ -134,3 +134,9 @@ test('the command of a kit from a clone is the installed one', () => {
   assert.match(version(process.env.KRAFT).stdout, /^kraft/)
   assert.match(version(join(bin, 'kraft')).stderr, /Install kraft, or set KRAFT/)
 })
+
+test('a proxy in the environment is not for the schema registry', () => {
+  const script = `require(${JSON.stringify(join(__dirname, '..'))}).Kafka.use({ combined: 1 }, () => console.log(process.env.no_proxy))`
+  const env = { ...process.env, http_proxy: 'http://127.0.0.1:1', no_proxy: '', NO_PROXY: 'example.org' }
+  assert.equal(spawnSync(process.execPath, ['-e', script], { env, encoding: 'utf8' }).stdout, 'example.org,127.0.0.1\n')
+})

@@ -82,9 +82,14 @@ class Kafka:
         if secure:
             arguments.append("--secure")
         self._strict, self._allow = strict, [f"--allow={kind}" for kind in _listed(allow)]
+        _bypass_proxy()
         self._process = subprocess.Popen([binary(), "up", "--ephemeral", "--output", "json", *arguments],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        started = self._process.stdout.readline()
+        try:
+            started = self._process.stdout.readline()
+        except BaseException:  # Ctrl-C, or a plug-in's timeout
+            self.stop()
+            raise
         if not started:
             raise KraftError(self._process.communicate()[1].decode())
         started = json.loads(started)
@@ -219,6 +224,8 @@ class Kafka:
         self._process.stdin.close()
         self._process.terminate()  # a child that this process has forked may hold the other end of the pipe
         self._process.wait()
+        self._process.stdout.close()
+        self._process.stderr.close()
 
     def __enter__(self):
         return self
@@ -231,6 +238,17 @@ class Kafka:
                 self.conclude()
         finally:
             self.stop()
+
+
+def _bypass_proxy() -> None:
+    """Lets this process reach the schema registry directly, if its environment names a proxy."""
+    if not any(value and name.lower() in ("http_proxy", "https_proxy", "all_proxy") for name, value in os.environ.items()):
+        return
+    fallback = os.environ.get("no_proxy") or os.environ.get("NO_PROXY")
+    for name in "no_proxy", "NO_PROXY":
+        hosts = [host.strip() for host in (os.environ.get(name) or fallback or "").split(",") if host.strip()]
+        if hosts != ["*"] and "127.0.0.1" not in hosts:
+            os.environ[name] = ",".join([*hosts, "127.0.0.1"])
 
 
 def _listed(values: Iterable[str]) -> list[str]:

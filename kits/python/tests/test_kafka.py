@@ -2,7 +2,7 @@ import json
 import os
 from datetime import timedelta
 from pathlib import Path
-from urllib.request import urlopen
+from urllib.request import build_opener, urlopen
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -55,6 +55,29 @@ def test_a_schema_survives_the_death_of_a_broker(kafka: Kafka) -> None:
     kafka.kill(leader="_schemas")
     with urlopen(f"{kafka.schema_registry}/subjects", timeout=30) as response:
         assert json.load(response) == ["orders-value"]
+
+
+def test_a_proxy_in_the_environment_is_not_asked_for_the_registry(monkeypatch):
+    for name, value in {"http_proxy": "http://127.0.0.1:1", "no_proxy": "", "NO_PROXY": "example.org"}.items():
+        monkeypatch.setenv(name, value)
+    with Kafka(combined=1) as kafka, build_opener().open(f"{kafka.schema_registry}/subjects", timeout=30) as response:
+        assert json.load(response) == []
+    assert os.environ["no_proxy"] == "example.org,127.0.0.1"
+
+
+def test_the_fixtures_work_if_warnings_are_errors(pytester):
+    pytester.makepyfile("""
+        import gc, pytest
+        from kraft_kafka.plugin import shared_kafka
+        shared = shared_kafka("module", combined=1)
+
+        @pytest.mark.kafka(combined=1)
+        def test_own(kafka): pass
+        def test_shared(shared): gc.collect()
+    """)
+    result = pytester.runpytest_subprocess("-W", "error")
+    result.assert_outcomes(passed=2)
+    assert result.ret == 0 and "ResourceWarning" not in result.stderr.str()
 
 
 def test_a_wrong_setting_is_an_error_with_its_reason():
