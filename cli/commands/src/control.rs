@@ -5,13 +5,16 @@ use std::time::{Duration, Instant};
 use kraft_admin::output::line;
 use kraft_admin::report::Failure;
 use kraft_local::cluster::{
-    Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, SupervisorState, note_fault, resume_all,
+    self, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat, SupervisorState,
+    note_fault, resume_all,
 };
 use kraft_local::target::Dir;
 
 use super::select::{Select, node};
 
 const KILL_LIMIT: Duration = Duration::from_secs(5);
+/// A pause that is not seen within this time has been ended by another command.
+const PAUSE_LIMIT: Duration = Duration::from_secs(1);
 /// The time for a clean stop, in which a broker's leaderships move to others.
 const RESTART_LIMIT: Duration = Duration::from_secs(40);
 
@@ -71,15 +74,26 @@ pub fn kill(args: &KillArgs) -> Result<(), Failure> {
         }
     }
     // All at once, as in a power failure.
-    for (_, process) in &killed {
-        process.signal(Signal::KILL);
+    let sent =
+        Vec::from_iter(killed.iter().map(|(id, process)| deliver(*id, *process, Signal::KILL)));
+    for ((id, _), _) in killed.iter().zip(&sent).filter(|(_, sent)| sent.is_ok()) {
+        note_fault(&args.dir.dir, *id, "kill");
     }
-    ids.iter().for_each(|id| note_fault(&args.dir.dir, *id, "kill"));
-    for (id, process) in killed {
+    for ((id, process), sent) in killed.into_iter().zip(sent) {
+        sent?;
         wait_until_noted(&args.dir, id, process)?;
         line(&format!("node {id} (pid {}) is killed", process.pid))?;
     }
     Ok(())
+}
+
+fn deliver(id: i32, process: ProcessId, signal: Signal) -> Result<(), Failure> {
+    if process.send(signal)? { Ok(()) } else { Err(not_running(id)) }
+}
+
+fn not_running(id: i32) -> Failure {
+    Failure::new(format!("node {id} is not running"))
+        .next("see 'kraft status'; 'kraft restart' starts a node that is down")
 }
 
 /// Waits until the process has ended and the supervisor knows it, so that the next command sees it.
@@ -98,35 +112,31 @@ fn wait_until_noted(dir: &Dir, id: i32, process: ProcessId) -> Result<(), Failur
 }
 
 pub fn pause(args: &PauseArgs) -> Result<(), Failure> {
-    signal(&args.dir, args.select.find(&args.dir)?, Signal::STOP, "paused")
+    for id in args.select.find(&args.dir)? {
+        let process = Target::find(&args.dir, id)?.running()?;
+        deliver(id, process, Signal::STOP)?;
+        note_fault(&args.dir.dir, id, "pause");
+        // So the next command sees the pause.
+        process.wait_until(Instant::now() + PAUSE_LIMIT, |stat| stat != Some(Stat::Running));
+        line(&format!("node {id} (pid {}) is paused", process.pid))?;
+    }
+    Ok(())
 }
 
 pub fn resume(args: &ResumeArgs) -> Result<(), Failure> {
+    for &id in &args.nodes {
+        let process = Target::find(&args.dir, id)?.running()?;
+        let outcome = if cluster::resume(process)? { "is resumed" } else { "was not paused" };
+        line(&format!("node {id} (pid {}) {outcome}", process.pid))?;
+    }
     if !args.nodes.is_empty() {
-        return signal(&args.dir, args.nodes.clone(), Signal::CONT, "resumed");
+        return Ok(());
     }
     let resumed = resume_all(&args.dir.dir)?;
     if resumed.is_empty() {
         return line("no node is paused");
     }
     resumed.iter().try_for_each(|(id, it)| line(&format!("node {id} (pid {}) is resumed", it.pid)))
-}
-
-fn signal(
-    dir: &Dir,
-    ids: impl IntoIterator<Item = i32>,
-    signal: Signal,
-    done: &str,
-) -> Result<(), Failure> {
-    for id in ids {
-        let process = Target::find(dir, id)?.running()?;
-        process.signal(signal);
-        if signal == Signal::STOP {
-            note_fault(&dir.dir, id, "pause");
-        }
-        line(&format!("node {id} (pid {}) is {done}", process.pid))?;
-    }
-    Ok(())
 }
 
 pub fn restart(args: &RestartArgs) -> Result<(), Failure> {
@@ -149,10 +159,9 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
     NodeOrder::Start.leave(&dir.dir, &target.node)?;
     if let Some(process) = before {
         note_fault(&dir.dir, id, "restart");
-        process.signal(Signal::TERM);
-        process.signal(Signal::CONT);
+        process.send_and_resume(Signal::TERM)?;
         if !process.wait_until_gone(Instant::now() + RESTART_LIMIT) {
-            process.signal(Signal::KILL);
+            process.send(Signal::KILL)?;
         }
     }
     wait_for_another(dir, id, before)
@@ -179,7 +188,10 @@ struct Target {
 impl Target {
     fn find(dir: &Dir, id: i32) -> Result<Target, Failure> {
         let node = Cluster::load(&dir.dir)?.node(id)?.clone();
-        Ok(Target { node, state: SupervisorState::load(&dir.dir)? })
+        let target = Target { node, state: SupervisorState::load(&dir.dir)? };
+        // This comes before any order for the supervisor, which would otherwise stay.
+        target.process().map_or(Ok(()), ProcessId::check_permission)?;
+        Ok(target)
     }
 
     fn process(&self) -> Option<ProcessId> {
@@ -187,9 +199,6 @@ impl Target {
     }
 
     fn running(&self) -> Result<ProcessId, Failure> {
-        self.process().ok_or_else(|| {
-            Failure::new(format!("node {} is not running", self.node.id))
-                .next("see 'kraft status'; 'kraft restart' starts a node that is down")
-        })
+        self.process().ok_or_else(|| not_running(self.node.id))
     }
 }

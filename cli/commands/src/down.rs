@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 
 use kraft_admin::output::line;
 use kraft_admin::report::{Context, Failure};
-use kraft_local::cluster::{Cluster, NodeState, ProcessId, Signal, SupervisorState, end};
+use kraft_local::cluster::{
+    Cluster, NodeState, ProcessId, Signal, Stat, SupervisorState, end, is_supervised,
+};
 use kraft_local::target::Dir;
 
 /// The supervisor's own limits for brokers and controllers, and a little more.
@@ -50,32 +52,37 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
 
 /// Returns whether something ran.
 pub(crate) fn stop(dir: &Path, force: bool) -> Result<bool, Failure> {
-    let mut state = SupervisorState::load(dir)?;
-    let nodes: Vec<ProcessId> = state.nodes.iter().filter_map(NodeState::running).collect();
-    let Some(supervisor) = state.running() else {
-        if nodes.is_empty() {
-            return Ok(false);
-        }
-        // The supervisor was killed: stop its nodes here.
-        end(&nodes, force)?;
-        state.supervisor = None;
-        state.save(dir)?;
-        return Ok(true);
-    };
-    supervisor.signal(Signal::TERM);
-    if force {
-        // On the second signal the supervisor kills the nodes.
-        supervisor.wait_until_gone(Instant::now() + Duration::from_millis(100));
-        supervisor.signal(Signal::TERM);
+    let supervisor = SupervisorState::load_supervisor(dir)?.running();
+    if let Some(supervisor) = supervisor {
+        stop_supervisor(dir, supervisor, force)?;
     }
-    if !supervisor.wait_until_gone(Instant::now() + SUPERVISOR_LIMIT) {
-        return Err(Failure::new("the cluster did not stop")
-            .because(format!("its supervisor, pid {}, still runs", supervisor.pid))
-            .next("see 'kraft status', or try 'kraft down --force'"));
-    }
-    // Nodes that the supervisor left running.
+    // A supervisor that was killed has left its nodes behind.
     let state = SupervisorState::load(dir)?;
     let left: Vec<ProcessId> = state.nodes.iter().filter_map(NodeState::running).collect();
     end(&left, force)?;
-    Ok(true)
+    Ok(supervisor.is_some() || !left.is_empty())
+}
+
+fn stop_supervisor(dir: &Path, supervisor: ProcessId, force: bool) -> Result<(), Failure> {
+    let has_ended = |stat: Option<Stat>| match stat {
+        None => true,
+        // It may be a zombie that nobody collects.
+        Some(Stat::Unknown) => matches!(is_supervised(dir), Ok(false)),
+        Some(Stat::Running | Stat::Paused) => false,
+    };
+    supervisor.send_and_resume(Signal::TERM)?;
+    if force && !supervisor.wait_until(Instant::now() + Duration::from_millis(100), has_ended) {
+        // On the second signal the supervisor kills the nodes.
+        supervisor.send(Signal::TERM)?;
+    }
+    if supervisor.wait_until(Instant::now() + SUPERVISOR_LIMIT, has_ended) {
+        return Ok(());
+    }
+    Err(Failure::new("the cluster did not stop")
+        .because(format!("its supervisor, pid {}, still runs", supervisor.pid))
+        .next(if force {
+            "see 'kraft status'"
+        } else {
+            "see 'kraft status', or try 'kraft down --force'"
+        }))
 }

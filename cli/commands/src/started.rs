@@ -40,7 +40,7 @@ impl Started {
         Started {
             dir: dir.to_owned(),
             cluster_id: cluster.cluster_id.clone(),
-            page: SupervisorState::load(dir).ok().and_then(|state| state.page()),
+            page: SupervisorState::load_supervisor(dir).ok().and_then(|state| state.page()),
             schema_registry: cluster.registry_url(dir),
             bootstrap: cluster.bootstrap(),
             host_bootstrap: cluster.host_bootstrap(),

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, duration, line, or_dash, table};
+use kraft_admin::output::{OutputArgs, duration, line, notice, or_dash, table};
 use kraft_admin::report::Failure;
 use kraft_admin::visible::visible;
 use kraft_local::cluster::{Cluster, LastExit, ask_report, has_report};
@@ -67,6 +67,7 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
         return args.output.answer(&properties, |properties| dialect.text(properties));
     }
     let mut status = ClusterStatus::of(&args.dir.dir, &cluster)?;
+    status.doubts.iter().for_each(|doubt| notice(&format!("warning: {doubt}")));
     if status.supervisor_pid.is_some() {
         block_on(async {
             status.ask(&cluster).await;

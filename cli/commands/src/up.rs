@@ -1,16 +1,20 @@
-//! `kraft up`, and the hidden `kraft supervise` that `--detach` leaves behind.
+//! `kraft up`.
+
+mod supervise;
 
 use std::cell::RefCell;
+use std::future::pending;
 use std::io::IsTerminal;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::{self, OutputArgs, line};
+use kraft_admin::output::{self, OutputArgs};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
-    self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, Ports, READY_LIMIT, Shape,
-    SupervisorOptions, SupervisorState, create, input_closed, lock_directory, wait_until_ready,
+    self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, PortChanges, Ports,
+    READY_LIMIT, Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory,
+    wait_until_ready,
 };
 use kraft_local::configuration::configuration;
 pub use kraft_local::program::this_binary;
@@ -24,6 +28,7 @@ use super::display::Display;
 use super::new_cluster::NewClusterArgs;
 use super::started::{Started, ready_message};
 use super::{down, report, whole};
+pub use supervise::{SuperviseArgs, supervise};
 
 const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };
 
@@ -42,8 +47,8 @@ pub struct UpArgs {
     new: NewClusterArgs,
     #[command(flatten)]
     dir: Dir,
-    /// The first broker's port. The others follow, and controllers use ports 10000 higher. 0: any
-    /// free ports [default: those of the last start, or from 9092 on]
+    /// The first broker's port. The others follow, and a new cluster's controllers use ports 10000 higher. 0: any
+    /// free ports. A stopped cluster moves its brokers there, and replaces its other ports if they are in use [default: those of the last start, or from 9092 on]
     #[arg(long)]
     port: Option<u16>,
     /// Let clients in containers connect, too: each broker gets a second port, on all interfaces, where
@@ -79,30 +84,6 @@ pub struct UpArgs {
     output: OutputArgs,
 }
 
-/// Run the nodes of a cluster ('up --detach' starts this)
-#[derive(Debug, clap::Args)]
-pub struct SuperviseArgs {
-    #[command(flatten)]
-    dir: Dir,
-    #[arg(long)]
-    no_restart: bool,
-    /// End the cluster when standard input closes, and delete its directory
-    #[arg(long)]
-    ephemeral: bool,
-    /// Do not delete the directory
-    #[arg(long, requires = "ephemeral")]
-    keep: bool,
-    /// The directory is still to be made: wait for a byte on standard input
-    #[arg(long, requires = "ephemeral")]
-    early: bool,
-    #[arg(long, value_name = "KEY=VALUE")]
-    set: Vec<String>,
-    #[arg(long)]
-    ui_port: Option<u16>,
-    #[arg(long, default_value_t)]
-    schema_registry_port: u16,
-}
-
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let began = Instant::now();
     args.new.check_topic_names()?;
@@ -110,16 +91,24 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         return block_on(ephemeral(args, began));
     }
     let mut ports = Ports::default();
-    let (cluster, set) = prepare(args, &mut ports)?;
+    let Prepared { mut cluster, set, is_new } = prepare(args, &mut ports)?;
     let here = args.dir.here();
     let dir = std::fs::canonicalize(here).doing(|| format!("cannot use '{}'", here.display()))?;
     let before = SupervisorState::load(&dir)?;
+    warn_of_proxy();
     if before.running().is_some() {
         return block_on(runs_already(args, &dir, &cluster));
     }
     // A supervisor that was killed has left its nodes behind, if they were paused. They lock their directories.
     let left: Vec<_> = before.nodes.iter().filter_map(NodeState::running).collect();
     cluster::end(&left, false)?;
+    let mut changes = PortChanges::new();
+    if let Some(first) = args.port.filter(|_| !is_new) {
+        (cluster, changes) = block_on(cluster::change_ports(&dir, first, &mut ports))?;
+        for (old, new) in &changes {
+            output::notice(&format!("the cluster moves from port {old} to {new}"));
+        }
+    }
     cluster::check_ports(&dir, &cluster)?;
     cluster::keep_out_of_git(&dir);
     // Other users of the machine could use the page of a secure cluster as its super user.
@@ -142,9 +131,17 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let (program, restart) = (this_binary()?, !args.no_restart);
     let options = SupervisorOptions { dir, program, restart, set, page, registry };
     if args.detach {
-        block_on(detach(args, &cluster, &options, began))
+        block_on(detach(args, &cluster, &options, &changes, began))
     } else {
-        block_on(foreground(args, &cluster, &options, began))
+        block_on(foreground(args, &cluster, &options, &changes, began))
+    }
+}
+
+fn warn_of_proxy() {
+    if let Some((name, hosts)) = cluster::proxy_exceptions().first() {
+        output::notice(&format!(
+            "warning: clients may ask your proxy for the schema registry; '{name}={hosts}' prevents that"
+        ));
     }
 }
 
@@ -152,6 +149,11 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
 async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     let text = format!("the cluster in '{}' is running already", dir.display());
     let next = "see it with 'kraft status', end it with 'kraft down'";
+    if args.port.is_some_and(|port| port != 0 && !cluster.begins_at(port)) {
+        return Err(Failure::usage(text)
+            .because("it has other ports")
+            .next("leave --port out, or run 'kraft down' before you move it"));
+    }
     if !args.detach {
         return Err(Failure::new(text).next(next));
     }
@@ -174,8 +176,15 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
     })
 }
 
-/// The cluster in `--dir`, created if there is none, and the settings that are not in its files.
-fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<(Cluster, Vec<String>), Failure> {
+struct Prepared {
+    cluster: Cluster,
+    /// The settings that are not in its files.
+    set: Vec<String>,
+    is_new: bool,
+}
+
+/// The cluster in `--dir`, which is created if there is none.
+fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<Prepared, Failure> {
     let (dir, wanted) = (args.dir.here(), args.new.shape());
     // Two commands at once create one cluster.
     let is_new = !dir.exists();
@@ -193,29 +202,29 @@ fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<(Cluster, Vec<String>), F
             }
         })?;
         announce_ports(args, &cluster);
-        return Ok((cluster, Vec::new()));
+        return Ok(Prepared { cluster, set: Vec::new(), is_new: true });
     };
     let has_nodes = wanted.is_none_or(|shape| shape == cluster.shape());
-    let has_port = args.port.is_none_or(|port| port == 0 || cluster.begins_at(port));
     let has_host = args.host.is_none() || args.host == cluster.host;
     if args.new.secure && !cluster.secure {
         let dir = dir.display();
         return Err(Failure::usage(format!("the cluster in '{dir}' does not encrypt"))
             .next("leave --secure out, or name another --dir for a new cluster"));
     }
-    if !has_nodes || !has_port || !has_host {
+    if !has_nodes || !has_host {
         let dir = dir.display();
-        return Err(Failure::usage(format!("the cluster in '{dir}' has other nodes or ports")).next(
-            "leave --controllers, --brokers, --combined, --port and --host out to start it as it \
+        return Err(Failure::usage(format!("the cluster in '{dir}' has other nodes or ports"))
+            .next(
+                "leave --controllers, --brokers, --combined and --host out to start it as it \
              is, or name another --dir",
-        ));
+            ));
     }
     let set: Vec<_> = args.new.set.iter().map(|(key, value)| format!("{key}={value}")).collect();
     // Otherwise every node would end with this error, again and again.
     for node in &cluster.nodes {
         configuration(&node.config(dir), &set)?;
     }
-    Ok((cluster, set))
+    Ok(Prepared { cluster, set, is_new: false })
 }
 
 /// Prints the ports that are used instead of occupied ones.
@@ -232,6 +241,7 @@ async fn foreground(
     args: &UpArgs,
     cluster: &Cluster,
     options: &SupervisorOptions,
+    changes: &PortChanges,
     began: Instant,
 ) -> Result<(), Failure> {
     let (options, page) = serve_page(cluster, options);
@@ -240,9 +250,10 @@ async fn foreground(
         page.iter().for_each(Ui::wake);
         display.borrow_mut().show(state, &notice);
     };
-    let supervised = cluster::supervise(cluster, &options, &mut watcher);
+    let supervised = cluster::supervise(cluster, &options, pending(), &mut watcher);
     let shown = async {
         if wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
+            cluster::await_new_ports(cluster, changes).await;
             cluster::raise_level(&options.dir, cluster).await;
             args.new.populate(&options.dir, cluster).await?;
             display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
@@ -277,13 +288,18 @@ async fn detach(
     args: &UpArgs,
     cluster: &Cluster,
     options: &SupervisorOptions,
+    changes: &PortChanges,
     began: Instant,
 ) -> Result<(), Failure> {
     let mut supervisor = Background::start(options)?;
     let ready = whole::watch(&options.dir, cluster, supervisor.ready(cluster)).await;
-    ready.map_err(|failure| {
-        failure.next("it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'")
+    ready.map_err(|failure| match supervisor.has_ended() {
+        true => failure,
+        false => failure.next(
+            "it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'",
+        ),
     })?;
+    cluster::await_new_ports(cluster, changes).await;
     cluster::raise_level(&options.dir, cluster).await;
     if let Err(failure) = args.new.populate(&options.dir, cluster).await {
         // As without --detach: nobody expects a cluster from a command that has failed.
@@ -293,7 +309,7 @@ async fn detach(
         });
         return Err(failure);
     }
-    let page = SupervisorState::load(&options.dir)?.page;
+    let page = SupervisorState::load_supervisor(&options.dir)?.page;
     args.output.first_line(&Started::of(&options.dir, cluster), |_| {
         format!(
             "{}\nit runs in the background; 'kraft down' ends it",
@@ -347,40 +363,6 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     end_of_input().await?;
     drop(chaos.map(Chaos::end));
     running.end()
-}
-
-pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
-    if !args.early {
-        rustix::process::setsid()
-            .map_err(|error| Failure::new("cannot begin a session").because(error))?;
-    } else if !cluster::await_cluster(&args.dir.dir)? {
-        return Ok(());
-    }
-    let cluster = Cluster::load(&args.dir.dir)?;
-    let options = SupervisorOptions {
-        dir: args.dir.dir.clone(),
-        program: this_binary()?,
-        restart: !args.no_restart,
-        set: args.set.clone(),
-        page: args.ui_port,
-        registry: args.schema_registry_port,
-    };
-    let (options, page) = serve_page(&cluster, &options);
-    block_on(async {
-        let mut watcher = |_: &SupervisorState, notice: Notice| {
-            page.iter().for_each(Ui::wake);
-            // The supervisor's log.
-            drop(line(&notice.to_string()));
-        };
-        if args.ephemeral {
-            if !args.keep {
-                kraft_storage::fs::skip_syncs();
-            }
-            cluster::supervise_until_closed(&cluster, &options, args.keep, &mut watcher).await
-        } else {
-            cluster::supervise(&cluster, &options, &mut watcher).await
-        }
-    })
 }
 
 /// How often the table is updated without an event.

@@ -89,7 +89,7 @@ fn text(Line { time, broker, client, connection, exchange }: &Line) -> String {
 
 pub fn run(args: &WatchArgs) -> Result<(), Failure> {
     let (dir, cluster) = (&args.dir.dir, args.dir.running()?);
-    let supervisor = SupervisorState::load(dir)?.running();
+    let supervisor = SupervisorState::load_supervisor(dir)?.running();
     let mut tap = open_tap(dir, &cluster, &format!("tap-{}", random_id()), TapKind::Exchanges)?;
     notice("watching; Ctrl-C ends it");
     let mut left = args.count.unwrap_or(u64::MAX);

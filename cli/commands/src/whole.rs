@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::output::notice;
 use kraft_admin::report::Failure;
 use kraft_local::cluster::{
-    Cluster, NodeOrder, READY_LIMIT, Signal, SupervisorState, end_all, wait_until_ready,
+    Cluster, NodeOrder, READY_LIMIT, Stat, SupervisorState, end_all, resume_all, wait_until_ready,
 };
 use kraft_local::status::ClusterStatus;
 
@@ -18,19 +18,14 @@ const PATIENCE: Duration = Duration::from_secs(1);
 pub(crate) async fn restore(dir: &Path, cluster: &Cluster) -> Result<bool, Failure> {
     let state = SupervisorState::load(dir)?;
     for node in ClusterStatus::from_state(dir, cluster, &state).nodes {
-        match node.state {
-            "held" => {
-                NodeOrder::Start.leave(dir, cluster.node(node.id)?)?;
-                notice(&format!("node {} was held down, and starts again", node.id));
-            }
-            "paused" => {
-                let process = state.node(node.id).and_then(|node| node.process);
-                if let Some(process) = process {
-                    process.signal(Signal::CONT);
-                }
-                notice(&format!("node {} was paused, and is resumed", node.id));
-            }
-            _ => {}
+        if node.state == "held" {
+            NodeOrder::Start.leave(dir, cluster.node(node.id)?)?;
+            notice(&format!("node {} was held down, and starts again", node.id));
+        }
+    }
+    for (id, process) in resume_all(dir)? {
+        if process.stat() != Some(Stat::Unknown) {
+            notice(&format!("node {id} was paused, and is resumed"));
         }
     }
     end_all(dir, cluster)?;
@@ -51,7 +46,10 @@ pub(crate) async fn watch<T>(dir: &Path, cluster: &Cluster, work: impl Future<Ou
 }
 
 fn missing(dir: &Path, cluster: &Cluster) -> String {
-    let status = ClusterStatus::of(dir, cluster).map(|status| status.nodes).unwrap_or_default();
+    let status = match ClusterStatus::of(dir, cluster) {
+        Ok(status) => status.nodes,
+        Err(failure) => return failure.reason().to_owned(),
+    };
     let down = status.iter().filter(|node| node.state != "running");
     let down: Vec<_> = down.map(|node| format!("node {} is {}", node.id, node.state)).collect();
     match down.is_empty() {

@@ -4,7 +4,7 @@
 //! listener for kraft's own commands. The connection ends with its process.
 
 use std::cell::RefCell;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, BufRead, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
@@ -15,8 +15,8 @@ use kraft_admin::moment::now_ms;
 use kraft_admin::report::{Context, Failure};
 use kraft_config::NodeConfig;
 use kraft_local::cluster::{
-    Cluster, LastExit, Node, NodeState, Ports, ProcessId, SupervisorState, faults_dir,
-    lock_as_supervisor, note_fault,
+    Cluster, LastExit, Node, NodeState, Ports, ProcessId, SupervisorLock, SupervisorState,
+    faults_dir, note_fault,
 };
 use kraft_model::access::Principal;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
@@ -139,7 +139,7 @@ struct Home {
     cluster_id: String,
     gate: watch::Receiver<()>,
     _life: mpsc::Sender<()>,
-    _lock: File,
+    _lock: SupervisorLock,
 }
 
 impl Clusters {
@@ -268,7 +268,7 @@ impl Home {
             cluster_id: first.cluster_id.clone(),
             gate,
             _life,
-            _lock: lock_as_supervisor(dir)?,
+            _lock: SupervisorLock::take(dir)?,
         };
         Ok((
             Rc::new(home),

@@ -23,6 +23,7 @@ use crate::networks::{Networks, introduce, withdraw};
 use crate::ports::{allow_many_connections, detach};
 use crate::process::{Output, ended};
 use crate::real::RealEngine;
+use crate::ryuk::Ryuk;
 
 /// So many lines of a container that has failed are shown.
 const LAST_LINES: usize = 8;
@@ -41,6 +42,7 @@ pub(crate) struct Engine {
     pub execs: RefCell<BTreeMap<String, Rc<Exec>>>,
     pub free_ports: RefCell<Ports>,
     pub has_stood_in: Cell<bool>,
+    pub ryuk: Ryuk,
     /// The paths of what is to be deleted from the real engine at the end.
     pub leftovers: RefCell<Vec<String>>,
 }
@@ -159,7 +161,12 @@ impl Engine {
         paths.sort();
         for path in paths {
             // The tests have deleted most of them.
-            let _ = real.call("DELETE", &path, whole("")).await;
+            if let Err(error) = real.call("DELETE", &path, whole("")).await
+                && error.kind() != io::ErrorKind::NotFound
+            {
+                let what = path.split('?').next().unwrap_or_default();
+                notice(&format!("warning: the real engine has not removed {what}: {error}"));
+            }
         }
     }
 

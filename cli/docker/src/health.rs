@@ -79,8 +79,15 @@ async fn check(container: &Container, command: &Value, limit: Duration) -> Check
                 output.borrow().lines.iter().map(|it| String::from_utf8_lossy(&it.text)).collect(),
             ),
             Err(_) => {
-                process.signal(Signal::KILL);
-                (-1, format!("the health check has not ended after {limit:?}"))
+                let refused =
+                    process.send(Signal::KILL).err().map(|failure| format!("\n{failure}"));
+                (
+                    -1,
+                    format!(
+                        "the health check has not ended after {limit:?}{}",
+                        refused.unwrap_or_default()
+                    ),
+                )
             }
         },
         Err(error) => (-1, error.to_string()),

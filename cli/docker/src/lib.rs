@@ -16,6 +16,7 @@
 mod api;
 mod clusters;
 mod container;
+mod context;
 mod engine;
 mod files;
 mod health;
@@ -27,8 +28,10 @@ mod ports;
 mod process;
 mod real;
 mod relay;
+mod ryuk;
 mod shell;
 
+use std::ffi::OsString;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -53,12 +56,15 @@ use self::container::Program;
 use self::engine::Engine;
 use self::ports::detach;
 use self::real::{RealEngine, variable};
+use self::ryuk::Ryuk;
 
 const SOCKET: &str = "docker.sock";
 
 pub struct Options<'a> {
     /// This program.
     pub program: &'a Path,
+    /// The command of the tests, with its arguments.
+    pub command: &'a [OsString],
     /// Keys of every node's configuration, which replace those of its container.
     pub settings: &'a [(String, String)],
     /// Images that go to the real engine, although kraft could stand in for them.
@@ -99,6 +105,7 @@ impl DockerApi {
             execs: Default::default(),
             free_ports: Default::default(),
             has_stood_in: Default::default(),
+            ryuk: Ryuk::of_user(options.command),
             leftovers: Default::default(),
         }));
         api.listen().doing(failed).map(|()| api)
@@ -123,7 +130,7 @@ impl DockerApi {
     pub fn offer_to(&self, command: &mut Command) {
         const MOUNTED: &str = "TESTCONTAINERS_DOCKER_SOCKET_OVERRIDE";
         command.env("DOCKER_HOST", format!("unix://{}", self.0.dir.join(SOCKET).display())).envs([
-            ("TESTCONTAINERS_RYUK_DISABLED", "true"),
+            (ryuk::DISABLED, "true"),
             ("TESTCONTAINERS_CHECKS_DISABLE", "true"),
             ("TESTCONTAINERS_HOST_OVERRIDE", "localhost"),
             ("TESTCONTAINERS_CONNECTION_MODE", "docker_host"),

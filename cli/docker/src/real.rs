@@ -16,6 +16,7 @@ use kraft_platform::{FileLimit, connect_to};
 use serde_json::Value;
 use tokio::net::UnixStream;
 
+use crate::context;
 use crate::http::{Answer, Body, Request, entries, received, text, value, whole};
 use crate::ports::{Dial, Stream, Task, detach, join, publish};
 
@@ -40,7 +41,7 @@ pub(crate) fn variable(name: &str) -> Option<String> {
 }
 
 impl RealEngine {
-    /// That of `DOCKER_HOST`, or one at the places where Testcontainers looks. The error says why there is none.
+    /// That of `DOCKER_HOST`, that of Docker's context, or one at the places where Testcontainers looks. The error says why there is none.
     pub(crate) async fn find() -> Result<RealEngine, String> {
         let in_dir = |name, file| variable(name).map(|dir| format!("{dir}/{file}"));
         let usual = [
@@ -54,6 +55,7 @@ impl RealEngine {
             .flatten()
             .filter(|it| Path::new(it).exists())
             .map(|it| format!("unix://{it}"));
+        let usual = context::current_socket(variable).into_iter().chain(usual);
         let mut why = "DOCKER_HOST is not set, and there is no /var/run/docker.sock".to_owned();
         for url in variable("DOCKER_HOST").map_or_else(|| usual.collect(), |url| vec![url]) {
             match tokio::time::timeout(PING_LIMIT, RealEngine::at(&url))
@@ -163,7 +165,11 @@ impl RealEngine {
         let body = value(response.body_mut()).await;
         match response.status() {
             status if status.is_success() => Ok(body),
-            status => Err(io::Error::other(format!("{status}: {}", text(&body["message"])))),
+            status => {
+                let is_missing = status == StatusCode::NOT_FOUND;
+                let kind = if is_missing { io::ErrorKind::NotFound } else { io::ErrorKind::Other };
+                Err(io::Error::new(kind, format!("{status}: {}", text(&body["message"]))))
+            }
         }
     }
 

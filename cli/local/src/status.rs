@@ -14,8 +14,8 @@ use kraft_client::{Client, ClientOptions};
 use serde::Serialize;
 
 use crate::cluster::{
-    Cluster, LastExit, Node, NodeOrder, NodeState, Stat, SupervisorState, avoid_cuts, faults_dir,
-    network,
+    Cluster, LastExit, Node, NodeOrder, NodeState, ProcessId, Stat, SupervisorState, avoid_cuts,
+    faults_dir, network,
 };
 use crate::verify::{Report, with_first_names};
 
@@ -42,6 +42,9 @@ pub struct ClusterStatus {
     pub nodes: Vec<NodeStatus>,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
     pub verify: Option<Report>,
+    /// What could not be found out, each with its reason.
+    #[serde(skip)]
+    pub doubts: Vec<String>,
     #[serde(skip)]
     orders: Orders,
 }
@@ -78,7 +81,15 @@ impl ClusterStatus {
     /// The status for a supervisor's state.
     pub fn from_state(dir: &Path, cluster: &Cluster, state: &SupervisorState) -> ClusterStatus {
         let supervisor = state.running();
-        let orders = Orders::load(&faults_dir(dir)).unwrap_or_default();
+        let mut doubts = Vec::new();
+        let orders = Orders::load(&faults_dir(dir)).unwrap_or_else(|error| {
+            doubts.push(format!("cannot tell which faults are ordered: {error}"));
+            Orders::default()
+        });
+        let mut processes = state.nodes.iter().filter_map(|node| node.process);
+        let hidden = processes.find(|process| process.stat() == Some(Stat::Unknown));
+        let why = hidden.and_then(ProcessId::doubt);
+        doubts.extend(why.map(|why| format!("cannot tell which nodes are paused: {why}")));
         let node = |node: &Node| {
             let mut status = node_status(cluster, node, state.node(node.id), supervisor.is_some());
             if status.pid.is_none() && NodeOrder::read(dir, node) == Some(NodeOrder::StayDown) {
@@ -98,6 +109,7 @@ impl ClusterStatus {
             faults: orders.describe(),
             nodes: cluster.nodes.iter().map(node).collect(),
             verify: None,
+            doubts,
             orders,
         }
     }
@@ -158,7 +170,7 @@ fn node_status(
         roles: node.roles().split(',').collect(),
         pid: process.map(|process| process.pid),
         state: match stat {
-            Some(Stat::Running) => "running",
+            Some(Stat::Running | Stat::Unknown) => "running",
             Some(Stat::Paused) => "paused",
             None if restarts_soon => "restarting",
             None => "down",

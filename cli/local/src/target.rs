@@ -247,7 +247,7 @@ impl Dir {
     }
 
     fn check_that_it_runs(&self) -> Result<(), Failure> {
-        let state = SupervisorState::load(&self.dir)?;
+        let state = SupervisorState::load_supervisor(&self.dir)?;
         if state.running().is_some() || state.nodes.iter().any(|node| node.running().is_some()) {
             return Ok(());
         }

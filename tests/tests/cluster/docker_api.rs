@@ -1,6 +1,7 @@
 //! `kraft run --docker-api`, by Docker's API alone. `tests/containers` has the modules of Testcontainers, and podman.
 
 mod client;
+mod real_engine;
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -333,7 +334,7 @@ fn other_images_run_in_the_real_engine_and_end_with_the_tests() {
     let docker = Docker::start(&["--real-image", "zookeeper"], Some(&real));
     let count =
         |of: &Docker, what: &str| of.ask(&format!("GET /{what}")).as_array().expect("a list").len();
-    let labels = json!({ "org.testcontainers": "true" });
+    let labels = real_engine::labels("java", &[("sessionId", "1")]);
     docker.send("POST /networks/create", &json!({ "Name": "shop", "Labels": labels }));
     docker.launch("kafka", &in_network("apache/kafka", &[]));
     docker.launch("temporary", &json!({ "Image": "zookeeper:3.9", "Labels": labels }));

@@ -180,6 +180,8 @@ fn a_paused_node_is_shown_as_paused_and_continues_when_resumed() {
     assert_eq!(wait_for(&local, 2, "running")["pid"], pid);
     local.run(&["topics", "create", "t"]);
     assert_eq!(local.run(&["resume"]), b"no node is paused\n");
+    let not_paused = format!("node 2 (pid {pid}) was not paused\n");
+    assert_eq!(local.run(&["resume", "2"]), not_paused.as_bytes());
     local.run(&["pause", "2"]);
     wait_for(&local, 2, "paused");
     assert_eq!(local.run(&["resume"]), format!("node 2 (pid {pid}) is resumed\n").as_bytes());

@@ -73,7 +73,16 @@ impl Trial<'_> {
         Ok(())
     }
 
+    fn signal(&mut self, copy: Copy, signal: Signal) {
+        if let State::Running(group) | State::Stopping(group, _) = &mut self.copies[copy as usize]
+            && let Err(refusal) = group.signal(signal)
+        {
+            self.refusal = Some(refusal);
+        }
+    }
+
     pub(super) fn kill(&mut self, copy: Copy) {
+        self.signal(copy, Signal::KILL);
         self.copies[copy as usize] = State::Stopped;
         self.act(Actor::Application, format!("kraft kills {}: kill -9", copy.name()));
         self.died_ms = Some(now_ms() as i64);
@@ -82,8 +91,8 @@ impl Trial<'_> {
     /// It [is stopped](Self::is_stopped) when it has ended.
     pub(super) fn terminate(&mut self, copy: Copy) {
         if let State::Running(group) = std::mem::take(&mut self.copies[copy as usize]) {
-            group.signal(Signal::TERM);
             self.copies[copy as usize] = State::Stopping(group, Instant::now());
+            self.signal(copy, Signal::TERM);
             self.act(Actor::Application, format!("kraft stops {}: SIGTERM", copy.name()));
         }
     }
@@ -95,14 +104,15 @@ impl Trial<'_> {
             }
             false => (Signal::CONT, "kraft wakes the frozen copy: SIGCONT".to_owned()),
         };
-        if let State::Running(group) = &self.copies[copy as usize] {
-            group.signal(signal);
+        if matches!(self.copies[copy as usize], State::Running(_)) {
+            self.signal(copy, signal);
             self.act(Actor::Application, text);
         }
     }
 
     /// Notices the copies that have ended, and starts them again.
     pub(super) async fn supervise(&mut self) -> Result<(), Failure> {
+        self.refusal.take().map_or(Ok(()), Err)?;
         for copy in [Copy::First, Copy::Second] {
             let (status, next) = match &mut self.copies[copy as usize] {
                 State::Running(group) => (group.status(), State::Exited(Instant::now() + RESTART)),

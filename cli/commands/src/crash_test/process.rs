@@ -16,6 +16,7 @@ use kraft_admin::output::duration;
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::Signal;
 use kraft_local::target::REMOTE_VARIABLES;
+use rustix::io::Errno;
 use rustix::process::{Pid, kill_process_group, test_kill_process_group};
 
 const KEEPER: &str = r#"read group && { read _; kill -s KILL -- "-$group"; }"#;
@@ -68,9 +69,16 @@ impl ProcessGroup {
         Ok(group)
     }
 
-    pub(super) fn signal(&self, signal: Signal) {
-        // It fails if all have ended.
-        let _ = kill_process_group(Pid::from_child(&self.leader), signal);
+    pub(super) fn signal(&mut self, signal: Signal) -> Result<(), Failure> {
+        let sent = kill_process_group(Pid::from_child(&self.leader), signal);
+        // It also fails if all have ended, on macOS with the same error.
+        if sent != Err(Errno::PERM) || self.status().is_some() {
+            return Ok(());
+        }
+        let what = format!("cannot send a signal to the application, pid {}", self.leader.id());
+        Err(Failure::new(what)
+            .because(Errno::PERM)
+            .next("end it yourself, and run it as your own user"))
     }
 
     /// That of the first process, if it has ended.
@@ -88,9 +96,11 @@ impl ProcessGroup {
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
-        self.signal(Signal::KILL);
+        // The trial has reported a refusal, if it needed the signal.
+        drop(self.signal(Signal::KILL));
         // The group's number may soon be another one's.
-        drop((self.keeper.kill(), self.keeper.wait(), self.leader.kill(), self.leader.wait()));
+        drop((self.keeper.kill(), self.keeper.wait()));
+        drop(self.leader.kill().and_then(|()| self.leader.wait()));
     }
 }
 

@@ -58,6 +58,8 @@ pub(super) struct Trial<'a> {
     /// The last end of one.
     pub died_ms: Option<i64>,
     pub last_exit: Option<ExitStatus>,
+    /// A signal has not reached a copy. A fault that has not happened proves nothing, so the trial ends with this.
+    pub refusal: Option<Failure>,
     pub output_changes: usize,
     client: Client,
     tap: TapReader,
@@ -84,6 +86,7 @@ impl<'a> Trial<'a> {
                 .map(|(name, path)| (name, path.display().to_string())),
         );
         variables.extend(cluster.cluster.registry_variables(&dir));
+        variables.extend(kraft_local::cluster::proxy_exceptions());
         let environment = Environment { dir, variables, limit: 2 * args.patience };
         if let Some(reset) = &args.reset {
             let printed = environment.shell("--reset", reset)?.wait().await?;
@@ -106,6 +109,7 @@ impl<'a> Trial<'a> {
             started: Instant::now(),
             died_ms: None,
             last_exit: None,
+            refusal: None,
             output_changes: 0,
             tap: open_tap(&cluster.dir, &cluster.cluster, REPORT_TAP, TapKind::Conduct)?,
             observer: Observer::default(),

@@ -53,7 +53,7 @@ pub(crate) fn start(dir: &Path) -> Result<(), Failure> {
 
 pub fn observe(args: &ObserveArgs) -> Result<(), Failure> {
     let dir = &args.dir.dir;
-    let supervisor = SupervisorState::load(dir)?.running();
+    let supervisor = SupervisorState::load_supervisor(dir)?.running();
     let (mut tap, mut observer) =
         (open_tap(dir, &args.dir.running()?, REPORT_TAP, TapKind::Conduct)?, Observer::default());
     line("ready")?;

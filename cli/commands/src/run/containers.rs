@@ -31,6 +31,7 @@ pub(super) async fn run(args: &RunArgs, program: &Path) -> Result<(), Failure> {
     let on_cluster = (args.is_reported() || args.new.has_content()).then_some(on_cluster);
     let docker = DockerApi::start(Options {
         program,
+        command: &args.command,
         settings: &args.new.set,
         real_images: &args.real_image,
         on_cluster,

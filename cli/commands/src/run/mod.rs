@@ -14,6 +14,7 @@ use kraft_admin::output::{counted, notice};
 use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
     Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, SupervisorState, heal,
+    proxy_exceptions,
 };
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
@@ -219,7 +220,7 @@ fn to_run(command: &[OsString]) -> Result<Command, Failure> {
         return Err(Failure::usage("there is no command to run"));
     };
     let mut command = Command::new(program);
-    command.args(arguments);
+    command.args(arguments).envs(proxy_exceptions());
     Ok(command)
 }
 
@@ -241,16 +242,20 @@ async fn execute(command: &mut Command) -> Result<ExitStatus, Failure> {
     let process = ProcessId::of(child.id());
     let ended = tokio::task::spawn_blocking(move || child.wait());
     tokio::pin!(ended);
+    // The command may have become another user's. It then goes on, and needs its cluster.
+    let pass_on = |signal| {
+        if let Err(failure) = process.send(signal) {
+            notice(&failure.next("end the command yourself").to_string());
+        }
+    };
     let at_terminal = io::stdin().is_terminal();
     loop {
         tokio::select! {
             ended = &mut ended => return ended.map_err(io::Error::other).flatten().doing(failed),
             _ = interrupt.recv() => if !at_terminal {
-                process.signal(Signal::INT);
+                pass_on(Signal::INT);
             },
-            _ = terminate.recv() => {
-                process.signal(Signal::TERM);
-            }
+            _ = terminate.recv() => pass_on(Signal::TERM),
         }
     }
 }

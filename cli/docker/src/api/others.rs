@@ -11,7 +11,7 @@ use crate::http::{
     Answer, Query, Request, empty, refusal, response, text, value, whole, with_json,
 };
 use crate::networks::description;
-use crate::real::{RealEngine, variable};
+use crate::real::RealEngine;
 
 /// The real engine answers. kraft notes what it needs for relays, ports and the end.
 pub(super) async fn pass_on(
@@ -39,7 +39,10 @@ pub(super) async fn pass_on(
             let mut response = real.forward(request).await?;
             if let Some(id) = value(response.body_mut()).await["Id"].as_str() {
                 engine.leftovers.borrow_mut().extend(
-                    is_temporary(&body["Labels"]).then(|| format!("/{kind}/{id}?force=1&v=1")),
+                    engine
+                        .ryuk
+                        .would_remove(&body["Labels"])
+                        .then(|| format!("/{kind}/{id}?force=1&v=1")),
                 );
                 networks.created.borrow_mut().extend(
                     (*kind == "networks")
@@ -75,15 +78,6 @@ fn names_a_stand_in(engine: &Engine, request: &Value) -> bool {
     let mut names =
         networks.keys().flat_map(|network| containers.iter().flat_map(|it| it.names_in(network)));
     names.any(|name| settings.contains(&format!("{name}:")))
-}
-
-/// Whether Testcontainers' own cleaner, Ryuk, would have deleted it. It leaves containers for reuse, which have a hash.
-fn is_temporary(labels: &Value) -> bool {
-    labels["org.testcontainers"] == "true"
-        && ["org.testcontainers.hash", "org.testcontainers.container-hash"]
-            .iter()
-            .all(|it| labels[it].is_null())
-        && variable("TESTCONTAINERS_RYUK_DISABLED").is_none_or(|it| it != "true")
 }
 
 /// kraft answers as an engine that has nothing but networks. `why` there is no other.

@@ -14,7 +14,7 @@ use rustix::stdio::{dup2_stderr, dup2_stdout};
 
 use super::layout::Cluster;
 use super::readiness::{READY_LIMIT, wait_until_ready};
-use super::spawn::{Options, last_lines};
+use super::spawn::{Options, last_lines, last_words};
 use super::state::SupervisorState;
 
 /// How often a supervisor is checked while its cluster starts.
@@ -55,7 +55,7 @@ impl Background {
     /// nobody would delete it. It does so when this process ends, and runs no nodes before `begin`.
     pub fn temporary(program: &Path, keep: bool) -> Result<Background, Failure> {
         let failed = || "cannot start the supervisor".to_owned();
-        let dir = std::env::temp_dir().join(format!("kraft-{}", random_id()));
+        let dir = temporary_place()?.join(format!("kraft-{}", random_id()));
         let mut command = Command::new(program);
         command.args(["supervise", "--ephemeral", "--early", "--dir"]).arg(&dir);
         command.args(keep.then_some("--keep"));
@@ -100,12 +100,12 @@ impl Background {
     fn check(&mut self) -> Result<(), Failure> {
         let ended = self.supervisor.try_wait();
         if let Some(status) = ended.doing(|| "cannot watch the supervisor".to_owned())? {
-            let last = last_lines(&log(&self.dir)).join("\n");
+            let last = last_words(&log(&self.dir)).join("\n");
             return Err(
                 Failure::new(format!("the supervisor ended at once ({status})")).because(last)
             );
         }
-        let state = SupervisorState::load(&self.dir)?;
+        let state = SupervisorState::load_supervisor(&self.dir)?;
         // Until the supervisor has written it, the state is that of the last one.
         let is_current =
             state.supervisor.is_some_and(|it| u32::try_from(it.pid) == Ok(self.supervisor.id()));
@@ -113,6 +113,11 @@ impl Background {
             return Err(not_ready(&state.exits().join("; ")));
         }
         Ok(())
+    }
+
+    /// Whether it has ended by itself.
+    pub fn has_ended(&mut self) -> bool {
+        self.supervisor.try_wait().is_ok_and(|status| status.is_some())
     }
 
     /// Whether a node has found its port in use.
@@ -134,6 +139,9 @@ impl Background {
         }
         let mut why = vec![format!("its supervisor ended with {ended}")];
         why.extend(last_lines(&log(&self.dir)));
+        why.extend(
+            (!self.dir.exists()).then(|| "the directory does not exist any more".to_owned()),
+        );
         Err(Failure::new(format!("the cluster in '{}' did not end in order", self.dir.display()))
             .because(why.join("\n")))
     }
@@ -152,6 +160,15 @@ pub fn await_cluster(dir: &Path) -> Result<bool, Failure> {
     }
     let logged = open_log(dir).and_then(|log| Ok(dup2_stdout(&log).and(dup2_stderr(&log))?));
     logged.map(|()| true).doing(|| "cannot open the supervisor's log".to_owned())
+}
+
+/// The path is absolute, because commands that get it may change their directory.
+fn temporary_place() -> Result<PathBuf, Failure> {
+    let named = std::env::temp_dir();
+    if named.as_os_str().is_empty() {
+        return Ok("/tmp".into());
+    }
+    std::path::absolute(&named).doing(|| format!("cannot use TMPDIR '{}'", named.display()))
 }
 
 fn open_log(dir: &Path) -> io::Result<File> {

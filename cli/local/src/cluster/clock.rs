@@ -107,7 +107,7 @@ impl<'a> Maintenance<'a> {
         })
     }
 
-    /// The nodes that are down or paused.
+    /// The nodes that are known to be down or paused.
     fn silent(&self) -> Result<BTreeSet<i32>, Failure> {
         let state = SupervisorState::load(self.dir)?;
         let stat = |id| state.node(id).and_then(NodeState::running)?.stat();
@@ -116,7 +116,7 @@ impl<'a> Maintenance<'a> {
             .nodes
             .iter()
             .map(|node| node.id)
-            .filter(|id| stat(*id) != Some(Stat::Running))
+            .filter(|id| matches!(stat(*id), None | Some(Stat::Paused)))
             .collect())
     }
 

@@ -123,6 +123,7 @@ fn choose_ports(
         return Ok((ports.take_any(brokers)?, ports.take_any(controllers)?));
     }
     let first = port.unwrap_or(ports::DEFAULT_BROKER);
+    ports::await_release(first);
     let brokers = ports.take(first, brokers, port.is_some())?;
     // The user chose no ports for controllers: any will do.
     let controllers = ports.take(ports::controller_base(first), controllers, false)?;
@@ -143,10 +144,14 @@ fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
     let failed = || format!("cannot make a cluster in '{}'", dir.display());
     let is_new = !dir.exists();
     match std::fs::read_dir(dir) {
-        Ok(mut entries) => {
-            if entries.next().is_some() {
+        Ok(entries) => {
+            let paths: io::Result<Vec<_>> = entries.map(|entry| Ok(entry?.path())).collect();
+            if let Some(other) = paths.doing(failed)?.iter().find(|path| !is_placeholder(path)) {
                 return Err(Failure::new(failed())
-                    .because("the directory is not empty and holds no cluster of kraft")
+                    .because(format!(
+                        "the directory is not empty and holds no cluster of kraft: it has '{}'",
+                        other.file_name().unwrap_or_default().display()
+                    ))
                     .next("empty it yourself if nothing in it is needed, or name another --dir"));
             }
         }
@@ -162,6 +167,18 @@ fn prepare(dir: &Path) -> Result<PathBuf, Failure> {
         let _ = std::fs::remove_dir(&path);
     }
     checked.map(|()| path)
+}
+
+/// Whether this is one of the files that git and file managers leave in a directory that is otherwise empty.
+fn is_placeholder(path: &Path) -> bool {
+    match path.file_name().and_then(|name| name.to_str()) {
+        Some(".gitkeep" | ".keep" | ".DS_Store" | "Thumbs.db") => path.is_file(),
+        // Any other one would let git have the cluster's keys and passwords.
+        Some(".gitignore") => {
+            std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(|line| line == "*"))
+        }
+        _ => false,
+    }
 }
 
 /// Whether the cluster was made with these settings.

@@ -74,10 +74,11 @@ impl Ephemeral {
             return ended;
         }
         // The supervisor was killed, or `kraft up` has started another cluster here.
+        // Processes that cannot be found end when they lose their supervisor or its directory.
         let state = SupervisorState::load(&self.dir).unwrap_or_default();
         let nodes = state.nodes.iter().filter_map(NodeState::running);
         let left = Vec::from_iter(state.running().into_iter().chain(nodes));
-        ended.and(process::end(&left, true).and_then(|()| delete(&self.dir, &self.cluster)))
+        ended.and(process::end(&left, true).and(delete(&self.dir, &self.cluster)))
     }
 }
 
@@ -88,13 +89,7 @@ pub async fn supervise_until_closed(
     keep: bool,
     watcher: &mut dyn FnMut(&SupervisorState, Notice),
 ) -> Result<(), Failure> {
-    let supervised = tokio::select! {
-        supervised = supervise(cluster, options, watcher) => supervised,
-        () = input_closed() => Ok(()),
-    };
-    let state = SupervisorState::load(&options.dir)?;
-    let left: Vec<_> = state.nodes.iter().filter_map(NodeState::running).collect();
-    process::end(&left, true)?;
+    let supervised = supervise(cluster, options, input_closed(), watcher).await;
     if !keep {
         delete(&options.dir, cluster)?;
     }
@@ -112,7 +107,10 @@ fn delete(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
             );
         }
     });
-    std::fs::remove_dir_all(dir).doing(|| format!("cannot delete '{}'", dir.display()))
+    match std::fs::remove_dir_all(dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        deleted => deleted.doing(|| format!("cannot delete '{}'", dir.display())),
+    }
 }
 
 /// Waits until standard input ends. A thread reads it, because a read blocks.

@@ -33,6 +33,8 @@ pub fn order(
 ) -> Result<(), Failure> {
     let place = faults_dir(dir);
     let _lock = lock_directory(dir)?;
+    // Otherwise the order would stay, and come into force at some later time.
+    SupervisorState::check_permission(dir)?;
     let mut orders = Orders::load(&place).doing(failed)?;
     orders.generation += 1;
     let before = orders.clone();
@@ -46,7 +48,7 @@ pub fn order(
         // Others read the orders when they start, or when they are resumed.
         let runs = |id: &i32| state.node(*id).and_then(NodeState::running);
         let late: Vec<ProcessId> = late.iter().filter_map(runs).collect();
-        let late = late.iter().filter(|process| process.stat() == Some(Stat::Running));
+        let late = late.iter().filter(|process| process.stat() != Some(Stat::Paused));
         let late: Vec<_> = late.collect();
         if late.is_empty() {
             for node in &cluster.nodes {
@@ -60,10 +62,11 @@ pub fn order(
         }
         if Instant::now() >= deadline {
             return Err(Failure::new(failed()).because("not all nodes read it").next(
-                "if an older kraft has started them, restart them: 'kraft down', 'kraft up'",
+                "if an older kraft has started them, restart them: 'kraft down', 'kraft up'. Where 'kraft status' cannot tell \
+                 which nodes are paused, run 'kraft resume' first",
             ));
         }
-        late.iter().for_each(|process| _ = process.signal(Signal::WINCH));
+        late.iter().try_for_each(|process| process.send(Signal::WINCH).map(drop))?;
         std::thread::sleep(POLL);
     }
 }
@@ -117,18 +120,23 @@ pub fn heal(dir: &Path, cluster: &Cluster) -> Result<Vec<(i32, ProcessId)>, Fail
     Ok(resumed)
 }
 
-/// Returns the nodes that were paused.
+/// Returns the nodes that were paused, or may have been.
 pub fn resume_all(dir: &Path) -> Result<Vec<(i32, ProcessId)>, Failure> {
     let mut resumed = Vec::new();
     for node in &SupervisorState::load(dir)?.nodes {
         let Some(process) = node.running() else { continue };
-        if process.stat() == Some(Stat::Paused) {
+        if resume(process)? {
             resumed.push((node.id, process));
         }
-        // The others get it too, because it cancels a SIGSTOP that is still pending.
-        process.signal(Signal::CONT);
     }
     Ok(resumed)
+}
+
+/// Returns false if it was not paused.
+pub fn resume(process: ProcessId) -> Result<bool, Failure> {
+    let was_running = process.stat() == Some(Stat::Running);
+    // One that runs gets it too, because it cancels a SIGSTOP that is still pending.
+    Ok(process.send(Signal::CONT)? && !was_running)
 }
 
 /// The network fault of a node, as the end of a sentence: it "is ...".

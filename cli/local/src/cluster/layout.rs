@@ -299,6 +299,7 @@ pub(super) fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), Fai
     let text = serde_json::to_string_pretty(value)
         .map_err(|error| Failure::new(failed()).because(error))?;
     let new = path.with_extension(format!("{}.new", std::process::id()));
-    std::fs::write(&new, text + "\n").doing(failed)?;
-    std::fs::rename(&new, path).doing(failed)
+    let replaced = std::fs::write(&new, text + "\n").and_then(|()| std::fs::rename(&new, path));
+    // There may be nothing to remove.
+    replaced.inspect_err(|_| drop(std::fs::remove_file(&new))).doing(failed)
 }

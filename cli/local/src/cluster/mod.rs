@@ -5,6 +5,7 @@
 //!   .gitignore        keeps all of this out of git
 //!   cluster.json      ids, roles and ports of the nodes
 //!   supervisor.json   pids with their start times, restarts, last exits
+//!   supervisor.lock   locked while the supervisor runs, which ends if this file is deleted or moved
 //!   supervisor.log    output of a detached supervisor
 //!   secure/           certificates and properties for clients, with `kraft up --secure`
 //!   faults/           what `kraft cut`, `slow` and `answer` have ordered, skipped time, and taps
@@ -22,11 +23,13 @@ mod files;
 mod layout;
 mod level;
 mod logins;
+mod new_ports;
 mod node_files;
 mod place;
 mod port_owner;
 mod ports;
 mod process;
+mod proxies;
 mod ps;
 mod readiness;
 mod registry;
@@ -35,6 +38,7 @@ mod scale;
 mod secure;
 mod spawn;
 mod state;
+mod state_file;
 mod supervisor;
 mod taps;
 
@@ -44,18 +48,23 @@ pub use clock::{advance, compact, end_sessions};
 pub use create::{NewCluster, create, has_settings, lock_directory};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
 pub(crate) use faults::avoid_cuts;
-pub use faults::{REPORT_TAP, cut_off, end_all, heal, network, note_fault, order, resume_all};
+pub use faults::{
+    REPORT_TAP, cut_off, end_all, heal, network, note_fault, order, resume, resume_all,
+};
 pub(crate) use files::is_cluster;
+pub use files::{SupervisorLock, is_supervised};
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};
+pub use new_ports::{PortChanges, await_new_ports, change_ports, check_ports};
 pub use place::keep_out_of_git;
 pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports};
 pub use process::{ProcessId, Signal, Stat, end};
+pub use proxies::proxy_exceptions;
 pub use readiness::{READY_LIMIT, wait_until_ready};
 pub use registry::{REGISTRY_VARIABLES, registry_port};
 pub use scale::{NewNode, add_node, check_removal, remove_node};
-pub use spawn::{Options as SupervisorOptions, check_ports, faults_dir};
+pub use spawn::{Options as SupervisorOptions, faults_dir};
 pub use state::{LastExit, NodeOrder, NodeState, SupervisorState, page_address};
-pub use supervisor::{Notice, lock as lock_as_supervisor, supervise};
+pub use supervisor::{Notice, supervise};
 pub use taps::{answer_path, ask_report, has_report, open_tap};

@@ -4,7 +4,7 @@
 //! says where the directory was before, in all releases. Each command first writes the present path into them.
 
 use std::fs::{OpenOptions, metadata, read_dir};
-use std::io::{ErrorKind, Write as _};
+use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,7 @@ pub(super) fn settle(dir: &Path, nodes: impl Iterator<Item = NodeFiles>) -> Resu
         check(&here, node, origin)?;
     }
     // Otherwise the cluster was moved while it ran, and the processes are its own.
-    if !moved.is_empty() && !is_supervised(&here) {
+    if !moved.is_empty() && !is_supervised(&here)? {
         forget_processes(&here)?;
     }
     for (node, origin) in &moved {
@@ -116,7 +116,7 @@ fn check(here: &Path, node: &NodeFiles, origin: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn files_of_clients(here: &Path) -> Result<Vec<PathBuf>, Failure> {
+pub(super) fn files_of_clients(here: &Path) -> Result<Vec<PathBuf>, Failure> {
     let dir = secure::dir(here);
     if !dir.exists() {
         return Ok(Vec::new());
@@ -136,17 +136,49 @@ fn rewrite(file: &Path, origin: &Path, here: &Path) -> Result<(), Failure> {
 }
 
 /// Replaces a file as a whole, by one with the same permissions.
-pub(super) fn edit(file: &Path, change: impl FnOnce(&str) -> String) -> std::io::Result<()> {
-    let before = read_properties(file)?;
-    let after = change(&before);
-    if after == before {
-        return Ok(());
+pub(super) fn edit(file: &Path, change: impl FnOnce(&str) -> String) -> io::Result<()> {
+    Replacement::write(file, change)?.map_or(Ok(()), Replacement::commit)
+}
+
+/// The next version of a file, which waits beside it. Dropping it leaves the file as it is.
+pub(super) struct Replacement {
+    file: PathBuf,
+    next: PathBuf,
+}
+
+impl Replacement {
+    /// `None` if nothing changes.
+    pub(super) fn write(
+        file: &Path,
+        change: impl FnOnce(&str) -> String,
+    ) -> io::Result<Option<Replacement>> {
+        let before = read_properties(file)?;
+        let after = change(&before);
+        if after == before {
+            return Ok(None);
+        }
+        let mode = metadata(file)?.permissions().mode();
+        let mut next = file.as_os_str().to_owned();
+        next.push(format!(".{}.new", std::process::id()));
+        let replacement = Replacement { file: file.to_owned(), next: next.into() };
+        let mut options = OpenOptions::new();
+        options.write(true).create(true).truncate(true).mode(mode);
+        let mut opened = options.open(&replacement.next)?;
+        opened.write_all(after.as_bytes())?;
+        opened.sync_all()?;
+        Ok(Some(replacement))
     }
-    let mode = metadata(file)?.permissions().mode();
-    let next = file.with_extension(format!("{}.new", std::process::id()));
-    let opened = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&next);
-    let written = opened.and_then(|mut it| it.write_all(after.as_bytes()).and(it.sync_all()));
-    written.and_then(|()| std::fs::rename(&next, file))
+
+    pub(super) fn commit(self) -> io::Result<()> {
+        std::fs::rename(&self.next, &self.file)
+    }
+}
+
+impl Drop for Replacement {
+    fn drop(&mut self) {
+        // After a commit there is none.
+        let _ = std::fs::remove_file(&self.next);
+    }
 }
 
 /// Replaces `old` where a value or an item of a list begins with it.

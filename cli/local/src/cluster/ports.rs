@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kraft_admin::report::Failure;
 
@@ -22,6 +22,8 @@ const LOGIN_ABOVE: u16 = 100;
 const SEARCH: std::ops::Range<u16> = 10_000..32_000;
 /// Only so many ports stay claimed, the latest ones: each takes a descriptor, and macOS gives a process 256.
 const CLAIMS: usize = 64;
+/// A supervisor notices within this time that its directory is gone, and has killed its nodes.
+const RELEASE: Duration = Duration::from_millis(300);
 
 /// Chooses free ports, each once.
 ///
@@ -37,6 +39,11 @@ impl Ports {
     /// Never these, also while they are free.
     pub fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
         Ports { taken: taken.collect(), claims: VecDeque::new() }
+    }
+
+    /// From now on, never these either.
+    pub(super) fn avoid(&mut self, taken: impl Iterator<Item = u16>) {
+        self.taken.extend(taken);
     }
 
     /// `count` ports, beginning with `first`. If one of them is in use, others are chosen, unless
@@ -68,8 +75,8 @@ impl Ports {
     fn search(&mut self, from: u16) -> Result<u16, Failure> {
         let mut above = (from.saturating_add(1)..SEARCH.end).chain(SEARCH);
         above.find(|port| self.claim(*port)).ok_or_else(|| {
-            Failure::new("no port is free")
-                .because(format!("all ports from {} to {} are in use", SEARCH.start, SEARCH.end))
+            Failure::new(format!("no port from {} to {} is free", SEARCH.start, SEARCH.end))
+                .because(why_not_free(SEARCH.start))
         })
     }
 
@@ -116,13 +123,26 @@ pub(super) fn controller_base(broker: u16) -> u16 {
     broker.checked_add(CONTROLLER_ABOVE).unwrap_or(SEARCH.start)
 }
 
-pub(super) fn in_use_by(port: u16) -> String {
+/// Gives the nodes of a cluster whose directory was deleted a moment ago the time to free this port.
+pub(super) fn await_release(port: u16) {
+    let deadline = Instant::now() + RELEASE;
+    while !Ports::default().is_free(port) && Instant::now() < deadline {
+        std::thread::sleep(RELEASE / 20);
+    }
+}
+
+pub(super) fn why_not_free(port: u16) -> String {
+    if let Err(error) = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        && error.kind() != ErrorKind::AddrInUse
+    {
+        return format!("port {port} cannot be used: {error}");
+    }
     let owner = port_owner(port).unwrap_or_else(|| "another process".to_owned());
     format!("port {port} is in use by {owner}")
 }
 
 fn in_use(port: u16) -> Failure {
-    Failure::new(in_use_by(port))
+    Failure::new(why_not_free(port))
         .next("stop that process, choose another --port, or omit --port for a free one")
 }
 

@@ -1,16 +1,23 @@
 //! Other processes of this machine, identified by pid *and* start time: the system reuses pids.
+//!
+//! A sandbox may hide the states and start times of processes. Such a process has ended only when no process has its
+//! pid. [`SupervisorState::load`](super::SupervisorState::load) hands it out only if a supervisor vouches for that pid.
 
+use std::io;
 use std::time::{Duration, Instant};
 
-use rustix::process::Pid;
+use kraft_admin::report::Failure;
+use rustix::io::Errno;
 pub use rustix::process::Signal;
+use rustix::process::{Pid, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};
 
-use super::ps;
-use kraft_admin::report::Failure;
+use super::ps::{self, Seen};
 
 /// The time for an orderly end, and then for one by SIGKILL.
 const END_LIMIT: Duration = Duration::from_secs(10);
+/// The start time of a process that could not be examined when it started.
+const UNKNOWN_START: u64 = 0;
 
 /// A process that was running when this was written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -26,21 +33,29 @@ pub enum Stat {
     Running,
     /// Stopped by a signal (`kraft pause`).
     Paused,
+    /// A process has its pid, but cannot be examined. [`ProcessId::doubt`] says why.
+    Unknown,
 }
 
 impl ProcessId {
     pub fn of(pid: u32) -> ProcessId {
         let pid = i32::try_from(pid).unwrap_or(i32::MAX);
-        ProcessId { pid, start_time: read_stat(pid).map_or(0, |(_, start_time)| start_time) }
+        let seen = examine(pid).ok().flatten();
+        ProcessId { pid, start_time: seen.map_or(UNKNOWN_START, |seen| seen.start_time) }
+    }
+
+    pub(super) fn is_this_process(self) -> bool {
+        u32::try_from(self.pid) == Ok(std::process::id())
     }
 
     /// `None`: it has ended, even if another process has its pid now.
     pub fn stat(self) -> Option<Stat> {
-        let (state, start_time) = read_stat(self.pid)?;
-        if start_time != self.start_time {
+        let Ok(seen) = examine(self.pid) else { return Some(Stat::Unknown) };
+        let seen = seen?;
+        if self.start_time != UNKNOWN_START && seen.start_time != self.start_time {
             return None;
         }
-        match state {
+        match seen.state {
             'T' | 't' => Some(Stat::Paused),
             // A zombie has ended; its parent has not collected it yet.
             'Z' | 'X' => None,
@@ -48,23 +63,71 @@ impl ProcessId {
         }
     }
 
+    /// False only if it is known to have ended.
     pub fn is_alive(self) -> bool {
         self.stat().is_some()
     }
 
+    /// Why it is not known whether the process with its pid is this one.
+    pub fn doubt(self) -> Option<String> {
+        match examine(self.pid) {
+            Err(why) => Some(why),
+            Ok(_) if self.start_time == UNKNOWN_START && self.is_alive() => {
+                Some("its start time could not be read when it started".to_owned())
+            }
+            Ok(_) => None,
+        }
+    }
+
     /// Sends `signal` to this process, never to another with the same pid. False if it has ended.
-    pub fn signal(self, signal: Signal) -> bool {
-        let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.is_alive()) else { return false };
-        let is_sent = rustix::process::kill_process(pid, signal).is_ok();
+    pub fn send(self, signal: Signal) -> Result<bool, Failure> {
+        let sent = self.reach(|pid| kill_process(pid, signal));
         ps::expire();
-        is_sent
+        sent
+    }
+
+    /// [`send`](Self::send) for the live page, which cannot tell a refusal from an end.
+    pub fn signal(self, signal: Signal) -> bool {
+        self.send(signal).unwrap_or(false)
+    }
+
+    /// Sends a signal that ends it. A paused process handles SIGTERM only once it is resumed.
+    pub fn send_and_resume(self, signal: Signal) -> Result<(), Failure> {
+        self.send(signal)?;
+        self.send(Signal::CONT).map(drop)
+    }
+
+    /// Fails if a signal would be refused.
+    pub fn check_permission(self) -> Result<(), Failure> {
+        self.reach(test_kill_process).map(drop)
+    }
+
+    fn reach(self, call: impl FnOnce(Pid) -> Result<(), Errno>) -> Result<bool, Failure> {
+        let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.is_alive()) else {
+            return Ok(false);
+        };
+        match call(pid) {
+            Ok(()) => Ok(true),
+            Err(Errno::SRCH) => Ok(false),
+            Err(error) => Err(Failure::new(format!(
+                "cannot send a signal to process {}",
+                self.pid
+            ))
+            .because(io::Error::from(error))
+            .next("run this as the user who has started the cluster, and not in another sandbox")),
+        }
     }
 
     /// Waits until it has ended; false if `deadline` comes first.
     pub fn wait_until_gone(self, deadline: Instant) -> bool {
-        // A killed process is gone within a few milliseconds.
+        self.wait_until(deadline, |stat| stat.is_none())
+    }
+
+    /// Waits until its state is as wanted; false if `deadline` comes first.
+    pub fn wait_until(self, deadline: Instant, is_wanted: impl Fn(Option<Stat>) -> bool) -> bool {
+        // A signal has its effect within a few milliseconds.
         let began = Instant::now();
-        while self.is_alive() {
+        while !is_wanted(self.stat()) {
             if Instant::now() >= deadline {
                 return false;
             }
@@ -79,36 +142,47 @@ impl ProcessId {
 pub fn end(processes: &[ProcessId], force: bool) -> Result<(), Failure> {
     let first = if force { Signal::KILL } else { Signal::TERM };
     for signal in [first, Signal::KILL] {
-        for process in processes {
-            process.signal(signal);
-            process.signal(Signal::CONT);
-        }
+        processes.iter().try_for_each(|process| process.send_and_resume(signal))?;
         let deadline = Instant::now() + END_LIMIT;
-        if processes.iter().all(|it| it.wait_until_gone(deadline)) {
+        if processes.iter().all(|process| process.wait_until_gone(deadline)) {
             return Ok(());
         }
     }
-    let left: Vec<_> = processes.iter().filter(|it| it.is_alive()).map(|it| it.pid).collect();
+    let left = processes.iter().filter(|process| process.is_alive()).map(|process| process.pid);
     Err(Failure::new("some nodes did not stop").because(format!(
-        "these processes still run after SIGKILL: {}",
-        kraft_admin::output::list(&left)
+        "these processes still exist after SIGKILL: {}",
+        kraft_admin::output::list(&Vec::from_iter(left))
     )))
 }
 
-/// State letter and start time.
-fn read_stat(pid: i32) -> Option<(char, u64)> {
-    if cfg!(target_os = "linux") { stat_in_proc(pid) } else { ps::stat(pid) }
+/// `None` if no process has this pid. The error says why one that has it cannot be examined.
+fn examine(pid: i32) -> Result<Option<Seen>, String> {
+    let is_free =
+        || Pid::from_raw(pid).is_none_or(|pid| test_kill_process(pid) == Err(Errno::SRCH));
+    if is_free() {
+        return Ok(None);
+    }
+    match if cfg!(target_os = "linux") { stat_in_proc(pid) } else { ps::stat(pid) } {
+        // It has ended meanwhile.
+        Err(_) if is_free() => Ok(None),
+        seen => seen.map(Some),
+    }
+}
+
+fn stat_in_proc(pid: i32) -> Result<Seen, String> {
+    // qemu-user makes up `/proc/PID/stat` for a process itself, with another start time than others see.
+    let path = format!("/proc/{pid}/task/{pid}/stat");
+    let stat = std::fs::read(&path).map_err(|error| format!("cannot read {path}: {error}"))?;
+    parse_stat(&String::from_utf8_lossy(&stat)).ok_or_else(|| format!("{path} has an unknown form"))
 }
 
 /// The name in parentheses may hold anything, parentheses too.
-fn stat_in_proc(pid: i32) -> Option<(char, u64)> {
-    // qemu-user makes up `/proc/PID/stat` for a process itself, with another start time than others see.
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/stat")).ok()?;
+fn parse_stat(stat: &str) -> Option<Seen> {
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_whitespace();
     let state = fields.next()?.chars().next()?;
     // The state is field 3, the start time field 22.
-    Some((state, fields.nth(18)?.parse().ok()?))
+    Some(Seen { state, start_time: fields.nth(18)?.parse().ok()? })
 }
 
 #[cfg(test)]
@@ -118,9 +192,16 @@ mod tests {
     #[test]
     fn a_process_is_known_by_its_pid_and_start_time() {
         let this = ProcessId::of(std::process::id());
-        assert_eq!(this.stat(), Some(Stat::Running));
+        assert_eq!((this.stat(), this.doubt()), (Some(Stat::Running), None));
         let earlier = ProcessId { start_time: this.start_time + 1, ..this };
         assert!(!earlier.is_alive());
-        assert!(!earlier.signal(Signal::TERM), "a reused pid must never be signalled");
+        let is_sent = earlier.send(Signal::TERM).expect("it has ended");
+        assert!(!is_sent, "a reused pid must never be signalled");
+    }
+
+    #[test]
+    fn a_process_that_could_not_be_examined_at_its_start_has_not_ended() {
+        let this = ProcessId { start_time: UNKNOWN_START, ..ProcessId::of(std::process::id()) };
+        assert!(this.is_alive() && this.doubt().is_some());
     }
 }

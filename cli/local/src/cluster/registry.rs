@@ -13,7 +13,7 @@ use kraft_admin::registry::Registry;
 use kraft_admin::report::{Context, Failure};
 
 use super::layout::{Cluster, Node};
-use super::ports::{Ports, in_use_by};
+use super::ports::{Ports, why_not_free};
 use super::state::SupervisorState;
 use super::{logins, secure};
 
@@ -37,7 +37,7 @@ pub fn registry_port(
         (true, _) => Ok(wanted),
         (false, None) => Ok(0),
         (false, Some(_)) => Err(Failure::new("cannot serve the schema registry")
-            .because(in_use_by(wanted))
+            .because(why_not_free(wanted))
             .next("stop that process, or choose another --schema-registry-port")),
     }
 }
@@ -53,7 +53,7 @@ pub(super) fn bind(cluster: &Cluster, port: u16) -> Result<(TcpListener, u16), F
 impl Cluster {
     /// `None` unless it runs, with brokers. `host` is this machine's name for the client.
     pub fn registry_url_for(&self, dir: &Path, host: &str) -> Option<String> {
-        let state = SupervisorState::load(dir).ok()?;
+        let state = SupervisorState::load_supervisor(dir).ok()?;
         let port = state.running().and(self.brokers().next()).and(state.registry)?;
         Some(format!("{}://{host}:{port}", if self.secure { "https" } else { "http" }))
     }

@@ -38,6 +38,7 @@ pub struct NewNode {
 pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Failure> {
     let dir = &std::fs::canonicalize(dir).doing(|| format!("cannot use '{}'", dir.display()))?;
     let _lock = lock_directory(dir)?;
+    SupervisorState::check_permission(dir)?;
     let before = Cluster::load(dir)?;
     let (mut cluster, node) = (before.clone(), next_node(dir, &before, new)?);
     let failed = || Failure::new(format!("cannot add node {}", node.id));
@@ -67,6 +68,7 @@ pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Fail
 /// Whether the other nodes are a cluster without this one. Its replicas are not checked.
 pub async fn check_removal(dir: &Path, cluster: &Cluster, id: i32) -> Result<(), Failure> {
     let (node, failed) = (cluster.node(id)?, || Failure::new(format!("cannot remove node {id}")));
+    SupervisorState::check_permission(dir)?;
     for (role, port, all) in [
         ("controller", node.controller_port, cluster.controllers()),
         ("broker", node.broker_port, cluster.bootstrap()),
@@ -203,7 +205,7 @@ async fn publish(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
         // One that was between two restarts has started again.
         let removed = state.nodes.iter().filter(|it| cluster.node(it.id).is_err());
         process::end(&Vec::from_iter(removed.filter_map(NodeState::running)), true)?;
-        if !state.running().is_some_and(|supervisor| supervisor.signal(Signal::WINCH)) {
+        if !state.running().map_or(Ok(false), |supervisor| supervisor.send(Signal::WINCH))? {
             break;
         }
         tokio::time::sleep(POLL).await;

@@ -1,7 +1,7 @@
 //! Nodes as processes.
 
 use std::fs::{File, OpenOptions};
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{Read, Seek, SeekFrom, Write};
 use std::net::TcpListener;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
@@ -11,9 +11,7 @@ use std::process::{Child, Command, Stdio};
 use kraft_admin::report::{Context, Failure};
 use kraft_config::{is_secret, variable_of_key};
 
-use super::files::is_supervised;
-use super::layout::{Cluster, Node};
-use super::ports::{Ports, in_use_by};
+use super::layout::Node;
 
 const LAST_LINES: usize = 5;
 const TAIL_BYTES: u64 = 4 * 1024;
@@ -50,24 +48,6 @@ pub fn faults_dir(cluster: &Path) -> PathBuf {
     cluster.join("faults")
 }
 
-/// Refuses to start a cluster of which a port is in use. A copy has the ports and the ids of its original, so their
-/// nodes would take each other for their own. It cannot get other ports: the quorum's log has those of the voters.
-pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
-    let is_taken = |port: &u16| !Ports::default().is_free(*port);
-    // Another command may have started this cluster a moment ago.
-    let Some(port) =
-        cluster.nodes.iter().flat_map(Node::ports).find(is_taken).filter(|_| !is_supervised(dir))
-    else {
-        return Ok(());
-    };
-    Err(Failure::new(format!("cannot start the cluster in '{}'", dir.display()))
-        .because(in_use_by(port))
-        .next(
-            "stop that process. A cluster keeps its ports, also in a copy of its directory: run \
-             'kraft down' in the other one, or start a new cluster with another --dir",
-        ))
-}
-
 /// Starts a node in a process group of its own: Ctrl-C at the terminal reaches the supervisor only.
 pub(super) fn spawn(
     options: &Options,
@@ -96,6 +76,20 @@ pub(super) fn spawn(
     }
     command.stdout(log).stderr(errors).process_group(0);
     command.spawn().doing(failed)
+}
+
+/// The last lines in the log of a process that has failed. On a full disk its reason is not among them, so a further line
+/// says that.
+pub(super) fn last_words(path: &Path) -> Vec<String> {
+    let mut lines = last_lines(path);
+    let appended = OpenOptions::new().append(true).open(path).and_then(|mut log| {
+        let length = log.metadata()?.len();
+        log.write_all(b"\n").and_then(|()| log.set_len(length))
+    });
+    if let Err(error) = appended {
+        lines.push(format!("error: cannot write {}: {error}", path.display()));
+    }
+    lines
 }
 
 /// The last lines of a node's log.

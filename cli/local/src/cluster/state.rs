@@ -1,14 +1,13 @@
 //! `supervisor.json`: the running processes, written by the supervisor at every change; and the orders that
 //! other commands leave for it in a node's directory.
 
-use std::io;
 use std::path::Path;
 
 use kraft_admin::moment::now_ms;
 use kraft_admin::report::{Context, Failure};
 use serde::{Deserialize, Serialize};
 
-use super::files::{STATE, is_supervised};
+use super::files::STATE;
 use super::layout::{Cluster, Node, write_json};
 use super::process::ProcessId;
 
@@ -62,13 +61,16 @@ impl LastExit {
             (None, Some(code)) => format!("exit code {code}"),
             (None, None) => "not started".to_owned(),
         };
-        // A report begins with the line that says what failed.
-        let report = self.log.iter().rfind(|line| line.starts_with("error: "));
-        match report.or(self.log.last()) {
+        match self.reason() {
             // A clean exit or a signal needs no explanation.
             Some(line) if self.signal.is_none() && self.code != Some(0) => format!("{how}: {line}"),
             _ => how,
         }
+    }
+
+    fn reason(&self) -> Option<&String> {
+        // A report begins with the line that says what failed.
+        self.log.iter().rfind(|line| line.starts_with("error: ")).or(self.log.last())
     }
 }
 
@@ -82,29 +84,17 @@ impl SupervisorState {
         }
     }
 
-    /// Empty if nothing was ever supervised in `dir`, or if the file is a copy from a cluster that runs.
-    pub fn load(dir: &Path) -> Result<SupervisorState, Failure> {
-        let state = SupervisorState::read(dir)?;
-        let other = state.running().filter(|it| u32::try_from(it.pid) != Ok(std::process::id()));
-        // A supervisor that ends at this moment also has no lock.
-        let is_copy = other.is_some_and(|other| !is_supervised(dir) && other.is_alive());
-        Ok(if is_copy { SupervisorState::default() } else { state })
-    }
-
-    fn read(dir: &Path) -> Result<SupervisorState, Failure> {
-        let path = dir.join(STATE);
-        let failed = || format!("cannot read {}", path.display());
-        match std::fs::read_to_string(&path) {
-            Ok(text) => {
-                serde_json::from_str(&text).map_err(|error| Failure::new(failed()).because(error))
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(SupervisorState::default()),
-            Err(error) => Err(error).doing(failed),
-        }
-    }
-
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
         write_json(&dir.join(STATE), self)
+    }
+
+    /// The same with at most one line of each log, for a full disk.
+    pub(super) fn shortened(&self) -> SupervisorState {
+        let mut short = self.clone();
+        for exit in short.nodes.iter_mut().filter_map(|node| node.last_exit.as_mut()) {
+            exit.log = Vec::from_iter(exit.reason().cloned());
+        }
+        short
     }
 
     /// The supervisor, if it runs.
@@ -211,13 +201,5 @@ mod tests {
         assert_eq!(exit(None, Some(9)).describe(), "killed by signal 9");
         assert_eq!(exit(Some(1), None).describe(), "exit code 1: error: no space left");
         assert_eq!(exit(Some(0), None).describe(), "exit code 0");
-    }
-
-    #[test]
-    fn state_that_was_never_written_is_empty() {
-        let dir = tempfile::tempdir().expect("a temporary directory can be made");
-        let state = SupervisorState::load(dir.path()).expect("absence is fine");
-        assert_eq!(state, SupervisorState::default());
-        assert!(state.running().is_none());
     }
 }

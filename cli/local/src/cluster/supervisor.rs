@@ -1,27 +1,27 @@
 //! Runs the nodes of a cluster: starts them all at once, restarts those that end, stops them in order.
 
 use std::fmt;
-use std::fs::{File, OpenOptions};
 use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
-use std::path::Path;
 use std::process::{Child, ExitStatus};
 use std::time::{Duration, Instant};
 
 use kraft_admin::moment::now_ms;
 use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::Orders;
-use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+use rustix::process::{Pid, kill_process};
 use tokio::signal::unix::{Signal as SignalStream, SignalKind, signal};
 
-use super::files::LOCK;
+use super::files::SupervisorLock;
 use super::layout::{Cluster, Node};
 use super::process::{ProcessId, Signal};
 use super::restart::{STABLE, back_off, is_due};
-use super::spawn::{Options, faults_dir, last_lines, spawn};
+use super::spawn::{Options, faults_dir, last_lines, last_words, spawn};
 use super::state::{LastExit, NodeOrder, NodeState, SupervisorState};
+use super::state_file::StateWriter;
 
-/// How often nodes that are down are checked for an order or the end of their back-off.
+/// How often the directory is checked, and nodes that are down for an order or the end of their back-off.
 const TICK: Duration = Duration::from_millis(50);
 /// Time for an orderly stop before SIGKILL. A broker moves its leaders away first.
 const BROKER_STOP: Duration = Duration::from_secs(30);
@@ -39,7 +39,7 @@ pub enum Notice {
         how: String,
     },
     Stopping,
-    /// `supervisor.json` cannot be written: other commands do not see the present processes.
+    /// `supervisor.json` cannot be written: until it can, other commands cannot tell which nodes run.
     Unsaved {
         why: String,
     },
@@ -69,7 +69,13 @@ struct Supervisor<'a> {
     watcher: &'a mut dyn FnMut(&SupervisorState, Notice),
     /// All brokers accept from it.
     registry: TcpListener,
-    _lock: File,
+    writer: StateWriter,
+    lock: SupervisorLock,
+}
+
+enum End {
+    InOrder,
+    AtOnce,
 }
 
 struct Running {
@@ -85,10 +91,12 @@ struct Signals {
     terminate: SignalStream,
 }
 
-/// Runs the cluster until SIGINT or SIGTERM; a second one kills what still runs.
+/// Runs the cluster until SIGINT or SIGTERM; a second one kills what still runs. The nodes are killed at once when
+/// `abandoned` completes, or when the cluster's directory is gone.
 pub async fn supervise(
     cluster: &Cluster,
     options: &Options,
+    abandoned: impl Future<Output = ()>,
     watcher: &mut dyn FnMut(&SupervisorState, Notice),
 ) -> Result<(), Failure> {
     let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
@@ -98,10 +106,13 @@ pub async fn supervise(
         interrupt: listen(SignalKind::interrupt())?,
         terminate: listen(SignalKind::terminate())?,
     };
-    let lock = lock(&options.dir)?;
     let mut state = SupervisorState::new(ProcessId::of(std::process::id()), cluster);
+    let lock = SupervisorLock::take(&options.dir)?;
     let (registry, port) = super::registry::bind(cluster, options.registry)?;
     (state.page, state.registry) = (options.page, Some(port));
+    let mut writer = StateWriter::new(&options.dir);
+    // Without this file no command could find the supervisor, or stop it.
+    writer.save(&state)?;
     let count = cluster.nodes.len();
     let mut supervisor = Supervisor {
         options,
@@ -113,27 +124,24 @@ pub async fn supervise(
         is_stopping: false,
         watcher,
         registry,
-        _lock: lock,
+        writer,
+        lock,
     };
-    let result = supervisor.run(&mut signals).await;
-    let stopped = supervisor.stop_all(&mut signals).await;
-    result.and(stopped)
-}
-
-/// One supervisor per directory. The kernel releases the lock when its process ends.
-pub fn lock(dir: &Path) -> Result<File, Failure> {
-    let path = dir.join(LOCK);
-    let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
-    let file = file.doing(|| format!("cannot open {}", path.display()))?;
-    flock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
-        Failure::new(format!("the cluster in '{}' is running already", dir.display()))
-            .next("see it with 'kraft status', end it with 'kraft down'")
-    })?;
-    Ok(file)
+    let result = supervisor.run(&mut signals, abandoned).await;
+    supervisor.is_stopping = true;
+    let stopped = match result {
+        Ok(End::AtOnce) => Ok(()),
+        Ok(End::InOrder) | Err(_) => supervisor.stop_in_order(&mut signals).await,
+    };
+    result.and(stopped).and(supervisor.end())
 }
 
 impl Supervisor<'_> {
-    async fn run(&mut self, signals: &mut Signals) -> Result<(), Failure> {
+    async fn run(
+        &mut self,
+        signals: &mut Signals,
+        abandoned: impl Future<Output = ()>,
+    ) -> Result<End, Failure> {
         // Faults end with the cluster. There may be none.
         let _ = std::fs::remove_dir_all(faults_dir(&self.options.dir));
         for index in 0..self.cluster.nodes.len() {
@@ -141,17 +149,29 @@ impl Supervisor<'_> {
             self.start(index)?;
         }
         self.save();
+        tokio::pin!(abandoned);
         loop {
-            let any_down = self.processes.iter().any(Option::is_none);
+            let mut has_new_nodes = false;
             tokio::select! {
                 _ = signals.child.recv() => {}
-                _ = signals.nodes.recv() => self.follow_file()?,
-                _ = signals.interrupt.recv() => return Ok(()),
-                _ = signals.terminate.recv() => return Ok(()),
-                () = tokio::time::sleep(TICK), if any_down => {}
+                _ = signals.nodes.recv() => has_new_nodes = true,
+                _ = signals.interrupt.recv() => return Ok(End::InOrder),
+                _ = signals.terminate.recv() => return Ok(End::InOrder),
+                () = &mut abandoned => return Ok(End::AtOnce),
+                () = tokio::time::sleep(TICK) => {}
+            }
+            // All that follows goes by paths, which may now lead into another cluster.
+            if self.lock.is_lost() {
+                return Ok(End::AtOnce);
+            }
+            if has_new_nodes {
+                self.follow_file()?;
             }
             self.reap()?;
             self.restart_due()?;
+            if !self.is_saved {
+                self.save();
+            }
         }
     }
 
@@ -221,11 +241,13 @@ impl Supervisor<'_> {
     }
 
     fn ended(&mut self, index: usize, status: ExitStatus, lived: Duration) {
+        let log = self.cluster.nodes[index].log(&self.options.dir);
+        let has_failed = status.code().is_some_and(|code| code != 0);
         let exit = LastExit {
             at_ms: now_ms(),
             code: status.code(),
             signal: status.signal(),
-            log: last_lines(&self.cluster.nodes[index].log(&self.options.dir)),
+            log: if has_failed { last_words(&log) } else { last_lines(&log) },
         };
         self.note_exit(index, exit, lived);
     }
@@ -265,55 +287,84 @@ impl Supervisor<'_> {
     }
 
     /// Brokers first: their leaders move while the quorum still runs.
-    async fn stop_all(&mut self, signals: &mut Signals) -> Result<(), Failure> {
-        self.is_stopping = true;
+    async fn stop_in_order(&mut self, signals: &mut Signals) -> Result<(), Failure> {
+        if self.lock.is_lost() {
+            return Ok(());
+        }
+        let all = Vec::from_iter(0..self.processes.len());
         // Brokers that are cut off could not move their leaderships.
         if Orders::end(&faults_dir(&self.options.dir)).is_ok() {
-            let processes = self.state.nodes.iter().filter_map(|node| node.process);
-            processes.for_each(|process| _ = process.signal(Signal::WINCH));
+            self.signal(&all, Signal::WINCH)?;
         }
         (self.watcher)(&self.state, Notice::Stopping);
         let is_controller = |node: &Node| node.controller_port.is_some();
         let mut patient = true;
         for controllers in [false, true] {
-            let group: Vec<usize> = (0..self.processes.len())
-                .filter(|&index| is_controller(&self.cluster.nodes[index]) == controllers)
-                .collect();
+            let mut group = all.clone();
+            group.retain(|&index| is_controller(&self.cluster.nodes[index]) == controllers);
             let is_broker = |index: &usize| self.cluster.nodes[*index].broker_port.is_some();
             let limit = if group.iter().any(is_broker) { BROKER_STOP } else { CONTROLLER_STOP };
-            self.signal(&group, if patient { Signal::TERM } else { Signal::KILL });
-            let mut deadline = Instant::now() + limit;
+            self.signal(&group, if patient { Signal::TERM } else { Signal::KILL })?;
+            // A paused process handles SIGTERM only once it is resumed.
+            self.signal(&group, Signal::CONT)?;
+            let deadline = Instant::now() + limit;
             while group.iter().any(|&index| self.processes[index].is_some()) {
                 tokio::select! {
                     _ = signals.child.recv() => {}
                     _ = signals.interrupt.recv() => patient = false,
                     _ = signals.terminate.recv() => patient = false,
-                    () = tokio::time::sleep_until(deadline.into()) => patient = false,
+                    () = tokio::time::sleep(TICK) => patient &= Instant::now() < deadline,
+                }
+                if self.lock.is_lost() {
+                    return Ok(());
                 }
                 if !patient {
-                    self.signal(&group, Signal::KILL);
-                    deadline = Instant::now() + limit;
+                    self.signal(&group, Signal::KILL)?;
                 }
                 self.reap()?;
             }
         }
-        self.state.supervisor = None;
-        self.state.save(&self.options.dir)
+        Ok(())
     }
 
-    fn signal(&self, group: &[usize], signal: Signal) {
+    /// Kills what still runs. A node that has lost its directory must not stop in order: it would write its checkpoints
+    /// into the directory that is there now.
+    fn end(&mut self) -> Result<(), Failure> {
+        self.signal(&Vec::from_iter(0..self.processes.len()), Signal::KILL)?;
+        for running in self.processes.iter_mut().flatten() {
+            running.child.wait().doing(|| "cannot wait for a node".to_owned())?;
+        }
+        if self.lock.is_lost() {
+            let dir = self.options.dir.display();
+            return Err(Failure::new(format!("the nodes of the cluster in '{dir}' were killed"))
+                .because("its directory, or supervisor.lock in it, was deleted, moved or replaced")
+                .next("run 'kraft down' before you delete or move a cluster"));
+        }
+        self.reap()?;
+        self.state.supervisor = None;
+        self.writer.save(&self.state)
+    }
+
+    /// The pid of a child is not used again before the child is collected, so it needs no check.
+    fn signal(&self, group: &[usize], signal: Signal) -> Result<(), Failure> {
         for &index in group {
-            if let Some(process) = self.state.nodes[index].process {
-                process.signal(signal);
-                // A paused process handles SIGTERM only once it is resumed.
-                process.signal(Signal::CONT);
+            let Some(running) = &self.processes[index] else { continue };
+            match kill_process(Pid::from_child(&running.child), signal) {
+                // macOS says this of a child that has ended.
+                Ok(()) | Err(Errno::SRCH) => {}
+                Err(error) => {
+                    let what =
+                        format!("cannot send a signal to node {}", self.state.nodes[index].id);
+                    return Err(Failure::new(what).because(error));
+                }
             }
         }
+        Ok(())
     }
 
     /// A failed write does not stop the cluster: on a full disk, nodes that write nothing can continue.
     fn save(&mut self) {
-        let saved = self.state.save(&self.options.dir);
+        let saved = self.writer.save(&self.state);
         if let Err(failure) = &saved
             && self.is_saved
         {

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -20,11 +20,21 @@ impl Docker {
     pub fn start(options: &[&str], real: Option<&Docker>) -> Docker {
         let local = Local::empty();
         let real = real.map_or(local.cluster_dir().join("absent.sock"), |it| it.socket.clone());
+        Docker::start_in(local, options, |command| {
+            command.env("DOCKER_HOST", format!("unix://{}", real.display()));
+        })
+    }
+
+    /// The directory of `local` is the user's home. `adjust` must name a real engine, and may add arguments of the script.
+    pub fn start_in(local: Local, options: &[&str], adjust: impl FnOnce(&mut Command)) -> Docker {
         let mut command = local.command(&["run", "--docker-api"]);
         command.args(options).args(["--", "sh", "-c", "echo $DOCKER_HOST; cat"]);
-        command
-            .env("DOCKER_HOST", format!("unix://{}", real.display()))
-            .env_remove("TESTCONTAINERS_RYUK_DISABLED");
+        for name in
+            ["TESTCONTAINERS_RYUK_DISABLED", "DOCKER_HOST", "DOCKER_CONFIG", "DOCKER_CONTEXT"]
+        {
+            command.env_remove(name);
+        }
+        adjust(command.env("HOME", local.dir.path()));
         let mut run = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -1,3 +1,5 @@
+use std::path::Path;
+
 use super::*;
 
 /// A cluster of one node whose process is `sleep`.
@@ -16,13 +18,21 @@ fn sleeping_cluster(dir: &Path) -> (Cluster, Options) {
 }
 
 /// The supervisor's notices while each process is killed as soon as it is started.
-async fn notices(cluster: &Cluster, options: &Options, count: usize) -> Vec<String> {
+async fn notices(
+    cluster: &Cluster,
+    options: &Options,
+    count: usize,
+    at_start: fn(&Path),
+) -> Vec<String> {
     let (notices, mut story) = tokio::sync::mpsc::unbounded_channel();
     let mut watcher = |state: &SupervisorState, notice: Notice| {
+        if matches!(notice, Notice::Started { .. }) {
+            at_start(&options.dir);
+        }
         // The test may have ended.
         let _ = notices.send((notice, state.nodes[0].process));
     };
-    let supervised = supervise(cluster, options, &mut watcher);
+    let supervised = supervise(cluster, options, std::future::pending(), &mut watcher);
     let reported = async {
         let mut reported = Vec::new();
         while reported.len() < count {
@@ -31,7 +41,7 @@ async fn notices(cluster: &Cluster, options: &Options, count: usize) -> Vec<Stri
                 Some((Notice::Unsaved { .. }, _)) => reported.push("unsaved".to_owned()),
                 Some((_, Some(process))) => {
                     reported.push("started".to_owned());
-                    process.signal(Signal::KILL);
+                    process.send(Signal::KILL).expect("it is ours");
                 }
                 _ => break,
             }
@@ -48,7 +58,7 @@ async fn notices(cluster: &Cluster, options: &Options, count: usize) -> Vec<Stri
 async fn a_killed_node_is_started_again() {
     let temporary = tempfile::tempdir().expect("a temporary directory can be made");
     let (cluster, options) = sleeping_cluster(temporary.path());
-    let notices = notices(&cluster, &options, 3).await;
+    let notices = notices(&cluster, &options, 3, |_| {}).await;
     assert_eq!(notices, ["started", "killed by signal 9", "started"]);
     assert!(SupervisorState::load(&options.dir).is_ok_and(|state| state.running().is_some()));
 }
@@ -57,18 +67,21 @@ async fn a_killed_node_is_started_again() {
 async fn nodes_keep_running_while_the_state_cannot_be_saved() {
     let temporary = tempfile::tempdir().expect("a temporary directory can be made");
     let (cluster, options) = sleeping_cluster(temporary.path());
-    // As on a full disk, the file cannot be replaced.
-    std::fs::create_dir(options.dir.join("supervisor.json")).expect("the directory is ours");
-    let notices = notices(&cluster, &options, 4).await;
+    // As on some full disks, the file can be neither replaced nor overwritten.
+    let block = |dir: &Path| {
+        let file = dir.join("supervisor.json");
+        drop(std::fs::remove_file(&file).and_then(|()| std::fs::create_dir(&file)));
+    };
+    let notices = notices(&cluster, &options, 4, block).await;
     assert_eq!(notices, ["started", "unsaved", "killed by signal 9", "started"]);
 }
 
-#[test]
-fn one_directory_has_one_supervisor() {
-    let dir = tempfile::tempdir().expect("a temporary directory can be made");
-    let first = lock(dir.path()).expect("it is free");
-    let second = lock(dir.path()).expect_err("it is held");
-    assert!(second.to_string().contains("running already"));
-    drop(first);
-    assert!(lock(dir.path()).is_ok());
+#[tokio::test]
+async fn no_node_starts_if_no_command_could_find_the_supervisor() {
+    let temporary = tempfile::tempdir().expect("a temporary directory can be made");
+    let (cluster, options) = sleeping_cluster(temporary.path());
+    std::fs::create_dir(options.dir.join("supervisor.json")).expect("the directory is ours");
+    let mut watcher = |_: &SupervisorState, notice: Notice| panic!("{notice}");
+    let supervised = supervise(&cluster, &options, std::future::pending(), &mut watcher).await;
+    assert!(supervised.is_err_and(|failure| failure.to_string().contains("supervisor.json")));
 }
