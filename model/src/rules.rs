@@ -246,6 +246,8 @@ bugs! {
     ParkedTwice = "parked-twice",
     /// G18: a JoinGroup request that arrives after its repetition is ignored.
     OvertakenJoin = "overtaken-join",
+    /// G18: a JoinGroup request that is repeated on an earlier connection is accepted.
+    RepeatedJoinRefused = "repeated-join-refused",
     /// O3: a commit that arrives after a later one of its member does not lower an offset.
     OvertakenCommit = "overtaken-commit",
     /// G22: a member id with which no client joins is removed after a session timeout.

@@ -6,6 +6,7 @@ use crate::{Bug, ErrorCode, Rules, TopicId};
 
 use super::active::Active;
 use super::classic::{ClassicGroup, Phase};
+use super::late_joins::refuse_once;
 use super::member::Member;
 use super::record::{GroupMetadata, Record};
 use super::request::{Join, JoinError, Joined, JoinedMember, Response};
@@ -78,7 +79,7 @@ impl ClassicGroup {
         entropy: u64,
         step: &mut Step<'_, R>,
     ) {
-        if self.is_overtaken(&join) && !step.rules().injects(Bug::OvertakenJoin) {
+        if self.refuse_as_late(&join, step.rules()) {
             return step.reply(request, Response::NotCoordinator);
         }
         if !self.has_room(&join, service.config.max_size) {
@@ -110,12 +111,15 @@ impl ClassicGroup {
         }
     }
 
-    /// G18: whether the member has already sent a JoinGroup request on a later connection.
-    fn is_overtaken(&self, join: &Join) -> bool {
+    /// G18: whether the request may be a late one of the member whose place it claims.
+    fn refuse_as_late(&mut self, join: &Join, rules: impl Rules) -> bool {
         let holder = || self.static_member(join.instance.as_deref()?);
         let id = if join.member.is_empty() { holder() } else { Some(join.member.as_str()) };
-        let member = id.and_then(|id| self.members.get(id));
-        join.accepted > 0 && member.is_some_and(|member| join.accepted < member.accepted)
+        let Some(id) = id.map(str::to_owned) else { return false };
+        let refuse = |member: &mut Member| {
+            refuse_once(join.accepted, member.accepted, &mut member.refused_on, rules)
+        };
+        self.progress(&id, refuse).unwrap_or(false)
     }
 
     /// Whether the group has room for this member. During a rebalance only members that have joined
@@ -169,7 +173,9 @@ impl ClassicGroup {
             // It has not received the response to its last request.
             self.supersede(&join.member, step);
             self.touch(&join.member, step);
-            self.progress(&join.member, |member| member.accepted = join.accepted);
+            self.progress(&join.member, |member| {
+                (member.accepted, member.refused_on) = (join.accepted, 0)
+            });
             return self.answer_join(request, self.joined(&join.member), step);
         }
         let id = join.member.clone();

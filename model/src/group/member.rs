@@ -23,6 +23,8 @@ pub struct Member {
     pub accepted: u64,
     /// The same for its last OffsetCommit request (O3). Some clients use another connection for it.
     pub committed_on: u64,
+    /// The earlier connection on which a JoinGroup request was refused since then, or 0 (G18).
+    pub refused_on: u64,
     /// The request that waits for a response.
     pub parked: Option<Parked>,
     /// It has received no response to a JoinGroup request yet, so it is in no generation.
@@ -60,6 +62,7 @@ impl Member {
             protocols: join.protocols,
             accepted: join.accepted,
             committed_on: 0,
+            refused_on: 0,
             parked: Some(Parked { kind: ParkedKind::Join, request, connection }),
             is_new: true,
             owes_sync: false,
@@ -78,6 +81,7 @@ impl Member {
             protocols: vec![Protocol { name: protocol.to_owned(), metadata }],
             accepted: 0,
             committed_on: 0,
+            refused_on: 0,
             parked: None,
             is_new: false,
             owes_sync: false,

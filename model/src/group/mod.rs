@@ -35,6 +35,7 @@ mod embedded;
 mod event;
 mod join;
 mod kinds;
+mod late_joins;
 mod member;
 mod members;
 mod migration;

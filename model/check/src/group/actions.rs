@@ -52,6 +52,10 @@ pub enum Action {
     Restart {
         client: u8,
     },
+    /// Another process with the member's instance id takes its place, on a connection that is older.
+    Standby {
+        client: u8,
+    },
     SessionEnds {
         member: u8,
     },
@@ -98,6 +102,9 @@ impl GroupModel {
             }
             if left.restarts > 0 && it.lost.is_none() {
                 all.push(Action::Restart { client });
+            }
+            if left.standbys > 0 && it.lost.is_none() {
+                all.push(Action::Standby { client });
             }
             if left.breaks > 0 && it.waits && it.lost.is_none() {
                 all.push(Action::Break { client });
@@ -168,6 +175,14 @@ impl State {
             let client = &self.clients[at];
             client.member == number && client.phase != Phase::Dead
         })
+    }
+
+    /// Whether the group has the member whose id this client uses.
+    pub fn is_member(&self, client: u8) -> bool {
+        let Some(own) = self.clients[usize::from(client)].member else { return false };
+        let mut members =
+            self.machine.live(GROUP).into_iter().flat_map(|group| group.members.keys());
+        members.any(|id| super::names::number(id) == Some(own))
     }
 
     fn works(&self, id: &str) -> bool {

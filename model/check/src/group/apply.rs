@@ -48,6 +48,13 @@ impl GroupModel {
         if !matches!(action, Action::Failover { .. }) && (0..PARTITIONS as i32).any(is_lost) {
             after.broken = Some(Broken::Offset);
         }
+        if let Action::Arrive { client } = action
+            && self.are_static
+            && before.is_member(client)
+            && !after.is_member(client)
+        {
+            after.broken = Some(Broken::Fenced);
+        }
         let generations = i32::from(self.generations);
         let is_within = after.generation() <= generations && after.tail.len() <= self.lag;
         (is_within && after != *before).then_some(after)
@@ -98,6 +105,13 @@ impl State {
                 left.restarts -= 1;
                 let client = self.client(client);
                 client.reconnect(None);
+                client.receive(Received::Unknown);
+            }
+            Action::Standby { client } => {
+                left.standbys -= 1;
+                let client = self.client(client);
+                client.reconnect(None);
+                client.oldest = Some(client.connection);
                 client.receive(Received::Unknown);
             }
             _ => return Some(false),

@@ -45,8 +45,7 @@ impl Client {
             Received::Rebalance => self.phase = Phase::Joins,
             Received::IllegalGeneration => (self.phase, self.owns) = (Phase::Joins, 0),
             Received::Unknown => {
-                let Client { connection, lost, .. } = *self;
-                *self = Client { phase: Phase::Joins, connection, lost, ..Client::default() };
+                self.begin(Phase::Joins);
             }
             Received::Fenced => self.die(),
             Received::NotCoordinator if self.phase == Phase::Syncs => self.phase = Phase::Joins,
@@ -55,8 +54,13 @@ impl Client {
     }
 
     pub fn die(&mut self) {
-        let Client { connection, lost, .. } = *self;
-        *self = Client { phase: Phase::Dead, connection, lost, ..Client::default() };
+        self.begin(Phase::Dead);
+    }
+
+    /// Forgets everything but its connections.
+    fn begin(&mut self, phase: Phase) {
+        let Client { connection, lost, oldest, .. } = *self;
+        *self = Client { phase, connection, lost, oldest, ..Client::default() };
     }
 
     /// Uses another connection for its next request. The coordinator notices later that the old one
@@ -64,7 +68,7 @@ impl Client {
     pub fn reconnect(&mut self, under_way: Option<Sent>) {
         self.lost = Some((self.connection, under_way));
         self.connection += 1;
-        self.waits = false;
+        (self.waits, self.was_refused) = (false, false);
     }
 }
 
@@ -80,6 +84,7 @@ pub(super) fn request<'a>(
     client: usize,
     is_static: bool,
     connection: u64,
+    accepted: u64,
     sent: Sent,
     ids: impl Iterator<Item = &'a String>,
 ) -> Request {
@@ -94,7 +99,7 @@ pub(super) fn request<'a>(
     match sent {
         Sent::Join { member } => Request::Join(Join {
             connection,
-            accepted: connection + 1,
+            accepted,
             group,
             member: member.map(|member| names::id(client, member)).unwrap_or_default(),
             instance,
@@ -117,7 +122,7 @@ pub(super) fn request<'a>(
         Sent::Heartbeat { member, generation } => Request::Heartbeat(caller(member, generation)),
         Sent::Commit { member, generation, partition, offset } => {
             Request::CommitOffsets(CommitOffsets {
-                accepted: connection + 1,
+                accepted,
                 caller: caller(member, generation),
                 version: 9,
                 retention: None,

@@ -44,6 +44,7 @@ pub(super) const NOTHING: Budget = Budget {
     failovers: 0,
     commits: 0,
     restarts: 0,
+    standbys: 0,
 };
 
 /// Two clients without faults.
@@ -124,6 +125,14 @@ pub(super) const STATIC_LATE: GroupModel = GroupModel {
     ..STATIC
 };
 
+/// A static member's successor has connected before it, and requests arrive late.
+pub(super) const STANDBY: GroupModel = GroupModel {
+    name: "group-standby",
+    generations: 1,
+    left: Budget { standbys: 1, late: 1, ..NOTHING },
+    ..STATIC
+};
+
 /// Three clients.
 pub(super) const WIDE: GroupModel = GroupModel {
     name: "group-wide",
@@ -142,6 +151,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LATE_REQUESTS, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
         configuration!(STATIC, Tier::Quick),
+        configuration!(STANDBY, Tier::Quick),
         configuration!(OFFSETS, Tier::Full),
         configuration!(STATIC_FAILOVER, Tier::Full),
         configuration!(STATIC_LATE, Tier::Full),
@@ -170,6 +180,7 @@ pub fn mutations() -> Vec<Mutation> {
     vec![
         mutation!(ReplyBeforeCommit, LAGGING),
         mutation!(OvertakenJoin, aim(LATE)),
+        mutation!(RepeatedJoinRefused, STANDBY),
         mutation!(ParkedTwice, aim(BREAK)),
         mutation!(PendingIdNeverExpires, aim(NOTHING)),
         mutation!(RemovalDoesNotComplete, aim(SILENCE)),

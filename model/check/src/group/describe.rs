@@ -26,6 +26,7 @@ impl Checked for GroupModel {
             (left.deaths, "deaths"),
             (left.hangs, "members that hang"),
             (left.restarts, "restarts"),
+            (left.standbys, "successors with older connections"),
             (left.breaks, "broken connections"),
             (left.late, "late requests"),
             (left.commits, "offsets"),
@@ -90,6 +91,9 @@ fn sentence(state: &State, action: Action) -> String {
         Action::Die { client } => format!("{} dies", name(client)),
         Action::Hang { client } => format!("{} hangs, but sends heartbeats", name(client)),
         Action::Restart { client } => format!("{} restarts", name(client)),
+        Action::Standby { client } => {
+            format!("a process that has connected earlier takes the place of {}", name(client))
+        }
         Action::SessionEnds { member } => format!("the session of member {member} expires"),
         Action::JoinEnds => "the time for joining is over".to_owned(),
         Action::SyncEnds => "the time for SyncGroup is over".to_owned(),

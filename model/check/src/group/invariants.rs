@@ -21,6 +21,8 @@ pub(super) const LOGGED: &str = "the members of a stable group are those in its 
 pub(super) const IDLE: &str = "a group whose members have all joined does not wait";
 pub(super) const TIMED: &str = "a waiting group has a timer running";
 pub(super) const LEADER: &str = "the leader is a member, and knows that it leads";
+pub(super) const ADMITTED: &str = "a client that repeats its request is not refused again";
+pub(super) const UNFENCED: &str = "no late request fences the process that has sent it";
 
 /// Every invariant with its rule.
 pub(super) const INVARIANTS: &[Invariant<GroupModel>] = &[
@@ -58,6 +60,16 @@ pub(super) const INVARIANTS: &[Invariant<GroupModel>] = &[
         "G22, G24, G30: a client that has ended delays the others only for a limited time",
     ),
     (LEADER, has_a_leader, "G27, G31: the leader must notice changes of the topics"),
+    (
+        ADMITTED,
+        |_, state| state.broken != Some(Broken::Refused),
+        "G18: a client that keeps its connection can join, also as the next process of a member",
+    ),
+    (
+        UNFENCED,
+        |_, state| state.broken != Some(Broken::Fenced),
+        "G18, G31: only another process replaces a static member",
+    ),
 ];
 
 /// The name of a condition, and whether a state meets it.
@@ -95,7 +107,9 @@ pub(super) fn witness(witness: Witness) -> frame::Witness<GroupModel> {
         Witness::Replaced => {
             ("a restarted member continues without a rebalance", |model, state| {
                 let is_first = group(state).is_some_and(|group| group.generation == 1);
-                state.left.restarts < model.left.restarts && workers(state) > 1 && is_first
+                let is_replaced = state.left.restarts < model.left.restarts
+                    || state.left.standbys < model.left.standbys;
+                is_replaced && workers(state) > 1 && is_first
             })
         }
     }

@@ -1,7 +1,9 @@
 //! Tests that each invariant of the group model can fail: see [`crate::negative_control`].
 
-use super::config::{BREAK, CALM, LAGGING, LATE, NOTHING, RESTARTS, SILENCE, aim};
-use super::invariants::{ANSWERED, GRANTED, IDLE, KEPT, LEADER, LOGGED, ONCE, OWN, OWNER, TIMED};
+use super::config::{BREAK, CALM, LAGGING, LATE, NOTHING, RESTARTS, SILENCE, STANDBY, aim};
+use super::invariants::{
+    ADMITTED, ANSWERED, GRANTED, IDLE, KEPT, LEADER, LOGGED, ONCE, OWN, OWNER, TIMED, UNFENCED,
+};
 use super::state::{Broken, Budget};
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
 use kraft_model::Bug;
@@ -27,4 +29,8 @@ negative_controls! {
     a_wait_without_an_end_is_detected: TIMED => by_bug(Bug::NoSyncTimer, aim(NOTHING)),
     a_leader_that_does_not_know_its_role_is_detected:
         LEADER => by_bug(Bug::ReplacedLeaderBlind, RESTARTS),
+    a_successor_that_is_refused_for_ever_is_detected:
+        ADMITTED => by_bug(Bug::RepeatedJoinRefused, STANDBY),
+    a_process_that_its_own_late_request_fences_is_detected:
+        UNFENCED => by_bug(Bug::OvertakenJoin, STANDBY),
 }

@@ -38,6 +38,10 @@ pub enum Broken {
     SecondResponse,
     /// A committed offset has fallen.
     Offset,
+    /// The active coordinator has refused a repeated JoinGroup request with NOT_COORDINATOR again.
+    Refused,
+    /// A late request has taken the place of the static member that has sent it.
+    Fenced,
 }
 
 /// The running timers of the coordinator.
@@ -69,6 +73,10 @@ pub struct Client {
     /// A broken connection that the coordinator has not noticed yet, with the request that may
     /// still arrive on it.
     pub lost: Option<(u8, Option<Sent>)>,
+    /// The connection that a standby process has opened before all others of this client.
+    pub oldest: Option<u8>,
+    /// The active coordinator has refused its last request on this connection with NOT_COORDINATOR.
+    pub was_refused: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -150,6 +158,8 @@ pub struct Budget {
     pub commits: u8,
     /// Restarts of static members.
     pub restarts: u8,
+    /// Processes that replace a static member, and have connected before it.
+    pub standbys: u8,
 }
 
 impl State {
@@ -170,6 +180,11 @@ impl Client {
     /// Whether its process runs and does more than send heartbeats.
     pub fn is_working(&self) -> bool {
         matches!(self.phase, Phase::Joins | Phase::Syncs | Phase::Works)
+    }
+
+    /// The place of one of its connections in the order in which the broker has accepted them.
+    pub fn accepted(&self, connection: u8) -> u64 {
+        if self.oldest == Some(connection) { 1 } else { u64::from(connection) + 2 }
     }
 
     /// Whether it is waiting for no response, and has none to handle.

@@ -9,7 +9,7 @@ use kraft_model::group::{Timer, TimerKey};
 use super::client::{received, request};
 use super::config::GroupModel;
 use super::names;
-use super::state::{Bits, Broken, GROUP, Sent, State, Timers};
+use super::state::{Bits, Broken, GROUP, Received, Sent, State, Timers};
 
 /// The largest number of connections of a client.
 const CONNECTIONS: u64 = 8;
@@ -35,7 +35,14 @@ impl<'a> Turn<'a> {
             it.owns = 0;
         }
         let connection = it.connection;
-        self.ask(client, connection, sent)
+        self.ask(client, connection, sent)?;
+        let sender = &mut self.state.clients[usize::from(client)];
+        let is_refused = sender.response == Some(Received::NotCoordinator)
+            && self.host.machine.active().is_some();
+        if std::mem::replace(&mut sender.was_refused, is_refused) && is_refused {
+            self.state.broken = Some(Broken::Refused);
+        }
+        Some(())
     }
 
     /// A request arrives at the coordinator. `None` if it needs another member id and all are in
@@ -49,7 +56,8 @@ impl<'a> Turn<'a> {
         self.state.open |= 1 << id;
         let group = self.host.machine.live(GROUP);
         let ids = group.iter().flat_map(|group| group.members.keys());
-        let request = request(usize::from(client), self.model.are_static, id, sent, ids);
+        let accepted = self.state.clients[usize::from(client)].accepted(connection);
+        let request = request(usize::from(client), self.model.are_static, id, accepted, sent, ids);
         self.run(Event::Request { id, request, entropy });
         Some(())
     }

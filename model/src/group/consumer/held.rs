@@ -1,6 +1,8 @@
 //! The partitions that a member reads, and those that it may be about to read.
 
 use super::record::Partitions;
+use crate::Rules;
+use crate::group::late_joins::refuse_once;
 
 /// N13: what the client has reported, and what it was sent since.
 ///
@@ -13,6 +15,8 @@ pub struct Held {
     /// The number of the member's connection. 0 if this coordinator has received no heartbeat of
     /// the member yet.
     accepted: u64,
+    /// The earlier connection on which a JoinGroup request was refused since the member has joined, or 0.
+    refused_on: u64,
     /// The partitions that the member has reported last.
     reported: Partitions,
     /// The assignment that was sent last. The member may not have received it.
@@ -27,6 +31,11 @@ impl Held {
     /// N4: whether the member has sent a later request on another connection.
     pub fn is_overtaken(&self, accepted: u64) -> bool {
         accepted < self.accepted
+    }
+
+    /// G18: whether a JoinGroup request on this connection may be a late one of the member.
+    pub fn refuse_join_as_late(&mut self, accepted: u64, rules: impl Rules) -> bool {
+        refuse_once(accepted, self.accepted, &mut self.refused_on, rules)
     }
 
     /// A client that joins has only the partitions that it reports.

@@ -87,6 +87,7 @@ fn member(subscriber: &Subscriber, session: Option<&Session>) -> Option<Member> 
         protocols: classic.protocols.clone(),
         accepted: session.map_or(0, |session| session.held.accepted()),
         committed_on: session.map_or(0, |session| session.committed_on),
+        refused_on: 0,
         parked: None,
         is_new: false,
         owes_sync: false,

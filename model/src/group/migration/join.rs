@@ -12,7 +12,7 @@ use crate::group::protocols::CONSUMER;
 use crate::group::request::{Join, JoinError, Joined, Request, Response};
 use crate::group::service::{GroupService, Step};
 use crate::limits::{MAX_BATCH_BYTES, MAX_GROUP_PROTOCOLS};
-use crate::{Bug, ErrorCode, Rules};
+use crate::{ErrorCode, Rules};
 
 use super::partitions::with_ids;
 
@@ -44,9 +44,10 @@ impl GroupService {
             }
         };
         let (group, id) = (&heartbeat.group, &heartbeat.member);
-        let session = active.sessions.get(group, replaced.as_ref().unwrap_or(id));
-        let is_overtaken = session.is_some_and(|it| it.held.is_overtaken(join.accepted));
-        if join.accepted > 0 && is_overtaken && !step.rules().injects(Bug::OvertakenJoin) {
+        let session = active.sessions.get_mut(group, replaced.as_ref().unwrap_or(id));
+        if session
+            .is_some_and(|session| session.held.refuse_join_as_late(join.accepted, step.rules()))
+        {
             step.reply(request, Response::NotCoordinator);
             return None;
         }

@@ -68,6 +68,20 @@ fn a_static_member_that_is_restarting_keeps_its_place_in_the_next_generation() {
 }
 
 #[test]
+fn a_process_with_an_older_connection_replaces_a_static_member_with_its_second_request() {
+    let mut broker = Broker::new();
+    stable(&mut broker);
+    let on = |accepted| Request::Join(Join { accepted, ..static_join("bob", "") });
+    let request = broker.send(on(5));
+    let predecessor = broker.joined(request);
+    assert_eq!(broker.ask(on(3)), Response::NotCoordinator, "it may be a late request");
+    assert_eq!(broker.ask(on(4)), Response::NotCoordinator, "and so may this one");
+    assert_eq!(broker.heartbeat(&predecessor), Ok(()));
+    let request = broker.send(on(4));
+    assert_ne!(broker.joined(request).member, predecessor.member);
+}
+
+#[test]
 fn the_old_process_of_a_static_member_is_fenced() {
     let mut broker = Broker::new();
     let first = broker.send(Request::Join(static_join("alice", "")));

@@ -2,11 +2,13 @@
 
 use kraft_model::ErrorCode::{self, *};
 use kraft_model::group::{
-    Caller, ConsumerHeartbeat, FetchOffsets, Join, Leave, MigrationPolicy, Protocol, Request, Sync,
+    Caller, ConsumerHeartbeat, Event, FetchOffsets, Join, Leave, MigrationPolicy, Protocol,
+    Request, Response, Sync,
 };
 use kraft_model::limits::MAX_GROUP_PROTOCOLS;
 
 use super::super::bounds::{JOIN, LEAVE, PAUSE, Role, Speaks};
+use super::super::broker::ANONYMOUS;
 use super::super::classic::sync;
 use super::super::offsets::{FIRST, administrator, stale};
 use super::super::state::Process;
@@ -29,7 +31,10 @@ impl Turn<'_> {
                 true => self.of_member(it, role, &mut all),
                 false => self.of_former_member(it, role, &mut all),
             }
-            self.on_earlier_connection(it, role, &mut all);
+            match role.is_classic() {
+                true => self.join_on_earlier_connection(it, role)?,
+                false => self.beat_on_earlier_connection(it, role, &mut all),
+            }
         }
         if before.consumers().is_some() {
             self.of_strangers(&mut all);
@@ -122,16 +127,25 @@ impl Turn<'_> {
         }
     }
 
-    /// N4, G18: also if the group has changed its protocol since the member's last request.
-    fn on_earlier_connection(&self, it: &Process, role: &Role, all: &mut Wrong) {
+    /// G18: the request is refused once, also if the group has changed its protocol since the member's last one.
+    fn join_on_earlier_connection(&self, process: &Process, role: &Role) -> Verdict {
+        let Some(last) = process.heard.on else { return Ok(()) };
+        let mut late = Process { connection: last - 1, ..process.clone() };
+        late.classic.has_id = role.instance.is_none();
+        let mut broker = self.state.broker.clone();
+        let request = Request::Join(late.join(role, &broker));
+        broker.refuses("an overtaken JoinGroup request", request.clone(), NotCoordinator)?;
+        let mut effects = broker.run(Event::Request { id: ANONYMOUS, request, entropy: 0 })?;
+        // A request that waits for other members has no response yet.
+        let is_refused = matches!(effects.response(ANONYMOUS), Ok(Response::NotCoordinator));
+        require!(ANSWERS, !is_refused, "a repeated JoinGroup request is refused again");
+        Ok(())
+    }
+
+    /// N4: also if the group has changed its protocol since the member's last request.
+    fn beat_on_earlier_connection(&self, it: &Process, role: &Role, all: &mut Wrong) {
         let Some(last) = it.heard.on else { return };
-        let mut late = Process { connection: last - 1, ..it.clone() };
-        if role.is_classic() {
-            late.classic.has_id = role.instance.is_none();
-            let join = Request::Join(late.join(role, &self.state.broker));
-            all.push(("an overtaken JoinGroup request", join, NotCoordinator));
-            return;
-        }
+        let late = Process { connection: last - 1, ..it.clone() };
         for epoch in [it.member.epoch, JOIN, LEAVE] {
             let heartbeat = Request::ConsumerHeartbeat(late.short_heartbeat(role, epoch));
             all.push(("an overtaken heartbeat", heartbeat, NotCoordinator));

@@ -24,9 +24,14 @@ impl Decision<'_> {
             return self.respond(refusal(code, from.member));
         }
         let holder = self.group.holder(from.instance);
-        let known = from.member.or(holder).and_then(|id| self.group.members.get(&id));
+        let known = from.member.or(holder).and_then(|id| self.group.members.get_mut(&id));
         // G18
-        if known.is_some_and(|it| from.connection != 0 && from.connection < it.joined_on) {
+        if let Some(member) = known
+            && from.connection != 0
+            && from.connection < member.joined_on
+            && member.refused_on != Some(from.connection)
+        {
+            member.refused_on = Some(from.connection);
             return self.respond(Response::NotCoordinator);
         }
         if self.is_full(from, offer) {
@@ -111,7 +116,7 @@ impl Decision<'_> {
         let member = self.member(id);
         let before = member.profile.offer;
         let is_same = (before.protocols, before.metadata) == (offer.protocols, offer.metadata);
-        member.joined_on = from.connection;
+        (member.joined_on, member.refused_on) = (from.connection, None);
         if is_same && !has_news && !phase.is_preparing() {
             return self.tell_generation(id, self.request, self.group.joined(id));
         }

@@ -97,6 +97,8 @@ pub(super) struct Member {
     /// The connections of its last JoinGroup and OffsetCommit requests (G18, O3).
     pub joined_on: u64,
     pub committed_on: u64,
+    /// The earlier connection of the last JoinGroup request that was refused since it has joined.
+    pub refused_on: Option<u64>,
 }
 
 /// Where a member is in a rebalance.
@@ -278,7 +280,14 @@ impl Phase {
 
 impl Member {
     fn of(profile: Profile) -> Member {
-        Member { profile, step: Step::Idle, is_new: false, joined_on: 0, committed_on: 0 }
+        Member {
+            profile,
+            step: Step::Idle,
+            is_new: false,
+            joined_on: 0,
+            committed_on: 0,
+            refused_on: None,
+        }
     }
 
     fn has_joined(&self) -> bool {
