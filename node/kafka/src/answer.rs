@@ -33,7 +33,7 @@ pub enum AnswerError {
     TooLong(usize),
     #[error("there is no memory for a response of {0} bytes")]
     NoMemory(usize),
-    /// The client expects no response.
+    /// The client expects no response, or could not recover from it.
     #[error("{0}")]
     Silent(&'static str),
 }

@@ -55,7 +55,7 @@ pub enum Reply<R> {
     Encoded(Answer),
     /// Nothing is sent (Produce with acks=0).
     Silent,
-    /// The client expects no response, but has to notice the error.
+    /// The client expects no response or could not recover from it, but has to notice the error.
     Close(&'static str),
 }
 

@@ -59,7 +59,7 @@ async fn answer<A: Api>(request: A, call: &Call) -> Answer {
             metrics.count_error(A::KEY, A::first_error(response));
         }
     }
-    let frame = match reply {
+    let frame = match call.closes.get().map_or(reply, Reply::Close) {
         Reply::Response(mut response) => {
             A::set_throttle_time(&mut response, call.context.throttle.settle());
 

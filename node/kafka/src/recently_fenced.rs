@@ -2,8 +2,8 @@
 //!
 //! Kafka lists a dead broker until its session ends, kraft fences it at once. If one Metadata
 //! response both removes the old leader and names the new one, librdkafka closes the old connection
-//! first and finds the new leader a second later. Listing a fenced broker is harmless: it leads no
-//! partition, and is in no ISR.
+//! first and finds the new leader a second later. A fenced broker in the list misleads no client:
+//! it leads no partition, and is in no ISR.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -21,6 +21,7 @@ use super::wire::{
     string, topic_id, topic_name, wire_id,
 };
 use super::{Api, Call, Granted, Operation, Versions};
+use crate::api::Reply;
 use crate::call::{AboveQuota, Cluster};
 
 /// How long a missing topic's creation may hold the answer up; the client asks again anyway.
@@ -50,7 +51,7 @@ impl Api for MetadataRequest {
         partitions * PARTITION_BYTES
     }
 
-    async fn answer(self, call: &Call) -> MetadataResponse {
+    async fn answer(self, call: &Call) -> Reply<MetadataResponse> {
         let all = match &self.topics {
             None => true,
             // Version 0 has no null, so that an empty list means all.
@@ -69,6 +70,11 @@ impl Api for MetadataRequest {
         };
         let cluster = if call.config().lists_created_topics { call.cluster() } else { cluster };
         let view = View(&cluster);
+        let brokers = view.brokers(|broker| cluster.is_listed(broker));
+        if brokers.is_empty() {
+            // After an empty list librdkafka has no address left, and never connects again.
+            return Reply::Close("no registered broker advertises the listener of this connection");
+        }
         let mut topics: Vec<MetadataResponseTopic> = if all {
             cluster.topics().map(|topic| view.topic(topic)).collect()
         } else {
@@ -85,12 +91,13 @@ impl Api for MetadataRequest {
             true => call.cluster_operations(),
             false => NO_OPERATIONS,
         };
-        MetadataResponse::default()
+        let response = MetadataResponse::default()
             .with_cluster_id(Some(string(&call.cluster_name())))
             .with_controller_id(any_broker(&view.brokers(|broker| !broker.fenced)))
-            .with_brokers(view.brokers(|broker| cluster.is_listed(broker)))
+            .with_brokers(brokers)
             .with_topics(topics)
-            .with_cluster_authorized_operations(operations)
+            .with_cluster_authorized_operations(operations);
+        Reply::Response(response)
     }
 }
 

@@ -205,9 +205,10 @@ impl Cluster<'_> {
         self.image.brokers.get(&id).map(AsRef::as_ref)
     }
 
-    /// Whether Metadata responses contain the broker: it is unfenced, or was until recently.
+    /// Whether Metadata responses contain the broker: it is unfenced, was until recently, or is the one that
+    /// responds. Clients replace the addresses that they know by this list, so it must lead them back here.
     pub fn is_listed(&self, broker: &Broker) -> bool {
-        self.call.context.backend.is_listed(broker)
+        broker.id == self.call.config().node_id || self.call.context.backend.is_listed(broker)
     }
 
     /// The broker's host and port on the client's listener.

@@ -299,6 +299,10 @@ impl Call {
         request: Request,
     ) -> Result<Response, ErrorCode> {
         let response = self.observed_group(at, request).await?;
+        if self.context.late_requests.is_refused_again(&response) {
+            self.closes
+                .set(Some("a member of a group goes on here, but has used a later connection"));
+        }
         if self.has_room_for(kraft_model::group::copied_bytes(&response)) {
             return Ok(response);
         }

@@ -16,6 +16,7 @@ mod cluster;
 mod controller;
 mod coordinator_topics;
 mod groups;
+mod late_requests;
 mod local;
 mod logins;
 mod mutations;
@@ -93,6 +94,7 @@ pub struct Context {
     pub(super) is_bootstrapping: Cell<bool>,
     is_audited: bool,
     has_share_sessions: Cell<bool>,
+    late_requests: late_requests::LateRequests,
     presence: local::Presence,
 }
 
@@ -123,6 +125,7 @@ impl Context {
             is_bootstrapping: Cell::new(false),
             is_audited,
             has_share_sessions: Cell::new(false),
+            late_requests: Default::default(),
             presence: Default::default(),
         }
     }
@@ -164,6 +167,8 @@ pub struct Call {
     /// The response's memory.
     room: RefCell<Option<Taken>>,
     observed: local::ObservedRequest,
+    /// Why the connection is closed instead of a response.
+    pub(super) closes: Cell<Option<&'static str>>,
 }
 
 impl Call {
@@ -190,6 +195,7 @@ impl Call {
             request_bytes,
             room,
             observed: Default::default(),
+            closes: Cell::new(None),
         }
     }
 

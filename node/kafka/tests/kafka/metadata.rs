@@ -6,7 +6,7 @@ use proto_kafka::messages::*;
 use uuid::Uuid;
 
 use crate::client::{Client, run};
-use crate::fake::FakeBackend;
+use crate::fake::{FakeBackend, NODE};
 use crate::samples::{TOPIC, name};
 
 fn metadata(topics: &[&str]) -> MetadataRequest {
@@ -33,6 +33,25 @@ fn metadata_names_brokers_of_the_listener_and_an_unfenced_one_as_controller() {
                 assert_eq!(response.cluster_id.as_deref(), Some("AAAAAAAAAAAAAAAAAAAAwQ"));
             }
         }
+    });
+}
+
+#[test]
+fn a_fenced_broker_lists_itself_and_closes_the_connection_rather_than_list_nobody() {
+    run(async {
+        let backend = FakeBackend::new();
+        backend.edit(|image| {
+            let mut own = (*image.brokers[&NODE]).clone();
+            own.fenced = true;
+            image.brokers = Default::default();
+            image.brokers.insert(NODE, own.into());
+        });
+        let mut client = Client::connect(&backend);
+        let listed = client.call(&metadata(&[]), 12).await.brokers;
+        assert_eq!(Vec::from_iter(listed.iter().map(|broker| broker.node_id.0)), [NODE.0]);
+        backend.edit(|image| image.brokers = Default::default());
+        client.send(&metadata(&[]), 12).await;
+        assert_eq!(client.frame().await, None);
     });
 }
 
