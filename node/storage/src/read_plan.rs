@@ -147,7 +147,7 @@ impl ReadPlan {
     }
 
     /// The batches as a range of their file of at most `max_bytes`, if an earlier read has checked them and they are still in
-    /// the page cache. It may end a few batches before the result of [`ReadPlan::run`]. Fewer bytes are cheaper to copy.
+    /// the page cache. It may end before the result of [`ReadPlan::run`]: see [`ReadPlan::reads_beyond`]. Fewer bytes are cheaper to copy.
     pub fn range(&self, max_bytes: usize) -> Option<FileRange> {
         let Source { file, floor, size } = self.source.as_ref()?;
         let max_bytes = max_bytes.min(self.max_bytes).min(self.at_most()) as u64;
@@ -169,6 +169,19 @@ impl ReadPlan {
         let end = reach(position).filter(|_| !is_gap || base == self.from)?;
         let size = (end.position - position) as usize;
         Some(FileRange { file: Arc::clone(file), position, size, end: end.offset })
+    }
+
+    /// Whether [`ReadPlan::run`] returns much more than this range, because no earlier read has checked the next batch.
+    pub fn reads_beyond(&self, range: &FileRange) -> bool {
+        let next = range.position + range.size as u64;
+        if range.end >= self.below || self.source.as_ref().is_none_or(|source| next >= source.size)
+        {
+            return false;
+        }
+        // A range ends at a border, and those of small batches are so far apart.
+        let room = self.max_bytes.saturating_sub(range.size + BORDER_BYTES as usize);
+        let Ok(header) = range.file.read_at(next, HEADER) else { return true };
+        RecordBatch::read_header(&header).ok().is_none_or(|batch| batch.size <= room)
     }
 
     fn locate(&self, file: &File, size: u64, floor: Floor, of: &Expected) -> io::Result<Located> {

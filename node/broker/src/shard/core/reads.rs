@@ -56,15 +56,18 @@ pub(crate) enum Planned {
 
 impl Planned {
     /// Recent records are copied from memory here. Other reads are left to a thread that may wait for the disk.
+    /// A range of the file ends the fetch's wait, so it is used only if it has `min_bytes`, or what a read would return.
     pub(crate) fn new(
         item: &FetchItem,
         mut read: ClientRead,
         in_files: Option<&InFiles>,
+        min_bytes: usize,
         room: &mut Room,
         metrics: &Metrics,
     ) -> Planned {
         if let Some(InFiles { ranges, permits }) = in_files
             && let Some(range) = read.plan.range(FILE_RANGE_BYTES)
+            && (range.size >= min_bytes || !read.plan.reads_beyond(&range))
             && let Ok(permit) = Arc::clone(permits).try_acquire_owned()
         {
             return Planned::InFile(without_records(&mut read), ranges.clone(), range, permit);

@@ -23,16 +23,17 @@ pub(super) fn plan(core: &Core, part: &FetchPart) -> Plan {
     let mut room = Room { memory: part.memory.nothing(), is_short: false };
     let mut reads = Vec::with_capacity(part.items.len());
     let mut readable = 0;
+    let (in_files, min_bytes) = (part.in_files.as_ref(), part.gathered.min_bytes);
     for (_, item) in &part.items {
         let slot = core.slots.get(&item.partition);
         let read = slot.ok_or(ErrorCode::UnknownTopicOrPartition);
         let read = match read.and_then(|slot| room.read(slot, item, left)) {
-            Ok(read) => Planned::new(item, read, part.in_files.as_ref(), &mut room, &core.metrics),
+            Ok(read) => Planned::new(item, read, in_files, min_bytes, &mut room, &core.metrics),
             Err(error) => Planned::Failed(error),
         };
         let (size, limit) = (read.size(), item.max_bytes.min(left));
         readable += size;
-        if readable < part.gathered.min_bytes && read.is_cut() {
+        if readable < min_bytes && read.is_cut() {
             // The next batch does not fit, so waiting for more records does not help.
             readable += limit.saturating_sub(size);
         }

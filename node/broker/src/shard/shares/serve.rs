@@ -123,7 +123,7 @@ impl Shares {
         let (partition, metrics) = (hosted.handle(key), Arc::clone(&core.metrics));
         let mut room = Room { memory: demand.memory.nothing(), is_short: false };
         let planned = match room.read(slot, &item, item.max_bytes) {
-            Ok(read) => Planned::new(&item, read, None, &mut room, &metrics),
+            Ok(read) => Planned::new(&item, read, None, 0, &mut room, &metrics),
             Err(error) => Planned::Failed(error),
         };
         let (waits_for_device, on_failure) =
