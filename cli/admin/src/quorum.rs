@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use kraft_base::quorum_view::{QuorumView, VoterView};
-use kraft_model::NodeId;
 use kraft_model::raft::VoterChange;
+use kraft_model::{NodeId, ReplicaKey};
 use kraft_peer::{
     Admit, HandshakeError, LinkEvent, Links, LocalPeer, Message, Passes, Timing, identify,
 };
@@ -20,7 +20,7 @@ use crate::access::Access;
 use crate::report::Failure;
 
 /// How long one controller may take to respond.
-const TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
 
 /// The quorum as one node sees it.
@@ -129,7 +129,7 @@ fn leader_elsewhere(node: NodeId, view: &QuorumView) -> Option<String> {
     view.voters.iter().find(|voter| voter.id == leader).and_then(address_of)
 }
 
-fn address_of(replica: &VoterView) -> Option<String> {
+pub(crate) fn address_of(replica: &VoterView) -> Option<String> {
     replica.endpoints.first().map(address)
 }
 
@@ -166,6 +166,15 @@ pub async fn change(
 
 /// The node at `address` and its view of the quorum.
 async fn describe(address: &str, access: &Access) -> Result<(NodeId, QuorumView), String> {
+    let (node, view) = introduce(address, access).await?;
+    Ok((node.id, view))
+}
+
+/// The same with the directory id that the node runs with.
+pub(crate) async fn introduce(
+    address: &str,
+    access: &Access,
+) -> Result<(ReplicaKey, QuorumView), String> {
     ask_one(address, access, Message::DescribeQuorum { id: 1 }, |answer| match answer {
         Message::QuorumDescribed { view, .. } => Some(view),
         _ => None,
@@ -179,7 +188,7 @@ async fn ask_one<T>(
     access: &Access,
     question: Message,
     answer: impl Fn(Message) -> Option<T>,
-) -> Result<(NodeId, T), String> {
+) -> Result<(ReplicaKey, T), String> {
     let (host, port) = address.rsplit_once(':').ok_or("HOST:PORT is expected")?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let port: u16 = port.parse().map_err(|_| format!("'{port}' is not a port"))?;
@@ -214,7 +223,7 @@ async fn ask_one<T>(
             LinkEvent::Received { message, .. } => {
                 if let Some(answer) = answer(message) {
                     links.close();
-                    return Ok((hello.node, answer));
+                    return Ok((ReplicaKey { id: hello.node, directory: hello.directory }, answer));
                 }
             }
             LinkEvent::Refused { reason, .. } => return Err(reason),

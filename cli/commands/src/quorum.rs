@@ -1,6 +1,6 @@
 //! `kraft quorum`: describes and changes the controller quorum, through a broker or a controller.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kraft_admin::access::Access;
 use kraft_admin::block_on;
@@ -8,6 +8,7 @@ use kraft_admin::moment::now_ms;
 use kraft_admin::output::{OutputArgs, duration, list, notice, or_dash, table};
 use kraft_admin::quorum::{Quorum, Replica};
 use kraft_admin::report::Failure;
+use kraft_admin::requests::majority::await_majority_without;
 use kraft_admin::requests::quorum::{QuorumAccess, Status, status};
 use kraft_admin::requests::voters::{self, Voter, VoterAction, VotersChanged};
 use kraft_local::cluster::Cluster;
@@ -53,8 +54,15 @@ enum QuorumCommand {
     /// Remove a voter, even if its node is permanently lost
     ///
     /// If the node runs, it continues as an observer. The leader can be removed too. It resigns
-    /// when its removal is committed.
-    RemoveVoter(VoterArgs),
+    /// when its removal is committed. The command changes nothing unless a majority of the remaining
+    /// voters runs, and waits for that until --timeout-ms is over.
+    RemoveVoter {
+        #[command(flatten)]
+        voter: VoterArgs,
+        /// Remove it also if no majority of the remaining voters runs. The quorum then stops until one does
+        #[arg(long)]
+        force: bool,
+    },
 }
 
 /// Which controller.
@@ -77,9 +85,16 @@ pub fn run(args: &QuorumArgs) -> Result<(), Failure> {
     } else {
         QuorumAccess::Controllers(controllers, args.target.access_or(default)?)
     };
-    let timeout = args.target.timeout();
+    let (timeout, began) = (args.target.timeout(), Instant::now());
+    let needs_majority = matches!(args.command, QuorumCommand::RemoveVoter { force: false, .. });
     let change = |voter: &VoterArgs, action| {
-        let changed = block_on(voters::change(&access, &voter.into(), action, timeout))?;
+        let changed = block_on(async {
+            if needs_majority {
+                await_majority_without(&access, voter.id, timeout).await?;
+            }
+            let left = timeout.saturating_sub(began.elapsed());
+            voters::change(&access, &voter.into(), action, left).await
+        })?;
         args.output.answer(&changed, changed_line)
     };
     match &args.command {
@@ -92,7 +107,7 @@ pub fn run(args: &QuorumArgs) -> Result<(), Failure> {
             args.output.answer(&replicas, |replicas| replica_table(replicas))
         }
         QuorumCommand::AddVoter(voter) => change(voter, VoterAction::Add),
-        QuorumCommand::RemoveVoter(voter) => change(voter, VoterAction::Remove),
+        QuorumCommand::RemoveVoter { voter, .. } => change(voter, VoterAction::Remove),
     }
 }
 

@@ -21,7 +21,7 @@ use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::group::GroupService;
-use kraft_model::metadata::{Broker, Image, Request, Response};
+use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
@@ -261,6 +261,9 @@ pub trait Backend: Authorizer {
     fn troubles(&self) -> LocalBoxFuture<'_, Vec<Trouble>> {
         Box::pin(async { Vec::new() })
     }
+
+    /// A client waits for an internal topic that could not be created. [`Backend::troubles`] reports that.
+    fn note_refused_topic(&self, _topic: NewTopic, _refusal: Refusal) {}
 }
 
 /// Reads a partition on the thread that owns it.

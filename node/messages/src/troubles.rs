@@ -8,7 +8,7 @@ use proto_kafka::protocol::buf::{ByteBuf, ByteBufMut};
 
 use super::{Form, Structure, Wire};
 
-structure!(TroubleEntry {
+structure!(TroubleEntry + extension {
     kind with_kind: i16 = 0, 0..;
     name with_name: StrBytes = Default::default(), 0..;
     partition with_partition: i32 = -1, 0..;
@@ -33,6 +33,26 @@ impl TroubleEntry {
     pub const LOADING: i16 = 4;
     /// The log directory `name` refuses producers, because fewer than `from` bytes are free.
     pub const FULL: i16 = 5;
+    /// The leader has held the records from `from` on for long, because the broker with the id `to` has not stored them.
+    pub const HELD: i16 = 6;
+    /// Clients wait for the internal topic `name`, which the controller refuses. It lacks `from` brokers, which may be 0.
+    pub const UNCREATED: i16 = 7;
+
+    /// The tag of an entry's reason.
+    const REASON_TAG: usize = 0;
+
+    pub fn with_reason(self, reason: &str) -> TroubleEntry {
+        let reason = Bytes::copy_from_slice(reason.as_bytes());
+        TroubleEntry { extension: Some((TroubleEntry::REASON_TAG, reason)), ..self }
+    }
+
+    /// The broker's own words. They are empty for most kinds.
+    pub fn reason(&self) -> String {
+        match &self.extension {
+            Some((TroubleEntry::REASON_TAG, text)) => String::from_utf8_lossy(text).into_owned(),
+            _ => String::new(),
+        }
+    }
 
     /// The tagged field with these entries.
     pub fn field(entries: Vec<TroubleEntry>) -> (usize, Bytes) {

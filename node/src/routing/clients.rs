@@ -25,7 +25,7 @@ use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
 use kraft_model::access::{Client, ResourceType};
 use kraft_model::limits::PRODUCER_ID_BLOCK;
-use kraft_model::metadata::{Broker, Image, Request, Response};
+use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
@@ -51,6 +51,7 @@ pub(crate) struct BrokerBackend {
     pub serves: watch::Receiver<bool>,
     pub image: watch::Receiver<Arc<Image>>,
     pub recently_fenced: RecentlyFenced,
+    pub refused_topics: super::refused_topics::RefusedTopics,
     pub broker_epoch: watch::Receiver<BrokerEpoch>,
     pub partitions: Partitions,
     pub coordinators: CoordinatorRoutes,
@@ -283,7 +284,15 @@ impl Backend for BrokerBackend {
     }
 
     fn troubles(&self) -> LocalBoxFuture<'_, Vec<Trouble>> {
-        Box::pin(self.partitions.troubles())
+        Box::pin(async {
+            let mut troubles = self.partitions.troubles().await;
+            troubles.extend(self.refused_topics.troubles(&self.image(), &self.controller).await);
+            troubles
+        })
+    }
+
+    fn note_refused_topic(&self, topic: NewTopic, refusal: Refusal) {
+        self.refused_topics.note(topic, refusal);
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod metadata;
 pub(crate) mod peers;
 pub(crate) mod quorum;
 pub(crate) mod redpanda;
+pub(crate) mod refused_topics;
 pub(crate) mod registry;
 pub(crate) mod shards;
 pub(crate) mod users;

@@ -35,6 +35,7 @@ pub(crate) struct RegistryBroker {
     pub images: watch::Receiver<Arc<Image>>,
     pub partitions: Partitions,
     pub controller: ControllerClient,
+    pub refused_topics: super::refused_topics::RefusedTopics,
 }
 
 impl RegistryBroker {
@@ -134,8 +135,15 @@ impl Broker for RegistryBroker {
     async fn create_topic(&self, only_ask: bool) -> Result<(), Refusal> {
         let topic = schemas_topic(self.config.offsets_topic.replication_factor);
         let results =
-            self.controller.call(create_topics(vec![topic], only_ask), QUESTION_TIME).await;
-        results.ok().and_then(|mut it| it.pop()).ok_or(ErrorCode::RequestTimedOut)?.1.map(drop)
+            self.controller.call(create_topics(vec![topic.clone()], only_ask), QUESTION_TIME).await;
+        let (_, result) =
+            results.ok().and_then(|mut it| it.pop()).ok_or(ErrorCode::RequestTimedOut)?;
+        if let Err(refusal) = &result
+            && !only_ask
+        {
+            self.refused_topics.note(topic, refusal.clone());
+        }
+        result.map(drop)
     }
 }
 

@@ -88,6 +88,7 @@ pub(super) fn start(
             images: backend.image.clone(),
             partitions: backend.partitions.clone(),
             controller: backend.controller.clone(),
+            refused_topics: backend.refused_topics.clone(),
         };
         let (time, memory_bytes) =
             (config.registry.worker_time, config.registry.worker_memory_bytes);

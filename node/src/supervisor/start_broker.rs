@@ -124,6 +124,7 @@ pub(super) async fn start_broker(
         serves: seed::plant(&config.seed, &controller, &image_seen, serves_seen),
         image: image_seen,
         recently_fenced: recently_fenced.clone(),
+        refused_topics: Default::default(),
         broker_epoch: epoch_seen,
         partitions: partitions.clone(),
         shares: transactions.shares(),

@@ -246,12 +246,34 @@ fn a_removed_voter_finds_the_leader_also_if_all_voters_in_its_log_are_gone() {
 }
 
 #[test]
+fn a_voter_is_not_removed_if_the_others_would_have_no_running_majority() {
+    let mut cluster = Cluster::start(&Layout::dynamic(3, 1, 0));
+    let leader = eventually("a leader is known", || cluster.active_controller());
+    let followers = Vec::from_iter((1..=3).filter(|id| *id != leader));
+    let (dead, live) = (followers[0], followers[1]);
+    cluster.node_mut(dead).kill();
+    let result = quorum(&cluster, &["remove-voter", &live.to_string(), "--timeout-ms", "2000"]);
+    let refusal = result.expect_err("the quorum would stop");
+    assert!(
+        refusal.contains(&format!("no running majority: the leader hears nothing from {dead}")),
+        "{refusal}"
+    );
+    for removed in [dead, live] {
+        quorum(&cluster, &["remove-voter", &removed.to_string()]).expect("the advice works");
+    }
+    wait_for_voters(&cluster, &[leader.into()]);
+}
+
+#[test]
 fn a_removal_that_is_not_committed_is_no_success() {
     let layout = Layout::dynamic(2, 1, 0).set("controller.quorum.fetch.timeout.ms", "1000");
     let mut cluster = Cluster::start(&layout);
     let removed = eventually("a leader is known", || cluster.active_controller());
     cluster.node_mut(3 - removed).kill();
-    let result = quorum(&cluster, &["remove-voter", &removed.to_string(), "--timeout-ms", "4000"]);
+    let result = quorum(
+        &cluster,
+        &["remove-voter", "--force", &removed.to_string(), "--timeout-ms", "4000"],
+    );
     let refusal = result.expect_err("only the removed node has that record");
     assert!(refusal.contains("keep the node running"), "{refusal}");
 }
@@ -265,7 +287,7 @@ fn a_leader_that_alone_has_its_removal_passes_it_on_after_a_restart() {
     let other = 3 - removed;
     cluster.node_mut(other).kill();
     let address = cluster.node(removed).controller_address().to_string();
-    let mut command = cluster.kraft(&["quorum", "remove-voter", &removed.to_string()]);
+    let mut command = cluster.kraft(&["quorum", "remove-voter", "--force", &removed.to_string()]);
     command.args(["--bootstrap-controller", &address]).stdout(Stdio::null()).stderr(Stdio::null());
     let mut change = command.spawn().expect("kraft starts");
     eventually("the removal is in its log", || {

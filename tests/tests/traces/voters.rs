@@ -101,6 +101,7 @@ fn isolate(cluster: &mut Cluster, topics: &mut Topics, voters: &[i32]) {
         .kraft(&[
             "quorum",
             "remove-voter",
+            "--force",
             &others[0].to_string(),
             "--bootstrap-controller",
             &alone,

@@ -1,18 +1,22 @@
 //! What is wrong with a cluster, and the command that mends it.
 
+mod controllers;
 mod finding;
+mod internal_topics;
+mod quorum;
 mod stuck;
 
 use std::time::Duration;
 
 use kraft_client::Client;
+use kraft_model::schemas::SCHEMAS_TOPIC;
 use serde::Serialize;
 
 use crate::output::{counted, size};
 use crate::placement::{Partition, Survey, named, plans, some, throttle};
-use crate::quorum::Quorum;
 use crate::report::{Context, Failure};
 use crate::requests::quorum::QuorumAccess;
+pub use controllers::Controllers;
 pub use finding::{Finding, Offsets};
 use finding::{MAKE_ROOM, finding};
 pub use stuck::Troubles;
@@ -21,8 +25,6 @@ pub use stuck::Troubles;
 const QUORUM_PATIENCE: Duration = Duration::from_secs(10);
 /// A broker that has just described its logs.
 const BROKER_PATIENCE: Duration = Duration::from_secs(5);
-/// A voter fetches at least twice a second.
-const SILENT_VOTER_MS: i64 = 5_000;
 /// Free space below a tenth of a disk is a hint, and a problem if it is also below this.
 const FULL_BYTES: u64 = 2_000_000_000;
 
@@ -39,7 +41,7 @@ pub struct Health {
     pub hints: Vec<Finding>,
 }
 
-pub async fn health(client: &Client) -> Result<Health, Failure> {
+pub async fn health(client: &Client, controllers: &Controllers) -> Result<Health, Failure> {
     let mut survey = Survey::of(client).await?;
     let mut troubles =
         Troubles::of(client, survey.disks.dirs.keys().copied(), BROKER_PATIENCE).await;
@@ -60,16 +62,31 @@ pub async fn health(client: &Client) -> Result<Health, Failure> {
         problems: Vec::new(),
         hints: Vec::new(),
     };
+    let responding = survey.alive().filter(|id| !survey.disks.silent.contains_key(id));
+    let responding = Vec::from_iter(responding);
     // Clusters with ZooKeeper have no quorum.
     if client.any().await.is_ok_and(|it| it.version(kraft_client::ApiKey::DescribeQuorum).is_ok()) {
-        health.check_quorum(&quorum);
+        let broker = responding.first().copied();
+        health.problems = quorum::problems(client, broker, controllers, &quorum).await;
     }
     health.check_brokers(&survey);
     health.problems.extend(troubles.findings(client).await?);
     health.check_disks(&survey, &troubles);
     health.check_partitions(&survey);
+    if survey.partitions.contains_key(&(SCHEMAS_TOPIC.to_owned(), 0)) {
+        let failed = || format!("cannot read the configuration of {SCHEMAS_TOPIC}");
+        health.problems.extend(internal_topics::expiring_schemas(client).await.doing(failed)?);
+    }
     health.healthy = health.problems.is_empty();
-    health.check_placement(&survey, throttled.len());
+    if health.is_leaderless() {
+        health.brokers_alive = responding.len();
+        let what = "it is unknown which partitions work: without an active controller nobody notices that a broker \
+                    has ended or returned, so leaders and ISRs are the last known ones";
+        let next = "mend the quorum first, then run 'kraft health' again";
+        health.hints.push(finding("outdated", what.to_owned(), next));
+    } else {
+        health.check_placement(&survey, throttled.len());
+    }
     if survey.without_configs > 0 {
         let what = format!(
             "min.insync.replicas of {} is not checked",
@@ -85,41 +102,29 @@ pub async fn health(client: &Client) -> Result<Health, Failure> {
 }
 
 impl Health {
-    fn check_quorum(&mut self, quorum: &Quorum) {
-        if quorum.leader.is_none() {
-            let next = "start a majority of the controllers; see 'kraft quorum status --bootstrap-controller HOST:PORT'";
-            return self.problems.push(finding(
-                "no-controller",
-                "no active controller responds".to_owned(),
-                next,
-            ));
-        }
-        let now_ms = quorum.replicas.iter().map(|it| it.last_fetch_ms).max().unwrap_or(0);
-        for voter in quorum.replicas.iter().filter(|it| it.status == "follower") {
-            if now_ms.saturating_sub(voter.last_fetch_ms) > SILENT_VOTER_MS {
-                let next = format!(
-                    "start it; if it is gone for good: kraft quorum remove-voter {}",
-                    voter.id
-                );
-                self.problems.push(finding(
-                    "controller-down",
-                    format!("controller {} does not follow the active one", voter.id),
-                    &next,
-                ));
-            }
-        }
+    /// Whether the cluster has a quorum, and no active controller responds. `brokers_alive` then counts the brokers that respond.
+    pub fn is_leaderless(&self) -> bool {
+        self.problems.iter().any(|problem| problem.kind == quorum::NO_CONTROLLER)
     }
 
     fn check_brokers(&mut self, survey: &Survey) {
         for (id, usage) in
             survey.usage(&Default::default()).into_iter().filter(|it| !survey.is_alive(it.0))
         {
-            let what = format!("broker {id} is down, with {}", counted(usage.replicas, "replica"));
+            let replicas = counted(usage.replicas, "replica");
+            if self.is_leaderless() {
+                let what =
+                    format!("broker {id} was down when the quorum last worked, with {replicas}");
+                let next = "it cannot return without an active controller: mend the quorum first";
+                self.problems.push(finding("broker-down", what, next));
+                continue;
+            }
+            let what = format!("broker {id} is down, with {replicas}");
             let command = if usage.replicas > 0 { "drain" } else { "remove" };
             self.problems.push(finding(
                 "broker-down",
                 what,
-                &format!("start it; if it is gone for good: kraft brokers {command} {id}"),
+                &format!("start it, or check its link to the controllers if it runs; if it is gone for good: kraft brokers {command} {id}"),
             ));
         }
         for (id, why) in &survey.disks.silent {

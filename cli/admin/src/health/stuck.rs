@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use kraft_client::{Client, ClusterMetadata, PartitionMetadata, PartitionName, Trouble};
 
 use super::finding::{Finding, MAKE_ROOM, Offsets, finding};
+use super::internal_topics::uncreated;
 use crate::output::{list, size};
 use crate::placement::{named, some};
 use crate::report::{Context, Failure};
@@ -90,6 +91,7 @@ impl Troubles {
     ) -> Vec<Finding> {
         let (mut damaged, mut unloadable, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
         let (mut loading, mut others) = (BTreeSet::new(), Vec::new());
+        let (mut held, mut refused) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for &(broker, ref trouble) in &self.reported {
             let at = |partition, at: i64| StuckOffsets {
                 partition,
@@ -107,11 +109,19 @@ impl Troubles {
                     let is_damaged = |it: &(i32, Trouble)| matches!(it, (id, Trouble::Damaged(..)) if *id == broker);
                     others.push(full(broker, dir, *minimum, self.reported.iter().any(is_damaged)));
                 }
+                Trouble::Held { partition, offset, by } => {
+                    held.entry(*by).or_default().push(at(partition, *offset));
+                }
+                Trouble::Uncreated { topic, missing_brokers, why } => {
+                    refused.insert(topic, uncreated(topic, *missing_brokers, why));
+                }
                 _ => others.push(unknown(broker)),
             }
         }
         let mut found = damage(&damaged, metadata, moving);
         found.extend(coordinators(&unloadable).into_iter().chain(transactions(&hanging)));
+        found.extend(held.iter().filter_map(|(by, places)| held_writes(*by, places)));
+        found.extend(refused.into_values());
         found.extend(fixtures(&loading).into_iter().chain(others));
         found.dedup();
         found
@@ -235,6 +245,22 @@ fn transactions(places: &[StuckOffsets]) -> Option<Finding> {
         _ => "kraft transactions abort TOPIC/PARTITION --start-offset OFFSET".to_owned(),
     };
     at_places("hanging-transaction", state, places, &next)
+}
+
+/// The brokers of the places are the leaders, which wait for the broker `by`.
+fn held_writes(by: i32, places: &[StuckOffsets]) -> Option<Finding> {
+    let leaders =
+        BTreeSet::from_iter(places.iter().map(|place| place.broker).filter(|id| *id != by));
+    let state = format!("writes have waited for seconds, because broker {by} has not stored them");
+    let next = match leaders.is_empty() {
+        true => format!("check the disk and the log of broker {by}"),
+        false => format!(
+            "check broker {by}, its disk, and its link to broker {} ('kraft heal' ends cuts and delays in a local cluster); \
+             after replica.lag.time.max.ms it leaves the ISR",
+            list(&leaders)
+        ),
+    };
+    at_places("writes-held", &state, places, &next)
 }
 
 fn fixtures(partitions: &BTreeSet<&PartitionName>) -> Option<Finding> {

@@ -9,6 +9,7 @@ pub mod configs;
 pub mod features;
 pub mod groups;
 pub mod hanging;
+pub mod majority;
 pub mod quorum;
 pub mod quotas;
 pub mod reset;

@@ -25,19 +25,34 @@ pub enum Trouble {
     Loading(PartitionName),
     /// A log directory refuses producers, because fewer than `minimum` bytes are free.
     Full { dir: String, minimum: u64 },
+    /// The leader has held the records from `offset` on for long, because the broker `by` has not stored them.
+    Held { partition: PartitionName, offset: i64, by: i32 },
+    /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
+    Uncreated { topic: String, missing_brokers: usize, why: String },
     /// One that a later release has added.
     Unknown,
 }
 
 impl From<TroubleEntry> for Trouble {
-    fn from(TroubleEntry { kind, name, partition, from, to }: TroubleEntry) -> Trouble {
-        let name = name.to_string();
+    fn from(entry: TroubleEntry) -> Trouble {
+        let TroubleEntry { kind, partition, from, to, .. } = entry;
+        let name = entry.name.to_string();
         match kind {
             TroubleEntry::DAMAGED => Trouble::Damaged((name, partition), from..to),
             TroubleEntry::UNLOADABLE => Trouble::Unloadable((name, partition), from),
             TroubleEntry::HANGING => Trouble::Hanging((name, partition), from),
             TroubleEntry::LOADING => Trouble::Loading((name, partition)),
             TroubleEntry::FULL => Trouble::Full { dir: name, minimum: from.unsigned_abs() },
+            TroubleEntry::HELD => i32::try_from(to).map_or(Trouble::Unknown, |by| Trouble::Held {
+                partition: (name, partition),
+                offset: from,
+                by,
+            }),
+            TroubleEntry::UNCREATED => Trouble::Uncreated {
+                topic: name,
+                missing_brokers: usize::try_from(from).unwrap_or(0),
+                why: entry.reason(),
+            },
             _ => Trouble::Unknown,
         }
     }

@@ -1,6 +1,6 @@
 //! What stops clients although the metadata shows nothing wrong.
 
-use kraft_model::{Offset, TopicPartition};
+use kraft_model::{NodeId, Offset, TopicPartition};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Trouble {
@@ -14,4 +14,8 @@ pub enum Trouble {
     Loading(TopicPartition),
     /// A log directory refuses producers, because fewer than `minimum` bytes are free.
     Full { dir: String, minimum: u64 },
+    /// The leader has held the records from `from` on for long, because `by` has not stored them.
+    Held { id: TopicPartition, from: Offset, by: NodeId },
+    /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
+    Uncreated { topic: String, missing_brokers: usize, why: String },
 }

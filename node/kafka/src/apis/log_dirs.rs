@@ -63,7 +63,7 @@ fn entry<'a>(
 ) -> Option<TroubleEntry> {
     let of = |kind, id: &TopicPartition, from| {
         let name = string(name_of(id.topic)?);
-        Some(TroubleEntry { kind, name, partition: id.partition, from, to: -1 })
+        Some(TroubleEntry { kind, name, partition: id.partition, from, ..Default::default() })
     };
     match trouble {
         Trouble::Damaged { id, from, to } => {
@@ -75,6 +75,13 @@ fn entry<'a>(
         Trouble::Full { dir, minimum } => {
             let (name, from) = (string(dir), i64::try_from(*minimum).unwrap_or(i64::MAX));
             Some(TroubleEntry { kind: TroubleEntry::FULL, name, from, ..Default::default() })
+        }
+        Trouble::Held { id, from, by } => {
+            Some(of(TroubleEntry::HELD, id, from.0)?.with_to(by.0.into()))
+        }
+        Trouble::Uncreated { topic, missing_brokers, why } => {
+            let entry = TroubleEntry::default().with_kind(TroubleEntry::UNCREATED);
+            Some(entry.with_name(string(topic)).with_from(*missing_brokers as i64).with_reason(why))
         }
     }
 }

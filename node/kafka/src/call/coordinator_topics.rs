@@ -95,8 +95,11 @@ impl Call {
             return unavailable(why);
         }
         let topic = new_topic(kind, self.config().coordinator_topic(kind));
-        let results = self.create_own_topic(topic, CREATION_TIME).await;
+        let results = self.create_own_topic(topic.clone(), CREATION_TIME).await;
         let result = results.and_then(|all| all.into_iter().next().ok_or_else(no_result)?.1);
+        if let Err(refusal) = &result {
+            self.context.backend.note_refused_topic(topic, refusal.clone());
+        }
         let why = match result {
             Ok(_) => return Ok(()),
             Err(refusal) => match refusal.code {

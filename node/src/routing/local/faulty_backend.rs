@@ -22,7 +22,7 @@ use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
 use kraft_model::access::Client;
-use kraft_model::metadata::{Broker, Image, Request, Response};
+use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{Acks, Marker, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::{Producer, TransactionState};
@@ -209,5 +209,6 @@ impl Backend for FaultyBackend {
             -> LocalBoxFuture<'_, Result<(), VoterChangeError>>;
         fn log_dirs() -> LocalBoxFuture<'_, Vec<LogDirInfo>>;
         fn troubles() -> LocalBoxFuture<'_, Vec<Trouble>>;
+        fn note_refused_topic(topic: NewTopic, refusal: Refusal) -> ();
     }
 }

@@ -12,6 +12,7 @@ use kraft_model::trace::Track;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_storage::{AbortedTransaction, Mark, PartitionLog, ReadPlan};
 
+use super::commit_wait::CommitWait;
 use super::settings::Settings;
 
 /// A replica with its log and the data that its shell needs. A broker may have ten thousand of
@@ -31,6 +32,7 @@ pub(crate) struct HostedReplica {
     pub last_sent: (Offset, u8),
     /// When this replica last gave up its leadership because of a full disk.
     pub gave_way: Option<(LeaderEpoch, Instant)>,
+    pub commit_wait: CommitWait,
 }
 
 /// The result of a consumer's fetch from one partition. `plan` reads the records.

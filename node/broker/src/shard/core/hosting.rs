@@ -151,6 +151,7 @@ impl Core {
             is_offline: false,
             last_sent: (Offset::ZERO, 0),
             gave_way: None,
+            commit_wait: Default::default(),
         };
         self.slots.insert(id, slot);
         shift(&self.metrics.replicas, false, true);

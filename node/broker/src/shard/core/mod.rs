@@ -3,6 +3,7 @@
 //! The core steps the machines, and knows no part. What a part has to learn waits as a [`Notice`] until the running part
 //! has returned.
 
+mod commit_wait;
 mod damage;
 mod disks;
 mod gauges;

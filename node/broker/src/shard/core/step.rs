@@ -26,12 +26,17 @@ impl Core {
             return;
         }
         let mut effects = std::mem::take(&mut self.effects);
-        let HostedReplica { track, replica, log, .. } = slot;
+        let HostedReplica { track, replica, log, commit_wait, .. } = slot;
         let before = ReplicaMark::of(replica);
         let place = (self.config.node_id, id);
         witness::with(|witness| witness.replica_event(place, replica, log, &event));
         let end = log.end();
         self.recorder.step(track, replica, log, event, &mut effects);
+        // Records that wait for a larger ISR are visible in the metadata.
+        match replica.is_leader() && !replica.is_under_min_isr() {
+            true => commit_wait.note(replica.high_watermark(), log.end(), self.now),
+            false => *commit_wait = Default::default(),
+        }
         // W1: records without timestamps are as old as their file.
         if log.end() != end && self.outside.clock.error_ms() != 0 {
             log.set_written_ms(self.outside.clock.now().ms);

@@ -5,10 +5,10 @@ mod offsets;
 use kraft_base::partitions::{LogDirInfo, Trouble};
 use kraft_model::replica::ProducerStanding;
 use kraft_model::transaction::Producer;
-use kraft_model::{ErrorCode, TopicPartition};
+use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
 
 use super::command::{Asked, HighWatermarks, Query, Unstable};
-use super::core::Core;
+use super::core::{Core, HostedReplica};
 use offsets::list_offset;
 
 pub(crate) fn answer(core: &mut Core, query: Query) {
@@ -85,8 +85,25 @@ fn troubles(core: &Core) -> Vec<Trouble> {
         if slot.settings.is_mirror && slot.replica.is_leader() {
             found.push(Trouble::Loading(id));
         }
+        if let Some(end) = slot.commit_wait.overdue(core.now) {
+            let from = slot.replica.high_watermark();
+            let late = awaited_brokers(slot, end, core.me());
+            found.extend(late.into_iter().map(|by| Trouble::Held { id, from, by }));
+        }
     }
     found
+}
+
+/// The members of the ISR, also of a proposed one, that lack records below `end`. If all have them, the leader waits for
+/// its own disk.
+fn awaited_brokers(leader: &HostedReplica, end: Offset, me: NodeId) -> Vec<NodeId> {
+    let replica = &leader.replica;
+    let proposed = replica.proposed_isr().unwrap_or_default();
+    let behind = replica.follower_ends().filter(|(_, reached)| *reached < Some(end));
+    let behind = behind.map(|(follower, _)| follower);
+    let awaited = behind.filter(|id| replica.isr().contains(id) || proposed.contains(id));
+    let awaited = Vec::from_iter(awaited);
+    if awaited.is_empty() { vec![me] } else { awaited }
 }
 
 fn high_watermarks(core: &Core, wanted: &[TopicPartition]) -> HighWatermarks {
