@@ -162,6 +162,7 @@ impl Local {
         let node = cluster.node(id)?;
         let state = SupervisorState::load(&self.dir)?;
         let process = state.node(id).and_then(NodeState::running);
+        SupervisorState::check_permission(&self.dir)?;
         match fault {
             Fault::Hold => NodeOrder::StayDown.leave(&self.dir, node)?,
             // Before the signal: the supervisor then restarts the node at once.
@@ -180,7 +181,9 @@ impl Local {
             Fault::Resume => Signal::CONT,
             Fault::Restart => Signal::TERM,
         };
-        process.signal(signal);
+        if !process.send(signal)? && fault != Fault::Restart {
+            return Err(Failure::new(format!("node {id} is not running")));
+        }
         match fault {
             Fault::Kill | Fault::Hold => note_fault(&self.dir, id, "kill"),
             Fault::Pause => note_fault(&self.dir, id, "pause"),
@@ -189,7 +192,7 @@ impl Local {
         }
         if fault == Fault::Restart {
             // A paused process handles SIGTERM only once it is resumed.
-            process.signal(Signal::CONT);
+            process.send(Signal::CONT)?;
         }
         Ok(())
     }

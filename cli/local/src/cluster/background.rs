@@ -88,12 +88,23 @@ impl Background {
         loop {
             tokio::select! {
                 ready = &mut ready => {
-                    let why = "they run, but they have not all found each other yet";
-                    return if ready { Ok(()) } else { Err(not_ready(why)) };
+                    return if ready { Ok(()) } else { Err(not_ready(&self.why_late(cluster))) };
                 }
                 () = tokio::time::sleep(POLL) => self.check()?,
             }
         }
+    }
+
+    /// Only the nodes know for what they wait, so this quotes the last warning at the end of each log.
+    fn why_late(&self, cluster: &Cluster) -> String {
+        let mut why =
+            vec![format!("they run, but are not ready after {} s", READY_LIMIT.as_secs())];
+        for node in &cluster.nodes {
+            let lines = last_lines(&node.log(&self.dir));
+            let warning = lines.iter().rev().find_map(|line| line.split_once(" WARN "));
+            why.extend(warning.map(|(_time, text)| format!("node {} warns: {text}", node.id)));
+        }
+        why.join("\n")
     }
 
     /// Fails if the cluster will not become ready.

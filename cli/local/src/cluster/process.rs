@@ -86,11 +86,6 @@ impl ProcessId {
         sent
     }
 
-    /// [`send`](Self::send) for the live page, which cannot tell a refusal from an end.
-    pub fn signal(self, signal: Signal) -> bool {
-        self.send(signal).unwrap_or(false)
-    }
-
     /// Sends a signal that ends it. A paused process handles SIGTERM only once it is resumed.
     pub fn send_and_resume(self, signal: Signal) -> Result<(), Failure> {
         self.send(signal)?;

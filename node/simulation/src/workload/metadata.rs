@@ -34,9 +34,8 @@ pub(super) async fn run(broker: String, shared: Workload) {
                 let what = format!("{broker} has forgotten the topic: {found:?}");
                 shared.borrow_mut().history.breaks(what);
             }
-            // Fenced brokers are not listed, and all of them may be fenced.
-            let mut partitions = found.topics.iter().flat_map(|topic| &topic.partitions);
-            if found.brokers.is_empty() && partitions.any(|partition| partition.leader_id.0 >= 0) {
+            // librdkafka would forget all addresses.
+            if found.brokers.is_empty() {
                 shared.borrow_mut().history.breaks(format!("{broker} lists no broker: {found:?}"));
             }
             has_known |= knows;
