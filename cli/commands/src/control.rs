@@ -155,6 +155,15 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
             .next("start the cluster with 'kraft up'"));
     }
     let before = target.process();
+    // The supervisor may have started the node meanwhile, and then the port is its own.
+    if before.is_none()
+        && let Some(why) = cluster::taken_port(&target.node)
+        && Target::find(dir, id)?.process().is_none()
+    {
+        return Err(Failure::new(format!("cannot restart node {id}"))
+            .because(why)
+            .next("stop that process, or move the cluster: 'kraft down', 'kraft up --port 0'"));
+    }
     // Before the signal: the supervisor then restarts the node at once.
     NodeOrder::Start.leave(&dir.dir, &target.node)?;
     if let Some(process) = before {

@@ -169,5 +169,15 @@ fn newest(dirs: &[PathBuf]) -> Result<MetadataCopy, Failure> {
     let copies =
         dirs.iter().map(|dir| MetadataCopy::read(dir).map_err(|error| failed().because(error)));
     let copies: Vec<MetadataCopy> = copies.collect::<Result<_, _>>()?;
-    copies.into_iter().max_by_key(MetadataCopy::rank).ok_or_else(failed)
+    let newest = copies.iter().max_by_key(|copy| copy.rank()).ok_or_else(failed)?;
+    // A damaged copy can lack its own commit point. It is still the best one.
+    if let Some(other) =
+        copies.iter().find(|copy| copy.dir != newest.dir && !newest.continues(copy))
+    {
+        let (newest, other) = (newest.dir.display(), other.dir.display());
+        return Err(failed()
+            .because(format!("{newest} is the newest copy, but lacks metadata that is committed in {other}"))
+            .next("look at the copies with 'kraft log dump', and name only the one that has your topics"));
+    }
+    Ok(newest.clone())
 }

@@ -83,7 +83,7 @@ impl<R: Rules> Quorum<R> {
 
     /// Whether the sender knows this node as a voter, with its directory id, and may have records
     /// that are missing here. A voter that was removed fails the second test, and a controller of
-    /// another quorum the first.
+    /// another quorum the first. A known voter needs no such records: it may have a new address.
     fn may_be_from_new_voter<B>(
         &self,
         log: &impl RaftLog,
@@ -94,7 +94,8 @@ impl<R: Rules> Quorum<R> {
         match message {
             Message::Vote(vote) => {
                 let has_more_records = (vote.last_epoch, vote.end) > (last_epoch, log.end());
-                vote.candidate.id == from && vote.voter == self.me && has_more_records
+                let may_be_voter = has_more_records || self.voters.contains(&vote.candidate);
+                vote.candidate.id == from && vote.voter == self.me && may_be_voter
             }
             Message::BeginQuorumEpoch(begin) => {
                 begin.leader == from && begin.voter == self.me && begin.epoch >= last_epoch

@@ -104,6 +104,11 @@ impl ControllerClient {
         }
     }
 
+    /// Q15: the active controller, if its log does not continue this node's copy of the metadata.
+    pub async fn refused_by(&self) -> Option<NodeId> {
+        self.requests.send(WhoRefuses).await.ok().flatten()
+    }
+
     async fn ask(&self, question: Question, timeout: Duration) -> Result<Answer, Unanswered> {
         let asked = async {
             let answer = self.requests.send(Ask(question)).await.ok().flatten();
@@ -120,6 +125,7 @@ pub struct ControllerRequests {
     /// Used while this node is the active controller.
     quorum: Option<Addr<QuorumActor>>,
     leader: Option<NodeId>,
+    refused_by: Option<NodeId>,
     next: u64,
     waiting: BTreeMap<u64, Waiting>,
     retry: Option<SpawnHandle>,
@@ -145,6 +151,7 @@ impl ControllerRequests {
             links,
             quorum: None,
             leader: None,
+            refused_by: None,
             next: 0,
             waiting: BTreeMap::new(),
             retry: None,
@@ -287,6 +294,18 @@ impl Handler<Ask> for ControllerRequests {
     }
 }
 
+#[derive(Message)]
+#[rtype(result = "Option<NodeId>")]
+struct WhoRefuses;
+
+impl Handler<WhoRefuses> for ControllerRequests {
+    type Result = Option<NodeId>;
+
+    fn handle(&mut self, _: WhoRefuses, _: &mut Self::Context) -> Option<NodeId> {
+        self.refused_by
+    }
+}
+
 /// The response to the request with this id has arrived.
 #[derive(Message)]
 #[rtype(result = "()")]
@@ -320,6 +339,8 @@ pub enum ControllerEvent {
     Leader(Option<NodeId>),
     LinkUp(NodeId),
     LinkDown(NodeId),
+    /// See [`ControllerClient::refused_by`].
+    RefusedBy(Option<NodeId>),
 }
 
 impl Handler<ControllerEvent> for ControllerRequests {
@@ -336,6 +357,7 @@ impl Handler<ControllerEvent> for ControllerRequests {
                 requests.for_each(|it| it.sent_to = it.sent_to.filter(|&to| Some(to) == leader));
             }
             ControllerEvent::LinkUp(_) => {}
+            ControllerEvent::RefusedBy(leader) => self.refused_by = leader,
             ControllerEvent::LinkDown(peer) => self.waiting.retain(|_, waiting| {
                 let is_lost = waiting.sent_to == Some(peer);
                 waiting.sent_to = waiting.sent_to.filter(|_| !is_lost);

@@ -9,12 +9,12 @@
 use std::path::{Path, PathBuf};
 
 use kraft_model::metadata::{Image, ReplayError};
-use kraft_model::raft::{SnapshotId, StoredState};
+use kraft_model::raft::{AtCommitPoint, CommitPoint, SnapshotId, StoredState};
 use kraft_model::{Epoch, Offset};
 use kraft_peer::record::{UnreadableBatch, decode_batch};
 use kraft_storage::{
-    METADATA_LOG, MetaProperties, MetadataView, Snapshots, StorageError, VoterNode, format_with,
-    fs, raise_level, read_quorum_state, write_quorum_state,
+    METADATA_LOG, MetaProperties, MetadataBatch, MetadataView, Snapshots, StorageError, VoterNode,
+    format_with, fs, raise_level, read_commit_point, read_quorum_state, write_quorum_state,
 };
 
 use crate::quorum::replay::write_snapshot;
@@ -28,6 +28,11 @@ pub struct MetadataCopy {
     pub epoch: Epoch,
     /// The highest epoch that the copied node had seen.
     known: Epoch,
+    /// The last batch that the copied node had replayed.
+    commit_point: Option<CommitPoint>,
+    start: Offset,
+    /// The batches from `start` on.
+    batches: Vec<CommitPoint>,
 }
 
 /// Why a copy cannot be used.
@@ -58,8 +63,20 @@ impl MetadataCopy {
         let storage = |source| MetadataCopyError::Storage { dir: dir.clone(), source };
         let log = MetadataView::read(&dir).map_err(storage)?;
         let known = read_quorum_state(&dir).map_or(Epoch(0), |state| state.epoch);
-        let mut copy =
-            MetadataCopy { image: Image::default(), epoch: Epoch(0), known, dir: dir.clone() };
+        let batches = log.batches.iter().map(|MetadataBatch { head, .. }| CommitPoint {
+            base: head.base,
+            epoch: Epoch(head.epoch),
+            checksum: head.crc,
+        });
+        let mut copy = MetadataCopy {
+            dir: dir.clone(),
+            image: Image::default(),
+            epoch: Epoch(0),
+            known,
+            commit_point: read_commit_point(&dir).map_err(storage)?,
+            start: log.start,
+            batches: batches.collect(),
+        };
         let ids = if dir.is_dir() { log.snapshots().list().map_err(storage)? } else { Vec::new() };
         if let Some(id) = ids.last().filter(|id| **id != SnapshotId::default()) {
             copy.load(log.snapshots(), *id)?;
@@ -96,6 +113,17 @@ impl MetadataCopy {
         let image = image.map_err(|source| MetadataCopyError::Replay { dir: dir(), source })?;
         (self.image, self.epoch) = (image, id.epoch);
         Ok(())
+    }
+
+    /// Q15: whether this copy has the records that `other` knows to be committed.
+    pub fn continues(&self, other: &MetadataCopy) -> bool {
+        let Some(point) = other.commit_point else { return true };
+        let found = match self.batches.iter().find(|batch| batch.base == point.base) {
+            Some(batch) => AtCommitPoint::Batch(*batch),
+            None if point.base < self.start => AtCommitPoint::Snapshot,
+            None => AtCommitPoint::Nothing,
+        };
+        point.is_continued_by(found)
     }
 
     /// Copies are compared as voters compare logs: the greatest rank is the most complete one.

@@ -37,6 +37,8 @@ impl TroubleEntry {
     pub const HELD: i16 = 6;
     /// Clients wait for the internal topic `name`, which the controller refuses. It lacks `from` brokers, which may be 0.
     pub const UNCREATED: i16 = 7;
+    /// The log of the active controller with the id `to` does not continue the broker's copy of the metadata.
+    pub const NOT_CONTINUED: i16 = 8;
 
     /// The tag of an entry's reason.
     const REASON_TAG: usize = 0;

@@ -287,6 +287,7 @@ impl Backend for BrokerBackend {
         Box::pin(async {
             let mut troubles = self.partitions.troubles().await;
             troubles.extend(self.refused_topics.troubles(&self.image(), &self.controller).await);
+            troubles.extend(self.controller.refused_by().await.map(Trouble::NotContinued));
             troubles
         })
     }

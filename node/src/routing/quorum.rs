@@ -90,6 +90,10 @@ impl quorum::Listener for QuorumListener {
         self.metrics.clock_confirmed.set(is_confirmed.into());
     }
 
+    fn refused_by(&mut self, leader: Option<NodeId>) {
+        post(&self.requests, ControllerEvent::RefusedBy(leader));
+    }
+
     fn damaged(&mut self) {
         self.metrics.metadata_damage.inc();
     }

@@ -27,6 +27,11 @@ pub fn read_level(dir: &Path, newest: FormatLevel) -> Result<FormatLevel, Storag
     parse(dir, &read(dir)?, newest)
 }
 
+/// The level of the directory that contains the metadata log in `dir`, if it can be read.
+pub(super) fn of_log_in(dir: &Path) -> Option<FormatLevel> {
+    read_level(dir.parent()?, FormatLevel::NEWEST).ok()
+}
+
 /// From now on releases without this level refuse the directory. The caller holds its lock.
 ///
 /// # Errors

@@ -102,6 +102,7 @@ pub use manager::{
 };
 pub use metadata_log::{
     ForgetDamage, LogVersion, METADATA_LOG, MetadataCheck, MetadataLog, MetadataRecovery,
+    read_commit_point,
 };
 pub use partition::PartitionLog;
 pub use quorum_state::{read_quorum_state, set_quorum_epoch, write_quorum_state};

@@ -83,3 +83,15 @@ fn a_copy_does_not_move_beside_its_original() {
     let (_, message) = copy.failure(&["up", "--detach", "--port", "0"]);
     assert!(message.contains("its original, or a copy of its directory, runs"), "{message}");
 }
+
+#[test]
+fn a_stopped_node_whose_port_is_taken_is_not_restarted() {
+    let local = Local::up(&["--no-ui", "--combined", "1"]);
+    local.run(&["kill", "1", "--stay-down"]);
+    let port = ports(&local, "controller_port")[0];
+    let other_program = take(port);
+    let (_, said) = local.failure(&["restart", "1"]);
+    assert!(said.contains(&format!("port {port} is in use")), "{said}");
+    drop(other_program);
+    local.run(&["restart", "1"]);
+}

@@ -163,11 +163,23 @@ fn brokers_keep_their_copies(
             cluster.node(*id).log().contains("this node keeps its copy").then_some(())
         });
     }
-    assert!(cluster.node(1).log().contains("restore the metadata from that node"));
+    assert!(cluster.node(1).log().contains("so it is not served"));
+    if !are_stopped {
+        let health =
+            cluster.kraft(&["health", "-b", &cluster.bootstrap()]).output().expect("it runs");
+        let said = String::from_utf8_lossy(&health.stdout);
+        assert!(health.status.code() == Some(3) && said.contains("gets no metadata"), "{health:?}");
+    }
 
     [1].iter().chain(&brokers).for_each(|id| cluster.node_mut(*id).kill());
     let copies = [copy(&cluster, brokers[0], "of-a-broker")];
+    let both = format!("{},{}", copies[0].display(), copy(&cluster, 1, "other").display());
     fs::remove_dir_all(cluster.node(1).data_dir()).expect("a disk");
+    let format = ["storage", "format", "-t", &cluster.cluster_id, "-c", "node.properties"];
+    let mut from_both = cluster.kraft(&[&format[..], &["--restore", &both]].concat());
+    let refused = from_both.current_dir(&cluster.node(1).dir).output().expect("it runs");
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(said.contains("lacks metadata that is committed in"), "{refused:?}");
     for command in &commands("Most controllers are lost")[..2] {
         run(&mut cluster, 1, command, &copies);
     }
@@ -180,6 +192,10 @@ fn brokers_keep_their_copies(
 fn brokers_do_not_follow_a_controller_that_has_begun_an_empty_quorum() {
     brokers_keep_their_copies(&Layout::dynamic(1, 3, 0), true, |cluster, _| {
         cluster.node(1).replace_disk(&cluster.cluster_id, &["--standalone"]);
+        // One broker has to do without its file.
+        let point =
+            cluster.node(cluster.brokers()[1]).data_dir().join(METADATA).join("commit-point");
+        fs::remove_file(point).expect("the broker has replayed records");
     });
 }
 

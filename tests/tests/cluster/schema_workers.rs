@@ -320,7 +320,14 @@ fn the_registry_of_a_local_cluster_does_not_answer_under_the_name_of_a_web_site(
                 call(host, request).assert_error(421, "schema.registry.allowed.hosts");
             }
         }
-        for host in ["10.0.0.1:1", "[::1]:1", "schema-registry:8081", "HOST.docker.internal:1"] {
+        for host in [
+            "10.0.0.1:1",
+            "[::1]:1",
+            "schema-registry:8081",
+            "HOST.docker.internal:1",
+            "localhost.",
+            "localhost.localdomain",
+        ] {
             assert_eq!(call(host, "GET /subjects").body, json!(["a"]), "{host}");
         }
         let status = call("Registry.example.org:1", "GET /subjects").status;

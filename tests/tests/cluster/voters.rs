@@ -205,6 +205,22 @@ fn a_static_quorum_says_why_it_cannot_be_changed() {
 }
 
 #[test]
+fn a_voter_that_has_moved_makes_a_majority_before_any_leader_knows_its_address() {
+    let mut cluster = Cluster::start(&Layout::dynamic(3, 0, 0));
+    wait_for_voters(&cluster, &[1, 2, 3]);
+    (1..=3).for_each(|id| cluster.node_mut(id).kill());
+    let (moved, port) = (cluster.node_mut(3), kraft_tests::cluster::free_ports(1)[0]);
+    let listener = |port| format!("CONTROLLER://127.0.0.1:{port}");
+    let config = std::fs::read_to_string(moved.config_path()).expect("its configuration");
+    let config = config.replace(&listener(moved.controller_port), &listener(port));
+    std::fs::write(moved.config_path(), config).expect("room");
+    moved.controller_port = port;
+    let led = times_led(&cluster);
+    (2..=3).for_each(|id| cluster.node_mut(id).start());
+    eventually("a leader is elected", || (times_led(&cluster) > led).then_some(()));
+}
+
+#[test]
 fn a_voter_that_was_removed_while_it_was_down_finds_the_leader() {
     let mut cluster = Cluster::start(&Layout::dynamic(3, 1, 0));
     // A follower would ask its former leader.

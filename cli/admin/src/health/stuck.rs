@@ -115,6 +115,9 @@ impl Troubles {
                 Trouble::Uncreated { topic, missing_brokers, why } => {
                     refused.insert(topic, uncreated(topic, *missing_brokers, why));
                 }
+                Trouble::NotContinued { controller } => {
+                    others.push(not_continued(broker, *controller));
+                }
                 _ => others.push(unknown(broker)),
             }
         }
@@ -282,6 +285,14 @@ fn full(broker: i32, dir: &str, minimum: u64, has_damage: bool) -> Finding {
     );
     let of_damage = "; a trim frees a segment with damaged records only if it deletes them, too";
     finding("disk-full", what, &format!("{MAKE_ROOM}{}", if has_damage { of_damage } else { "" }))
+}
+
+fn not_continued(broker: i32, controller: i32) -> Finding {
+    let what = format!(
+        "broker {broker} gets no metadata, because the log of controller {controller} lacks records that this broker has"
+    );
+    let next = "keep that broker's disk, and see \"A node does not follow the controller\" in docs/recovery.md";
+    finding("metadata-not-continued", what, next)
 }
 
 fn unknown(broker: i32) -> Finding {

@@ -29,6 +29,8 @@ pub enum Trouble {
     Held { partition: PartitionName, offset: i64, by: i32 },
     /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
     Uncreated { topic: String, missing_brokers: usize, why: String },
+    /// The log of this active controller does not continue the broker's copy of the metadata.
+    NotContinued { controller: i32 },
     /// One that a later release has added.
     Unknown,
 }
@@ -53,6 +55,8 @@ impl From<TroubleEntry> for Trouble {
                 missing_brokers: usize::try_from(from).unwrap_or(0),
                 why: entry.reason(),
             },
+            TroubleEntry::NOT_CONTINUED => i32::try_from(to)
+                .map_or(Trouble::Unknown, |controller| Trouble::NotContinued { controller }),
             _ => Trouble::Unknown,
         }
     }

@@ -61,9 +61,10 @@ pub fn order(
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err(Failure::new(failed()).because("not all nodes read it").next(
-                "if an older kraft has started them, restart them: 'kraft down', 'kraft up'. Where 'kraft status' cannot tell \
-                 which nodes are paused, run 'kraft resume' first",
+            let why = "not all nodes have confirmed it; it stays in force for the others until 'kraft heal'";
+            return Err(Failure::new(failed()).because(why).next(
+                "nodes cannot confirm on a full disk. If an older kraft has started them, restart them: 'kraft down', 'kraft up'. \
+                 Where 'kraft status' cannot tell which nodes are paused, run 'kraft resume' first",
             ));
         }
         late.iter().try_for_each(|process| process.send(Signal::WINCH).map(drop))?;

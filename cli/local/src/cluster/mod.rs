@@ -56,7 +56,7 @@ pub use files::{SupervisorLock, is_supervised};
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};
-pub use new_ports::{PortChanges, await_new_ports, change_ports, check_ports};
+pub use new_ports::{PortChanges, await_new_ports, change_ports, check_ports, taken_port};
 pub use place::keep_out_of_git;
 pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports};
 pub use process::{ProcessId, Signal, Stat, end};

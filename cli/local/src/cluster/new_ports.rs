@@ -53,6 +53,11 @@ pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     ))
 }
 
+/// Why a node that does not run could not listen.
+pub fn taken_port(node: &Node) -> Option<String> {
+    node.ports().find(|port| !Ports::default().is_free(*port)).map(why_not_free)
+}
+
 /// Lets the first broker of a stopped cluster listen at `first`, unless that is 0, and replaces the other ports that
 /// are in use. Keep `ports` until the nodes listen.
 pub async fn change_ports(

@@ -204,3 +204,14 @@ fn a_static_quorum_asks_for_no_link_to_a_stranger() {
     }
     assert_eq!((asked_links(&cluster, 1), cluster.is(1)), (vec![], "Unattached in 0".into()));
 }
+
+#[test]
+fn a_voter_without_a_leader_asks_for_a_link_to_a_known_voter_that_has_moved() {
+    let mut cluster = Cluster::dynamic(3, 0);
+    let (epoch, end, voter) = (Epoch(0), Offset(0), key(1));
+    for candidate in [key(STRANGER), key(3)] {
+        let vote = Vote { epoch, candidate, voter, last_epoch: epoch, end, pre_vote: true };
+        cluster.step(1, Event::Unproved { from: candidate.id, message: Message::Vote(vote) });
+    }
+    assert_eq!(asked_links(&cluster, 1), [3]);
+}

@@ -8,7 +8,16 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use hyper::header::HeaderValue;
 
 /// Nobody can register a name with these endings. Docker calls the machine `host.docker.internal`.
-const PRIVATE_ENDINGS: [&str; 3] = [".localhost", ".internal", ".local"];
+const PRIVATE_ENDINGS: [&str; 8] = [
+    ".localhost",
+    ".localhost.",
+    ".localdomain",
+    ".internal",
+    ".local",
+    ".test",
+    ".svc",
+    ".home.arpa",
+];
 
 /// The value of the header `Host` in lower case, and without its port: a person may forward any.
 pub struct HostName(String);
@@ -37,6 +46,7 @@ impl HostName {
         name.parse::<Ipv4Addr>().is_ok()
             || name.trim_matches(['[', ']']).parse::<Ipv6Addr>().is_ok()
             || !name.contains('.')
+            || name == "localhost."
             || PRIVATE_ENDINGS.iter().any(|ending| name.ends_with(ending))
     }
 }

@@ -18,4 +18,6 @@ pub enum Trouble {
     Held { id: TopicPartition, from: Offset, by: NodeId },
     /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
     Uncreated { topic: String, missing_brokers: usize, why: String },
+    /// Q15: the log of this active controller does not continue the broker's copy of the metadata.
+    NotContinued(NodeId),
 }

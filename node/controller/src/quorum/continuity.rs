@@ -9,7 +9,7 @@ use std::collections::HashMap;
 
 use kraft_base::rarely::Rarely;
 use kraft_model::metadata::FormatLevel;
-use kraft_model::raft::CommitPoint;
+use kraft_model::raft::{CommitPoint, FetchOutcome, FetchResponse};
 use kraft_model::{Epoch, NodeId};
 use kraft_peer::{LinkId, Message};
 use kraft_records::Records;
@@ -18,11 +18,13 @@ use tracing::warn;
 
 use super::QuorumActor;
 
-/// The leader's comparisons of its log with the commit points of its peers.
+/// The comparisons of a leader's log with the commit points of its peers.
 #[derive(Default)]
 pub(super) struct Continuity {
     compared: HashMap<LinkId, Comparison>,
     warned: Rarely,
+    /// Whether the last leader that has answered this node lacks its commit point.
+    is_refused: bool,
 }
 
 /// The result holds for a whole epoch: a leader does not remove records, and appends no committed ones.
@@ -69,8 +71,8 @@ impl QuorumActor {
         if self.continuity.warned.now() {
             warn!(
                 %peer, offset = %point.base, epoch = %point.epoch,
-                "a node has committed metadata that this controller's log lacks, so it is not served. If this controller has \
-                 lost its disk, restore the metadata from that node ('Most controllers are lost' in docs/recovery.md)"
+                "a node has committed metadata that this controller's log lacks, so it is not served: see 'A node does not \
+                 follow the controller' in docs/recovery.md"
             );
         }
         // The peer fetches again if this is lost.
@@ -95,13 +97,25 @@ impl QuorumActor {
     }
 
     pub(super) fn on_not_continued(&mut self, leader: NodeId, point: CommitPoint) {
-        if self.is_controller(leader) && self.continuity.warned.now() {
+        if !self.is_controller(leader) {
+            return;
+        }
+        self.continuity.is_refused = true;
+        self.listener.refused_by(Some(leader));
+        if self.continuity.warned.now() {
             warn!(
                 %leader, offset = %point.base, epoch = %point.epoch, copy = %self.log.dir().display(),
                 "the active controller's log lacks metadata that is committed here, so this node keeps its copy and does not \
-                 follow. Restore the controllers from this copy ('Most controllers are lost' in docs/recovery.md), or stop \
-                 this node and move the copy away to give that metadata up"
+                 follow: see 'A node does not follow the controller' in docs/recovery.md"
             );
+        }
+    }
+
+    /// A leader that sends more than a refusal has this node's commit point.
+    pub(super) fn note_continued(&mut self, response: &FetchResponse<Records>) {
+        let is_served = !matches!(response.outcome, FetchOutcome::Refused(_));
+        if is_served && std::mem::take(&mut self.continuity.is_refused) {
+            self.listener.refused_by(None);
         }
     }
 }

@@ -97,6 +97,9 @@ pub trait Listener: 'static {
     /// By how much this host's clock is ahead of the cluster's time, and whether a majority has agreed on that.
     fn clock(&mut self, _ahead_ms: i64, _is_confirmed: bool) {}
 
+    /// Q15: this leader's log does not continue this node's copy. `None`: a leader serves this node again.
+    fn refused_by(&mut self, _leader: Option<NodeId>) {}
+
     /// A damaged file was found, and is being written again.
     fn damaged(&mut self) {}
 

@@ -125,9 +125,8 @@ impl QuorumActor {
             // This node fetches them again over a new link.
             return self.links.reject(link, "it brings damaged records");
         }
-        // The machine answers a fetch of an earlier epoch without looking at the logs.
+        // Q15: even a refusal by the machine would give the peer the epoch of another quorum.
         if matches!(message, Message::Fetch(_) | Message::FetchSnapshot(_))
-            && message.epoch() >= self.quorum.epoch()
             && let Some(point) = self.missing_commit_point(link)
         {
             return self.refuse_to_overwrite(peer, link, point);
@@ -144,7 +143,10 @@ impl QuorumActor {
                     self.progress.fetched(fetch, kraft_model::log::Log::end(&self.log));
                 }
             }
-            Message::FetchResponse(response) => self.note_caught_up(peer, response),
+            Message::FetchResponse(response) => {
+                self.note_caught_up(peer, response);
+                self.note_continued(response);
+            }
             _ => {}
         }
         if let Message::FetchSnapshot(fetch) = &message

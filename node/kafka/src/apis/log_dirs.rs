@@ -83,6 +83,10 @@ fn entry<'a>(
             let entry = TroubleEntry::default().with_kind(TroubleEntry::UNCREATED);
             Some(entry.with_name(string(topic)).with_from(*missing_brokers as i64).with_reason(why))
         }
+        Trouble::NotContinued(controller) => {
+            let entry = TroubleEntry::default().with_kind(TroubleEntry::NOT_CONTINUED);
+            Some(entry.with_to(controller.0.into()))
+        }
     }
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use kraft_model::NodeId;
 
-use super::{Cluster, Failure};
+use super::{CLIENTS, Cluster, Failure};
 use crate::clock;
-use crate::shape::{DYNAMIC_CONTROLLERS, VOTERS};
+use crate::shape::{DYNAMIC_CONTROLLERS, VOTERS, address};
 
 const ELECTS: &str = "a majority of the committed voters elects a leader";
 
@@ -32,6 +32,9 @@ impl Cluster {
         }
         let away = self.random.u8(VOTERS);
         self.isolate(away);
+        // Otherwise the administrators would keep asking its broker.
+        self.network.block(address(CLIENTS), address(away));
+        self.network.break_connections(address(CLIENTS), address(away));
         let has_leader = |cluster: &Cluster| cluster.judge.has_working_leader(NodeId(away.into()));
         self.wait_until("a node that is cut off gives up its leader", PATIENCE, |cluster| {
             has_leader(cluster).then(|| format!("node {away}"))

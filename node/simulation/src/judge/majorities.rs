@@ -49,6 +49,10 @@ impl Majorities {
         let Some(voters) = voters.filter(|voters| !voters.iter().any(|it| it.is_damaged)) else {
             return Ok(());
         };
+        // A majority of outdated voters need not elect anybody.
+        if voters.iter().any(|voter| voter.end > end && voter.quorum.voters() != quorum.voters()) {
+            return Ok(());
+        }
         let epoch = voters.iter().map(|voter| voter.quorum.epoch()).max();
         let epoch = epoch.and_then(Epoch::next).unwrap_or_default();
         let accepts =

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::{AtCommitPoint, CommitPoint, RaftLog};
 use kraft_model::{Epoch, Offset};
 use kraft_records::Records;
@@ -11,7 +12,7 @@ use kraft_records::Records;
 use super::MetadataLog;
 use super::sector_file::{self, SectorFile};
 use crate::error::{Context, StorageError};
-use crate::{checksummed, fs};
+use crate::{checksummed, fs, level};
 
 pub(super) const NAME: &str = "commit-point";
 
@@ -26,8 +27,8 @@ pub(super) struct CommitPointFile {
 }
 
 impl CommitPointFile {
-    /// Without a valid file the node follows any leader, as a new one does.
-    pub(super) fn open(dir: &Path) -> Result<CommitPointFile, StorageError> {
+    /// A damaged file is deleted.
+    pub(super) fn read(dir: &Path) -> Result<CommitPointFile, StorageError> {
         let path = dir.join(NAME);
         let content = SectorFile::read(&path)?;
         let stored = parse(&content);
@@ -55,6 +56,19 @@ impl CommitPointFile {
     }
 }
 
+/// The commit point in a copy of a metadata log's directory, unless it has none or it is damaged.
+///
+/// # Errors
+///
+/// I/O errors.
+pub fn read_commit_point(dir: &Path) -> Result<Option<CommitPoint>, StorageError> {
+    Ok(parse(&SectorFile::read(&dir.join(NAME))?))
+}
+
+fn has_commit_points(dir: &Path) -> bool {
+    level::of_log_in(dir).is_some_and(|level| level >= FormatLevel::COMMIT_POINTS)
+}
+
 fn text(CommitPoint { base, epoch, checksum }: CommitPoint) -> String {
     checksummed::seal(format!("{:020} {:010} {checksum:010}\n", base.0, epoch.0))
 }
@@ -76,8 +90,16 @@ fn point_at(records: &Records, offset: Offset) -> Option<CommitPoint> {
 
 impl MetadataLog {
     /// The last batch that this process or an earlier one has reported by [`MetadataLog::note_committed`].
+    ///
+    /// If its file is lost, the cluster's first batch takes its place. That one is committed, because the directory has
+    /// got its level from a committed record.
     pub fn commit_point(&self) -> Option<CommitPoint> {
-        self.commit_point.stored
+        self.commit_point.stored.or_else(|| {
+            let has_first_batch = self.log.start() == Offset::ZERO && self.log.end() > Offset::ZERO;
+            let has_had_point = has_commit_points(&self.log.dir());
+            let first = (has_first_batch && has_had_point).then(|| self.read(Offset::ZERO))?;
+            point_at(&first, Offset::ZERO)
+        })
     }
 
     /// This batch is committed. The commit point never moves back, although a node replays its log again after a start.
@@ -86,8 +108,8 @@ impl MetadataLog {
     ///
     /// I/O errors. The earlier point stays, which is safe.
     pub fn note_committed(&mut self, batch: &Records) -> Result<(), StorageError> {
-        let is_later =
-            |point: &CommitPoint| self.commit_point().is_none_or(|last| last.base < point.base);
+        let last = self.commit_point.stored;
+        let is_later = |point: &CommitPoint| last.is_none_or(|last| last.base < point.base);
         match point_at(batch, batch.base).filter(is_later) {
             Some(point) => self.commit_point.store(point),
             None => Ok(()),

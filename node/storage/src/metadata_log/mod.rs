@@ -36,6 +36,7 @@ use kraft_records::Records;
 
 pub use check::{LogVersion, MetadataCheck};
 use commit_point::CommitPointFile;
+pub use commit_point::read_commit_point;
 pub use damage::ForgetDamage;
 pub(super) use damage::damage_path;
 use damage::remembered_damage;
@@ -106,7 +107,7 @@ impl MetadataLog {
         snapshots.delete_parts()?;
         let (latest, mut damaged_snapshots) = snapshots.newest()?;
         let recovery_point = RecoveryPoint::open(dir)?;
-        let commit_point = CommitPointFile::open(dir)?;
+        let commit_point = CommitPointFile::read(dir)?;
         let mut damaged_files = Vec::new();
         damaged_files.extend(recovery_point.was_damaged.then_some(recovery_point::NAME));
         damaged_files.extend(commit_point.was_damaged.then_some(commit_point::NAME));

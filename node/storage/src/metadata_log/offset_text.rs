@@ -5,8 +5,7 @@ use std::path::Path;
 use kraft_model::Offset;
 use kraft_model::metadata::FormatLevel;
 
-use crate::checksummed;
-use crate::level::read_level;
+use crate::{checksummed, level};
 
 /// The two forms of such a file. One changed bit cannot turn the second into the first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,8 +17,7 @@ pub(super) enum OffsetText {
 impl OffsetText {
     /// The form for the metadata log in `dir`, by the level of the directory around it.
     pub(super) fn for_log_in(dir: &Path) -> OffsetText {
-        let level = dir.parent().and_then(|home| read_level(home, FormatLevel::NEWEST).ok());
-        level.map_or(OffsetText::Plain, OffsetText::at_level)
+        level::of_log_in(dir).map_or(OffsetText::Plain, OffsetText::at_level)
     }
 
     pub(super) fn at_level(level: FormatLevel) -> OffsetText {
@@ -41,7 +39,8 @@ impl OffsetText {
     /// The offset in a file of either form. `None` if the file is damaged.
     pub(super) fn read(content: &[u8]) -> Option<Offset> {
         let line = checksummed::open(content).or(std::str::from_utf8(content).ok())?;
-        line.trim().parse().ok().map(Offset)
+        // A power failure during the change of the form can leave the old text with the new length.
+        line.trim_end_matches('\0').trim().parse().ok().map(Offset)
     }
 }
 
@@ -63,6 +62,7 @@ mod tests {
     #[test]
     fn the_files_of_earlier_levels_are_read() {
         assert_eq!(OffsetText::read(b"00000000000000000017\n"), Some(Offset(17)));
+        assert_eq!(OffsetText::read(b"00000000000000000017\n\0\0\0"), Some(Offset(17)));
         assert_eq!(OffsetText::read(b"17\n"), Some(Offset(17)));
     }
 }
