@@ -91,14 +91,15 @@ fn point_at(records: &Records, offset: Offset) -> Option<CommitPoint> {
 impl MetadataLog {
     /// The last batch that this process or an earlier one has reported by [`MetadataLog::note_committed`].
     ///
-    /// If its file is lost, the cluster's first batch takes its place. That one is committed, because the directory has
-    /// got its level from a committed record.
+    /// If its file is lost, the cluster's first batch takes its place, provided that records of a controller follow it.
+    /// A controller appends only when all earlier records are committed (Q5).
     pub fn commit_point(&self) -> Option<CommitPoint> {
         self.commit_point.stored.or_else(|| {
             let has_first_batch = self.log.start() == Offset::ZERO && self.log.end() > Offset::ZERO;
             let has_had_point = has_commit_points(&self.log.dir());
             let first = (has_first_batch && has_had_point).then(|| self.read(Offset::ZERO))?;
-            point_at(&first, Offset::ZERO)
+            let is_committed = first.batches().any(|(_, batch)| !batch.is_control());
+            point_at(&first, Offset::ZERO).filter(|_| is_committed)
         })
     }
 

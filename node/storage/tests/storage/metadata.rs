@@ -3,12 +3,14 @@
 use std::path::PathBuf;
 
 use kraft_model::log::Log;
+use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::{RaftLog, SnapshotId, StoredState, Voters, VotersRecord};
 use kraft_model::{ClusterId, DirectoryId, Epoch, NodeId, Offset, ReplicaKey};
 use kraft_records::{Records, records};
 use kraft_storage::{
     LogConfig, MetaProperties, MetadataLog, MetadataRecovery, StorageError, VoterEndpoint,
-    VoterNode, format_voter, read_quorum_state, set_quorum_epoch, write_quorum_state,
+    VoterNode, format, format_voter, raise_level, read_quorum_state, set_quorum_epoch,
+    write_quorum_state,
 };
 
 use crate::support::{directory, files};
@@ -422,4 +424,17 @@ fn a_limited_read_returns_at_least_one_batch_from_memory_and_from_disk() {
     };
     assert_eq!(ends(log), [2, 3, 5]);
     assert_eq!(ends(home.open().0), [2, 3, 5]);
+}
+
+/// A power failure can bring back the records with which a first leader has begun in vain.
+#[test]
+fn without_its_file_the_commit_point_is_the_first_batch_once_that_must_be_committed() {
+    let home = Home::new();
+    format(home.0.path(), ClusterId(1), NodeId(1)).unwrap();
+    raise_level(home.0.path(), FormatLevel::COMMIT_POINTS).unwrap();
+    let (mut log, _) = home.open();
+    log.append_leader_change(Epoch(1), NodeId(1));
+    assert_eq!(log.commit_point(), None);
+    propose(&mut log, 1, b"a decision");
+    assert_eq!(log.commit_point().map(|point| point.base), Some(Offset(0)));
 }
