@@ -62,7 +62,15 @@ struct Server<B, G> {
     bodies: Semaphore,
 }
 
+/// The registry's routes, which answer whatever `Host` a request names.
 pub fn routes<B: Broker, G: Gate>(
+    router: Rc<Router<B>>,
+    gate: G,
+) -> Routes<impl Sized + use<B, G>> {
+    routes_for_hosts(router, gate, Hosts::Any)
+}
+
+pub fn routes_for_hosts<B: Broker, G: Gate>(
     router: Rc<Router<B>>,
     gate: G,
     hosts: Hosts,

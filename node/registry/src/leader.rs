@@ -90,7 +90,7 @@ impl<B: Broker> Leader<B> {
     ) -> Result<Plan, ErrorCode> {
         let (call, request, alive) = (Call::of(request), request.clone(), Arc::new(()));
         let parser = self.parser.while_alive(&alive);
-        let plan = move || api::plan(&registry, &request, &parser);
+        let plan = move || api::plan_with(&registry, &request, &parser);
         match call {
             Ok(call) if call.parses() => self.lanes.schemas.run(plan).await,
             // Deserializers ask for these, and each has one schema.

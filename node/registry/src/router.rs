@@ -28,7 +28,12 @@ fn place(image: &Image) -> Option<(TopicPartition, Option<NodeId>)> {
 }
 
 impl<B: Broker> Router<B> {
-    pub fn new(broker: B, limits: Limits) -> Router<B> {
+    /// A router whose schema workers have the default limits.
+    pub fn new(broker: B) -> Router<B> {
+        Router::with_limits(broker, Limits::default())
+    }
+
+    pub fn with_limits(broker: B, limits: Limits) -> Router<B> {
         Router { leader: Leader::new(broker, Workers::new(limits)) }
     }
 

@@ -6,6 +6,7 @@ use crate::avro::Avro;
 use crate::import::Import;
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
+use crate::leaves::{Replace, replaced_leaves};
 use crate::limits::SCHEMA_BYTES;
 use crate::problem::{Problem, wrong};
 use crate::protobuf::{Age, Protobuf};
@@ -171,6 +172,25 @@ impl Schema {
             Parsed::Protobuf(schema) => schema.encode_like(json, old),
             _ => self.encode(json, None),
         }
+    }
+
+    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
+    /// dropped, because `replace` cannot see them.
+    pub fn rewrite(
+        &self,
+        bytes: &[u8],
+        framed: &Framed<'_>,
+        replace: Replace<'_>,
+    ) -> Result<Vec<u8>, Problem> {
+        let text = self.editable(framed)?;
+        let json = match replaced_leaves(&text, replace)? {
+            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
+            json => json.unwrap_or(text),
+        };
+        let payload = self
+            .edited(framed, &json)
+            .map_err(|why| Problem::new(format!("its schema refuses the new value: {why}")))?;
+        Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat())
     }
 
     /// What follows the id in a record with this JSON. `message` chooses one of Protobuf's, by default the first.

@@ -49,7 +49,15 @@ pub fn constant(route: &Route, cluster: &str) -> Option<ApiResponse> {
     }))
 }
 
-pub fn plan(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
+/// A default [`Parser`], with the schemas that it has parsed for [`plan`].
+#[derive(Default)]
+pub struct Forms(Parser);
+
+pub fn plan(registry: &Registry, request: &ApiRequest, forms: &Forms) -> Plan {
+    plan_with(registry, request, &forms.0)
+}
+
+pub fn plan_with(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
     let plan = Call::of(request).and_then(|call| dispatch(registry, &call, &request.body, parser));
     plan.unwrap_or_else(|error| Plan::Current(error.into()))
 }

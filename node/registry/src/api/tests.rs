@@ -32,7 +32,7 @@ impl Story {
             target: target.into(),
             body: Bytes::from(body.to_string()),
         };
-        match plan(&self.registry, &request, &self.parser) {
+        match plan_with(&self.registry, &request, &self.parser) {
             Plan::Lasting(it) | Plan::Current(it) => {
                 serde_json::from_slice(&it.body).expect("JSON")
             }
