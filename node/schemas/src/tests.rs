@@ -353,7 +353,10 @@ fn a_rewritten_payload_keeps_its_branches_and_loses_unknown_fields() {
             |path: &[&str], _: crate::Leaf<'_>| (path == ["a"]).then(|| "\"y\"".to_owned());
         let framed = Framed::of(&bytes, None).expect("an id");
         let json = schema.editable(&framed).and_then(|json| crate::replace_leaves(&json, &replace));
-        json.and_then(|json| schema.edited(&framed, &json)).expect("it fits")
+        let edited = json.and_then(|json| schema.edited(&framed, &json)).expect("it fits");
+        let record = schema.rewrite(&bytes, &framed, &replace).expect("it fits");
+        assert_eq!(record, crate::wire::framed(1, &edited));
+        edited
     };
     let avro = r#"{"type": "record", "name": "R", "fields": [{"name": "a", "type": ["null", "string"]}, {"name": "b", "type": ["int", "long"]}]}"#;
     assert_eq!(rewritten(Format::Avro, avro, b"\x02\x02x\x02\x0a"), b"\x02\x02y\x02\x0a");
