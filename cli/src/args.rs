@@ -8,13 +8,13 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgMatches, FromArgMatches, Subcommand};
-use kraft_admin::report::Failure;
 use kraft_commands::{
     acls, balance, bench, brokers, check, clock, completion, configs, consume, control, crash_test,
     down, faults, features, fixture, groups, health, log_dump, logs, partitions, produce, quorum,
     quotas, report, roll, run, scale, schemas, sim, status, storage, topics, trace, transactions,
     ui, up, users, version, wait, watch,
 };
+use kraft_output::Failure;
 
 use crate::node::{self, NodeArgs};
 

@@ -3,11 +3,11 @@
 
 use std::path::PathBuf;
 
-use kraft_admin::report::Failure;
 use kraft_local::configuration::loaded;
 use kraft_local::container;
 use kraft_node::config::{Sources, is_secret, variable_of_key};
 use kraft_node::storage;
+use kraft_output::Failure;
 
 use crate::{log, parent, ready};
 

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 use rustix::process::{Signal, getppid};
 
 /// This process gets SIGTERM when its parent, `supervisor`, ends.

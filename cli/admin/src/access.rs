@@ -13,7 +13,7 @@ use kraft_peer::{Credentials, Pass};
 use kraft_sasl::oauth::unsigned;
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// The variable in which Kafka's tools have the options of their JVM.
 const OPTIONS: &str = "KAFKA_OPTS";

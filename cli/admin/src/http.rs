@@ -1,20 +1,25 @@
-//! An HTTP client with one request for each connection. A command asks a few times, so it needs no pool.
+//! The HTTP client of all commands, with one request for each connection. A command asks a few times, so it needs no pool.
 
-use std::io;
+use std::error::Error;
+use std::io::{self, ErrorKind};
+use std::pin::pin;
 use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use futures_util::future::{BoxFuture, Either, select};
+use http_body_util::BodyExt;
+use hyper::client::conn::http1;
+use hyper::http::request;
+use hyper::{Request, Response, header};
+use hyper_util::rt::TokioIo;
 use kraft_client::{Login, Security};
 use kraft_model::Secret;
-use kraft_platform::Connection;
+use kraft_platform::{Connection, FileLimit};
 use kraft_sasl::Mechanism;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
-use crate::input::FileLimit;
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
-const RESPONSE: FileLimit = FileLimit { mebibytes: 64, of: "a response of the registry" };
+const REGISTRY_RESPONSE: FileLimit = FileLimit { mebibytes: 64, of: "a response of the registry" };
 
 pub struct Server {
     /// `HOST` or `HOST:PORT`, as in a URL.
@@ -44,8 +49,9 @@ impl Server {
 
     /// The line of a request's head that logs in. It is empty without a login.
     pub fn authorization(&self) -> String {
-        let line =
-            |it: &Secret| format!("Authorization: {}\r\n", String::from_utf8_lossy(it.expose()));
+        let line = |login: &Secret| {
+            format!("Authorization: {}\r\n", String::from_utf8_lossy(login.expose()))
+        };
         self.login.as_ref().map(line).unwrap_or_default()
     }
 
@@ -54,7 +60,7 @@ impl Server {
         let usual_port = if tls.is_some() { "443" } else { "80" };
         let (host, port) = authority
             .rsplit_once(':')
-            .filter(|it| !it.1.ends_with(']'))
+            .filter(|(_, port)| !port.ends_with(']'))
             .unwrap_or((authority, usual_port));
         let mut stream = kraft_platform::connect_to(&format!("{host}:{port}")).await?;
         if let Some(tls) = tls {
@@ -63,94 +69,141 @@ impl Server {
         Ok(stream)
     }
 
-    /// Returns the status and the body.
+    /// Sends JSON as a client of a schema registry does, and returns the status and the body of the response.
     pub async fn exchange(
         &self,
         method: &str,
         path: &str,
         body: &str,
     ) -> io::Result<(u16, Vec<u8>)> {
-        let (authority, mut stream) = (&self.authority, self.connect().await?);
-        let head = format!(
-            "{method} {}{path} HTTP/1.1\r\nHost: {authority}\r\nAccept: {MEDIA_TYPE}, application/json\r\nContent-Type: {MEDIA_TYPE}\r\n\
-             Content-Length: {}\r\nConnection: close\r\n{}\r\n",
-            self.path,
-            body.len(),
-            self.authorization()
-        );
-        stream.write_all((head + body).as_bytes()).await?;
-        stream.flush().await?;
-        let mut received = Vec::new();
-        loop {
-            let has_ended = stream.read_buf(&mut received).await? == 0;
-            RESPONSE.check(received.len() as u64)?;
-            match response(&received, has_ended)
-                .map_err(|_| io::Error::other("its answer is not HTTP"))?
-            {
-                Some(whole) => return Ok(whole),
-                None if has_ended => {
-                    return Err(io::Error::other(
-                        "it has closed the connection before the end of its answer",
-                    ));
-                }
-                None => {}
-            }
+        let mut request = Request::builder()
+            .method(method)
+            .uri(format!("{}{path}", self.path))
+            .header(header::HOST, &self.authority)
+            .header(header::ACCEPT, format!("{MEDIA_TYPE}, application/json"))
+            .header(header::CONTENT_TYPE, MEDIA_TYPE)
+            .header(header::CONNECTION, "close");
+        if let Some(login) = &self.login {
+            request = request.header(header::AUTHORIZATION, login.expose());
         }
+        let response =
+            send(self.connect().await?, request, body.to_owned(), REGISTRY_RESPONSE).await?;
+        Ok((response.status().as_u16(), response.into_body()))
     }
 }
 
-/// The status and the body, when they are whole.
-fn response(received: &[u8], has_ended: bool) -> Result<Option<(u16, Vec<u8>)>, httparse::Error> {
-    let mut headers = [httparse::EMPTY_HEADER; 100];
-    let mut head = httparse::Response::new(&mut headers);
-    let httparse::Status::Complete(length) = head.parse(received)? else { return Ok(None) };
-    let header = |name| {
-        str::from_utf8(head.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?.value)
-            .ok()
-    };
-    let (status, mut rest) = (head.code.unwrap_or_default(), &received[length..]);
-    if header("transfer-encoding").is_none() {
-        let body = header("content-length")
-            .and_then(|it| it.trim().parse().ok())
-            .map_or(has_ended.then_some(rest), |it: usize| rest.get(..it));
-        return Ok(body.map(|it| (status, it.to_vec())));
-    }
-    let mut chunks = Vec::new();
-    while let httparse::Status::Complete((start, size)) =
-        httparse::parse_chunk_size(rest).map_err(|_| httparse::Error::Token)?
-    {
-        if size == 0 {
-            return Ok(Some((status, chunks.concat())));
-        }
-        let Some((chunk, [_, _, behind @ ..])) = rest[start..].split_at_checked(size as usize)
-        else {
-            break;
+/// Sends one request, and reads its whole response, whose body may be as large as `limit`.
+///
+/// The future is boxed so that hyper's client is compiled once, and not in each crate that calls this.
+pub fn send(
+    stream: Connection,
+    request: request::Builder,
+    body: String,
+    limit: FileLimit,
+) -> BoxFuture<'static, io::Result<Response<Vec<u8>>>> {
+    Box::pin(async move {
+        // hyper leaves the length out if it is 0, and some proxies refuse such a POST.
+        let request = request.header(header::CONTENT_LENGTH, body.len());
+        let request = request.body(body).map_err(io::Error::other)?;
+        let mut options = http1::Builder::new();
+        let handshake = options.title_case_headers(true).handshake(TokioIo::new(stream));
+        let (mut sender, connection) = handshake.await.map_err(explained)?;
+        let receiving = async move {
+            let (head, mut frames) =
+                sender.send_request(request).await.map_err(explained)?.into_parts();
+            let mut body = Vec::new();
+            while let Some(frame) = frames.frame().await {
+                if let Ok(data) = frame.map_err(explained)?.into_data() {
+                    body.extend_from_slice(&data);
+                    limit.check(body.len() as u64)?;
+                }
+            }
+            Ok(Response::from_parts(head, body))
         };
-        chunks.push(chunk);
-        rest = behind;
+        // The connection does the reading and writing. Its errors also reach the response, so its own result is not needed.
+        match select(pin!(receiving), connection).await {
+            Either::Left((response, _)) => response,
+            Either::Right((ended, receiving)) => {
+                drop(ended);
+                receiving.await
+            }
+        }
+    })
+}
+
+/// Says what went wrong in words that follow the server's address.
+fn explained(error: hyper::Error) -> io::Error {
+    let cause = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
+    let kind = cause.map(io::Error::kind);
+    let is_bad_chunk = matches!(kind, Some(ErrorKind::InvalidInput));
+    if error.is_parse() || is_bad_chunk {
+        return io::Error::other("its answer is not HTTP");
     }
-    Ok(None)
+    match cause {
+        Some(cause) if cause.kind() != ErrorKind::UnexpectedEof => {
+            io::Error::new(cause.kind(), cause.to_string())
+        }
+        _ => io::Error::other("it has closed the connection before the end of its answer"),
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
     use super::*;
+
+    /// Returns what the client makes of a server that sends `answer` and closes the connection.
+    fn body_of(answer: &str) -> Result<String, String> {
+        let exchange = async {
+            let listener = TcpListener::bind("127.0.0.1:0").await?;
+            let client = TcpStream::connect(listener.local_addr()?).await?;
+            let serving = async {
+                let (mut server, mut request) = (listener.accept().await?.0, Vec::new());
+                while !request.ends_with(b"\r\n\r\n") {
+                    request.push(server.read_u8().await?);
+                }
+                server.write_all(answer.as_bytes()).await
+            };
+            let limit = FileLimit { mebibytes: 1, of: "a test" };
+            tokio::join!(send(client.into(), Request::get("/"), String::new(), limit), serving).0
+        };
+        let response = crate::block_on(async { Ok(exchange.await) }).expect("it has a runtime");
+        let body = response.map_err(|error| error.to_string())?.into_body();
+        Ok(String::from_utf8(body).expect("it is text"))
+    }
 
     #[test]
     fn a_response_is_whole_by_its_length_its_chunks_or_its_end() {
         for whole in [
             "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n[1]",
-            "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n[1\r\n1\r\n]\r\n0\r\n",
+            "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n[1\r\n1\r\n]\r\n0\r\n\r\n",
+            "HTTP/1.0 200 OK\r\n\r\n[1]",
         ] {
-            assert!(
-                (0..whole.len())
-                    .all(|length| response(&whole.as_bytes()[..length], false) == Ok(None))
-            );
-            assert_eq!(response(whole.as_bytes(), false), Ok(Some((200, b"[1]".into()))));
+            assert_eq!(body_of(whole).as_deref(), Ok("[1]"), "{whole}");
         }
-        assert_eq!(
-            [false, true].map(|it| response(b"HTTP/1.0 200 OK\r\n\r\n1", it)),
-            [Ok(None), Ok(Some((200, b"1".into())))]
-        );
+    }
+
+    #[test]
+    fn a_response_that_is_cut_short_is_an_error() {
+        let whole = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n[1]";
+        for length in 0..whole.len() {
+            let error = body_of(&whole[..length]).expect_err("it is not whole");
+            assert_eq!(
+                error, "it has closed the connection before the end of its answer",
+                "{length}"
+            );
+        }
+    }
+
+    #[test]
+    fn another_protocol_and_an_endless_body_are_refused() {
+        for wrong in ["SSH-2.0\r\n", "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nzz\r\n"]
+        {
+            assert_eq!(body_of(wrong), Err("its answer is not HTTP".to_owned()), "{wrong}");
+        }
+        let large = format!("HTTP/1.0 200 OK\r\n\r\n{}", "a".repeat(2 << 20));
+        assert!(body_of(&large).expect_err("it is above the limit").contains("a test"));
     }
 }

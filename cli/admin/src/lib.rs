@@ -1,41 +1,32 @@
-//! Administration of any cluster, and what all commands have in common.
+//! The work of commands against any cluster: each function asks brokers, controllers or a registry, and returns a result.
 //!
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
-//! has the credentials for both. A command fails with a [`report::Failure`], and prints through [`output`].
-//! [`placement`] plans and moves replicas, and [`health`] finds what is wrong. [`input`] reads files, and [`reading`]
-//! topics. [`registry`] asks a schema registry, by [`http`].
+//! has the credentials for both. [`placement`] plans and moves replicas, and [`health`] finds what is wrong.
+//! [`reading`] consumes topics, [`writing`] produces to them, and [`fixture`] copies them to and from files.
+//! [`registry`] asks a schema registry, by [`http`], the one HTTP client of all commands.
 
 #![warn(unreachable_pub)]
 
 pub mod access;
-pub mod delay;
 pub mod fixture;
 pub mod health;
 pub mod http;
 pub mod ids;
-pub mod input;
-pub mod moment;
-pub mod output;
 pub mod pattern;
-
 pub mod placement;
 pub mod quorum;
 pub mod reading;
 pub mod registry;
-pub mod report;
 pub mod requests;
 pub mod signals;
-pub mod visible;
+pub mod writing;
 
-pub use kraft_base::http::percent;
 use std::future::Future;
 
 use futures_util::future::LocalBoxFuture;
-
-use crate::report::{Context, Failure};
-
-/// The client id of commands that only look at records. Reports and chaos leave it out.
-pub const LOOKING_CLIENT: &str = "kraft-inspect";
+pub use kraft_base::http::percent;
+use kraft_formats::moment;
+use kraft_output::{Context, Failure};
 
 /// Runs `work` on this thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {

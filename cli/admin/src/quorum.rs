@@ -17,7 +17,7 @@ use serde::Serialize;
 use tokio::sync::mpsc;
 
 use crate::access::Access;
-use crate::report::Failure;
+use kraft_output::Failure;
 
 /// How long one controller may take to respond.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(3);

@@ -3,7 +3,7 @@
 use futures_util::future::select_all;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// The exit code after Ctrl-C.
 pub const INTERRUPTED: u8 = 130;

@@ -1,14 +1,13 @@
 //! `kraft acls`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, table};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::acls::{self, Row};
 use kraft_local::target::Target;
 use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
+use kraft_output::{Failure, OutputArgs, table};
 
 /// Show and change what users may do
 ///

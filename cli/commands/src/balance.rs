@@ -1,10 +1,9 @@
 //! `kraft balance`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::OutputArgs;
 use kraft_admin::placement::{Survey, plans};
-use kraft_admin::report::Failure;
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs};
 
 use super::moving::MoveArgs;
 

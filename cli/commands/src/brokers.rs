@@ -1,11 +1,10 @@
 //! `kraft brokers`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, or_dash, size, table};
 use kraft_admin::placement::{Survey, plans};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::brokers::{self, Brokers};
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, or_dash, size, table};
 
 use super::configs::config_table;
 use super::moving::MoveArgs;

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use kraft_admin::moment::duration_ms;
-use kraft_admin::output::{OutputArgs, duration, notice, table};
-use kraft_admin::report::{Context, Failure};
-use kraft_base::date::DAY_MS;
 use kraft_base::faults::Compacted;
 use kraft_client::Client;
+use kraft_formats::moment::duration_ms;
 use kraft_local::cluster;
 use kraft_local::target::{Dir, Target};
+use kraft_output::{Context, Failure, OutputArgs, duration, notice, table};
+use kraft_text::date::DAY_MS;
 use serde_json::json;
 
 const LONGEST_DAYS: i64 = 36_500;

@@ -5,8 +5,8 @@ use std::io;
 use clap::Command;
 use clap::builder::PossibleValuesParser;
 use clap_complete::{Shell, generate};
-use kraft_admin::report::Failure;
 use kraft_local::named_clusters;
+use kraft_output::Failure;
 
 /// Print a script that completes kraft's commands and options in a shell
 ///
@@ -24,7 +24,7 @@ pub fn run(args: &CompletionArgs, command: Command) -> Result<(), Failure> {
     let mut command = with_clusters(command, &names.collect::<Vec<_>>());
     let mut script = Vec::new();
     generate(args.shell, &mut command, "kraft", &mut script);
-    io::Write::write_all(&mut io::stdout(), &script).map_err(kraft_admin::output::stdout_failed)
+    io::Write::write_all(&mut io::stdout(), &script).map_err(kraft_output::stdout_failed)
 }
 
 /// Lets `--cluster` offer these names, in all commands.

@@ -1,12 +1,10 @@
 //! `kraft configs`.
 
-use kraft_admin::output::{OutputArgs, or_dash, table};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::configs::{self, Altered, Config};
-use kraft_admin::visible::visible;
 use kraft_admin::{block_on, config_value};
 use kraft_client::ResourceKind;
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, or_dash, table, visible};
 
 /// Describe and alter the configuration of topics, brokers and groups
 ///

@@ -2,13 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
 use kraft_local::cluster::{
     self, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat, SupervisorState,
     note_fault, resume_all,
 };
 use kraft_local::target::Dir;
+use kraft_output::{Failure, line};
 
 use super::select::{Select, node};
 

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use kraft_admin::output::{self, line};
 use kraft_local::cluster::{Cluster, Notice, SupervisorState};
 use kraft_local::status::ClusterStatus;
+use kraft_output::{self as output, line};
 
 use super::status::node_table;
 

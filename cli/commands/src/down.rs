@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::line;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
     Cluster, NodeState, ProcessId, Signal, Stat, SupervisorState, end, is_supervised,
 };
 use kraft_local::target::Dir;
+use kraft_output::{Context, Failure, line};
 
 /// The supervisor's own limits for brokers and controllers, and a little more.
 const SUPERVISOR_LIMIT: Duration = Duration::from_secs(50);

@@ -3,16 +3,15 @@
 mod healing;
 
 use kraft_admin::block_on;
-use kraft_admin::moment::duration_ms;
-use kraft_admin::output::{counted, line};
 use kraft_admin::placement::Selector;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold};
 use kraft_base::registry::REGISTRY_ERRORS;
 use kraft_client::Client;
+use kraft_formats::moment::duration_ms;
 use kraft_local::cluster::{cut_off, order};
 use kraft_local::target::Dir;
 use kraft_model::ErrorCode;
+use kraft_output::{Context, Failure, counted, line};
 
 use super::select::Select;
 pub use healing::{HealArgs, heal};

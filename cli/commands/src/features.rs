@@ -1,11 +1,10 @@
 //! `kraft features`.
 
-use kraft_admin::output::{OutputArgs, list, or_dash, table};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::features::{self, Change, Row};
 use kraft_admin::{block_on, key_value};
 use kraft_local::target::Target;
 use kraft_model::metadata::{FeatureUpdate, FormatLevel};
+use kraft_output::{Failure, OutputArgs, list, or_dash, table};
 
 /// Show and change the levels of features; raise the format level after an upgrade
 ///

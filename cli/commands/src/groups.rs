@@ -1,14 +1,12 @@
 //! `kraft groups`.
 
 use kraft_admin::block_on;
-use kraft_admin::moment;
-use kraft_admin::output::{OutputArgs, list, or_dash, table};
 use kraft_admin::placement::Selector;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::groups::{self, Group, GroupDescription, Member, Partition};
 use kraft_admin::requests::reset::{Position, Reset, Wanted, reset};
-use kraft_admin::visible::visible;
+use kraft_formats::moment;
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, list, or_dash, table, visible};
 
 /// List, describe and delete consumer, share and streams groups, and reset their offsets
 ///

@@ -2,11 +2,9 @@
 
 use kraft_admin::block_on;
 use kraft_admin::health::{Controllers, Health, health};
-use kraft_admin::output::{OutputArgs, counted, or_dash, size};
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_local::cluster::Cluster;
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, counted, or_dash, size, visible};
 
 /// Show what is wrong with a cluster, and the command that mends it
 ///

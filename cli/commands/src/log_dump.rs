@@ -5,11 +5,9 @@ use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
-use kraft_admin::input::FileLimit;
-use kraft_admin::moment::iso;
-use kraft_admin::output::{Format, OutputArgs, hex, line};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
+use kraft_formats::input::FileLimit;
+use kraft_formats::moment::iso;
+use kraft_output::{Context, Failure, Format, OutputArgs, hex, line, visible};
 use kraft_records::{BatchIter, BatchView, Record};
 
 use serde::Serialize;

@@ -5,12 +5,11 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::moment::{duration_ms, iso};
-use kraft_admin::output;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::moment::now_ms;
+use kraft_formats::moment::{duration_ms, iso};
 use kraft_local::cluster::{Cluster, Node};
 use kraft_local::target::Dir;
+use kraft_output::{self as output, Context, Failure};
 
 use super::select::node;
 

@@ -2,13 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::{
-    Format, OutputArgs, counted, duration, line, list, notice, or_dash, size, table,
-};
 use kraft_admin::placement::{Plan, Status, Step, carry_out, named};
-use kraft_admin::report::Failure;
 use kraft_admin::signals::Signals;
 use kraft_client::Client;
+use kraft_output::{
+    Failure, Format, OutputArgs, counted, duration, line, list, notice, or_dash, size, table,
+};
 
 use super::progress::Progress;
 

@@ -3,13 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::config_value;
-use kraft_admin::output::{counted, notice};
 use kraft_admin::registry::SchemaFile;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 use kraft_model::metadata::check_topic_name;
+use kraft_output::{Context, Failure, counted, notice};
 
 use crate::schemas::own_registry;
 use crate::{fixture, report};

@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, counted, list, notice, or_dash, size, table};
 use kraft_admin::placement::{
     self, Partition, Selector, Survey, elections, file, named, plans, some, throttle,
 };
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ElectionType, PartitionName};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure, OutputArgs, counted, list, notice, or_dash, size, table};
 use serde::Serialize;
 
 use super::moving::MoveArgs;

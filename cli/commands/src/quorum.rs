@@ -4,15 +4,14 @@ use std::time::{Duration, Instant};
 
 use kraft_admin::access::Access;
 use kraft_admin::block_on;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::{OutputArgs, duration, list, notice, or_dash, table};
 use kraft_admin::quorum::{Quorum, Replica};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::majority::await_majority_without;
 use kraft_admin::requests::quorum::{QuorumAccess, Status, status};
 use kraft_admin::requests::voters::{self, Voter, VoterAction, VotersChanged};
+use kraft_formats::moment::now_ms;
 use kraft_local::cluster::Cluster;
 use kraft_local::target::{Target, host_and_port};
+use kraft_output::{Failure, OutputArgs, duration, list, notice, or_dash, table};
 
 /// Show the metadata quorum, and add or remove voters
 ///

@@ -1,12 +1,10 @@
 //! `kraft quotas`.
 
-use kraft_admin::output::{OutputArgs, line, or_dash, table};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::quotas::{self, DEFAULT, Row};
-use kraft_admin::visible::visible;
 use kraft_admin::{block_on, key_value};
 use kraft_local::target::Target;
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
+use kraft_output::{Failure, OutputArgs, line, or_dash, table, visible};
 
 /// List, set and remove the quotas of users, client ids and addresses
 ///

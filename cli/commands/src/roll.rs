@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
 use kraft_admin::quorum;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::topics::{self, Waiting};
 use kraft_local::cluster::{Cluster, Node, wait_until_ready};
 use kraft_local::target::Dir;
+use kraft_output::{Failure, line};
 
 use super::{control, whole};
 

@@ -1,11 +1,10 @@
 //! `kraft add` and `kraft remove`: the nodes of a local cluster.
 
-use kraft_admin::output::OutputArgs;
 use kraft_admin::placement::{Survey, plans};
-use kraft_admin::report::Failure;
 use kraft_admin::{block_on, config_value};
 use kraft_local::cluster::{NewNode, add_node, check_removal, remove_node};
 use kraft_local::target::Dir;
+use kraft_output::{Failure, OutputArgs};
 use serde_json::json;
 
 use super::moving::MoveArgs;

@@ -3,13 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, list, or_dash, table};
 use kraft_admin::registry::{Entry, Registry, SchemaFile};
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_isolation::Schema;
 use kraft_local::cluster::{Cluster, REGISTRY_VARIABLES};
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, list, or_dash, table, visible};
 use kraft_schemas::wire::SchemaId;
 use kraft_schemas::{Format, Level};
 use serde::Serialize;
@@ -239,7 +237,7 @@ impl CheckArgs {
             for version in level.relevant(&versions) {
                 earlier.push((
                     format!("version {version} of '{subject}'"),
-                    of_subject(&registry, &subject, Some(*version)).await?.1,
+                    registry.schema_of(&subject, Some(*version)).await?.1,
                 ));
             }
         }
@@ -270,21 +268,6 @@ impl CheckArgs {
 }
 
 /// By default its latest version.
-pub(crate) async fn of_subject(
-    registry: &Registry,
-    subject: &str,
-    version: Option<i32>,
-) -> Result<(Entry, Schema), Failure> {
-    let entry = registry.entry(subject, version).await?;
-    let schema = registry.parsed(&entry).await?;
-    Ok((
-        entry,
-        schema.map_err(|why| {
-            Failure::new(format!("cannot parse the schema of '{subject}'")).because(why)
-        })?,
-    ))
-}
-
 fn list_table(entries: &[Entry]) -> String {
     let row = |it: &Entry| {
         vec![

@@ -6,10 +6,10 @@ use std::time::Duration;
 use kraft_admin::block_on;
 use kraft_admin::placement::Selector;
 use kraft_admin::quorum;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Dir;
+use kraft_output::{Context, Failure};
 
 const POLL: Duration = Duration::from_millis(10);
 /// The time for a restart of the active controller, or for an election.

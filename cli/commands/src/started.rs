@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use kraft_admin::output::duration;
 use kraft_local::cluster::{self, Cluster, SupervisorState, page_address};
+use kraft_output::duration;
 use serde::Serialize;
 
 /// The answer to `--output json`.

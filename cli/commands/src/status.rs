@@ -6,17 +6,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{OutputArgs, duration, line, notice, or_dash, table};
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_local::cluster::{Cluster, LastExit, ask_report, has_report};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::Dir;
 use kraft_local::verify::{ClusterRef, verify};
+use kraft_output::{Failure, OutputArgs, duration, line, notice, or_dash, table, visible};
 use kraft_storage::Depth;
 
-use crate::chaos::{self, Schedule};
 use crate::{logs, report};
+use kraft_local::chaos::{self, Schedule};
 use properties::Dialect;
 
 /// Show the nodes of the cluster in --dir: their state, their uptime, and the reason if one is down

@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 
 use kraft_admin::ids::random_id;
-use kraft_admin::output::{self, OutputArgs, or_dash, table};
-use kraft_admin::report::Failure;
 use kraft_local::configuration::{configuration, directories};
 use kraft_local::format::{FormatArgs, format_all};
 use kraft_local::joining::new_token;
 use kraft_local::storage::info;
 use kraft_model::{Epoch, NodeId};
+use kraft_output::{self as output, Failure, OutputArgs, or_dash, table};
 use kraft_storage::set_quorum_epoch;
 
 /// Format a node's directories, and show which node they belong to

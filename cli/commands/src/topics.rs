@@ -1,14 +1,12 @@
 //! `kraft topics`.
 
-use kraft_admin::output::{OutputArgs, list, or_dash, size, table};
 use kraft_admin::placement::{Survey, plans};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::configs::changes;
 use kraft_admin::requests::topics::{self, Done, Topic, TopicDescription};
-use kraft_admin::visible::visible;
 use kraft_admin::{block_on, config_value};
 use kraft_client::{Client, ConfigEntry, NewTopic};
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, list, or_dash, size, table, visible};
 
 use super::moving::MoveArgs;
 use super::trim::TrimArgs;

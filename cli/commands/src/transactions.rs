@@ -3,14 +3,12 @@
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::moment::{duration_ms, iso};
-use kraft_admin::output::{OutputArgs, duration, or_dash, table};
 use kraft_admin::placement::Selector;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::hanging::{self, Hanging, TopicOrPartition};
 use kraft_admin::requests::transactions::{self, DescribedTransaction, Transaction};
-use kraft_admin::visible::visible;
+use kraft_formats::moment::{duration_ms, iso};
 use kraft_local::target::Target;
+use kraft_output::{Failure, OutputArgs, duration, or_dash, table, visible};
 
 /// Find the transaction that holds consumers back, and end hanging ones
 ///

@@ -1,10 +1,9 @@
 //! `kraft topics trim`.
 
-use kraft_admin::moment;
-use kraft_admin::output::{OutputArgs, table};
-use kraft_admin::report::Failure;
 use kraft_admin::requests::trim::{Before, trim};
 use kraft_client::Client;
+use kraft_formats::moment;
+use kraft_output::{Failure, OutputArgs, table};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TrimArgs {

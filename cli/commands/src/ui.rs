@@ -1,11 +1,10 @@
 //! `kraft ui`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
 use kraft_admin::registry::Registry;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{Cluster, page_address};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure, line};
 use kraft_page::{DEFAULT_PORT, Site, Ui};
 
 use crate::schemas::RegistryArgs;

@@ -9,8 +9,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::{self, OutputArgs};
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
     self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, PortChanges, Ports,
     READY_LIMIT, Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory,
@@ -19,15 +17,16 @@ use kraft_local::cluster::{
 use kraft_local::configuration::configuration;
 pub use kraft_local::program::this_binary;
 use kraft_local::target::Dir;
+use kraft_output::{self as output, Context, Failure, OutputArgs};
 use kraft_page::{self as ui, Site, Ui};
 
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::chaos::{self, Chaos};
 use super::display::Display;
 use super::new_cluster::NewClusterArgs;
 use super::started::{Started, ready_message};
 use super::{down, report, whole};
+use kraft_local::chaos::{self, Chaos};
 pub use supervise::{SuperviseArgs, supervise};
 
 const DEFAULT_SHAPE: Shape = Shape::Separate { controllers: 3, brokers: 3 };

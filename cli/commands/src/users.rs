@@ -4,14 +4,12 @@ use std::io::{BufRead, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
-use kraft_admin::input::{Content, Decoded, FileLimit};
-use kraft_admin::output::{OutputArgs, line, table};
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::users::{self, ITERATIONS, User};
-use kraft_admin::visible::visible;
 use kraft_client::{ScramMechanism, Secret};
+use kraft_formats::input::{Content, Decoded, FileLimit};
 use kraft_local::cluster::{Cluster, NewClient, add_client};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure, OutputArgs, line, table, visible};
 
 /// List, add and remove users who log in by SCRAM, and make certificates for others
 ///

@@ -1,8 +1,7 @@
 //! `kraft version`.
 
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
 use kraft_model::metadata::FormatLevel;
+use kraft_output::{Failure, line};
 
 /// Scripts read the first line.
 pub fn run(commit: &str) -> Result<(), Failure> {

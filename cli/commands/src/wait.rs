@@ -4,12 +4,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::topics::{self, Waiting};
 use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Target;
+use kraft_output::{Failure, notice};
 
 const POLL: Duration = Duration::from_millis(20);
 /// After this time the command says what it waits for.

@@ -3,14 +3,12 @@
 use std::time::Duration;
 
 use kraft_admin::ids::random_id;
-use kraft_admin::moment::iso;
-use kraft_admin::output::{OutputArgs, notice};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
 use kraft_base::tap::{Entry, Event, Exchange, TapKind};
 use kraft_client::ApiKey;
+use kraft_formats::moment::iso;
 use kraft_local::cluster::{ProcessId, SupervisorState, open_tap};
 use kraft_local::target::Dir;
+use kraft_output::{Context, Failure, OutputArgs, notice, visible};
 use serde::Serialize;
 
 const POLL: Duration = Duration::from_millis(20);

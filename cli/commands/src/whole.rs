@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
 use kraft_local::cluster::{
     Cluster, NodeOrder, READY_LIMIT, Stat, SupervisorState, end_all, resume_all, wait_until_ready,
 };
 use kraft_local::status::ClusterStatus;
+use kraft_output::{Failure, notice};
 
 /// After this time a person wants to know the reason.
 const PATIENCE: Duration = Duration::from_secs(1);

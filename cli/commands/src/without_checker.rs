@@ -1,6 +1,6 @@
 //! `kraft check` and `kraft sim` in a build without the feature `checker`.
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 pub type CheckArgs = Ignored;
 pub type SimArgs = Ignored;

@@ -11,15 +11,15 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::mpsc;
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::report::{Context, Failure};
 use kraft_config::NodeConfig;
+use kraft_formats::moment::now_ms;
 use kraft_local::cluster::{
     Cluster, LastExit, Node, NodeState, Ports, ProcessId, SupervisorLock, SupervisorState,
     faults_dir, note_fault,
 };
 use kraft_model::access::Principal;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_output::{Context, Failure};
 use kraft_platform::stand_in::{StandIn, is_own_address};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;

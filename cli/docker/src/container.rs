@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 use std::rc::Rc;
 use std::time::Duration;
 
-use kraft_admin::moment::now_ms;
+use kraft_formats::moment::now_ms;
 use kraft_local::cluster::{Ports, ProcessId, Stat};
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Pid, Signal, kill_process_group};

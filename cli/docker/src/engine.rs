@@ -7,9 +7,8 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kraft_admin::output::notice;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::Ports;
+use kraft_output::{Context, Failure, notice};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;

@@ -5,8 +5,8 @@ use std::process::Stdio;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::notice;
+use kraft_formats::moment::now_ms;
+use kraft_output::notice;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio::sync::watch;

@@ -39,10 +39,9 @@ use std::process::Command;
 use std::rc::Rc;
 
 use hyper::body::Incoming;
-use kraft_admin::output::notice;
-use kraft_admin::report::{Context, Failure};
 use kraft_config::variable_of_key;
 use kraft_local::cluster::Background;
+use kraft_output::{Context, Failure, notice};
 use tokio::net::UnixListener;
 use tokio::net::unix::SocketAddr;
 

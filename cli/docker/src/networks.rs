@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
-use kraft_admin::output::notice;
+use kraft_output::notice;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 

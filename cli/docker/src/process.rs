@@ -6,7 +6,7 @@ use std::process::{Command, ExitStatus};
 use std::thread;
 
 use hyper::body::Bytes;
-use kraft_admin::moment::now_ms;
+use kraft_formats::moment::now_ms;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::sync::watch;
 

@@ -16,8 +16,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::program;
+use kraft_output::{Context, Failure};
 use kraft_platform::stand_in::StandIn;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

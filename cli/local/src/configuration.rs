@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use kraft_admin::report::Failure;
 use kraft_config::{ConfigErrors, Directories, NodeConfig, Sources, Warning};
 use kraft_model::NodeId;
+use kraft_output::Failure;
 
 use crate::container;
 

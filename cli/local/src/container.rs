@@ -4,10 +4,9 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
 use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_model::ReplicaKey;
+use kraft_output::{Failure, notice};
 use kraft_platform::stand_in::locate;
 use kraft_storage::{VoterEndpoint, VoterNode};
 

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::report::Failure;
 use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_controller::restore::MetadataCopy;
 use kraft_model::{NodeId, ReplicaKey};
+use kraft_output::Failure;
 use kraft_storage::{VoterEndpoint, VoterNode};
 
 /// Kafka's flags. A controller needs one of them if its configuration has no

@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
-use kraft_admin::output;
-use kraft_admin::report::Failure;
 use kraft_model::ClusterId;
+use kraft_output::{self as output, Failure};
 
 use crate::configuration::configuration;
 use crate::first_voters::QuorumFlags;

@@ -6,10 +6,9 @@
 use std::time::Duration;
 
 use kraft_admin::access::Access;
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
 use kraft_admin::{block_on, quorum};
 use kraft_config::NodeConfig;
+use kraft_output::{Failure, notice};
 use kraft_storage::VoterEndpoint;
 
 const PATIENCE: Duration = Duration::from_secs(3);

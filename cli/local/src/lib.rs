@@ -1,6 +1,7 @@
 //! Nodes and clusters on this machine: their directories and their processes.
 //!
 //! * [`cluster`] creates and supervises a local cluster, [`status`] describes it, and [`verify`] checks its logs.
+//! * [`chaos`] breaks such a cluster again and again.
 //! * [`target`] finds the cluster that a command means: a local one, or one with an address or a name.
 //! * [`configuration`], [`storage`], [`format`](mod@format), [`joining`] and [`container`] prepare a single node.
 //!
@@ -8,6 +9,7 @@
 
 #![warn(unreachable_pub)]
 
+pub mod chaos;
 pub mod cluster;
 pub mod configuration;
 pub mod container;

@@ -9,7 +9,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::access::properties;
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 const FILE: &str = "kraft/clusters.properties";
 

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 pub fn this_binary() -> Result<PathBuf, Failure> {
     path().doing(|| "cannot find the kraft binary".to_owned())

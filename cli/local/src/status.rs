@@ -5,12 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::health::Troubles;
-use kraft_admin::moment::now_ms;
 use kraft_admin::quorum;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::topics;
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions};
+use kraft_formats::moment::now_ms;
+use kraft_output::Failure;
 use serde::Serialize;
 
 use crate::cluster::{

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::Failure;
 use kraft_controller::restore::{MetadataCopy, format_restored};
 use kraft_model::{ClusterId, NodeId};
+use kraft_output::Failure;
 use kraft_storage::{
     MetaProperties, StorageError, VoterNode, format_voter, name_cluster, read_cluster_name,
     read_meta,

@@ -10,12 +10,10 @@ use std::time::Duration;
 
 use clap::{Arg, ArgMatches, Command};
 use kraft_admin::access::{Access, properties};
-use kraft_admin::delay;
-use kraft_admin::output::notice;
 use kraft_admin::registry::Registry;
-use kraft_admin::report::Failure;
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions, Delays};
+use kraft_output::{Failure, notice, report_delay};
 
 use crate::cluster::{Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster};
 use crate::named_clusters;
@@ -179,7 +177,7 @@ impl Target {
             request_timeout: options.request_timeout.min(total),
             total_timeout: total,
             refusal_timeout: self.timeout_ms.map_or(refusal, Duration::from_millis),
-            delays: Delays::reported_by(delay::report),
+            delays: Delays::reported_by(report_delay),
             ..options
         })
     }
@@ -239,7 +237,7 @@ impl Dir {
     pub fn client(&self) -> Result<Client, Failure> {
         let cluster = self.running()?;
         let options = self.avoiding_cuts(&cluster, cluster.client_options());
-        Ok(Client::new(ClientOptions { delays: Delays::reported_by(delay::report), ..options }))
+        Ok(Client::new(ClientOptions { delays: Delays::reported_by(report_delay), ..options }))
     }
 
     fn avoiding_cuts(&self, cluster: &Cluster, options: ClientOptions) -> ClientOptions {

@@ -1,12 +1,12 @@
 //! The changes of topics and groups that the page can make.
 
 use kraft_admin::placement::Selector;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::reset::{self, Position, Wanted};
 use kraft_admin::requests::topics;
 use kraft_admin::requests::trim::{Before, trim};
 use kraft_client::{AlterOp, Client, NewTopic};
 use kraft_model::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use kraft_output::Failure;
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -1,11 +1,11 @@
 //! The brokers' disks, and the partitions that move between them.
 
 use kraft_admin::placement::Disks;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ClientError, ResourceKind};
 use kraft_model::metadata::AutoMove;
 use kraft_model::metadata::config::BALANCER_MOVES;
 use kraft_model::{TopicId, TopicPartition};
+use kraft_output::{Context, Failure};
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use hyper::body::{Body, Bytes, Frame};
-use kraft_admin::moment::now_ms;
+use kraft_formats::moment::now_ms;
 use serde::Serialize;
 use tokio::sync::{mpsc, watch};
 

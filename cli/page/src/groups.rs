@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use futures_util::StreamExt;
-use kraft_admin::report::Failure;
 use kraft_admin::requests::groups::{self, Group};
 use kraft_client::Client;
+use kraft_output::Failure;
 use serde::Serialize;
 
 use super::limits::{LAGS, LAGS_AT_ONCE};

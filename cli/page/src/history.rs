@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_admin::report::Failure;
 use kraft_local::verify::{ClusterRef, Decision, history};
 use kraft_model::metadata::{Broker, Image};
+use kraft_output::Failure;
 use serde::Serialize;
 
 use super::limits::DECISIONS;

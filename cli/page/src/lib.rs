@@ -46,7 +46,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 use kraft_admin::ids::random_id;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use tokio::sync::watch as latest;
 use tokio::task::LocalSet;
 

@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use hyper::body::Bytes;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::hex;
 use kraft_admin::registry::Decoded;
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, Producer, ProducerConfig};
+use kraft_formats::moment::now_ms;
+use kraft_output::hex;
 use kraft_records::{NewRecord, Record, RecordBatch};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;

@@ -5,9 +5,11 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use kraft_admin::report::Failure;
+use hyper::{Request, header};
+use kraft_admin::http;
 use kraft_local::cluster::{NodeState, SupervisorState};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use kraft_output::Failure;
+use kraft_platform::FileLimit;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -16,6 +18,9 @@ use super::limits::PATIENCE;
 use super::site::Local;
 
 pub(crate) const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// This is far above the metrics of a node with the most partitions that it can have.
+const SCRAPE: FileLimit = FileLimit { mebibytes: 1024, of: "the metrics of a node" };
 
 pub(crate) async fn of_nodes(local: &Local) -> Result<String, Failure> {
     let (state, mut scrapes) = (SupervisorState::load(&local.dir)?, JoinSet::new());
@@ -34,11 +39,10 @@ pub(crate) async fn of_nodes(local: &Local) -> Result<String, Failure> {
 async fn scrape(file: Option<PathBuf>) -> Option<String> {
     let address: SocketAddr =
         std::fs::read_to_string(file?).ok()?.strip_suffix('\n')?.parse().ok()?;
-    let (mut stream, mut response) = (TcpStream::connect(address).await.ok()?, String::new());
-    // In this version the body has no chunks.
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.ok()?;
-    stream.read_to_string(&mut response).await.ok()?;
-    Some(response.split_once("\r\n\r\n")?.1.strip_suffix("# EOF\n")?.to_owned())
+    let stream = TcpStream::connect(address).await.ok()?;
+    let request = Request::get("/metrics").header(header::HOST, address.to_string());
+    let response = http::send(stream.into(), request, String::new(), SCRAPE).await.ok()?;
+    Some(str::from_utf8(response.body()).ok()?.strip_suffix("# EOF\n")?.to_owned())
 }
 
 /// Each sample gets its node as the label `instance`. The format wants those of a metric together.

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use kraft_admin::access::Access;
 use kraft_admin::registry::Registry;
-use kraft_admin::report::Failure;
 use kraft_client::{Client, ClientError, ClientOptions};
 use kraft_local::cluster::{
     Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, note_fault, order,
 };
 use kraft_local::status::ClusterStatus;
 use kraft_model::schemas::SCHEMAS_TOPIC;
+use kraft_output::Failure;
 
 use super::limits::{LOCAL_PATIENCE, PATIENCE};
 
@@ -102,7 +102,7 @@ impl Site {
                 .as_ref()
                 .map_or_else(|| self.bootstrap.clone(), |it| it.cluster().bootstrap()),
         );
-        ClientOptions { client_id: kraft_admin::LOOKING_CLIENT.to_owned(), ..options }
+        ClientOptions { client_id: kraft_base::tap::LOOKING_CLIENT.to_owned(), ..options }
     }
 
     /// A client without retries, for questions that the page repeats anyway.

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use futures_util::StreamExt;
 use kraft_admin::registry::Registry;
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 use serde::Serialize;
 
 use super::limits::{LAGS, LAGS_AT_ONCE};

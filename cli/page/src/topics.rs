@@ -1,9 +1,9 @@
 //! Topics in detail.
 
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::configs::{Config, configs_of};
 use kraft_client::{Client, ResourceKind};
 use kraft_model::ErrorCode;
+use kraft_output::{Context, Failure};
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use kraft_admin::health::Troubles;
-use kraft_admin::moment::now_ms;
 use kraft_admin::requests::quorum::QuorumAccess;
+use kraft_formats::moment::now_ms;
 
 use super::feed::Feed;
 use super::incidents::Incidents;

@@ -169,7 +169,7 @@ impl Words<'_> {
 fn list(nodes: &[NodeId]) -> String {
     let mut ids: Vec<i32> = nodes.iter().map(|node| node.0).collect();
     ids.sort_unstable();
-    kraft_admin::output::list(&ids).replace(',', ", ")
+    kraft_output::list(&ids).replace(',', ", ")
 }
 
 #[cfg(test)]

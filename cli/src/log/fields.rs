@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kraft_admin::visible::visible;
+use kraft_output::visible;
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::fmt::FormatFields;
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};

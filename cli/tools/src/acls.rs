@@ -4,14 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read};
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::Client;
 use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
+use kraft_output::{Failure, line, visible};
 
 use super::connect::Connect;
 use super::fault::{Fault, exception, said};

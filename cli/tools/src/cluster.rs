@@ -1,10 +1,8 @@
 //! `kafka-cluster`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::Client;
+use kraft_output::{Failure, line, visible};
 
 use super::connect::Connect;
 use super::fault::Fault;

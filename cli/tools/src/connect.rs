@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_admin::access::Access;
-use kraft_admin::report::Failure;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::target::{Dir, Target, broker_address};
+use kraft_output::Failure;
 
 use super::properties::Properties;
 use super::zookeeper::own_broker;

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{line, notice};
 use kraft_admin::placement::file;
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, line, notice};
 use serde::Deserialize;
 
 use super::connect::Cluster;

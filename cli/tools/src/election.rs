@@ -3,11 +3,10 @@
 use std::path::PathBuf;
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
 use kraft_admin::placement::file;
-use kraft_admin::report::Failure;
 use kraft_client::{Client, ElectionType, PartitionName};
 use kraft_model::ErrorCode;
+use kraft_output::{Failure, line};
 use serde::Deserialize;
 
 use super::connect::Cluster;

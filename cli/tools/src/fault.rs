@@ -1,10 +1,8 @@
 //! Failures in the words of Kafka's tools, some of which print them to standard output.
 
-use kraft_admin::output::line;
-use kraft_admin::report::{Failure, advice, for_topic};
-use kraft_admin::visible::visible;
 use kraft_client::ClientError;
 use kraft_model::ErrorCode;
+use kraft_output::{Failure, advice, for_topic, line, visible};
 
 pub enum Fault {
     Client(ClientError),

@@ -2,7 +2,7 @@
 
 use std::fmt::{Display, LowerExp};
 
-use kraft_admin::visible::visible;
+use kraft_output::visible;
 
 /// `Duration.parse`: ISO 8601, from days to seconds.
 pub(crate) fn duration_ms(text: &str) -> Result<i64, &'static str> {

@@ -36,8 +36,7 @@ mod zookeeper;
 use std::ffi::OsString;
 use std::path::Path;
 
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, line};
 
 use self::words::parse;
 

@@ -1,9 +1,8 @@
 //! `kafka-log-dirs`.
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
 use kraft_client::{Client, LogDir, LogSize};
+use kraft_output::{Failure, line};
 use serde_json::json;
 
 use super::connect::Cluster;

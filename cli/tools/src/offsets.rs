@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::Failure;
 use kraft_client::Client;
+use kraft_output::{Failure, line, notice};
 
 use super::connect::Cluster;
 use super::fault::{Fault, exception, said};

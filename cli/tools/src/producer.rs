@@ -4,13 +4,11 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::notice;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::signals::Signals;
-use kraft_admin::visible::visible;
 use kraft_client::{Acks, Client, ClientError, Producer, ProducerConfig, is_unknown_topic};
+use kraft_formats::moment::now_ms;
 use kraft_model::ErrorCode;
+use kraft_output::{Context, Failure, notice, visible};
 use kraft_records::{Codec, NewRecord};
 
 use super::connect::Connect;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::str::FromStr;
 
 use kraft_admin::access::properties;
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 pub(crate) struct Properties(pub BTreeMap<String, String>);
 

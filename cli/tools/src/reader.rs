@@ -2,8 +2,8 @@
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 
-use kraft_admin::input::{Content, Decoded, RECORD_LIMIT};
-use kraft_admin::report::Failure;
+use kraft_formats::input::{Content, Decoded, RECORD_LIMIT};
+use kraft_output::Failure;
 use tokio::sync::mpsc;
 
 use super::properties::Properties;

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
 use kraft_admin::placement::throttle::{self, Throttle};
 use kraft_admin::placement::{self, Partition, Selector, Step, Survey, file, plans};
-use kraft_admin::report::Failure;
 use kraft_client::{Client, PartitionName};
 use kraft_model::balance::Standing;
+use kraft_output::{Failure, line};
 use serde::Deserialize;
 use serde_json::json;
 

@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_local::configuration::{configuration, directories};
 use kraft_local::format::{FormatArgs, format_all};
 use kraft_local::storage::{Identity, read};
+use kraft_output::{Failure, line, notice, visible};
 
 /// Kafka's name of the metadata.version with which a cluster begins.
 const METADATA_VERSION: &str = "4.0-IV3";

@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::line;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::hanging::{self, TopicOrPartition};
 use kraft_admin::requests::transactions;
-use kraft_admin::visible::visible;
 use kraft_client::{ActiveProducer, Client};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure, line, visible};
 
 use super::connect::Cluster;
 use super::pattern::Pattern;

@@ -1,10 +1,8 @@
 //! `kafka-broker-api-versions`, which most health checks call.
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
 use kraft_client::ApiKey;
+use kraft_output::{Context, Failure, line, visible};
 
 use super::connect::Cluster;
 

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 
 use clap::{Arg, ArgAction, ArgMatches, Command, Parser};
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
+use kraft_output::{Failure, notice, visible};
 
 pub(crate) fn parse<T: Parser>(words: &[OsString]) -> Result<T, Failure> {
     parse_with_places(words).map(|(parsed, _)| parsed)

@@ -1,6 +1,6 @@
 //! `--zookeeper` in the container of a broker: there it stands for that broker.
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 use crate::variable;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_admin::output::counted;
+use kraft_text::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::kinds::{Kind, Level};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_admin::output::duration;
 use kraft_base::tap::{Entry, group};
 use kraft_model::group::{Request, Response};
+use kraft_text::duration;
 
 use crate::findings::Findings;
 use crate::kinds::Kind;

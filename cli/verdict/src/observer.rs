@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_admin::LOOKING_CLIENT;
-use kraft_base::tap::{Entry, Event, NamedPartition, Offer, group};
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, NamedPartition, Offer, group};
 use kraft_model::group::share::ShareRequest;
 use kraft_model::group::{CommitOffsets, FetchOffsets, FetchedTopic, Request, Response};
 use kraft_model::replica::Acks;

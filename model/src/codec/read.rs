@@ -51,17 +51,10 @@ impl<'a> Reader<'a> {
         self.array().map(i64::from_be_bytes)
     }
 
-    /// A varint: seven bits in each byte, the lowest first.
+    /// Bits above the lowest 32 are dropped, as in Java.
     fn varint(&mut self) -> Result<u32, Malformed> {
-        let mut value = 0;
-        for shift in (0..32).step_by(7) {
-            let [byte] = self.array()?;
-            value |= u32::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(Malformed::Short)
+        let value = kraft_varint::take_unsigned(&mut self.0).map_err(|_| Malformed::Short)?;
+        Ok(value as u32)
     }
 
     /// `None` if the text is null.

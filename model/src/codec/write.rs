@@ -98,11 +98,7 @@ impl Writer {
         }
     }
 
-    pub(crate) fn varint(&mut self, mut value: u32) {
-        while value >= 0x80 {
-            self.bytes.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.bytes.push(value as u8);
+    pub(crate) fn varint(&mut self, value: u32) {
+        kraft_varint::put_unsigned(&mut self.bytes, value.into());
     }
 }

@@ -9,7 +9,6 @@ pub mod audit;
 pub mod cluster_clock;
 pub mod controller_requests;
 pub mod coordinators;
-pub mod date;
 pub mod failed_logins;
 pub mod faults;
 pub mod http;
@@ -27,3 +26,6 @@ pub mod shares;
 pub mod tap;
 pub mod timers;
 pub mod trace;
+
+/// The calendar has this released path, too.
+pub use kraft_text::date;

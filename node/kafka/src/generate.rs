@@ -79,11 +79,6 @@ impl<V: Values> Writer<'_, V> {
         if !self.is_flexible {
             return self.out.put_int(length.map_or(-1, |length| length as i64), size);
         }
-        let mut rest = length.map_or(0, |length| length + 1);
-        while rest >= 0x80 {
-            self.out.put_u8(rest as u8 | 0x80);
-            rest >>= 7;
-        }
-        self.out.put_u8(rest as u8);
+        kraft_varint::put_unsigned(&mut self.out, length.map_or(0, |length| length as u64 + 1));
     }
 }

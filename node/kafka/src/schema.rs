@@ -242,18 +242,11 @@ impl<'a> Walk<'a> {
     }
 
     fn varint(&mut self) -> Result<u32, SchemaError> {
-        let mut value: u32 = 0;
-        for shift in [0, 7, 14, 21, 28] {
-            let byte = self.byte()?;
-            if shift == 28 && byte > 0x0f {
-                return Err(SchemaError::Varint);
-            }
-            value |= u32::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
+        match kraft_varint::read_unsigned(|| self.byte().ok()) {
+            Ok(value) => u32::try_from(value).map_err(|_| SchemaError::Varint),
+            Err(kraft_varint::Malformed::TooLong) => Err(SchemaError::Varint),
+            Err(kraft_varint::Malformed::Truncated) => Err(SchemaError::Short { missing: 1 }),
         }
-        Err(SchemaError::Varint)
     }
 }
 

@@ -161,24 +161,17 @@ fn not_null<T>(value: Option<T>) -> Result<T> {
     value.ok_or(ProtoError::NegativeLength { field: "length", value: -1 })
 }
 
-fn put_varint(out: &mut impl ByteBufMut, mut rest: usize) {
-    while rest >= 0x80 {
-        out.put_u8(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    out.put_u8(rest as u8);
+fn put_varint(out: &mut impl ByteBufMut, value: usize) {
+    kraft_varint::put_unsigned(out, value as u64);
 }
 
 fn varint(from: &mut impl ByteBuf) -> Result<usize> {
-    let mut value = 0;
-    for shift in [0, 7, 14, 21, 28] {
-        let byte = u8::get(from, Form { version: 0, is_flexible: true })?;
-        value |= usize::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Ok(value);
-        }
-    }
-    Err(ProtoError::VarintTooLong)
+    // Any other error comes from the buffer.
+    let mut error = ProtoError::VarintTooLong;
+    let form = Form { version: 0, is_flexible: true };
+    let value =
+        kraft_varint::read_unsigned(|| u8::get(from, form).map_err(|cause| error = cause).ok());
+    value.map(|value| value as usize).map_err(|_| error)
 }
 
 macro_rules! numbers {

@@ -22,7 +22,6 @@ mod marker;
 mod read;
 mod record;
 mod retain;
-mod varint;
 mod view;
 
 pub use batch::{BatchError, HEADER, LENGTH_END, RecordBatch, Records, STAMP};

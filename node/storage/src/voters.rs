@@ -173,12 +173,7 @@ fn encode(voters: &[VoterNode]) -> Vec<u8> {
 }
 
 fn put_length(value: &mut Vec<u8>, length: usize) {
-    let mut left = length + 1;
-    while left >= 0x80 {
-        value.put_u8(left as u8 | 0x80);
-        left >>= 7;
-    }
-    value.put_u8(left as u8);
+    kraft_varint::put_unsigned(value, length as u64 + 1);
 }
 
 fn put_text(value: &mut Vec<u8>, text: &str) {
@@ -227,15 +222,7 @@ impl<'a> Reader<'a> {
     }
 
     fn varint(&mut self) -> Option<usize> {
-        let mut value = 0;
-        for shift in (0..28).step_by(7) {
-            let byte = self.take(1)?[0];
-            value |= usize::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Some(value);
-            }
-        }
-        None
+        kraft_varint::take_unsigned(&mut self.rest).ok()?.try_into().ok()
     }
 
     /// The length of a compact array or string, which must not be null.

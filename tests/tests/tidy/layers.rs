@@ -4,12 +4,13 @@ use super::read;
 
 /// From the bottom. A crate uses only those of lower layers.
 const LAYERS: &[&[&str]] = &[
+    &["kraft-text", "kraft-varint"],
     &["kraft-model", "kraft-platform", "kraft-messages", "kraft-kafka"],
     &["kraft-check", "kraft-records", "kraft-sasl", "kraft-tls"],
     &["kraft-storage", "kraft-client"],
-    &["kraft-base", "kraft-tests"],
+    &["kraft-base", "kraft-output", "kraft-tests"],
     &["kraft-config", "kraft-schemas"],
-    &["kraft-isolation"],
+    &["kraft-isolation", "kraft-formats"],
     &["kraft-peer", "kraft-protocol", "kraft-registry"],
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
@@ -30,6 +31,7 @@ const USERS: &[(&str, &[&str])] = &[
     (
         "kraft-client",
         &[
+            "kraft-output",
             "kraft-admin",
             "kraft-local",
             "kraft-page",

@@ -5,7 +5,7 @@ use kraft_config::CoordinatorKind;
 use kraft_model::schemas::SCHEMAS_TOPIC;
 
 use super::finding::{Finding, finding};
-use crate::output::counted;
+use kraft_output::counted;
 
 /// A broker's clients wait for a topic that the controller refuses.
 pub(super) fn uncreated(topic: &str, missing_brokers: usize, why: &str) -> Finding {

@@ -12,13 +12,12 @@ use kraft_client::Client;
 use kraft_model::schemas::SCHEMAS_TOPIC;
 use serde::Serialize;
 
-use crate::output::{counted, size};
 use crate::placement::{Partition, Survey, named, plans, some, throttle};
-use crate::report::{Context, Failure};
 use crate::requests::quorum::QuorumAccess;
 pub use controllers::Controllers;
 pub use finding::{Finding, Offsets};
 use finding::{MAKE_ROOM, finding};
+use kraft_output::{Context, Failure, counted, size};
 pub use stuck::Troubles;
 
 /// A broker that knows no active controller waits for one.

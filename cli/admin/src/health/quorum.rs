@@ -4,8 +4,8 @@ use kraft_client::Client;
 
 use super::controllers::{Answers, Configured, Controllers, Found, Voter, VoterState};
 use super::finding::{Finding, finding};
-use crate::output::list;
 use crate::quorum::{Quorum, Replica};
+use kraft_output::list;
 
 /// A voter fetches at least twice a second.
 const SILENT_VOTER_MS: i64 = 5_000;

@@ -9,9 +9,8 @@ use kraft_client::{Client, ClusterMetadata, PartitionMetadata, PartitionName, Tr
 
 use super::finding::{Finding, MAKE_ROOM, Offsets, finding};
 use super::internal_topics::uncreated;
-use crate::output::{list, size};
 use crate::placement::{named, some};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure, list, size};
 
 /// A text names so many places. JSON has all.
 const SHOWN: usize = 5;

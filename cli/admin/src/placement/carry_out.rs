@@ -14,8 +14,7 @@ use super::elections;
 use super::names::{named, some};
 use super::plan::{Plan, Step};
 use super::throttle::Throttle;
-use crate::output::{counted, notice};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure, counted, notice};
 
 /// The partitions that move at a time. The list of their throttled replicas fits a key's value.
 const WAVE: usize = 200;

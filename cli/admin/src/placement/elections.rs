@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use kraft_client::{Client, ElectionType, Outcomes, PartitionName};
 use kraft_model::ErrorCode;
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// For the new leaders to show in the metadata.
 const PATIENCE: Duration = Duration::from_secs(2);

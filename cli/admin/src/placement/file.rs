@@ -6,8 +6,8 @@ use kraft_client::PartitionName;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::input::{FileLimit, read_text};
-use crate::report::{Context, Failure};
+use kraft_formats::input::{FileLimit, read_text};
+use kraft_output::{Context, Failure};
 
 const EXAMPLE: &str =
     r#"{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[4,5,6]}]}"#;
@@ -36,7 +36,7 @@ pub fn targets(path: &Path) -> Result<Vec<(PartitionName, Vec<i32>)>, Failure> {
         return Err(wrong(path, format!("its version is {version}"), EXAMPLE));
     }
     if partitions.iter().flat_map(|it| &it.log_dirs).any(|dir| dir != "any") {
-        crate::output::notice(
+        kraft_output::notice(
             "\"log_dirs\" is ignored: each broker chooses the directory of a new replica",
         );
     }

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use kraft_client::{Client, PartitionName};
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// `orders` for all its partitions, or `orders/0`, `orders:0` or `orders-0`.
 #[derive(Clone, PartialEq, Eq, Debug)]

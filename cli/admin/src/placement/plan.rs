@@ -7,8 +7,7 @@ use serde::Serialize;
 
 use super::names::{named, some};
 use super::survey::{Partition, Survey, Usage};
-use crate::output::{list, size};
-use crate::report::Failure;
+use kraft_output::{Failure, list, size};
 
 /// Its JSON is also a file for `kafka-reassign-partitions`.
 #[derive(Debug, Serialize)]

@@ -9,8 +9,7 @@ use kraft_model::balance::{Host, Placed, Planner, Reason, Standing};
 use super::names::some;
 use super::plan::{Plan, Step, check_rest};
 use super::survey::{Partition, Survey};
-use crate::output::{counted, list};
-use crate::report::Failure;
+use kraft_output::{Failure, counted, list};
 
 /// The brokers in `without` keep their replicas, and get no others.
 pub fn balance(survey: &Survey, without: &[i32]) -> Result<Plan, Failure> {

@@ -8,8 +8,7 @@ use serde::Serialize;
 
 use super::disks::Disks;
 use super::names::{Selector, named};
-use crate::output::{counted, list};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure, counted, list};
 
 #[derive(Debug, Default)]
 pub struct Survey {

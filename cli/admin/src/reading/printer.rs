@@ -15,10 +15,9 @@ use tokio::io::Interest;
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 
-use crate::output::stdout_failed;
 use crate::registry::{Decoded, Schemas};
-use crate::report::Failure;
 use crate::signals::Signals;
+use kraft_output::{Failure, stdout_failed};
 
 /// So much text is gathered before it is written.
 const BUFFER: usize = 1 << 20;

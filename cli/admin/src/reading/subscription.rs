@@ -13,7 +13,7 @@ use kraft_client::{
 };
 use kraft_model::ErrorCode;
 
-use crate::output::notice;
+use kraft_output::notice;
 
 /// The longest wait for records, after which deadlines are checked.
 const TICK: Duration = Duration::from_millis(50);

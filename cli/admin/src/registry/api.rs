@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::files::SchemaFile;
 use super::http::Registry;
 use crate::percent::encode;
-use crate::report::Failure;
+use kraft_output::Failure;
 
 /// With those of its references. Real schemas have some tens.
 const REFERENCES: usize = 500;
@@ -59,6 +59,19 @@ fn unknown(registry: &Registry, failed: &str, what: &str) -> Failure {
 }
 
 impl Registry {
+    /// Fetches and parses a version of a subject. Without a version it takes the latest one.
+    pub async fn schema_of(
+        &self,
+        subject: &str,
+        version: Option<i32>,
+    ) -> Result<(Entry, Schema), Failure> {
+        let entry = self.entry(subject, version).await?;
+        let schema = self.parsed(&entry).await?.map_err(|why| {
+            Failure::new(format!("cannot parse the schema of '{subject}'")).because(why)
+        })?;
+        Ok((entry, schema))
+    }
+
     pub async fn subjects(&self) -> Result<Vec<String>, Failure> {
         let mut all: Vec<_> = self
             .call("GET", "/subjects", None, "cannot list the subjects")

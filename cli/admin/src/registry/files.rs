@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use kraft_isolation::{Error, Schema, Source, Workers};
 use kraft_schemas::{Format, Import, SCHEMA_BYTES};
 
-use crate::input::{FileLimit, read_text};
-use crate::report::Failure;
+use kraft_formats::input::{FileLimit, read_text};
+use kraft_output::Failure;
 
 const LIMIT: FileLimit = FileLimit { mebibytes: SCHEMA_BYTES as u64 >> 20, of: "a schema" };
 const DEPTH: usize = 100;

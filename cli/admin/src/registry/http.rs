@@ -9,8 +9,7 @@ use serde_json::Value;
 
 use crate::http::{Server, basic};
 use crate::percent;
-use crate::report::Failure;
-use crate::visible::visible;
+use kraft_output::{Failure, visible};
 
 const USER_KEYS: [&str; 2] = ["schema.registry.basic.auth.user.info", "basic.auth.user.info"];
 

@@ -11,4 +11,5 @@ mod schemas;
 pub use api::{Entry, Reference};
 pub use files::SchemaFile;
 pub use http::Registry;
-pub use schemas::{Decoded, DecodedBatch, Schemas, framed};
+pub use kraft_formats::lines::Decoded;
+pub use schemas::{DecodedBatch, Schemas, framed};

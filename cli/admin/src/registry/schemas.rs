@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use kraft_formats::lines::Decoded;
 use kraft_isolation::{Payloads, Schema};
 use kraft_records::{BatchView, Record};
 use kraft_schemas::wire::{Framed, SchemaId};
 
 use super::http::Registry;
-use crate::report::Failure;
+use kraft_output::Failure;
 
 /// Bytes without a schema can look like any id. After so many that the registry lacks, it is not asked any more.
 const UNKNOWN: usize = 1_000;
@@ -28,13 +29,6 @@ enum Known {
     Missing,
     /// An optional registry has no schemas at all, so these are bytes of another kind.
     NoId,
-}
-
-/// A key or a value that names a schema.
-pub struct Decoded {
-    pub id: SchemaId,
-    /// Or the reason why it cannot be decoded.
-    pub json: Result<String, String>,
 }
 
 /// Its key and its value.

@@ -4,7 +4,7 @@ use kraft_client::Client;
 use kraft_model::access::{Acl, AclFilter};
 use serde::Serialize;
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 #[derive(Serialize)]
 pub struct Row {

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::configs::{Config, configs_of};
 use crate::placement::{Disks, Survey, plans};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 #[derive(Serialize)]
 pub struct Brokers {

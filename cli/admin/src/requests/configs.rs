@@ -4,7 +4,7 @@ use kraft_client::{AlterOp, Client, ClientError, ConfigEntry, ResourceKind};
 use kraft_model::metadata::config::{did_you_mean, is_foreign, nearest, node_keys, without_effect};
 use serde::Serialize;
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// One key.
 #[derive(Serialize)]

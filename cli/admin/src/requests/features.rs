@@ -7,8 +7,7 @@ use kraft_client::{Client, Features};
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
 use serde::Serialize;
 
-use crate::output::list;
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure, list};
 
 /// How long brokers may need to replay a change.
 const REPLAY: Duration = Duration::from_secs(5);

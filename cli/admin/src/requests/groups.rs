@@ -6,8 +6,7 @@ use kraft_client::{Client, ClientError, GroupMember, StreamsTasks};
 use kraft_model::ErrorCode;
 use serde::Serialize;
 
-use crate::output::{counted, notice};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure, counted, notice};
 
 /// The state in which a group waits for its members to join again.
 const WAITING: &str = "PreparingRebalance";

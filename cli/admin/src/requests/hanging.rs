@@ -6,8 +6,8 @@ use std::time::Duration;
 use kraft_client::{ActiveProducer, Client, TransactionDescription};
 use serde::Serialize;
 
-use crate::moment::now_ms;
-use crate::report::{Context, Failure};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure};
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Hanging {

@@ -3,9 +3,8 @@
 use std::time::{Duration, Instant};
 
 use super::quorum::QuorumAccess;
-use crate::output::{list, notice};
 use crate::quorum::{Quorum, Replica};
-use crate::report::Failure;
+use kraft_output::{Failure, list, notice};
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// A voter that runs fetches at least twice a second.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::access::Access;
 use crate::quorum::{self, Change, ChangeFailed, Quorum, Replica, status_of, with_lags};
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// The nodes to which requests about the quorum are sent.
 pub enum QuorumAccess {

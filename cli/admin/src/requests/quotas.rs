@@ -4,7 +4,7 @@ use kraft_client::Client;
 use kraft_model::quota::{Entity, EntityFilter, Name, QuotaChange};
 use serde::Serialize;
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// The name of a default, in arguments and in lists.
 pub const DEFAULT: &str = "*";

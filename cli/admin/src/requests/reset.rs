@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::groups::{refuse_members, stored};
 use crate::placement::Selector;
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// The new position of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]

@@ -8,9 +8,8 @@ use kraft_model::ErrorCode;
 use serde::Serialize;
 
 use super::configs::{Config, configs_of};
-use crate::output;
 use crate::placement::Disks;
-use crate::report::{Context, Failure};
+use kraft_output::{self as output, Context, Failure};
 
 /// The outcome of a command for a topic: `created`, `exists`, `altered`, `deleted`, `absent` ...
 #[derive(Serialize)]

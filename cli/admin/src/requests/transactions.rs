@@ -3,8 +3,8 @@
 use kraft_client::{Client, ClientError, TransactionDescription};
 use serde::Serialize;
 
-use crate::moment::now_ms;
-use crate::report::{Context, Failure};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure};
 
 #[derive(Serialize)]
 pub struct Transaction {

@@ -3,8 +3,8 @@
 use kraft_client::Client;
 use serde::{Deserialize, Serialize};
 
-use crate::moment::{iso, now_ms};
-use crate::report::{Context, Failure};
+use kraft_formats::moment::{iso, now_ms};
+use kraft_output::{Context, Failure};
 
 /// The first record that stays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]

@@ -3,7 +3,7 @@
 use kraft_client::{Client, ScramMechanism, Secret};
 use serde::Serialize;
 
-use crate::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 /// Kafka's default.
 pub const ITERATIONS: i32 = 4_096;

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::quorum::QuorumAccess;
 use crate::quorum::{Change, ChangeFailed, Quorum, Replica};
-use crate::report::Failure;
+use kraft_output::Failure;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum VoterAction {

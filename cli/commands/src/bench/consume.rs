@@ -2,9 +2,9 @@
 
 use std::time::Instant;
 
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{ClientError, Consumer, ConsumerConfig, Start};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure};
 use serde::Serialize;
 
 use super::rounded;

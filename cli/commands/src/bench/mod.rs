@@ -6,9 +6,8 @@ mod latency;
 mod produce;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{Format, OutputArgs};
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, NewTopic};
+use kraft_output::{Context, Failure, Format, OutputArgs};
 use serde::Serialize;
 
 /// Measure a cluster

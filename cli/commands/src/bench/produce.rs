@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Producer, ProducerConfig};
+use kraft_formats::moment::now_ms;
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure};
 use serde::Serialize;
 
 use super::latencies::{Latencies, Percentiles};

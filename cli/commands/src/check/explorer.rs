@@ -2,9 +2,8 @@
 
 use std::net::SocketAddr;
 
-use kraft_admin::output::notice;
-use kraft_admin::report::{Context, Failure};
 use kraft_check::Subject;
+use kraft_output::{Context, Failure, notice};
 
 use super::run::Job;
 

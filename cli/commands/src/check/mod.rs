@@ -10,10 +10,9 @@ mod show;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::output::{OutputArgs, table};
-use kraft_admin::report::{Context, Failure};
 use kraft_check::{Configuration, Expected, Mutation, Tier};
 use kraft_model::Bug;
+use kraft_output::{Context, Failure, OutputArgs, table};
 use outcome::Outcome;
 use replay::Recorded;
 use serde::Serialize;

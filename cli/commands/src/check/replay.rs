@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use kraft_admin::input::{FileLimit, read_text};
-use kraft_admin::report::{Context, Failure};
 use kraft_check::{End, Replayed, Subject};
+use kraft_formats::input::{FileLimit, read_text};
+use kraft_output::{Context, Failure};
 use serde::{Deserialize, Serialize};
 
 use super::explorer;

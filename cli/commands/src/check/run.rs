@@ -6,10 +6,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
-use kraft_admin::output::{grouped, notice};
 use kraft_check::{
     Configuration, Expected, Mutation, Outcome as Explored, Progress, SearchLimits, Subject, Tier,
 };
+use kraft_output::{grouped, notice};
 
 use super::outcome::Outcome;
 

@@ -1,6 +1,6 @@
 //! The outcomes and counterexamples as text.
 
-use kraft_admin::output::{grouped, or_dash, table};
+use kraft_output::{grouped, or_dash, table};
 
 use super::outcome::Outcome;
 use super::replay::Replay;

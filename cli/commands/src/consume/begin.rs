@@ -1,9 +1,9 @@
 //! Where to begin and where to end.
 
-use kraft_admin::moment;
+use kraft_formats::moment;
 
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
+use kraft_output::{Context, Failure};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Begin {

@@ -1,32 +1,26 @@
 //! `kraft consume`: records as lines of standard output.
 
 mod begin;
-mod line;
 mod share;
-mod template;
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{Format, notice, stdout_failed};
 use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
-use kraft_admin::registry::{Decoded, Schemas};
-use kraft_admin::report::{Context, Failure};
+use kraft_admin::registry::Schemas;
 use kraft_admin::signals::INTERRUPTED;
 use kraft_client::{Client, ClientError, ConsumerConfig, Partitions, Start};
+use kraft_formats::lines::{LineFormat, LineWriter};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure, Format, notice};
 use kraft_records::Record;
 
 use self::begin::{Begin, begin, check_offset, ends};
-use self::line::{LineFormat, write_line};
 use crate::schemas::RegistryArgs;
 
-/// For so many schema ids, the first record that cannot be decoded is reported.
-const WARNINGS: usize = 20;
 /// After this time a person may wonder why nothing is printed.
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -102,35 +96,16 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     if args.from_beginning && args.offset.iter().any(|begin| *begin != Begin::Json) {
         return Err(Failure::usage("--from-beginning and --offset name two places to begin"));
     }
-    let (client, mut line, has_printed) =
-        (args.target.client()?, args.format.clone(), Cell::new(false));
+    let client = args.target.client()?;
+    let mut line = args.format.clone();
     if args.offset.contains(&Begin::Json) {
         line.output = Format::Json;
     }
-    let (schemas, mut reported) = (
-        args.registry.of_records(&args.target)?.filter(|_| !args.raw).map(Schemas::of),
-        BTreeSet::new(),
-    );
+    let schemas = args.registry.of_records(&args.target)?.filter(|_| !args.raw).map(Schemas::of);
+    let (mut lines, has_printed) = (LineWriter::new(line), Cell::new(false));
     let mut format = |out: &mut Vec<u8>, origin: &Origin<'_>, record: &Record<'_>| {
         has_printed.set(true);
-        let decoded = &origin.decoded;
-        for (part, Decoded { id, json }) in
-            ["key", "value"].iter().zip(decoded).filter_map(|it| Some((it.0, it.1.as_ref()?)))
-        {
-            if let Err(why) = json
-                && line.output != Format::Json
-                && reported.len() < WARNINGS
-                && reported.insert(*id)
-            {
-                let place =
-                    format!("{}/{} offset {}", origin.topic, origin.partition, record.offset);
-                notice(&format!(
-                    "warning: the {part} of {place} has the schema id {id}, and is printed as bytes: {why}"
-                ));
-            }
-        }
-        write_line(out, &line, (origin.topic, origin.partition), record, decoded)
-            .map_err(stdout_failed)
+        lines.write(out, origin.topic, origin.partition, record, &origin.decoded)
     };
     block_on(async {
         let partitions = args.partitions(&client).await?;

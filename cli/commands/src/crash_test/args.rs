@@ -4,14 +4,14 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use kraft_admin::moment::duration_ms;
-use kraft_admin::output::OutputArgs;
+use kraft_formats::moment::duration_ms;
+use kraft_output::OutputArgs;
 use kraft_verdict::Kind;
 use kraft_verdict::crash::{Disturbance, IdRule, Judge, Promise, Scenario};
 
-use crate::chaos::quoted;
 use crate::new_cluster::NewClusterArgs;
 use crate::report::kind;
+use kraft_local::chaos::quoted;
 
 /// Crash an application at the moments that matter, and compare its results with its input
 ///

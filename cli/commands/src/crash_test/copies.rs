@@ -6,10 +6,9 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::duration;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::moment::now_ms;
 use kraft_local::cluster::Signal;
+use kraft_output::{Context, Failure, duration};
 use kraft_verdict::crash::Actor;
 
 use super::process::{ProcessGroup, ending};

@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use kraft_admin::registry::{Registry, Schemas};
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 use kraft_schemas::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use kraft_verdict::crash::{Partition, Record};
 
-use crate::records::FileRecord;
+use kraft_formats::records::FileRecord;
 
 /// A scenario kills brokers, and so their registry may fail for some time.
 const OUTAGE: Duration = Duration::from_secs(60);

@@ -2,11 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::counted;
-use kraft_admin::report::Failure;
 use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold, Orders};
 use kraft_local::cluster::{READY_LIMIT, heal, wait_until_ready};
 use kraft_model::ErrorCode;
+use kraft_output::{Failure, counted};
 use kraft_verdict::crash::{Actor, Disturbance, Partition};
 
 use super::copies::Copy::{self, First, Second};
@@ -14,7 +13,7 @@ use super::feeder::Pace;
 use super::process::ending;
 use super::script::{LOOK, SECOND, Script};
 use super::trial::Trial;
-use crate::chaos::Chaos;
+use kraft_local::chaos::Chaos;
 
 const MOMENT: Duration = Duration::from_millis(400);
 const OUTAGE: Duration = Duration::from_millis(3_500);

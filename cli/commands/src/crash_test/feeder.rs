@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
-use kraft_admin::moment::now_ms;
 use kraft_admin::registry::Registry;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic, Producer, ProducerConfig, partition_of_key};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure};
 use kraft_records::NewRecord;
 use kraft_verdict::crash::{Partition, Record};
 
@@ -17,8 +17,8 @@ use super::decoder::Decoder;
 use super::input::{Input, InputRecord};
 use super::schemas::encoded;
 use crate::new_cluster::NewClusterArgs;
-use crate::produce::encoding::Encoder;
-use crate::records::FileRecord;
+use kraft_admin::writing::Encoder;
+use kraft_formats::records::FileRecord;
 
 /// At a steady pace, the whole input takes so long.
 const STEADY: Duration = Duration::from_secs(3);

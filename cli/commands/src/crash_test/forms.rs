@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_admin::output::counted;
-use kraft_admin::visible::visible;
+use kraft_output::{counted, visible};
 use kraft_verdict::crash::{Finding, Moment, Outcome, Promise, Summary, Verdict};
 
 use crate::xml::escaped;

@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
-use kraft_admin::input::FileLimit;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, Consumer, ConsumerConfig, Start};
+use kraft_formats::input::FileLimit;
 use kraft_local::cluster::{Ephemeral, NewCluster, Shape};
 use kraft_local::program::this_binary;
 use kraft_model::schemas::SCHEMAS_TOPIC;
+use kraft_output::{Context, Failure};
 
 use super::args::CrashTestArgs;
 use super::decoder::{Decoder, framed};
 use super::results::{owned, read_to_end};
 use super::schemas::{Encoding, encoded};
-use crate::fixture::{self, lines};
-use crate::produce::encoding::Encoder;
-use crate::records::{FileRecord, Purpose, RecordReader, Syntax};
+use crate::fixture;
+use kraft_admin::fixture::lines;
+use kraft_admin::writing::Encoder;
+use kraft_formats::records::{FileRecord, Purpose, RecordReader, Syntax};
 
 /// The records of a file are kept in memory, and fed in each scenario.
 const LIMIT: FileLimit = FileLimit { mebibytes: 128, of: "the input of a crash test" };

@@ -24,8 +24,7 @@ mod trial;
 
 use std::path::{Path, PathBuf};
 
-use kraft_admin::output::{Format, line, table};
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, Format, line, table};
 use kraft_verdict::crash::{Disturbance, Summary, Verdict};
 
 use crate::report::write_file;

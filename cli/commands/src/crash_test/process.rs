@@ -11,11 +11,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use kraft_admin::input::FileLimit;
-use kraft_admin::output::duration;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::input::FileLimit;
 use kraft_local::cluster::Signal;
 use kraft_local::target::REMOTE_VARIABLES;
+use kraft_output::{Context, Failure, duration};
 use rustix::io::Errno;
 use rustix::process::{Pid, kill_process_group, test_kill_process_group};
 

@@ -4,13 +4,13 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use kraft_admin::registry::Registry;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, ClientError, Consumer, ConsumerConfig, Fetched, Start};
+use kraft_output::{Context, Failure};
 use kraft_verdict::crash::{Partition, Record};
 
 use super::decoder::Decoder;
 use super::process::{Environment, Printed, Shell};
-use crate::records::FileRecord;
+use kraft_formats::records::FileRecord;
 
 const OPTION: &str = "--output-command";
 /// The least pause between two looks for a topic that does not exist, and two runs of the command.

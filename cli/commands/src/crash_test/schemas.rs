@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use kraft_admin::fixture::load_schemas;
 use kraft_admin::registry::{Registry, SchemaFile};
-use kraft_admin::report::Failure;
 use kraft_client::Client;
 use kraft_local::cluster::Ephemeral;
+use kraft_output::Failure;
 
-use crate::fixture::lines;
 use crate::new_cluster::NewClusterArgs;
-use crate::produce::encoding::Encoder;
-use crate::records::FileRecord;
 use crate::schemas::own_registry;
+use kraft_admin::fixture::lines;
+use kraft_admin::writing::Encoder;
+use kraft_formats::records::FileRecord;
 
 /// Where the schemas of one file's lines are.
 pub(super) struct Encoding {

@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::duration;
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, duration};
 use kraft_verdict::crash::{Calm, Disturbance, Ending, Habits, Judge, Run};
 
 use super::copies::Copy::First;

@@ -7,10 +7,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::counted;
-use kraft_admin::report::Failure;
 use kraft_local::cluster::{Ephemeral, Shape};
 use kraft_local::program::this_binary;
+use kraft_output::{Failure, counted};
 use kraft_verdict::crash::{
     Baseline, Disturbance, Habits, Harm, HarmKind, Judge, Outcome, Run, Scenario, Summary,
 };
@@ -20,8 +19,8 @@ use super::input::Input;
 use super::schemas::populate;
 use super::script::{Plan, Variant, play};
 use super::trial::Trial;
-use crate::chaos;
 use crate::progress::Progress;
+use kraft_local::chaos;
 
 /// Unless `--set` has them. Old timestamps must not delete records, and nobody should wait for a heartbeat.
 const SETTINGS: [(&str, &str); 5] = [

@@ -5,13 +5,12 @@ use std::fs;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
-use kraft_admin::LOOKING_CLIENT;
-use kraft_admin::moment::now_ms;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::Orders;
-use kraft_base::tap::{Entry, Event, TapKind, TapReader};
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, TapKind, TapReader};
 use kraft_client::{Client, ClientError, ClientOptions};
+use kraft_formats::moment::now_ms;
 use kraft_local::cluster::{Ephemeral, REPORT_TAP, advance, end_sessions, open_tap, order};
+use kraft_output::{Context, Failure};
 use kraft_verdict::Observer;
 use kraft_verdict::crash::{Activity, Actor, Judge, Partition, Run, Scenario, Signs};
 

@@ -4,16 +4,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
 use kraft_local::cluster::{self, Cluster};
 use kraft_local::target::Dir;
 use kraft_local::verify::{ClusterRef, verify};
+use kraft_output::{Failure, line};
 use kraft_storage::Depth;
 
-use crate::chaos::{self, Schedule};
 use crate::report::{self, VerdictArgs};
 use crate::{logs, status, wait, whole};
+use kraft_local::chaos::{self, Schedule};
 
 /// The time for partitions to recover when all nodes run, as in `kraft wait`.
 const RECOVERY: Duration = Duration::from_secs(30);

@@ -1,26 +1,20 @@
 //! `kraft produce`: lines, JSON or CSV as records.
 
-mod encoded;
-pub(crate) mod encoding;
-mod writer;
+mod schemas;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_admin::block_on;
-
-use kraft_admin::output::{notice, stdout_is_terminal};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::signals::Signals;
+use kraft_admin::writing::{self, Source, cannot_produce};
 use kraft_client::{Acks, Producer, ProducerConfig};
+use kraft_formats::records::{LineForm, Purpose, RecordReader, Syntax};
 use kraft_local::target::Target;
+use kraft_output::{Context, Failure, notice, stdout_is_terminal};
 use kraft_records::Codec;
 
-pub(crate) use self::encoded::EncodedReader;
-use self::encoding::SchemaArgs;
-pub(crate) use self::writer::Writer;
-use crate::records::{LineForm, Purpose, RecordReader, Syntax};
+use self::schemas::SchemaArgs;
 
 /// Write each line of standard input as a record to a topic
 ///
@@ -120,47 +114,29 @@ impl ProduceArgs {
             _ => Syntax::Lines(self.form.clone()),
         }
     }
+
+    fn source(&self) -> Result<Source, Failure> {
+        if let Some(count) = self.schemas.generate {
+            return Ok(Source::Generated(count));
+        }
+        let file = self.file.as_deref().filter(|path| path.as_os_str() != "-");
+        let reader =
+            RecordReader::open(file, self.syntax(), Purpose::Produce, cannot_produce(&self.topic))?;
+        Ok(Source::Input { reader, has_plain_lines: !self.json && !self.csv })
+    }
 }
 
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
-    let (client, failed) =
-        (args.target.client()?, || format!("cannot produce to '{}'", args.topic));
-    let file = args.file.as_deref().filter(|it| it.as_os_str() != "-");
-    let open = || RecordReader::open(file, args.syntax(), Purpose::Produce, failed());
-    let reader = args.schemas.generate.is_none().then(open).transpose()?;
+    let client = args.target.client()?;
+    let source = args.source()?;
     block_on(async {
+        let topic = &args.topic;
         let delivery_timeout = client.options().total_timeout;
         let config = ProducerConfig { delivery_timeout, ..args.options.config() };
-        let producer = Producer::open(&client, &args.topic, config).await.doing(failed)?;
-        let mut encoder = args.schemas.encoder(&args.topic, &args.target).await?;
-        let (mut writer, mut signals) =
-            (Writer::new(&client, &args.topic, failed()), Signals::catch()?);
-        let sending = async {
-            let count = args.schemas.generate.unwrap_or(0);
-            for line in 1..=count {
-                let record = encoder
-                    .generate(line, count)
-                    .map_err(|why| Failure::new(failed()).because(why))?;
-                writer.write(&producer, &record).await?;
-            }
-            let Some(reader) = reader else { return Ok(()) };
-            let misfit = |why: String| {
-                Failure::new(failed()).because(why).next("all records before it are written")
-            };
-            let mut reader = EncodedReader::new(reader, &encoder, &misfit);
-            reader.skips_blank_lines = !args.json && !args.csv;
-            while let Some(record) = reader.next().await? {
-                writer.write(&producer, &record).await?;
-            }
-            Ok(())
-        };
-        let sent = signals.unless(sending).await.unwrap_or_else(|code| Err(Failure::Command(code)));
-        // The records before a bad line or a signal are written, too.
-        let closed = signals.unless(producer.close()).await.map_err(Failure::Command)?;
-        let acknowledged = match closed {
-            Err(error) if !writer.has_failed => return Err(error).doing(failed),
-            closed => sent.and(closed.doing(failed))?,
-        };
+        let producer =
+            Producer::open(&client, topic, config).await.doing(|| cannot_produce(topic))?;
+        let encoder = args.schemas.encoder(topic, &args.target).await?;
+        let acknowledged = writing::produce(&client, topic, producer, source, encoder).await?;
         if stdout_is_terminal() {
             notice(&format!("{acknowledged} records acknowledged"));
         }

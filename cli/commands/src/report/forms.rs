@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_admin::output::{duration, grouped, list, table};
-use kraft_admin::visible::visible;
+use kraft_output::{duration, grouped, list, table, visible};
 use kraft_verdict::{Finding, Kind, Level, Report};
 
 use crate::xml::escaped;

@@ -6,14 +6,13 @@ mod observer;
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use kraft_admin::output::OutputArgs;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::ask_report;
 use kraft_local::target::Dir;
+use kraft_output::{Context, Failure, OutputArgs};
 use kraft_verdict::{Kind, Level, Report};
 
-use crate::chaos::Schedule;
 pub(crate) use forms::{finding, text};
+use kraft_local::chaos::Schedule;
 pub(crate) use observer::start;
 pub use observer::{ObserveArgs, observe};
 

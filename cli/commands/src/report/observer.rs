@@ -8,14 +8,13 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use kraft_admin::output::line;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::tap::{Event, TapKind};
 use kraft_local::cluster::{
     ProcessId, REPORT_TAP, SupervisorState, answer_path, has_report, open_tap,
 };
 use kraft_local::program::this_binary;
 use kraft_local::target::Dir;
+use kraft_output::{Context, Failure, line};
 use kraft_verdict::Observer;
 
 const POLL: Duration = Duration::from_millis(20);

@@ -6,15 +6,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
 use kraft_docker::{DockerApi, NewCluster, Options};
 use kraft_local::cluster::{Cluster, READY_LIMIT, wait_until_ready};
+use kraft_output::{Failure, notice};
 use kraft_verdict::Report;
 
 use super::{LAST_REQUESTS, RunArgs, both, conclude, execute, passed_on, to_run};
-use crate::chaos::{self, Chaos, Schedule};
 use crate::report;
+use kraft_local::chaos::{self, Chaos, Schedule};
 
 /// How often a starting cluster is checked for new nodes.
 const POLL: Duration = Duration::from_millis(100);

@@ -10,25 +10,24 @@ use std::time::Duration;
 
 use kraft_admin::block_on;
 use kraft_admin::fixture::Selection;
-use kraft_admin::output::{counted, notice};
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::{
     Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, SupervisorState, heal,
     proxy_exceptions,
 };
 use kraft_local::target::REMOTE_VARIABLES;
 use kraft_local::verify::{ClusterRef, verify};
+use kraft_output::{Context, Failure, counted, notice};
 use kraft_storage::Depth;
 use kraft_verdict::Report;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
-use super::chaos::{self, Chaos, Schedule};
 use super::new_cluster::NewClusterArgs;
 use super::report::{self, VerdictArgs};
 use super::schemas::own_registry;
 use super::up::this_binary;
 use super::{fixture, whole};
+use kraft_local::chaos::{self, Chaos, Schedule};
 
 /// The time for brokers to notice that the command has closed its connections.
 const LAST_REQUESTS: Duration = Duration::from_millis(200);

@@ -11,9 +11,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::builder::PossibleValuesParser;
-use kraft_admin::output::{self, OutputArgs};
-use kraft_admin::report::{Context, Failure};
 use kraft_model::Bug;
+use kraft_output::{self as output, Context, Failure, OutputArgs};
 use serde::Serialize;
 
 use self::report::Report;

@@ -2,9 +2,8 @@
 
 use std::time::Instant;
 
-use kraft_admin::output::{self, grouped, or_dash, table};
-use kraft_admin::report::Failure;
 use kraft_model::Bug;
+use kraft_output::{self as output, Failure, grouped, or_dash, table};
 use serde::Serialize;
 
 use super::SimArgs;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use kraft_admin::output::{grouped, table};
+use kraft_output::{grouped, table};
 use serde::Serialize;
 
 use super::faults;

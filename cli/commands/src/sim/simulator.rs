@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc;
 use std::thread;
 
-use kraft_admin::report::{Context, Failure};
 use kraft_model::Bug;
+use kraft_output::{Context, Failure};
 use serde::Deserialize;
 
 use crate::up::this_binary;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_admin::access::properties;
-use kraft_admin::report::{Context, Failure};
 use kraft_local::cluster::Cluster;
+use kraft_output::{Context, Failure};
 
 type Properties = BTreeMap<String, String>;
 

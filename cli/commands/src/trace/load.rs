@@ -3,10 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::input::FileLimit;
-use kraft_admin::output;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::input::FileLimit;
 use kraft_model::trace::Recorded;
+use kraft_output::{self as output, Context, Failure};
 
 /// Above the default of `trace.max.bytes`.
 const TRACE: FileLimit = FileLimit { mebibytes: 6144, of: "a file of a trace" };

@@ -10,8 +10,7 @@ mod timeline;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use kraft_admin::output::OutputArgs;
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, OutputArgs};
 
 /// Show and replay the traces that nodes have recorded in trace.dir
 ///

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use kraft_admin::output::{self, OutputArgs, grouped, table};
-use kraft_admin::report::Failure;
 use kraft_model::trace::{Recorded, Replay, ReplayedEntry, RunError};
+use kraft_output::{self as output, Failure, OutputArgs, grouped, table};
 use serde::Serialize;
 
 use super::fold::fold;

@@ -1,7 +1,6 @@
 //! `kraft trace show`: the entries as lines.
 
-use kraft_admin::output::{self, Format, OutputArgs};
-use kraft_admin::report::Failure;
+use kraft_output::{self as output, Failure, Format, OutputArgs};
 use serde::Serialize;
 
 use super::ShowArgs;

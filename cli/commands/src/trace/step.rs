@@ -2,9 +2,8 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use kraft_admin::output;
-use kraft_admin::report::{Context, Failure};
 use kraft_model::trace::Recorded;
+use kraft_output::{self as output, Context, Failure};
 
 use super::View;
 use super::fold::fold;

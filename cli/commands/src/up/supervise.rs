@@ -3,11 +3,10 @@
 use std::future::pending;
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
 use kraft_local::cluster::{self, Cluster, Notice, SupervisorOptions, SupervisorState};
 use kraft_local::program::this_binary;
 use kraft_local::target::Dir;
+use kraft_output::{Failure, line};
 use kraft_page::Ui;
 
 use super::serve_page;

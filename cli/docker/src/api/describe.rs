@@ -1,6 +1,6 @@
 //! Images and containers in Docker's words.
 
-use kraft_base::date;
+use kraft_text::date;
 use serde_json::{Map, Value, json};
 
 use crate::container::Container;

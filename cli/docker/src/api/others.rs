@@ -1,6 +1,6 @@
 //! The requests that are about no stand-in.
 
-use kraft_admin::output::notice;
+use kraft_output::notice;
 use serde_json::{Value, json};
 
 use super::VERSION;

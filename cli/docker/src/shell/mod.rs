@@ -24,7 +24,7 @@ use std::os::fd::AsFd;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::report::{Context as _, Failure};
+use kraft_output::{Context as _, Failure};
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Signal, getpgrp, getpid, getppid, kill_current_process_group};
 use tokio::signal::unix::{SignalKind, signal};

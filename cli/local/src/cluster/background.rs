@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use rustix::stdio::{dup2_stderr, dup2_stdout};
 
 use super::layout::Cluster;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::{Context, Failure};
 use kraft_model::access::Principal;
+use kraft_output::{Context, Failure};
 use kraft_tls::issue::Authority;
 use serde::Serialize;
 

@@ -5,10 +5,9 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::list;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Compacted, Done, MaintenanceRequest, Orders};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure, list};
 
 use super::faults::{electable, order};
 use super::layout::Cluster;

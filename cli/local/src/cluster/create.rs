@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};

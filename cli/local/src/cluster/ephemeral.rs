@@ -10,7 +10,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use tokio::sync::oneshot;
 
 use super::background::Background;

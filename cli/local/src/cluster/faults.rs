@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::{Orders, not_yet_seen};
 use kraft_base::tap::{Event, append_to};
 use kraft_client::ClientOptions;
+use kraft_output::{Context, Failure};
 
 use super::create::lock_directory;
 use super::layout::Cluster;
@@ -152,7 +152,7 @@ pub fn network(orders: &Orders, cluster: &Cluster, node: i32) -> Option<String> 
         // A node that is cut off from all is the one to name.
         let cut: Vec<i32> = cut.into_iter().filter(|other| !is_alone(*other)).collect();
         wrong.extend(
-            (!cut.is_empty()).then(|| format!("cut off from {}", kraft_admin::output::list(&cut))),
+            (!cut.is_empty()).then(|| format!("cut off from {}", kraft_output::list(&cut))),
         );
     }
     wrong.extend(orders.unreachable.contains(&node).then(|| "silent to clients".to_owned()));

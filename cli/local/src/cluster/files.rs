@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 

@@ -4,9 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::access::Access;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::ClientOptions;
 use kraft_model::{NodeId, ReplicaKey};
+use kraft_output::{Context, Failure};
 use kraft_storage::{VoterEndpoint, VoterNode};
 use serde::{Deserialize, Serialize};
 
@@ -121,7 +121,7 @@ impl Cluster {
         self.nodes.iter().find(|node| node.id == id).ok_or_else(|| {
             let ids: Vec<_> = self.nodes.iter().map(|node| node.id).collect();
             Failure::usage(format!("the cluster has no node {id}"))
-                .next(format!("its nodes are {}", kraft_admin::output::list(&ids)))
+                .next(format!("its nodes are {}", kraft_output::list(&ids)))
         })
     }
 

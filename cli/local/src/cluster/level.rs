@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::notice;
 use kraft_client::Client;
 use kraft_model::ErrorCode;
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
+use kraft_output::notice;
 use kraft_storage::read_level;
 
 use super::layout::Cluster;

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use futures_util::future::{try_join_all, try_join4};
 use kraft_admin::access::Access;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::users::{self, ITERATIONS};
 use kraft_client::{Client, ClientError, ScramMechanism};
 use kraft_model::access::{
     ANY, Acl, AclFilter, Entry, Operation, Pattern, PatternFilter, PatternType, Permission,
     Principal, ResourceType,
 };
+use kraft_output::{Context, Failure};
 use uuid::Uuid;
 
 use super::layout::Cluster;

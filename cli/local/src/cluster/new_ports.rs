@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::notice;
 use kraft_admin::quorum;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::quorum_view::VoterView;
 use kraft_client::{Client, ClientOptions};
+use kraft_output::{Context, Failure, notice};
 
 use super::create::lock_directory;
 use super::files::is_supervised;

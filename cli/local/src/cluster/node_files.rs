@@ -5,7 +5,7 @@ use std::num::NonZero;
 use std::path::Path;
 
 use kraft_admin::access::properties;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use kraft_storage::VoterNode;
 
 use super::layout::{Cluster, Node};

@@ -8,8 +8,8 @@ use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::{Context, Failure};
 use kraft_config::{parse_properties, read_properties};
+use kraft_output::{Context, Failure};
 
 use super::files::{STATE, is_cluster, is_supervised};
 use super::secure::{self, escaped};

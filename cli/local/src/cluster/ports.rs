@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 use super::port_owner::port_owner;
 

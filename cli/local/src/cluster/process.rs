@@ -6,7 +6,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 use rustix::io::Errno;
 pub use rustix::process::Signal;
 use rustix::process::{Pid, kill_process, test_kill_process};
@@ -146,7 +146,7 @@ pub fn end(processes: &[ProcessId], force: bool) -> Result<(), Failure> {
     let left = processes.iter().filter(|process| process.is_alive()).map(|process| process.pid);
     Err(Failure::new("some nodes did not stop").because(format!(
         "these processes still exist after SIGKILL: {}",
-        kraft_admin::output::list(&Vec::from_iter(left))
+        kraft_output::list(&Vec::from_iter(left))
     )))
 }
 

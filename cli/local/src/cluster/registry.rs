@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kraft_admin::access::{Access, properties};
 use kraft_admin::registry::Registry;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 
 use super::layout::{Cluster, Node};
 use super::ports::{Ports, why_not_free};

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use kraft_admin::ids::random_id;
 use kraft_admin::placement::{Survey, plans};
 use kraft_admin::quorum;
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::requests::brokers;
 use kraft_admin::requests::quorum::QuorumAccess;
 use kraft_admin::requests::voters::{self, Voter, VoterAction};
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions};
+use kraft_output::{Context, Failure};
 
 use super::create::lock_directory;
 use super::faults::electable;

@@ -14,7 +14,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use kraft_admin::access::Access;
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use kraft_tls::issue::{Authority, Issued};
 
 const DIR: &str = "secure";

@@ -8,8 +8,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use kraft_admin::report::{Context, Failure};
 use kraft_config::{is_secret, variable_of_key};
+use kraft_output::{Context, Failure};
 
 use super::layout::Node;
 

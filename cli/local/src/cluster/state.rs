@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure};
 use serde::{Deserialize, Serialize};
 
 use super::files::STATE;

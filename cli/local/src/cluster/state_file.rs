@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::{Context, Failure};
+use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::files::{STATE, is_supervised, try_lock};

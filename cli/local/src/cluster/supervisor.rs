@@ -6,9 +6,9 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, ExitStatus};
 use std::time::{Duration, Instant};
 
-use kraft_admin::moment::now_ms;
-use kraft_admin::report::{Context, Failure};
 use kraft_base::faults::Orders;
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure};
 use rustix::io::Errno;
 use rustix::process::{Pid, kill_process};
 use tokio::signal::unix::{Signal as SignalStream, SignalKind, signal};

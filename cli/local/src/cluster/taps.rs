@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::{Context, Failure};
 use kraft_base::tap::{Event, TapKind, TapReader, append_to};
+use kraft_output::{Context, Failure};
 
 use super::faults::{REPORT_TAP, order};
 use super::layout::Cluster;

@@ -5,8 +5,8 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use kraft_admin::report::Failure;
 use kraft_config::{NodeConfig, PeerTls};
+use kraft_output::Failure;
 use kraft_storage::{read_if_there, sync_parent};
 use kraft_tls::{Key, Secret};
 

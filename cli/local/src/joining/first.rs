@@ -2,9 +2,9 @@
 
 use std::time::SystemTime;
 
-use kraft_admin::report::Failure;
 use kraft_config::{NodeConfig, PeerTls};
 use kraft_model::ClusterId;
+use kraft_output::Failure;
 use kraft_peer::issuing::{NodeName, Signer};
 use kraft_tls::issue::Authority;
 

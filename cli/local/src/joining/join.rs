@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::io::{self, Read};
 
-use kraft_admin::input::{Content, Decoded, FileLimit};
-use kraft_admin::report::Failure;
 use kraft_config::NodeConfig;
+use kraft_formats::input::{Content, Decoded, FileLimit};
+use kraft_output::Failure;
 use kraft_peer::issuing::{self, Token};
 use kraft_tls::verified;
 

@@ -2,9 +2,9 @@
 
 use std::time::SystemTime;
 
-use kraft_admin::report::Failure;
 use kraft_config::NodeConfig;
 use kraft_model::NodeId;
+use kraft_output::Failure;
 use kraft_peer::issuing::{Signer, Token};
 use kraft_storage::read_meta;
 

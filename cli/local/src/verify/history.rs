@@ -1,7 +1,7 @@
 //! The committed metadata of a cluster, decision by decision.
 
-use kraft_admin::report::Failure;
 use kraft_model::metadata::{Image, Record};
+use kraft_output::Failure;
 
 use super::metadata::Prefix;
 use super::snapshot::{ClusterRef, Known, take_snapshot};

@@ -32,7 +32,7 @@ pub use report::Report;
 pub use snapshot::ClusterRef;
 use snapshot::{ClusterSnapshot, Known};
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 /// Every batch of a log follows the one before it, and its records match its header.
 const WHOLE: &str = "logs are undamaged";

@@ -10,10 +10,10 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use kraft_admin::report::Failure;
 use kraft_model::invariant::replica::{electable, isr_is_active};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::{NodeId, Offset, TopicPartition};
+use kraft_output::Failure;
 use kraft_storage::Depth;
 
 use super::broker_dirs::{Brokers, brokers, replica};

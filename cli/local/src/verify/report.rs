@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_admin::output::{grouped, table};
+use kraft_output::{grouped, table};
 use serde::Serialize;
 
 /// The number of violations that are described for each invariant. Further ones are only counted.

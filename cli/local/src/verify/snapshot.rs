@@ -8,12 +8,12 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_admin::quorum;
-use kraft_admin::report::Failure;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_config::Directories;
 use kraft_model::metadata::Image;
 use kraft_model::raft::{SnapshotId, StoredState};
 use kraft_model::{Epoch, NodeId, Offset, ReplicaKey};
+use kraft_output::Failure;
 use kraft_peer::record::decode_batch;
 use kraft_storage::{METADATA_LOG, MetadataView, StorageError, read_meta, read_quorum_state};
 

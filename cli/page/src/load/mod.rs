@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use kraft_admin::ids::random_id;
-use kraft_admin::moment::now_ms;
 use kraft_client::{
     Client, ClientError, ClientOptions, Consumer, NewTopic, Producer, ProducerConfig, Start,
     is_unknown_topic,
 };
+use kraft_formats::moment::now_ms;
 use serde::Serialize;
 use tokio::sync::{mpsc, watch};
 

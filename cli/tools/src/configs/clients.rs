@@ -1,11 +1,10 @@
 //! `kafka-configs` for users, clients and addresses: quotas and passwords.
 
-use kraft_admin::output::line;
 use kraft_admin::requests::users::ITERATIONS;
-use kraft_admin::visible::visible;
 use kraft_client::{Client, ScramMechanism, Secret};
 use kraft_model::ErrorCode;
 use kraft_model::quota::{Entity, EntityFilter, EntityType, Name, QuotaChange, QuotaKind, Rate};
+use kraft_output::{line, visible};
 
 use super::{Changes, Kind, Part};
 use crate::fault::{Fault, code, said};

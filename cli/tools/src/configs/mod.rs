@@ -9,10 +9,8 @@ use std::path::PathBuf;
 
 use clap::{ArgAction, ArgMatches, ValueEnum};
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::Client;
+use kraft_output::{Failure, line, visible};
 
 use super::connect::Cluster;
 use super::fault::{Fault, said};

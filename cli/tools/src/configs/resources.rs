@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use kraft_admin::output::line;
-use kraft_admin::visible::visible;
 use kraft_client::{AlterOp, Client, ClientError, ConfigEntry, ResourceKind, Synonym};
 use kraft_model::ErrorCode;
+use kraft_output::{line, visible};
 
 use super::{Changes, Kind};
 use crate::fault::{Fault, code, said};

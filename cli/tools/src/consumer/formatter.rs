@@ -1,8 +1,6 @@
 //! Records as text, as Kafka's formatters and deserializers make it.
 
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
+use kraft_output::{Failure, notice, visible};
 use kraft_records::{Record, RecordBatch};
 
 use super::internal::{self, Schema};

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
-use kraft_admin::visible::printable;
+use kraft_output::printable;
 
 use self::Type::{Bytes, Id, Integer, List, Struct, Text};
 use self::When::{Only, Since, Tag};
@@ -140,13 +140,7 @@ impl<'a> Input<'a> {
     }
 
     fn varint(&mut self) -> Option<usize> {
-        let length = self.rest.iter().take(5).position(|byte| *byte < 0x80)? + 1;
-        Some(
-            self.take(length)?
-                .iter()
-                .rev()
-                .fold(0, |number, byte| number << 7 | usize::from(byte & 0x7f)),
-        )
+        kraft_varint::take_unsigned(&mut self.rest).ok()?.try_into().ok()
     }
 
     /// `size`: that of the length in versions that are not flexible. The inner `None` is null.

@@ -8,11 +8,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::notice;
 use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
-use kraft_admin::report::Failure;
 use kraft_client::{Client, ConsumerConfig, Start};
+use kraft_formats::moment::now_ms;
+use kraft_output::{Failure, notice};
 use kraft_records::Record;
 
 use self::formatter::Formatter;

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use kraft_admin::output::{line, or_dash};
 use kraft_client::{
     ApiKey, Client, ClientError, GroupDescription, GroupMember, Partitions, is_unknown_topic,
 };
 use kraft_model::ErrorCode;
+use kraft_output::{line, or_dash};
 
 use super::{Args, warn};
 use crate::fault::{Fault, code};

@@ -6,10 +6,8 @@ mod reset;
 use std::collections::BTreeSet;
 
 use kraft_admin::block_on;
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::{ApiKey, Client, ClientError, ListedGroup, Partitions};
+use kraft_output::{Failure, line, notice, visible};
 
 use super::connect::Cluster;
 use super::fault::{Fault, exception, execution_exception, message};

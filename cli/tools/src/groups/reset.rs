@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use kraft_admin::input::csv::{OPEN_QUOTE, Row};
-use kraft_admin::input::{FileLimit, read_text};
-use kraft_admin::moment;
-use kraft_admin::moment::now_ms;
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
 use kraft_client::{Client, CommitOffset, Offsets};
+use kraft_formats::input::csv::{OPEN_QUOTE, Row};
+use kraft_formats::input::{FileLimit, read_text};
+use kraft_formats::moment;
+use kraft_formats::moment::now_ms;
+use kraft_output::{Context, Failure, line, notice, visible};
 
 use super::{describe, print_error, topic_and_partitions};
 use crate::fault::{Fault, said};

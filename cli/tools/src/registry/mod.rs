@@ -12,12 +12,10 @@ use std::time::Duration;
 use kraft_admin::access::Access;
 use kraft_admin::block_on;
 use kraft_admin::http::Server;
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::{Context, Failure};
 use kraft_admin::signals::Signals;
-use kraft_admin::visible::visible;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::target::broker_address;
+use kraft_output::{Context, Failure, line, notice, visible};
 use kraft_platform::{FileLimit, Socket};
 use serde_json::{Value, json};
 use tokio::task::{LocalSet, spawn_local};
@@ -124,7 +122,7 @@ fn brokers(settings: &Properties) -> Result<ClientOptions, Failure> {
     let options = access.options(addresses.map_err(|why| wrong(&why))?);
     let total_timeout = Duration::from_secs(5);
     Ok(ClientOptions {
-        client_id: kraft_admin::LOOKING_CLIENT.to_owned(),
+        client_id: kraft_base::tap::LOOKING_CLIENT.to_owned(),
         total_timeout,
         ..options
     })

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use kraft_admin::input::FileLimit;
-use kraft_admin::report::{Context, Failure};
+use kraft_formats::input::FileLimit;
+use kraft_output::{Context, Failure};
 use serde_json::{Value, json};
 
 use super::yaml::{at, flag, list, text, wrong};

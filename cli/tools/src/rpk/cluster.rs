@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_admin::output::{line, table};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
+use kraft_output::{Context, Failure, line, table, visible};
 use serde_json::{Value, json};
 
 use super::flags::Flags;

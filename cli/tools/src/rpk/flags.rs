@@ -5,7 +5,7 @@
 use std::ffi::OsString;
 use std::str::FromStr;
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 
 /// The first words of rpk's commands.
 const FAMILIES: [&str; 7] =

@@ -1,6 +1,6 @@
 //! Redpanda's listeners and seeds as Kafka's keys. The first seed is the controller, at its port for RPC.
 
-use kraft_admin::report::Failure;
+use kraft_output::Failure;
 use serde_json::Value;
 
 use super::addresses::{ADVERTISED, ADVERTISED_RPC, Address, KAFKA, Keys, RPC, SEEDS, add};

@@ -18,8 +18,7 @@ mod yaml;
 use std::ffi::OsString;
 
 use kraft_admin::block_on;
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
+use kraft_output::{Failure, line};
 
 use self::flags::Flags;
 use self::target::Target;

@@ -1,8 +1,6 @@
 //! Redpanda's cluster properties as Kafka's keys.
 
-use kraft_admin::output::notice;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
+use kraft_output::{Failure, notice, visible};
 use serde_json::{Value, json};
 
 use super::addresses::{Keys, add};

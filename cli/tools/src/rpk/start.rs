@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use kraft_admin::input::FileLimit;
-use kraft_admin::report::{Context, Failure};
 use kraft_client::ScramMechanism;
 use kraft_config::{HttpApi, HttpPort, Redpanda, variable_of_key};
+use kraft_formats::input::FileLimit;
 use kraft_local::program;
+use kraft_output::{Context, Failure};
 use serde_json::Value;
 
 use super::addresses::{self, ADMIN, KAFKA, Keys, PROXY, REGISTRY, add};

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use kraft_admin::access::Access;
 use kraft_admin::http::Server;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::{Client, ClientOptions};
+use kraft_output::{Failure, visible};
 use serde_json::Value;
 use tokio::time::timeout;
 

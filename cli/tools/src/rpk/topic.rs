@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use kraft_admin::key_value;
-use kraft_admin::output::{line, table};
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
 use kraft_client::{AlterOp, ClientError, NewTopic, ResourceKind, TopicMetadata};
 use kraft_model::ErrorCode;
+use kraft_output::{Context, Failure, line, table, visible};
 
 use super::addresses::Keys;
 use super::flags::Flags;

@@ -3,8 +3,8 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use kraft_admin::input::{FileLimit, read_text};
-use kraft_admin::report::Failure;
+use kraft_formats::input::{FileLimit, read_text};
+use kraft_output::Failure;
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 use serde_json::{Map, Value};
 

@@ -1,13 +1,11 @@
 //! `kafka-topics --describe`.
 
-use kraft_admin::output::line;
-use kraft_admin::report::Failure;
-use kraft_admin::visible::visible;
 use kraft_client::{
     Client, ClientError, ConfigEntry, EligibleLeaders, PartitionMetadata, Reassignment,
     ResourceKind, TopicMetadata,
 };
 use kraft_model::{ClusterId, ErrorCode};
+use kraft_output::{Failure, line, visible};
 
 use crate::fault::{Fault, code};
 use crate::java::{hash, joined, sort_by_hash};

@@ -2,11 +2,10 @@
 
 mod describe;
 
-use kraft_admin::output::{line, notice};
-use kraft_admin::report::Failure;
 use kraft_admin::{block_on, key_value};
 use kraft_client::{Client, NewTopic, TopicMetadata};
 use kraft_model::{ClusterId, ErrorCode};
+use kraft_output::{Failure, line, notice};
 
 use super::connect::Cluster;
 use super::fault::{Fault, code, message, said};

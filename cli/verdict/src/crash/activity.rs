@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use kraft_admin::LOOKING_CLIENT;
 use kraft_base::faults::HeldApi;
-use kraft_base::tap::{Entry, Event, NamedPartition, group};
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, NamedPartition, group};
 use kraft_model::ErrorCode;
 use kraft_model::group::share::ShareResponse;
 use kraft_model::group::{CommitOffsets, Request, Response};

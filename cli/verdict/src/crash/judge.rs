@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_admin::output::{counted, grouped};
+use kraft_text::{counted, grouped};
 use serde::Serialize;
 
 use super::baseline::Baseline;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_admin::output::counted;
+use kraft_text::counted;
 
 use super::harm::{Harm, HarmKind, are, places};
 use super::judge::Judge;

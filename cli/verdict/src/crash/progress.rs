@@ -1,6 +1,6 @@
 //! The harms of an application that does not get on, or does not remember how far it has got.
 
-use kraft_admin::output::counted;
+use kraft_text::counted;
 
 use super::calm::Ending;
 use super::harm::{Harm, HarmKind, are, places};

@@ -21,3 +21,6 @@ pub use event::{Appended, Entry, Event, Exchange, NamedPartition, Offer, Read, T
 pub use held::{HeldApi, Subject};
 pub use reader::TapReader;
 pub use writer::{Sender, Taps, append_to};
+
+/// The client id of commands that only look at records. Reports and chaos leave this client out.
+pub const LOOKING_CLIENT: &str = "kraft-inspect";

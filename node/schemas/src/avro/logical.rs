@@ -1,6 +1,6 @@
 //! Logical types as people write them: decimals as numbers; dates, times and UUIDs as strings.
 
-use kraft_base::date::{DAY_MS, days_until, iso};
+use kraft_text::date::{DAY_MS, days_until, iso};
 
 use crate::json::{Json, Members, find};
 use crate::wire::uuid_text;

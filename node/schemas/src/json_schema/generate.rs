@@ -1,7 +1,7 @@
 //! Random values. Each is made from the commonest keywords, and then validated against all.
 
 use fastrand::Rng;
-use kraft_base::date::iso;
+use kraft_text::date::iso;
 
 use super::keywords::{additional, bound, items, list, members, required, sizes, types, values};
 use super::parse::JsonSchema;

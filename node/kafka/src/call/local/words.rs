@@ -211,15 +211,8 @@ impl<'a> Reader<'a> {
     }
 
     fn varint(&mut self) -> Option<u32> {
-        let mut value = 0;
-        for shift in [0, 7, 14, 21, 28] {
-            let byte = self.signed(1)?;
-            value |= (byte as u32 & 0x7f) << shift;
-            if byte >= 0 {
-                return Some(value);
-            }
-        }
-        None
+        let value = kraft_varint::read_unsigned(|| self.take(1)?.first().copied()).ok()?;
+        Some(value as u32)
     }
 
     fn left(&self) -> usize {

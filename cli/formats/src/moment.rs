@@ -2,8 +2,8 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use kraft_base::date::iso;
-use kraft_base::date::{DAY_MS, SECOND_MS, days_until};
+pub use kraft_text::date::iso;
+use kraft_text::date::{DAY_MS, SECOND_MS, days_until};
 
 /// Milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {

@@ -4,11 +4,11 @@
 /// characters, which could change the terminal.
 pub fn visible(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
-    for it in text.chars() {
-        if it.is_control() || turns_text(it) {
-            visible.extend(it.escape_default())
+    for letter in text.chars() {
+        if letter.is_control() || turns_text(letter) {
+            visible.extend(letter.escape_default())
         } else {
-            visible.push(it)
+            visible.push(letter)
         }
     }
     visible
@@ -22,13 +22,13 @@ fn turns_text(letter: char) -> bool {
 /// Whole lines, of which only line breaks and tabs stay control characters. JSON stays valid, and keeps its meaning.
 pub fn printable(text: &str) -> String {
     let mut printable = String::with_capacity(text.len());
-    for it in text.chars() {
-        match it {
-            '\n' | '\t' => printable.push(it),
+    for letter in text.chars() {
+        match letter {
+            '\n' | '\t' => printable.push(letter),
             // These are the only ones that a string of JSON may contain.
-            '\u{7f}'..='\u{9f}' => printable += &format!("\\u{:04x}", u32::from(it)),
-            _ if it.is_control() => printable.extend(it.escape_default()),
-            _ => printable.push(it),
+            '\u{7f}'..='\u{9f}' => printable += &format!("\\u{:04x}", u32::from(letter)),
+            _ if letter.is_control() => printable.extend(letter.escape_default()),
+            _ => printable.push(letter),
         }
     }
     printable

@@ -1,14 +1,13 @@
 //! Files of records, and what is read from them.
 
-use kraft_admin::block_on;
-
 use super::*;
 
 fn read(name: &str, content: &[u8]) -> Result<Vec<FileRecord>, String> {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join(name);
     std::fs::write(&path, content).expect("it is ours");
-    let all = block_on(async {
+    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it needs nothing");
+    let all: Result<_, Failure> = runtime.block_on(async {
         let (mut reader, mut all) =
             (RecordReader::of_file(&path, Purpose::Fixture, String::new())?, Vec::new());
         while let Some(record) = reader.next().await? {

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-use kraft_admin::input::{Content, Decoded};
+use crate::input::{Content, Decoded};
 use tokio::sync::mpsc;
 
 /// The size of the input that is read before it is needed.

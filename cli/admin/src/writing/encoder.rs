@@ -1,42 +1,18 @@
-//! `--schema`: keys and values from plain JSON, or made up.
+//! Encodes keys and values from plain JSON with their schemas, or makes them up.
 
 use std::collections::VecDeque;
 use std::path::Path;
 
-use kraft_admin::registry::{Registry, SchemaFile};
-use kraft_admin::report::Failure;
+use kraft_formats::records::FileRecord;
 use kraft_isolation::{Error, Payloads, Schema};
-use kraft_local::target::Target;
+use kraft_output::Failure;
 use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
 
-use crate::records::FileRecord;
-use crate::schemas::{RegistryArgs, of_subject};
+use crate::registry::{Registry, SchemaFile};
 
 /// So many random records are asked for at once.
 const GENERATED: usize = 256;
-
-#[derive(Debug, clap::Args)]
-pub(super) struct SchemaArgs {
-    /// Each value is plain JSON, and is written with this schema: a subject's latest one, or a file, which is registered
-    /// as TOPIC-value. The registry is that of --schema-registry, of SCHEMA_REGISTRY_URL, or the local cluster's
-    #[arg(long, value_name = "FILE|SUBJECT")]
-    schema: Option<String>,
-    /// As --schema, but for the keys. A file is registered as TOPIC-key
-    #[arg(long, value_name = "FILE|SUBJECT")]
-    key_schema: Option<String>,
-    /// The values' message in a Protobuf schema [default: the first]
-    #[arg(long, value_name = "NAME", requires = "schema")]
-    message: Option<String>,
-    /// Read no input, but write so many random records that fit the schemas
-    #[arg(long, value_name = "N", requires = "schema", conflicts_with_all = ["file", "json", "csv", "key_separator", "key", "header"])]
-    pub generate: Option<usize>,
-    /// The seed of the records of --generate [default: a random one]
-    #[arg(long, value_name = "N", requires = "generate")]
-    seed: Option<u64>,
-    #[command(flatten)]
-    registry: RegistryArgs,
-}
 
 /// For keys or for values.
 struct Part {
@@ -62,36 +38,12 @@ impl Part {
     }
 }
 
-pub(crate) struct Encoder {
+pub struct Encoder {
     /// Of the key and of the value.
     parts: [Option<Part>; 2],
     random: fastrand::Rng,
     /// The next keys and values of `--generate`, in their order.
     generated: VecDeque<Result<Vec<u8>, Error>>,
-}
-
-impl SchemaArgs {
-    pub(super) async fn encoder(&self, topic: &str, target: &Target) -> Result<Encoder, Failure> {
-        let mut parts = [None, None];
-        let wanted =
-            [("key", &self.key_schema, None), ("value", &self.schema, self.message.clone())];
-        for (part, (name, source, message)) in parts.iter_mut().zip(wanted) {
-            let Some(source) = source else { continue };
-            let (id, schema) =
-                find(&self.registry.any(target)?, source, &format!("{topic}-{name}")).await?;
-            if message.is_some() && schema.format() != Format::Protobuf {
-                let why =
-                    format!("it is for Protobuf, and '{source}' is {}", schema.format().name());
-                return Err(Failure::new("cannot use --message").because(why).next("leave it out"));
-            }
-            *part = Some(Part { name, id, schema, message });
-        }
-        Ok(Encoder {
-            parts,
-            random: self.seed.map_or_else(fastrand::Rng::new, fastrand::Rng::with_seed),
-            generated: VecDeque::new(),
-        })
-    }
 }
 
 async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, Schema), Failure> {
@@ -106,7 +58,7 @@ async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, 
             true => why.next(format!("there is no file '{source}' either; check its path")),
             false => why,
         };
-        of_subject(registry, source, None).await.map_err(failed)?
+        registry.schema_of(source, None).await.map_err(failed)?
     };
     Ok((
         entry
@@ -117,9 +69,44 @@ async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, 
 }
 
 impl Encoder {
+    /// Makes an encoder without schemas, which leaves records as they are. `seed` is that of generated records.
+    pub fn new(seed: Option<u64>) -> Encoder {
+        let random = seed.map_or_else(fastrand::Rng::new, fastrand::Rng::with_seed);
+        Encoder { parts: [None, None], random, generated: VecDeque::new() }
+    }
+
+    /// Encodes keys with `source`: the latest schema of a subject, or a file, which is registered as TOPIC-key.
+    pub async fn set_key_schema(
+        &mut self,
+        registry: &Registry,
+        topic: &str,
+        source: &str,
+    ) -> Result<(), Failure> {
+        let (id, schema) = find(registry, source, &format!("{topic}-key")).await?;
+        self.parts[0] = Some(Part { name: "key", id, schema, message: None });
+        Ok(())
+    }
+
+    /// Does the same for values. `message` chooses among the messages of a Protobuf schema.
+    pub async fn set_value_schema(
+        &mut self,
+        registry: &Registry,
+        topic: &str,
+        source: &str,
+        message: Option<String>,
+    ) -> Result<(), Failure> {
+        let (id, schema) = find(registry, source, &format!("{topic}-value")).await?;
+        if message.is_some() && schema.format() != Format::Protobuf {
+            let why = format!("it is for Protobuf, and '{source}' is {}", schema.format().name());
+            return Err(Failure::new("cannot use --message").because(why).next("leave it out"));
+        }
+        self.parts[1] = Some(Part { name: "value", id, schema, message });
+        Ok(())
+    }
+
     /// With the files of keys and of values, which are registered for the topic. Without a registry it only serves to
     /// check records.
-    pub(crate) async fn of_files(
+    pub async fn of_files(
         registry: Option<&Registry>,
         topic: &str,
         files: [Option<SchemaFile>; 2],
@@ -146,7 +133,7 @@ impl Encoder {
     }
 
     /// Null stays null. The error names the line and the field.
-    pub(crate) fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
+    pub fn encode(&self, record: &mut FileRecord) -> Result<(), String> {
         self.encode_each(std::slice::from_mut(record)).map_err(|(_, why)| why)
     }
 

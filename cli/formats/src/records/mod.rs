@@ -18,18 +18,18 @@ mod text;
 
 use std::path::Path;
 
-use kraft_admin::input::{Content, RECORD_LIMIT};
-use kraft_admin::report::{Context, Failure};
+use crate::input::{Content, RECORD_LIMIT};
+use kraft_output::{Context, Failure};
 
 use self::csv::Table;
 use self::pieces::Pieces;
-pub(crate) use self::record::{FileRecord, Purpose};
+pub use self::record::{FileRecord, Purpose};
 use self::remarks::Remarks;
 use self::source::{Chunk, Chunks, chunks};
-pub(crate) use self::text::LineForm;
+pub use self::text::LineForm;
 
 #[derive(Clone)]
-pub(crate) enum Syntax {
+pub enum Syntax {
     Lines(LineForm),
     Json,
     Csv { has_tombstones: bool },
@@ -37,7 +37,7 @@ pub(crate) enum Syntax {
 
 impl Syntax {
     /// For `orders.csv.gz`: `orders` and CSV.
-    pub(crate) fn by_name(file: &str) -> Option<(&str, Syntax)> {
+    pub fn by_name(file: &str) -> Option<(&str, Syntax)> {
         let (stem, ending) = file.strip_suffix(".gz").unwrap_or(file).rsplit_once('.')?;
         match &*ending.to_ascii_lowercase() {
             "jsonl" | "ndjson" | "json" => Some((stem, Syntax::Json)),
@@ -47,7 +47,7 @@ impl Syntax {
     }
 }
 
-pub(crate) struct RecordReader {
+pub struct RecordReader {
     chunks: Chunks,
     pieces: Pieces,
     syntax: Syntax,
@@ -60,7 +60,7 @@ pub(crate) struct RecordReader {
 
 impl RecordReader {
     /// Without a path it reads standard input.
-    pub(crate) fn open(
+    pub fn open(
         path: Option<&Path>,
         syntax: Syntax,
         purpose: Purpose,
@@ -85,11 +85,7 @@ impl RecordReader {
     }
 
     /// A file that is read more than once. It has JSON unless its name says CSV.
-    pub(crate) fn of_file(
-        path: &Path,
-        purpose: Purpose,
-        failed: String,
-    ) -> Result<RecordReader, Failure> {
+    pub fn of_file(path: &Path, purpose: Purpose, failed: String) -> Result<RecordReader, Failure> {
         if !path.metadata().doing(|| failed.clone())?.is_file() {
             return Err(Failure::new(failed).because("it is not a regular file"));
         }
@@ -98,7 +94,7 @@ impl RecordReader {
     }
 
     /// `None` at the end. Cancelling it loses nothing.
-    pub(crate) async fn next(&mut self) -> Result<Option<FileRecord>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<FileRecord>, Failure> {
         loop {
             match self.parse() {
                 Ok(None) if !self.pieces.has_ended => {}

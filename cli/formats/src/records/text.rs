@@ -1,7 +1,7 @@
 //! How a line of text becomes a record.
 
-use kraft_admin::input::csv::CR_ALONE;
-use kraft_admin::output::notice;
+use crate::input::csv::CR_ALONE;
+use kraft_output::notice;
 
 use super::dumps;
 use super::record::FileRecord;
@@ -9,7 +9,7 @@ use super::remarks::Remarks;
 use crate::escapes::{Unescaped, separator};
 
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct LineForm {
+pub struct LineForm {
     /// The separator between the key and the value of a record. It can have \t, \n, \r and \xNN
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = separator)]
     key_separator: Option<Unescaped>,

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use futures_util::FutureExt;
-use kraft_admin::report::Failure;
+use kraft_formats::records::{FileRecord, RecordReader};
+use kraft_output::Failure;
 
-use super::encoding::Encoder;
-use crate::records::{FileRecord, RecordReader};
+use super::encoder::Encoder;
 
 /// It reads at most so many records ahead, or so many bytes.
 const AHEAD: usize = 512;

@@ -12,16 +12,14 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use kraft_admin::output::counted;
-use kraft_admin::report::{Context, Failure};
-use kraft_admin::visible::visible;
 use kraft_base::tap::{TapKind, TapReader};
-use kraft_local::cluster::{Cluster, faults_dir, open_tap};
-use kraft_local::program::this_binary;
-use kraft_local::target::REMOTE_VARIABLES;
+use kraft_output::{Context, Failure, counted, visible};
 
-use moves::{Deck, Step};
-use traffic::Traffic;
+use self::moves::{Deck, Step};
+use self::traffic::Traffic;
+use crate::cluster::{Cluster, faults_dir, open_tap};
+use crate::program::this_binary;
+use crate::target::REMOTE_VARIABLES;
 
 const POLL: Duration = Duration::from_millis(5);
 /// The milliseconds between two faults, in which clients get some work done.
@@ -35,14 +33,14 @@ const TAP: &str = "tap-chaos";
 const END: &str = "chaos-end";
 const SCHEDULE: &str = "chaos.json";
 
-pub(crate) struct Chaos {
+pub struct Chaos {
     stop: mpsc::Sender<()>,
     thread: JoinHandle<Schedule>,
 }
 
 /// The faults of a run.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Schedule {
+pub struct Schedule {
     pub seed: u64,
     pub faults: usize,
     /// Commands for a shell.
@@ -64,7 +62,7 @@ struct Injector {
 }
 
 impl Chaos {
-    pub(crate) fn start(dir: &Path, cluster: &Cluster, seed: u64) -> Result<Chaos, Failure> {
+    pub fn start(dir: &Path, cluster: &Cluster, seed: u64) -> Result<Chaos, Failure> {
         [END, SCHEDULE].iter().for_each(|name| drop(fs::remove_file(faults_dir(dir).join(name))));
         let (stop, stopped) = mpsc::channel();
         let mut injector = Injector {
@@ -91,19 +89,19 @@ impl Chaos {
     }
 
     /// The last fault may still be in force.
-    pub(crate) fn end(self) -> Schedule {
+    pub fn end(self) -> Schedule {
         drop(self.stop);
         self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 }
 
 /// Short enough to be typed again.
-pub(crate) fn seed(given: Option<u64>) -> u64 {
+pub fn seed(given: Option<u64>) -> u64 {
     given.unwrap_or_else(|| fastrand::u64(..1_000_000))
 }
 
 /// Ends the chaos of another process, if there is one.
-pub(crate) fn end_in(dir: &Path) -> Result<(), Failure> {
+pub fn end_in(dir: &Path) -> Result<(), Failure> {
     let place = faults_dir(dir);
     while File::open(place.join(TAP)).is_ok_and(|tap| TapReader::reads(&tap)) {
         fs::write(place.join(END), "").doing(|| "cannot end the chaos".to_owned())?;
@@ -113,12 +111,12 @@ pub(crate) fn end_in(dir: &Path) -> Result<(), Failure> {
 }
 
 impl Schedule {
-    pub(crate) fn empty(seed: u64) -> Schedule {
+    pub fn empty(seed: u64) -> Schedule {
         Schedule { seed, unexercised: Deck::new(seed).unexercised(), ..Schedule::default() }
     }
 
     /// Adds the faults of one of several clusters.
-    pub(crate) fn add(&mut self, cluster: &str, other: Schedule) {
+    pub fn add(&mut self, cluster: &str, other: Schedule) {
         self.faults += other.faults;
         self.lines.extend(
             (other.faults > 0).then(|| format!("# {cluster}")).into_iter().chain(other.lines),
@@ -127,11 +125,11 @@ impl Schedule {
     }
 
     /// That of a chaos that has ended.
-    pub(crate) fn load(dir: &Path) -> Option<Schedule> {
+    pub fn load(dir: &Path) -> Option<Schedule> {
         serde_json::from_slice(&fs::read(faults_dir(dir).join(SCHEDULE)).ok()?).ok()
     }
 
-    pub(crate) fn text(&self, with_commands: bool) -> String {
+    pub fn text(&self, with_commands: bool) -> String {
         let Schedule { seed, faults, lines, unexercised } = self;
         let mut text = format!(
             "chaos: {}; --chaos --seed {seed} repeats their order, but not their timing\n",
@@ -226,7 +224,7 @@ impl Injector {
     }
 }
 
-pub(crate) fn quoted(word: &str) -> String {
+pub fn quoted(word: &str) -> String {
     match word.chars().all(|it| it.is_ascii_alphanumeric() || "-_./=:,+".contains(it))
         && !word.is_empty()
     {

@@ -1,7 +1,7 @@
 //! The rows of CSV as records. The header names their fields.
 
-use kraft_admin::input::csv::{CR_ALONE, OPEN_QUOTE, Row};
-use kraft_admin::output::counted;
+use crate::input::csv::{CR_ALONE, OPEN_QUOTE, Row};
+use kraft_output::counted;
 use serde_json::value::RawValue;
 
 use super::fields::{bytes, headers};

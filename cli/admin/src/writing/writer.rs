@@ -2,11 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use kraft_admin::moment::{iso, now_ms};
-use kraft_admin::report::{Context, Failure};
 use kraft_client::{Client, Producer, ResourceKind};
-
-use crate::records::FileRecord;
+use kraft_formats::moment::{iso, now_ms};
+use kraft_formats::records::FileRecord;
+use kraft_output::{Context, Failure};
 
 /// No topic is expected to refuse such a record, if it has a key and the present time.
 const SMALL: usize = 512;

@@ -2,12 +2,12 @@
 
 use kraft_client::{ApiKey, ClientError};
 
-use crate::output::notice;
-use crate::report::{advice, for_topic};
+use crate::advice::{advice, for_topic};
+use crate::printing::notice;
 use crate::visible::visible;
 
-/// For [`kraft_client::Delays`].
-pub fn report(error: &ClientError) {
+/// Prints what the client waits for. It is the callback of [`kraft_client::Delays`].
+pub fn report_delay(error: &ClientError) {
     let reason = match error {
         ClientError::Timeout { api: ApiKey::JoinGroup | ApiKey::SyncGroup, .. } => {
             "the group waits for its other members ('kraft groups describe' names them)".to_owned()

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_admin::LOOKING_CLIENT;
-use kraft_base::tap::{Entry, Event, group};
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, group};
 use kraft_model::group::{Request, Response};
 use kraft_model::replica::Acks;
 

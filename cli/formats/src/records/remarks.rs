@@ -4,8 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use kraft_admin::output::notice;
-use kraft_admin::visible::visible;
+use kraft_output::{notice, visible};
 
 /// Values that are taken for records can have any number of unknown fields.
 const MOST: usize = 100;

@@ -1,22 +1,71 @@
-//! Records as lines.
+//! Prints records as lines: with fields between tabs, by the template of `--format`, or as JSON.
 
-use std::collections::BTreeMap;
+mod template;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use kraft_admin::moment::iso;
-use kraft_admin::output::{Format, hex};
-use kraft_admin::registry::Decoded;
+use crate::moment::iso;
+use kraft_output::{Failure, Format, hex, notice, stdout_failed};
 use kraft_records::Record;
 use kraft_schemas::wire::SchemaId;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::template::{Template, template, write_headers};
+use self::template::{Template, template, write_headers};
 use crate::escapes::{Unescaped, separator};
+
+/// For so many schema ids, the first record that cannot be decoded is reported.
+const WARNINGS: usize = 20;
+
+/// A key or a value that names a schema.
+pub struct Decoded {
+    pub id: SchemaId,
+    /// The plain JSON, or the reason why the bytes cannot be decoded.
+    pub json: Result<String, String>,
+}
+
+/// Writes records in one format, and warns of those that it prints as bytes although they name a schema.
+pub struct LineWriter {
+    format: LineFormat,
+    /// The user has been warned of these schemas.
+    reported: BTreeSet<SchemaId>,
+}
+
+impl LineWriter {
+    pub fn new(format: LineFormat) -> LineWriter {
+        LineWriter { format, reported: BTreeSet::new() }
+    }
+
+    /// Appends the line of a record. `decoded` has its key and its value, if they name a schema.
+    pub fn write(
+        &mut self,
+        out: &mut Vec<u8>,
+        topic: &str,
+        partition: i32,
+        record: &Record<'_>,
+        decoded: &[Option<Decoded>; 2],
+    ) -> Result<(), Failure> {
+        for (part, decoded) in ["key", "value"].iter().zip(decoded) {
+            // JSON has the reason in a field of the record.
+            if let Some(Decoded { id, json: Err(why) }) = decoded
+                && self.format.output != Format::Json
+                && self.reported.len() < WARNINGS
+                && self.reported.insert(*id)
+            {
+                let place = format!("{topic}/{partition} offset {}", record.offset);
+                notice(&format!(
+                    "warning: the {part} of {place} has the schema id {id}, and is printed as bytes: {why}"
+                ));
+            }
+        }
+        write_line(out, &self.format, (topic, partition), record, decoded).map_err(stdout_failed)
+    }
+}
 
 /// The fields of a line before the value, separated by tabs.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(super) struct LineFormat {
+pub struct LineFormat {
     /// Also print the time of each record
     #[arg(long)]
     print_timestamp: bool,
@@ -136,7 +185,7 @@ fn write_json(
     out.write_all(b"\n")
 }
 
-pub(super) fn write_line(
+fn write_line(
     out: &mut impl Write,
     format: &LineFormat,
     (topic, partition): (&str, i32),

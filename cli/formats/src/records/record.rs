@@ -1,12 +1,12 @@
 //! A record as a file has it, and the fields that JSON and CSV have in common.
 
-use kraft_admin::moment;
+use crate::moment;
 use kraft_records::NewRecord;
 
 pub(super) type Header = (Vec<u8>, Option<Vec<u8>>);
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct FileRecord {
+pub struct FileRecord {
     /// Where it begins, from 1 on.
     pub line: usize,
     pub key: Option<Vec<u8>>,
@@ -19,7 +19,7 @@ pub(crate) struct FileRecord {
 
 /// It decides which fields count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// The copy of a record gets another partition.
     Produce,
     Fixture,
@@ -28,16 +28,12 @@ pub(crate) enum Purpose {
 }
 
 impl FileRecord {
-    pub(crate) fn headers(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+    pub fn headers(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         self.headers.iter().map(|(name, value)| (&name[..], value.as_deref()))
     }
 
     /// Calls `to` with the record. Without a time of its own it has the present one.
-    pub(crate) async fn send<T>(
-        &self,
-        now_ms: i64,
-        to: impl AsyncFnOnce(&NewRecord<'_>) -> T,
-    ) -> T {
+    pub async fn send<T>(&self, now_ms: i64, to: impl AsyncFnOnce(&NewRecord<'_>) -> T) -> T {
         let (key, value, headers) =
             (self.key.as_deref(), self.value.as_deref(), Vec::from_iter(self.headers()));
         to(&NewRecord {
@@ -50,7 +46,7 @@ impl FileRecord {
     }
 
     /// At least its size in a batch of its own.
-    pub(crate) fn size(&self) -> usize {
+    pub fn size(&self) -> usize {
         let length = |field: &Option<Vec<u8>>| field.as_ref().map_or(0, Vec::len);
         let headers: usize =
             self.headers.iter().map(|(name, value)| name.len() + length(value) + 10).sum();

@@ -1,0 +1,83 @@
+//! The producer behind `kraft produce` and the fixtures of `TOPIC.jsonl` files.
+//!
+//! ```text
+//! RecordReader ──▶ EncodedReader: schemas ──▶ Writer: names a line that the topic refuses ──▶ Producer
+//! ```
+
+mod encoded;
+mod encoder;
+mod writer;
+
+use futures_util::future::LocalBoxFuture;
+use kraft_client::{Client, Producer};
+use kraft_formats::records::RecordReader;
+use kraft_output::{Context, Failure};
+
+pub(crate) use self::encoded::EncodedReader;
+pub use self::encoder::Encoder;
+pub(crate) use self::writer::Writer;
+use crate::signals::Signals;
+
+/// Where the records come from.
+pub enum Source {
+    /// The encoder makes so many random records that fit its schemas.
+    Generated(usize),
+    /// A file or standard input. If its lines are whole values and have a schema, blank ones are skipped.
+    Input { reader: RecordReader, has_plain_lines: bool },
+}
+
+/// The words with which every failure to produce begins.
+pub fn cannot_produce(topic: &str) -> String {
+    format!("cannot produce to '{topic}'")
+}
+
+/// Writes all records of `source`, closes the producer, and returns the number of acknowledged records.
+///
+/// The future is boxed so that the loop over the records is compiled here, and not in the less optimised caller.
+pub fn produce<'a>(
+    client: &'a Client,
+    topic: &'a str,
+    producer: Producer,
+    source: Source,
+    mut encoder: Encoder,
+) -> LocalBoxFuture<'a, Result<u64, Failure>> {
+    Box::pin(async move {
+        let failed = || cannot_produce(topic);
+        let mut writer = Writer::new(client, topic, failed());
+        let mut signals = Signals::catch()?;
+        let sending = write_all(topic, source, &mut encoder, &mut writer, &producer);
+        let sent = signals.unless(sending).await.unwrap_or_else(|code| Err(Failure::Command(code)));
+        // The records before a bad line or a signal are written, too.
+        match signals.unless(producer.close()).await.map_err(Failure::Command)? {
+            Err(error) if !writer.has_failed => Err(error).doing(failed),
+            closed => sent.and(closed.doing(failed)),
+        }
+    })
+}
+
+async fn write_all(
+    topic: &str,
+    source: Source,
+    encoder: &mut Encoder,
+    writer: &mut Writer<'_>,
+    producer: &Producer,
+) -> Result<(), Failure> {
+    let failure = |why: String| Failure::new(cannot_produce(topic)).because(why);
+    match source {
+        Source::Generated(count) => {
+            for line in 1..=count {
+                let record = encoder.generate(line, count).map_err(failure)?;
+                writer.write(producer, &record).await?;
+            }
+        }
+        Source::Input { reader, has_plain_lines } => {
+            let misfit = |why: String| failure(why).next("all records before it are written");
+            let mut reader = EncodedReader::new(reader, encoder, &misfit);
+            reader.skips_blank_lines = has_plain_lines;
+            while let Some(record) = reader.next().await? {
+                writer.write(producer, &record).await?;
+            }
+        }
+    }
+    Ok(())
+}

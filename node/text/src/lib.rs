@@ -1,0 +1,11 @@
+//! Writes dates, durations, sizes and counts as people read them.
+//!
+//! Schemas, the judges of applications, the audit log and the commands all need these few functions. They are a crate of
+//! their own so that a pure crate can have a plural or a calendar without depending on a server or a client.
+
+#![warn(unreachable_pub)]
+
+pub mod date;
+mod quantities;
+
+pub use quantities::{counted, duration, grouped, size};
