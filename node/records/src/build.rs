@@ -5,10 +5,11 @@ use std::io;
 use bytes::{BufMut, Bytes, BytesMut};
 use kraft_model::replica::Marker;
 use kraft_model::{Offset, ProducerEpoch, ProducerId};
+use kraft_varint as varint;
 
 use super::batch::{CONTROL, CRC_FROM, HEADER, LENGTH_END, Records, TRANSACTIONAL};
 use super::codec::Codec;
-use super::{marker, varint};
+use super::marker;
 
 /// The idempotent producer, by which the broker recognises duplicates. `NONE` means no such
 /// producer.

@@ -5,8 +5,7 @@
 //! ```
 
 use kraft_model::replica::Marker;
-
-use super::varint;
+use kraft_varint as varint;
 
 /// The bytes of the record in a batch.
 pub(super) const SIZE: usize = 17;

@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use kraft_varint as varint;
+
 use super::batch::{BatchError, HEADER, RecordBatch};
 use super::codec::{Codec, InflateError, Inflater};
 use super::record::{Fields, Record, take_body};
-use super::varint;
 
 /// The largest decompressed size of a batch: `receive.message.max.bytes` of librdkafka, whose
 /// consumers accept no more.

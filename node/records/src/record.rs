@@ -6,9 +6,9 @@
 //! ```
 
 use kraft_model::Offset;
+use kraft_varint as varint;
 
 use super::batch::RecordBatch;
-use super::varint;
 
 /// A record, borrowed from its batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,13 +3,13 @@
 
 use bytes::{BufMut, BytesMut};
 use kraft_model::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use kraft_varint as varint;
 
 use super::batch::{CRC_FROM, HEADER, LENGTH_END, RecordBatch, TRANSACTIONAL};
 use super::build::put_field;
 use super::codec::{Codec, Compression};
 use super::read::{MAX_INFLATED, RecordError, RecordReader, Step};
 use super::record::Record;
-use super::varint;
 
 /// The timestamp of a record without one.
 const NO_TIME: i64 = -1;

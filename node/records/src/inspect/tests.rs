@@ -4,9 +4,9 @@
 use std::io::Write;
 
 use bytes::{BufMut, BytesMut};
+use kraft_varint as varint;
 
 use super::*;
-use crate::varint;
 
 const NOW: i64 = 1_790_000_000_000;
 const HOUR: i64 = 3_600_000;
