@@ -29,10 +29,6 @@ cargo-git() {
   cargo install --quiet --locked --root from-cargo --git "file://$top" kraft
   from-cargo/bin/kraft version | grep "$commit"
   works from-cargo/bin
-  local size
-  size=$(wc -c < from-cargo/bin/kraft)
-  echo "$size bytes"
-  [ "$size" -le 32000000 ]
   cargo install --quiet --locked --root without-checker --no-default-features --git "file://$top" kraft
   works without-checker/bin
   if without-checker/bin/kraft check --list 2> check.txt; then return 1; fi
@@ -49,6 +45,8 @@ crates() { (cd "$top" && CARGO_PROFILE_DEV_DEBUG=0 cargo package --quiet --locke
 program() {
   install -D "$packages/kraft" alone/kraft
   works alone
+  # Every package has this program, so users download it.
+  [ "$(wc -c < alone/kraft | tee /dev/stderr)" -le 36000000 ]
 }
 # Only the module knows these names. It is unpacked, because installing it would change this machine's nsswitch.conf.
 names() {

@@ -43,7 +43,7 @@ NOT_RUN = {
     "tests/releases/*": "builds a release; .ci/long does it",
     "tests/interop/*": "steps of .ci/run and .ci/long",
     "docs/security.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
-    "docs/upgrading.md#upgrade-each-node": "two releases; tests/releases/upgrade.py runs these commands",
+    "docs/upgrading.md#upgrade-each-node": "two releases; tests/interop/upgrade.py runs these commands",
     "docs/security.md#tls-for-clients": "tests/interop/secure.py does the same",
     "docs/security.md#tls-between-nodes": "tests/interop/secure.py does the same",
     "docs/security.md#sasl-with-passwords": "tests/interop/secure.py does the same",

@@ -1,4 +1,4 @@
-# What every commit must pass: CONTRIBUTING.md describes the stages.
+# What every commit must pass: CONTRIBUTING.md describes the checks.
 name: CI
 on:
   push:
@@ -29,4 +29,4 @@ jobs:
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
-        with: { name: reports, path: target/reports }
+        with: { name: reports, path: "target/checks/*.*" }

@@ -36,7 +36,7 @@ case ${1:-} in
   load)
     "$kraft" run --verify --set log.cleaner.backoff.ms=200 -- dist/pgo/train.sh records
     "$kraft" run --secure -- dist/pgo/train.sh records
-    tests/bench/speed/run.py --quick --systems kraft 'consume-*' 'tail-*' 'rebalance-*' 'write-*' commit transaction \
+    PYTHONPATH=$PWD/tests tests/bench/speed/run.py --quick --systems kraft 'consume-*' 'tail-*' 'rebalance-*' 'write-*' commit transaction \
       'batch-*' 'restart-*' 'partitions-*'
     "$kraft" check quorum-wiped replica-alone-acks controller-fresh cluster-fresh group-full consumers-takeover \
       transactions-by-hand cleaner-lag

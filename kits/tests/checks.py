@@ -11,8 +11,8 @@ from threading import Timer
 from typing import Any
 
 
-class Cluster:
-    """The cluster of one story. `work` is the directory of its test, and `value` the result of the last cell, as text."""
+class Inspector:
+    """Looks at the cluster that a kit has started for one story. `work` is the directory of its test, and `value` the result of the last cell, as text."""
 
     def __init__(self, dir: Path, work: Path) -> None:
         self.dir, self.work = dir, work
@@ -72,19 +72,19 @@ def eventually(condition: Callable[[], Any]) -> Any:
     return result
 
 
-def options_are_in_force(it: Cluster) -> None:
+def options_are_in_force(it: Inspector) -> None:
     it.run("topics create plain")
     partitions = {topic["name"]: topic["partitions"] for topic in it.ask("topics list")}
     same((len(it.processes()), partitions["orders"], partitions["plain"], it.read("stock")), (1, 3, 2, ["apples"]))
     assert "order" in it.run("schemas list").split()
 
 
-def is_whole(it: Cluster) -> None:
+def is_whole(it: Inspector) -> None:
     same(set(it.states()), {"running"})
     it.has_faults()
 
 
-def answers(it: Cluster, written: list[str]) -> None:
+def answers(it: Inspector, written: list[str]) -> None:
     it.has_faults("produce of 'orders' is answered with REQUEST_TIMED_OUT, 3 times")
     # Without idempotence, each attempt that is executed leaves a record.
     before = it.read("orders")
@@ -92,22 +92,22 @@ def answers(it: Cluster, written: list[str]) -> None:
     same(it.read("orders"), before + written)
 
 
-def has_properties(it: Cluster, java: str, librdkafka: str) -> None:
+def has_properties(it: Inspector, java: str, librdkafka: str) -> None:
     file = it.dir / "secure" / (java if it.work.name == "java" else librdkafka)
     it.has_returned(*re.split("[=\n]", file.read_text()))
 
 
-def write_twice(it: Cluster) -> None:
+def write_twice(it: Inspector) -> None:
     it.run("topics create prices --partitions 1 --config cleanup.policy=compact")
     it.run("produce prices --key-separator :", "k:old\nk:new\n")
 
 
-def lose_a_record(it: Cluster) -> None:
+def lose_a_record(it: Inspector) -> None:
     it.run("produce orders --partition 0", "paid")
     os.truncate(it.dir / "node-1/data/orders-0/00000000000000000000.log", 0)
 
 
-def await_a_fault(it: Cluster) -> None:
+def await_a_fault(it: Inspector) -> None:
     def has_come() -> bool:
         status = it.ask("status")
         return status["faults"] or any(node["last_exit"] or node["state"] != "running" for node in status["nodes"])
@@ -117,9 +117,9 @@ def await_a_fault(it: Cluster) -> None:
 
 CUT = ["nodes 1 and 2 are cut off", "nodes 1 and 3 are cut off"]
 
-CHECKS: dict[str, Callable[[Cluster], object]] = {
+CHECKS: dict[str, Callable[[Inspector], object]] = {
     # Steps between the cells.
-    "settle": Cluster.settle,
+    "settle": Inspector.settle,
     "find the leader": lambda it: it.find(lambda: it.partitions()[0]["leader"]),
     "find the controller": lambda it: it.find(lambda: it.ask("status")["active_controller"]),
     "find the coordinator": lambda it: it.find(lambda: it.ask("groups describe billing")[0]["coordinator"]),

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from select import select
 
-from checks import CHECKS, Cluster
+from checks import CHECKS, Inspector
 from languages import KITS, LANGUAGES, WORK, Language
 from stories import FAIL, STORIES, Story
 
@@ -52,7 +52,7 @@ def watch(test: subprocess.Popen[bytes], listener: socket.socket, work: Path) ->
             continue
         with listener.accept()[0] as caller, caller.makefile() as message:
             step, dir, value = message.read().split("\n", 2)
-            cluster = cluster or Cluster(Path(dir), work)
+            cluster = cluster or Inspector(Path(dir), work)
             cluster.value = value
             steps.append(step)
             try:

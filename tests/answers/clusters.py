@@ -44,8 +44,8 @@ AUTHORIZER = {
 }
 
 
-class Cluster:
-    """Combined nodes. Broker `home` coordinates, and leads new topics."""
+class Addresses:
+    """Where a case finds things among the combined `nodes` of the harness. Broker `home` coordinates, and leads new topics."""
 
     def __init__(self, nodes):
         self.nodes, self.home = nodes, min(len(nodes.ids), 2)
@@ -68,7 +68,7 @@ def prepared(system, count, has_authorizer, more=()):
     listeners = ["PLAINTEXT", "CONTROLLER", *["LOGIN"] * has_authorizer]
     with (tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as folder,
           kind(settings, controllers=ids, brokers=ids, listeners=listeners, directory=pathlib.Path(folder)) as nodes):
-        cluster = Cluster(nodes)
+        cluster = Addresses(nodes)
         wanted = {"three nodes": count > 1, "the authorizer": has_authorizer}
         for case in written("preparation.txt"):
             if wanted.get(case.title, True):

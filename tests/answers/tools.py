@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs command lines with kraft's tools, and compares the results with those of Apache Kafka's (tests/tools/README.md)."""
+"""Runs command lines with kraft's tools, and compares the results with those of Apache Kafka's (tests/answers/tool_cases/README.md)."""
 
 import argparse
 import collections
@@ -22,7 +22,7 @@ from cases import Case
 from clusters import prepared
 from play import Play
 
-FOLDER = ROOT / "tests/tools"
+FOLDER = ROOT / "tests/answers/tool_cases"
 RECORDING = FOLDER / "recorded.json"
 # What differs between two runs on the same system.
 MASKS = [

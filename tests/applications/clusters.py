@@ -28,8 +28,11 @@ def numbers(first, last):
     return [str(number) for number in range(first, last + 1)]
 
 
-class Cluster:
-    """`client` has the properties of applications, `broker` is a broker's id."""
+class Deployment:
+    """A `running` cluster of the harness, as a recipe sees it.
+
+    `client` has the properties of applications, and `broker` is a broker's id.
+    """
 
     def __init__(self, running, client, brokers, controller, data):
         self.kraft, self.client, self.brokers, self.controller, self.data = running.kraft, client, brokers, controller, data
@@ -70,7 +73,7 @@ def kraft(secure=False, authorizer=False, exactly_once=False):
         # For Recipe.java.
         write_properties("client.properties", client)
         os.environ.update(KRAFT=str(KRAFT), KRAFT_DIR=str(directory))
-        yield Cluster(running, client, [1, 2, 3], running.started["controllers"][0], directory / "node-1/data")
+        yield Deployment(running, client, [1, 2, 3], running.started["controllers"][0], directory / "node-1/data")
         running.kraft("status", "--verify")
         if exactly_once:
             check_report(running)
@@ -106,4 +109,4 @@ def kafka():
     settings = {**SETTINGS, **OPEN_AUTHORIZER, **dict.fromkeys(single, 1), "log.cleaner.dedupe.buffer.size": 1 << 24}
     with StandaloneKafka(settings, directory=pathlib.Path("kafka").resolve()) as running:
         eventually("Kafka starts", lambda: "Kafka Server started" in running.log(1))
-        yield Cluster(running, {"bootstrap.servers": running.bootstrap}, [1], running.address(1, "CONTROLLER"), running.data(1))
+        yield Deployment(running, {"bootstrap.servers": running.bootstrap}, [1], running.address(1, "CONTROLLER"), running.data(1))

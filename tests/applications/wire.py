@@ -58,7 +58,7 @@ def fields(broker: str) -> Iterator[Seen]:
     yield "AlterUserScramCredentials: error for a salted password of 5 bytes", result["errorCode"], 0
 
 
-def not_a_replica(cluster: clusters.Cluster) -> Iterator[Seen]:
+def not_a_replica(cluster: clusters.Deployment) -> Iterator[Seen]:
     """Asks the leader, the follower and a third broker about a partition."""
     brokers = cluster.bootstrap.split(",")
     cluster.kraft("topics", "create", "two", "--partitions", 1, "--replication-factor", 2)

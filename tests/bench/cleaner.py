@@ -11,7 +11,8 @@ Each run starts a fresh cluster of three nodes that are controller and broker at
 
 Prints one JSON object with every run, the medians, and the median of the runs' ratios (kraft / Kafka).
 
-Needs the Python package confluent-kafka, and release builds of `kraft` and `rdkafka-load`, as compare.py.
+Needs the Python package confluent-kafka, and release builds of `kraft` and `rdkafka-load`:
+cargo build --release --workspace --features kraft-tests/interop
 """
 
 import argparse
@@ -21,7 +22,7 @@ import pathlib
 import threading
 import time
 
-from compare import LOAD, alternate, create
+from beside_kafka import LOAD, alternate, create
 from confluent_kafka import Producer
 from harness import KRAFT, run
 from speed.meter import cpu_s

@@ -6,12 +6,9 @@ Needs Java and Maven. Environment: KRAFT (the program, by default target/release
 
 import json
 import subprocess
-import sys
 
-from harness import KRAFT, ROOT, Nodes, eventually, free_port, run, run_main
-
-sys.path.append(str(ROOT / "tests/applications"))
-import jvm
+from applications import jvm
+from harness import KRAFT, Nodes, eventually, free_port, run, run_main
 
 ZOOKEEPER = 0
 

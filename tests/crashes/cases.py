@@ -1,15 +1,12 @@
 """The applications, what they promise, and which harm their mistake must cause."""
 
 import json
-import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from applications import jvm
 from harness import CACHE, ROOT, kafka_libraries, run
-
-sys.path.append(str(ROOT / "tests/applications"))
-import jvm
 
 HERE = Path(__file__).resolve().parent
 BUILT = ROOT / "target/crashes/built"
@@ -112,7 +109,6 @@ CASES = {
     **python("shared_transactional_id", "shared-transactional-id", promise=ONCE),
     **python("reads_aborted", "aborted-results", output=FILE, input="aborted"),
     **python("share_never_accepts", "endless-repeats", output=FILE),
-    # Those of tests/mistakes that break a promise.
     **python("acks_one", "lost-results"),
     **python("slow_poll", "endless-repeats", "reads-all-again"),
     **python("no_abort", "lost-results", "stalled-partition", promise=ONCE),

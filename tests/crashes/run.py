@@ -62,6 +62,15 @@ def attempt(name, is_twin, number, options):
     return Outcome(name, is_twin, is_expected, seconds)
 
 
+def attempts(name, is_twin, number, options):
+    """A mistake whose harm depends on timing can be missed, and may run again. A twin gets no second try."""
+    outcome = attempt(name, is_twin, number, options)
+    for retry in range(0 if is_twin else options.retries):
+        if not outcome.is_expected:
+            outcome = attempt(name, is_twin, f"{number}-retry-{retry}", options)
+    return outcome
+
+
 def judge(name, outcomes):
     """The row of one application, and whether it has passed. One miss in ten is allowed."""
     faulty, twins = ([it for it in outcomes if (it.name, it.is_twin) == (name, is_twin)] for is_twin in [False, True])
@@ -79,6 +88,7 @@ def parse():
     add("--set", default="python", help="without names: those of " + ", ".join(dict.fromkeys(it.set for it in CASES.values())))
     add("--runs", type=int, default=1, metavar="N", help="of each faulty application (default 1)")
     add("--twin-runs", type=int, default=1, metavar="N", help="of each corrected twin (default 1)")
+    add("--retries", type=int, default=0, metavar="N", help="of a run that misses its mistake (default 0)")
     add("--jobs", type=int, default=1, metavar="J", help="crash tests at once (default 1)")
     add("--all", action="store_true", help="run all scenarios of a faulty application, not only until one fails")
     add("--keep", action="store_true", help=f"keep the output of expected runs, too, in {OUTPUT.relative_to(ROOT)}")
@@ -100,7 +110,7 @@ def main():
     runs = [(name, is_twin, number) for number in range(max(options.runs, options.twin_runs)) for name in options.names
             for is_twin in [False, True] if number < (options.twin_runs if is_twin else options.runs * bool(CASES[name].harms))]
     with ThreadPoolExecutor(options.jobs) as pool:
-        outcomes = list(pool.map(lambda it: attempt(*it, options), runs))
+        outcomes = list(pool.map(lambda run: attempts(*run, options), runs))
     rows, passes = zip(*(judge(name, outcomes) for name in options.names))
     for row in [["application", "found", "twins accused", "seconds of a twin"], *rows]:
         print(f"{row[0]:34}{row[1]:8}{row[2]:15}{row[3]}")

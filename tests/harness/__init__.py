@@ -9,7 +9,7 @@
 
 `harness.protocol` sends single requests, and `harness.batches` builds record batches.
 
-Each folder of scripts has a symbolic link to this package, so `import harness` needs no installation.
+Scripts find this package through `export PYTHONPATH=$PWD/tests`, in the root of the clone. .ci/run and .ci/long set that.
 
 Environment: KRAFT (the program, by default target/release/kraft), INTEROP_CACHE (downloads, by default target/interop).
 """

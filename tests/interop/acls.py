@@ -3,7 +3,7 @@
 
     tests/interop/acls.py                     # 100,000 questions
 
-Build the workspace first (`cargo test --workspace --no-run`). Needs Java and Maven.
+Build the workspace first (`cargo build --workspace --features kraft-tests/tools`). Needs Java and Maven.
 """
 
 import argparse
@@ -20,7 +20,7 @@ def main():
     parser.add_argument("--questions", type=int, default=100_000)
     arguments = parser.parse_args()
     if not COMPARER.exists():
-        raise SystemExit(f"{COMPARER} is not there: run `cargo test --workspace --no-run` first")
+        raise SystemExit(f"{COMPARER} is not there: run `cargo build --workspace --features kraft-tests/tools` first")
     command = [COMPARER, arguments.questions, *compiled(SOURCE)]
     raise SystemExit(subprocess.run([str(part) for part in command], check=False).returncode)
 

@@ -4,7 +4,7 @@
     tests/interop/groups.py                 # 6,000 sequences
     tests/interop/groups.py --seed 7        # one of them
 
-Build the workspace first (`cargo test --workspace --no-run`). Needs Java and Maven.
+Build the workspace first (`cargo build --workspace --features kraft-tests/tools`). Needs Java and Maven.
 """
 
 import argparse
@@ -29,7 +29,7 @@ def main():
     parser.add_argument("--seed", type=int, help="only this sequence")
     arguments = parser.parse_args()
     if not COMPARER.exists():
-        raise SystemExit(f"{COMPARER} is not there: run `cargo test --workspace --no-run` first")
+        raise SystemExit(f"{COMPARER} is not there: run `cargo build --workspace --features kraft-tests/tools` first")
     seeds = [0, arguments.seeds] if arguments.seed is None else [arguments.seed, 1]
     command = [COMPARER, *seeds, *kafka()]
     raise SystemExit(subprocess.run([str(part) for part in command], check=False).returncode)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Upgrades running clusters from earlier releases to this build, by the commands of docs/upgrading.md.
 
-    tests/releases/upgrade.py --from PROGRAM [--sasl] [--first PROGRAM]
+    tests/interop/upgrade.py --from PROGRAM [--sasl] [--first PROGRAM]
 
 Three controllers and three brokers of the release in --from carry the transactional load of exactly_once.py. They are
 restarted node by node, upgraded, rolled back and upgraded again, with administration after each node. Then the format
@@ -34,7 +34,7 @@ import exactly_once
 import history
 from harness import KRAFT as NEW
 from harness import run_main
-from upgrade_nodes import BROKERS_LOGIN, Cluster, call, output
+from upgrade_nodes import BROKERS_LOGIN, OperatedNodes, call, output
 
 NODE, RAISE = "Upgrade each node", "Raise the format level"
 
@@ -135,7 +135,7 @@ def check_that_the_level_stays(cluster, level):
     assert all(node.level() == level for node in cluster.nodes)
 
 
-def check_that_a_missing_login_keeps_the_level(cluster: Cluster) -> None:
+def check_that_a_missing_login_keeps_the_level(cluster: OperatedNodes) -> None:
     for node in cluster.nodes:
         assert "the link has no login" not in (node.folder / "node.log").read_text(), f"see the log of node {node.id}"
     broker = cluster.nodes[-1]
@@ -149,7 +149,7 @@ def check_that_a_missing_login_keeps_the_level(cluster: Cluster) -> None:
     broker.follow(NODE)
 
 
-def served_strangers(cluster: Cluster) -> int:
+def served_strangers(cluster: OperatedNodes) -> int:
     """The number of nodes that speak the protocol between nodes with a command that has no secret."""
     addresses = [re.search(r"(?m)^listeners=\w+://([^,\s]+)", node.config.read_text())[1] for node in cluster.nodes]
     return sum(call(NEW, "quorum", "status", "--bootstrap-controller", at).returncode == 0 for at in addresses)
@@ -168,7 +168,8 @@ def check_that_it_is_refused(node, old):
 def upgrade_under_load(old, has_logins):
     settings = [word for setting in SETTINGS for word in ["--set", setting]]
     topics = [word for topic in ["in", "out"] for word in ["--topic", f"{topic}:{exactly_once.PARTITIONS}"]]
-    with (history.Recorder() as recorder, Cluster(old, *settings, *topics, has_logins=has_logins) as cluster,
+    with (history.Recorder() as recorder,
+          OperatedNodes(old, *settings, *topics, has_logins=has_logins) as cluster,
           exactly_once.Members(cluster, recorder) as members):
         load, administrator = Load(cluster, recorder, members), Administrator(cluster, old)
         level = cluster.nodes[0].level()
@@ -211,7 +212,7 @@ def upgrade_under_load(old, has_logins):
 
 
 def upgrade_from_the_first_level(first):
-    with Cluster(first, "--controllers", 1, "--brokers", 3) as cluster:
+    with OperatedNodes(first, "--controllers", 1, "--brokers", 3) as cluster:
         cluster.kraft("topics", "create", "orders", "--replication-factor", 3)
         cluster.cli, quota = NEW, ["quotas", "set", "producer_byte_rate=1000000", "--user", "ann"]
         # The broker that is upgraded first. An old one does not have the API for quotas.

@@ -6,11 +6,10 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
-from harness import ROOT, free_port
+from harness import ROOT, Cluster, free_port
 
 PAGE = ROOT / "docs/upgrading.md"
 
@@ -79,23 +78,38 @@ class Node:
         return {path: path.read_bytes() for path in (self.folder / "data").rglob("*") if path.is_file()}
 
 
-class Cluster:
+class OperatedNodes(Cluster):
     """`kraft up` of the old release formats the directories. Then the nodes run without its supervisor."""
+
+    name = "kraft"
 
     def __init__(self, release, *options, has_logins: bool = False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="kraft-upgrade-"))
         self.dir, self.cli, self.nodes = self.home / "cluster", release, []
-        output(call(release, "up", "--detach", "--port", 0, "--dir", self.dir, *options))
+        self.options, self.has_logins = options, has_logins
+        self.security, self.access, self.login, self.login_variables = "", [], {}, {}
+
+    def open(self):
+        release = self.cli
+        output(call(release, "up", "--detach", "--port", 0, "--dir", self.dir, *self.options))
         status = json.loads(output(call(release, "status", "--output", "json", "--dir", self.dir)))
         output(call(release, "down", "--dir", self.dir))
         brokers = status["bootstrap"]
         self.bootstrap = brokers if isinstance(brokers, str) else ",".join(brokers)
-        self.security, self.access, self.login, self.login_variables = "", [], {}, {}
-        if has_logins:
+        if self.has_logins:
             self.add_logins()
-        folders = [it.parent for it in self.dir.glob("*/data")]
-        self.nodes = sorted((Node(self, folder, release) for folder in folders), key=lambda it: it.id)
+        folders = [data.parent for data in self.dir.glob("*/data")]
+        self.nodes = sorted((Node(self, folder, release) for folder in folders), key=lambda node: node.id)
         self.wait_for("topics", "create", "first", "--replication-factor", 3, check=lambda _: True)
+
+    def close(self):
+        for node in self.nodes:
+            node.process.kill()
+            node.process.wait()
+        shutil.rmtree(self.home)
+
+    def logs(self):
+        return sorted(self.dir.glob("*/node.log"))
 
     def add_logins(self) -> None:
         """Kafka's keys for SASL_SSL and SCRAM between brokers, and for SASL_PLAINTEXT and PLAIN at controllers."""
@@ -142,15 +156,3 @@ listener.name.controller.plain.sasl.jaas.config={PLAIN} username="node" password
     def check_that_all_run(self):
         ended = [node.id for node in self.nodes if node.process.poll() is not None]
         assert not ended, f"nodes {ended} have ended by themselves"
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, failure, *_):
-        for node in self.nodes:
-            node.process.kill()
-            node.process.wait()
-        if failure:
-            print(f"the nodes' logs are in {self.dir}", file=sys.stderr)
-        else:
-            shutil.rmtree(self.home)

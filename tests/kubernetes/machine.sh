@@ -5,7 +5,7 @@
 set -euo pipefail
 top=$(cd "$(dirname "$0")/../.." && pwd)
 tools=$top/target/kubernetes
-export PATH=$tools/bin:$tools/usr/bin:$PATH KRAFT=${KRAFT:-$top/target/release/kraft}
+export PYTHONPATH=$top/tests PATH=$tools/bin:$tools/usr/bin:$PATH KRAFT=${KRAFT:-$top/target/release/kraft}
 
 if [ $$ != 1 ]; then
   if [ ! -x "$tools/usr/bin/containerd" ]; then

@@ -15,7 +15,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/source"
 git archive "$1" | tar -x -C "$work/source"
-KRAFT_TEST_BINARY=$program KRAFT_TEST_SOURCE=$work/source KRAFT_TEST_RECORD=$work/release \
+KRAFT=$program KRAFT_TEST_SOURCE=$work/source KRAFT_TEST_RECORD=$work/release \
   cargo test --workspace --test releases -- --ignored --exact record
 mkdir -p "$here/$1"
 cp "$work"/release/* "$here/$1"

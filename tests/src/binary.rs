@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The `kraft` binary of this build. It is built once per test process if it is missing or old.
+/// The program that the variable `KRAFT` names, as for scripts and kits. Without it, this is the `kraft` of this build,
+/// which is built once per test process if it is missing or old.
 pub fn binary() -> &'static Path {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
     BINARY.get_or_init(|| {
-        if let Some(path) = std::env::var_os("KRAFT_TEST_BINARY") {
+        if let Some(path) = std::env::var_os("KRAFT") {
             return PathBuf::from(path);
         }
         built("kraft")

@@ -1,6 +1,5 @@
 //! librdkafka with kraft: texts with every codec in both directions, administration, and a killed
 //! leader under load. This needs the feature `interop`, because it builds C code.
-#![cfg(feature = "interop")]
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};

@@ -1,4 +1,5 @@
-//! How long clients wait when something dies: `cargo run --release -p kraft-tests --bin failover-times [RUNS] [FIGURE]`.
+//! How long clients wait when something dies:
+//! `cargo run --release -p kraft-tests --features tools --bin failover-times [RUNS] [FIGURE]`.
 //!
 //! Each figure is the median of all runs in milliseconds, with default settings, as seen by a raw
 //! client that asks every 10 ms. Prints one JSON object. Times are measured here and not in tests,

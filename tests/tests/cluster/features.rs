@@ -1,4 +1,4 @@
-//! Format levels and features of real clusters. `tests/releases/upgrade.py` mixes real releases.
+//! Format levels and features of real clusters. `tests/interop/upgrade.py` mixes real releases.
 
 use kraft_tests::local::Local;
 use serde_json::json;

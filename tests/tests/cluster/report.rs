@@ -1,4 +1,4 @@
-//! `--report`, `--chaos` and `kraft watch`. `tests/mistakes` has applications with other people's clients.
+//! `--report`, `--chaos` and `kraft watch`. `tests/crashes/chaos.py` runs applications with other people's clients.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

@@ -1,0 +1,26 @@
+"""Finds out whether this machine has what a check needs beyond the tools of .ci/run."""
+
+import subprocess
+from collections.abc import Iterable
+
+# Each need has a shell command that succeeds if it is met.
+NEEDS = {
+    "root": '[ "$(id -u)" = 0 ]',
+    "zsh": "type zsh",
+    "chromium": '[ -n "$CHROMIUM" ] || type chromium || type google-chrome',
+    "mount namespaces": "unshare --map-root-user --mount true",
+    "PostgreSQL's server": "compgen -G '/usr/lib/postgresql/*/bin/postgres'",
+    # The tools in PATH may be of another LLVM than the compiler.
+    "rustup's llvm-tools": '[ -x "$(rustc --print target-libdir)/../bin/llvm-profdata" ]',
+    "aarch64-linux-gnu-gcc": "type aarch64-linux-gnu-gcc",
+    "cargo-zigbuild": "type cargo-zigbuild",
+    "podman": "type podman",
+    "micromamba": "type micromamba",
+}
+
+
+def lacking(needs: Iterable[str]) -> list[str]:
+    def is_met(need: str) -> bool:
+        return subprocess.run(["bash", "-c", NEEDS[need]], capture_output=True, check=False).returncode == 0
+
+    return [need for need in needs if not is_met(need)]

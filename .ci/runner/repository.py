@@ -1,0 +1,38 @@
+"""Asks git which commit this is, and which files have changed since another one."""
+
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+RESULTS = ".ci/results.md"
+# Checks write these files, so a change in them is no change of what is checked.
+RECORDED = (RESULTS, "model/check/results/*.md", "tla/results")
+
+
+def git(*arguments: str) -> str | None:
+    """Returns the output of git, or None if it fails."""
+    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    return done.stdout if done.returncode == 0 else None
+
+
+def head() -> str | None:
+    commit = git("rev-parse", "--short=8", "HEAD")
+    return commit.strip() if commit else None
+
+
+def changed_files(commit: str, paths: Sequence[str]) -> list[str] | None:
+    """Returns the files below `paths` that differ between the commit and the working tree, with the untracked ones.
+
+    It returns None if git does not know the commit, as in a shallow clone.
+    """
+    changed = git("diff", "--name-only", "--no-renames", f"{commit}^{{commit}}", "--", *paths)
+    untracked = git("ls-files", "--others", "--exclude-standard", "--", *paths)
+    if changed is None or untracked is None:
+        return None
+    return (changed + untracked).splitlines()
+
+
+def differences(commit: str) -> list[str] | None:
+    """Returns all files in which the working tree differs from the commit, apart from the page of results."""
+    return changed_files(commit, [".", f":!{RESULTS}"])

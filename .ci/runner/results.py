@@ -1,0 +1,87 @@
+"""Keeps .ci/results.md, which has the last result of each check. It is also all that the gate needs to continue."""
+
+import datetime
+import fcntl
+import math
+from dataclasses import dataclass
+
+from . import repository
+from .repository import RESULTS, ROOT
+from .schedule import LOGS, Outcome
+from .table import Step, Table
+
+# A result with this behind its commit is of a working tree that nobody can check out again.
+UNCOMMITTED = " and changes"
+COLUMNS = ["check", "tier", "result", "minutes", "date", "commit", "stale"]
+INTRODUCTION = """# The last result of each check
+
+`.ci/long` writes this page. Minutes are those of two shared cores, beside the checks of other lanes. A result is *stale* if a file
+that its check concerns has changed since. That column is of commit {commit}: `.ci/long status` renews it, and
+`.ci/long changed` runs the stale checks that are not part of the gate.
+"""
+
+
+@dataclass(frozen=True)
+class Result:
+    text: str
+    minutes: str
+    date: str
+    commit: str
+
+    def has_passed(self) -> bool:
+        return self.text == "passed"
+
+    def is_of_this_tree(self) -> bool:
+        """Committing the page of results makes another commit, but not another tree for this purpose."""
+        return repository.differences(self.commit) == []
+
+
+def read() -> dict[str, Result]:
+    page = ROOT / RESULTS
+    results = {}
+    for line in page.read_text().splitlines() if page.exists() else []:
+        cells = [cell.strip() for cell in line.strip("|").split("|")]
+        if len(cells) == len(COLUMNS):
+            row = dict(zip(COLUMNS, cells))
+            if row["minutes"].isdigit():
+                results[row["check"]] = Result(row["result"], row["minutes"], row["date"], row["commit"])
+    return results
+
+
+def staleness(check: Step, result: Result | None) -> str | None:
+    """Says why the result tells nothing about the working tree. It returns None if the result still holds."""
+    if result is None:
+        return "it has not run"
+    if result.commit.endswith(UNCOMMITTED):
+        return "it ran with uncommitted changes"
+    changed = repository.changed_files(result.commit, check.paths)
+    if changed is None:
+        return "its commit is not in this clone"
+    if len(changed) > 1:
+        return f"{changed[0]} and {len(changed) - 1} more"
+    return changed[0] if changed else None
+
+
+def record(table: Table, outcome: Outcome, commit: str) -> None:
+    today = datetime.datetime.now(datetime.UTC).date().isoformat()
+    write(table, {outcome.step.name: Result(outcome.text, str(math.ceil(outcome.seconds / 60)), today, commit)})
+
+
+def write(table: Table, new: dict[str, Result]) -> None:
+    """Writes the page again, with these results in the place of the earlier ones."""
+    LOGS.mkdir(parents=True, exist_ok=True)
+    with (LOGS / "results.lock").open("w") as lock:
+        # Another run may record a result at the same time.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        results = read() | new
+        rows = [COLUMNS, ["---"] * len(COLUMNS)]
+        for check in table.checks():
+            result = results.get(check.name)
+            cells = [result.text, result.minutes, result.date, result.commit] if result else [""] * 4
+            why = staleness(check, result)
+            rows.append([check.name, str(check.tier), *cells, f"**yes**: {why}" if why else "no"])
+        lines = [INTRODUCTION.format(commit=repository.head() or "unknown"), *(f"| {' | '.join(row)} |" for row in rows)]
+        # An interruption leaves the old page or the new one.
+        draft = LOGS / "results.md"
+        draft.write_text("\n".join(lines) + "\n")
+        draft.replace(ROOT / RESULTS)

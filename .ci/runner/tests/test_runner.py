@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+"""Runs .ci/run and .ci/long in a small repository whose checks only note that they have run."""
+
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+CI = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(CI))
+
+from runner import repository
+from runner.table import Table
+
+
+def check(name, tier, run="true", **more):
+    keys = {"about": name, "run": f"echo {name} >> target/ran; {run}", "paths": [name], **more, **({"tier": tier} if tier else {})}
+    return f"[{name}]\n" + "".join(f"{key} = {value!r}\n" for key, value in keys.items())
+
+
+class RunnerTest(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(CI, self.root / ".ci", ignore=shutil.ignore_patterns("results.md", "environment"))
+        (self.root / "target").mkdir()
+        self.git("init")
+        self.commit({".gitignore": "target\n", ".ci/environment": ""})
+
+    def git(self, *arguments):
+        identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        subprocess.run(["git", *identity, *arguments], cwd=self.root, check=True, capture_output=True)
+
+    def commit(self, files):
+        for name, text in files.items():
+            (self.root / name).write_text(text)
+        self.git("add", "--all")
+        self.git("commit", "--message", "change")
+
+    def table(self, *checks):
+        self.commit({".ci/checks.toml": "".join(checks)})
+
+    def ran(self):
+        """Returns the steps that have run since the last call."""
+        file = self.root / "target/ran"
+        names = file.read_text().split() if file.exists() else []
+        file.unlink(missing_ok=True)
+        return names
+
+    def call(self, line, code, ran=None):
+        done = subprocess.run(f".ci/{line}", shell=True, cwd=self.root, capture_output=True, text=True, check=False)
+        output, names = done.stdout + done.stderr, self.ran()
+        self.assertEqual(done.returncode, code, output)
+        if ran is not None:
+            self.assertEqual(names, ran, output)
+        return output
+
+    def test_run_takes_its_tier_with_the_preparations_and_stops_at_a_failure(self):
+        self.table(check("build", None), check("unused", None), check("a", "commit", after=["build"]), check("g", "gate"),
+                   check("b", "commit", "echo the reason; false | cat; true"), check("c", "commit"))
+        self.assertIn("the reason", self.call("run", 1, ["build", "a", "b"]))
+        self.call("run c", 0, ["c"])
+        self.assertFalse((self.root / ".ci/results.md").exists())
+
+    def test_lanes_run_beside_each_other_and_compute_gives_way(self):
+        self.table(check("a", "commit", "touch target/a; until [ -e target/b ]; do sleep 0.1; done", minutes=1),
+                   check("b", "commit", "[ $(nice) = 19 ]; until [ -e target/a ]; do sleep 0.1; done; touch target/b",
+                         lane="compute", minutes=1))
+        self.call("run", 0)
+
+    def test_the_gate_repeats_only_what_has_not_passed_on_this_commit(self):
+        self.table(check("a", "commit"), check("b", "gate", "[ -e target/mended ]"), check("c", "gate"), check("d", "changed"))
+        self.assertIn("cannot be released: b failed", self.call("long gate", 1, ["a", "b", "c"]))
+        (self.root / "target/mended").touch()
+        self.assertIn("can be released: the gate's 3 checks", self.call("long gate", 0, ["b"]))
+        self.commit({})
+        self.call("long gate", 0, [])
+        self.commit({"unrelated": "text"})
+        self.call("long gate", 0, ["a", "b", "c"])
+
+    def test_an_interrupted_gate_ends_its_processes_and_continues(self):
+        self.table(check("a", "gate"), check("b", "gate", "[ -e target/pid ] || { sleep 600 & echo $! > target/pid; wait; }"))
+        gate = subprocess.Popen([self.root / ".ci/long", "gate"], stdout=subprocess.DEVNULL)
+        pid, deadline = self.root / "target/pid", time.monotonic() + 60
+        while not (pid.exists() and pid.read_text()):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+        gate.send_signal(signal.SIGTERM)
+        self.assertEqual((gate.wait(), self.ran()), (130, ["a", "b"]))
+        state = subprocess.run(["ps", "-o", "stat=", "-p", pid.read_text().strip()], capture_output=True, text=True, check=False)
+        self.assertIn(state.stdout.strip()[:1], ["", "Z"])
+        self.call("long gate", 0, ["b"])
+
+    def test_the_gate_judges_only_a_commit(self):
+        self.table(check("a", "gate", "touch written"))
+        self.assertIn("written has changed during the gate", self.call("long gate", 3, ["a"]))
+        self.assertIn("written differs", self.call("long gate", 2, []))
+        (self.root / "written").unlink()
+        self.call("long gate", 3, ["a"])
+
+    def test_a_check_that_cannot_run_is_no_pass(self):
+        self.table(check("a", "gate"), check("b", "gate", needs=["podman"]))
+        machine = self.root / ".ci/runner/machine.py"
+        self.commit({".ci/runner/machine.py": machine.read_text().replace("type podman", "false")})
+        self.assertIn("Cannot tell", self.call("long gate", 3, ["a"]))
+
+    def test_a_failed_preparation_and_a_failure_outside_the_gate_block_it(self):
+        self.table(check("build", None, "[ -e target/mended ]"), check("a", "gate", after=["build"]), check("s", "changed", "false"))
+        self.call("long gate", 1, ["build"])
+        (self.root / "target/mended").touch()
+        self.call("long gate", 0, ["build", "a"])
+        self.call("long s", 1, ["s"])
+        self.assertIn("s failed", self.call("long gate", 1, []))
+
+    def test_changed_runs_the_checks_whose_files_have_changed(self):
+        self.table(check("a", "changed"), check("b", "changed"), check("g", "gate"))
+        self.call("long changed", 0, ["a", "b"])
+        self.call("long changed", 0, [])
+        self.commit({"b": "text"})
+        page = self.call("long status", 0, [])
+        self.assertRegex(page, r"\| a \| changed \| passed .* \| no \|")
+        self.assertRegex(page, r"\| b \| changed \| passed .* \| \*\*yes\*\*: b \|")
+        self.call("long changed", 0, ["b"])
+        (self.root / "a").write_text("not committed")
+        self.call("long changed", 0, ["a"])
+        (self.root / "a").unlink()
+        self.call("long changed", 0, ["a"])
+
+    def test_a_check_that_exceeds_its_time_fails(self):
+        self.table(check("a", "changed", "sleep 600", minutes=0.005))
+        self.assertIn("not finished", self.call("long a", 1))
+
+    def test_a_wrong_table_or_name_runs_nothing(self):
+        for wrong, words in [({"after": ["b"]}, "no step above"), ({"teir": "gate"}, "no key 'teir'"),
+                             ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'")]:
+            self.table(check("a", "commit", **wrong), check("b", "commit"))
+            self.assertIn(words, self.call("run", 2, []))
+        self.table(check("a", "commit"))
+        self.assertIn("no check 'b'", self.call("long a b", 2, []))
+
+
+class TableTest(unittest.TestCase):
+    def test_each_path_of_a_check_has_files(self):
+        """A check whose folder has moved would never be stale."""
+        for path in {path for step in Table().checks() for path in step.paths if not path.startswith(":!")}:
+            self.assertTrue(repository.git("ls-files", "--", path), path)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,85 @@
+"""The command that chaos.py gives to `kraft run`: deployment.py SECONDS plain|aborted COMMAND...
+
+It writes a backlog of orders to `in`, and then a steady stream. Meanwhile it runs the application three times, and ends each with
+SIGTERM, as deployments do. With `aborted`, the orders are in transactions, and every fifth of these is aborted.
+"""
+
+import itertools
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from confluent_kafka import KafkaException, Producer
+
+BACKLOG, LIVES = 600, 3
+# Orders go on arriving in the pause between two lives.
+PAUSE_S = 1
+
+
+def patiently(call):
+    while True:
+        try:
+            return call()
+        except KafkaException as error:
+            if not error.args[0].retriable():
+                raise
+
+
+class Shop:
+    def __init__(self, has_aborts):
+        self.has_aborts, self.ids, self.baskets = has_aborts, itertools.count(1), itertools.count(1)
+        settings = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "client.id": "shop", "enable.idempotence": True,
+                    "reconnect.backoff.max.ms": 200}
+        self.producer = Producer(settings | ({"transactional.id": "shop"} if has_aborts else {}))
+        if has_aborts:
+            patiently(self.producer.init_transactions)
+
+    def write(self, count):
+        if self.has_aborts:
+            self.producer.begin_transaction()
+        try:
+            for number in itertools.islice(self.ids, count):
+                self.producer.produce("in", json.dumps({"id": number, "amount": number % 7 + 1}), f"k{number % 12}")
+            self.producer.flush()
+            if self.has_aborts:
+                patiently(self.producer.commit_transaction if next(self.baskets) % 5 else self.producer.abort_transaction)
+        except KafkaException as error:
+            if not error.args[0].txn_requires_abort():
+                raise
+            patiently(self.producer.abort_transaction)
+
+    def write_until(self, is_over):
+        while not is_over.wait(0.1):
+            self.write(4)
+
+
+def live(command, seconds, scratch):
+    with subprocess.Popen(command, env=os.environ | {"KRAFT_SCRATCH": scratch}) as application:
+        time.sleep(seconds)
+        application.terminate()
+    if application.returncode != 0:
+        sys.exit(f"the application has ended with {application.returncode}")
+
+
+def main():
+    seconds, orders, *command = sys.argv[1:]
+    shop, is_over = Shop(has_aborts=orders == "aborted"), threading.Event()
+    shop.write(BACKLOG)
+    with ThreadPoolExecutor(1) as pool, tempfile.TemporaryDirectory() as scratch:
+        writing = pool.submit(shop.write_until, is_over)
+        try:
+            for _ in range(LIVES):
+                live(command, float(seconds) / LIVES, scratch)
+                time.sleep(PAUSE_S)
+        finally:
+            is_over.set()
+        writing.result()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,1 +1,0 @@
-../answers/tools.py
