@@ -25,7 +25,7 @@ import javax.security.auth.login.Configuration;
  * Generates files of properties, values of sasl.jaas.config and JAAS files, and prints what Java and Kafka read in each.
  *
  * <p>Arguments: a seed, and the number of cases of each kind. A line is JSON: the kind, the input's bytes as ISO 8859-1,
- * and the result, which is null if the input is refused. cli/tests/java_files.rs gives the same inputs to kraft.
+ * and the result, which is null if the input is refused. cli/tests/program/java_files.rs gives the same inputs to kraft.
  */
 public final class Cases {
     private static final String[] OF_PROPERTIES = {

@@ -19,4 +19,4 @@ KRAFT_TEST_JAVA_CASES=$(mktemp)
 export KRAFT_TEST_JAVA_CASES
 trap 'rm "$KRAFT_TEST_JAVA_CASES"' EXIT
 cases "$seed" "${1:-20000}" > "$KRAFT_TEST_JAVA_CASES"
-cargo test --workspace --test java_files -- --nocapture generated_
+cargo test --workspace --test program -- --nocapture java_files::generated_

@@ -1,12 +1,14 @@
 //! Clusters of real processes, sockets and disks, for the tests in `tests/`.
 //!
 //! [`Cluster`] starts, kills and pauses nodes. [`Proxy`] cuts connections. [`wire`] sends single
-//! Kafka requests without the retries of a client. [`crowd`] has clients that overload a broker.
+//! Kafka requests without the retries of a client, and [`http`] single HTTP requests.
+//! [`crowd`] has clients that overload a broker.
 //! [`wait`] waits for a condition with a deadline. [`secure`] gives a cluster certificates and logins.
 
 pub mod binary;
 pub mod cluster;
 pub mod crowd;
+pub mod http;
 pub mod load;
 pub mod local;
 pub mod node;

@@ -194,11 +194,7 @@ impl Node {
 
     /// The first value of the metric with this name. `None` if the node does not respond, or lacks it.
     pub fn metric(&self, name: &str) -> Option<i64> {
-        use std::io::{Read, Write};
-        let mut stream = std::net::TcpStream::connect(loopback(self.metrics_port)).ok()?;
-        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").ok()?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text).ok()?;
+        let text = crate::http::get(loopback(self.metrics_port), "/metrics").ok()?.body;
         let line = text.lines().find(|line| line.split(['{', ' ']).next() == Some(name))?;
         line.rsplit(' ').next()?.parse().ok()
     }

@@ -154,7 +154,14 @@ fn each_variant_of_events_and_effects_occurs_in_some_model() {
     let explore = |name: &str, limits: &SearchLimits| {
         (models.iter().find(|model| model.name == name).expect(name).explore)(limits);
     };
-    OF_SEVERAL_REPLICAS.iter().for_each(|name| explore(name, &SearchLimits::default()));
+    let explore_all = |names: &[&str], limits: &SearchLimits| {
+        std::thread::scope(|scope| {
+            for name in names {
+                scope.spawn(|| explore(name, limits));
+            }
+        });
+    };
+    explore_all(&OF_SEVERAL_REPLICAS, &SearchLimits::default());
     let lacking = missing();
     let lacking = lacking.iter().filter_map(|it| it.strip_prefix("replica::event::"));
     assert_eq!(
@@ -164,7 +171,7 @@ fn each_variant_of_events_and_effects_occurs_in_some_model() {
     );
 
     let limits = SearchLimits { states: STEPS, ..SearchLimits::default() };
-    MODELS.iter().for_each(|name| explore(name, &limits));
+    explore_all(&MODELS, &limits);
     let missing = missing();
     assert!(
         missing.is_empty(),

@@ -1,6 +1,6 @@
 //! Files in the syntax of `java.util.Properties`: `server.properties`, and those of clients.
 //!
-//! `cli/tests/java_files.rs` compares the results with Java's.
+//! `cli/tests/program/java_files.rs` compares the results with Java's.
 
 use std::io::{Error, ErrorKind};
 use std::path::Path;

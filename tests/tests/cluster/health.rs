@@ -1,7 +1,6 @@
 //! `kraft health` is not healthy while a client is stuck. `kraft status`, the live page and the metrics agree.
 
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
+use std::io::{BufRead, BufReader};
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -25,10 +24,9 @@ fn page(kafka: &Operator, path: &str) -> impl Iterator<Item = String> + use<> {
     let status = kafka.json("status");
     let url = status["page"].as_str().and_then(|it| it.strip_prefix("http://")).expect("a page");
     let (address, secret) = url.split_once('/').unwrap_or((url, ""));
-    let mut stream = TcpStream::connect(address).expect("it listens");
-    stream.set_read_timeout(Some(PATIENCE)).expect("it is open");
-    let request = format!("GET /{secret}{path} HTTP/1.0\r\nhost: {address}\r\n\r\n");
-    stream.write_all(request.as_bytes()).expect("it is open");
+    let mut stream = kraft_tests::http::connect(address).expect("it listens");
+    let (request, host) = (format!("GET /{secret}{path}"), format!("host: {address}"));
+    kraft_tests::http::send(&mut stream, &request, &[&host], "").expect("it is open");
     let began = std::time::Instant::now();
     BufReader::new(stream)
         .lines()

@@ -102,17 +102,10 @@ fn new_nodes_replace_all_nodes_of_a_cluster() {
 
 #[test]
 fn a_schema_survives_the_death_of_a_broker() {
-    use std::io::{Read, Write};
-
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../kits/go/testdata/order.avsc");
     let kafka = kafka(&["--schema", &format!("orders-value={file}")]);
     kafka.kill(Which::Leader("_schemas"));
     let address = kafka.schema_registry.strip_prefix("http://").expect("a URL");
-    let mut registry = std::net::TcpStream::connect(address).expect("it listens");
-    registry.set_read_timeout(Some(Duration::from_secs(30))).expect("it is open");
-    let request = b"GET /subjects HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    registry.write_all(request).expect("it is open");
-    let mut response = String::new();
-    registry.read_to_string(&mut response).expect("it answers");
+    let response = kraft_tests::http::get(address, "/subjects").expect("it answers").body;
     assert!(response.ends_with(r#"["orders-value"]"#), "{response}");
 }

@@ -2,23 +2,18 @@
 //! tests that need a network.
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, TcpStream};
+use std::net::Ipv4Addr;
 
-use kraft_tests::{Cluster, Layout, Node, eventually, wire};
+use kraft_tests::{Cluster, Layout, Node, eventually, http, wire};
 
 /// Waits until the probe responds with this text. The status must be 200 for "ok", otherwise 503.
 #[track_caller]
 fn responds(node: &Node, path: &str, text: &str) {
-    let head = eventually(&format!("{path} of node {} is '{text}'", node.id), || {
-        let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, node.metrics_port)).ok()?;
-        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).ok()?;
-        let mut response = String::new();
-        stream.read_to_string(&mut response).ok()?;
-        let (head, body) = response.split_once("\r\n\r\n")?;
-        (body.trim() == text).then(|| head.to_owned())
+    let status = eventually(&format!("{path} of node {} is '{text}'", node.id), || {
+        let response = http::get((Ipv4Addr::LOCALHOST, node.metrics_port), path).ok()?;
+        (response.body.trim() == text).then_some(response.status)
     });
-    assert_eq!(head.split(' ').nth(1), Some(if text == "ok" { "200" } else { "503" }));
+    assert_eq!(status, if text == "ok" { 200 } else { 503 });
 }
 
 #[test]

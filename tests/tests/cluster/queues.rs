@@ -1,7 +1,5 @@
 //! Share groups in real clusters. `tests/queues` has other people's clients.
 
-use std::io::Write;
-use std::net::TcpStream;
 use std::ops::RangeInclusive;
 
 use kraft_model::ErrorCode;
@@ -48,9 +46,7 @@ fn standing(local: &Local) -> [i64; 5] {
 fn metrics(local: &Local) -> String {
     let status = local.json(&["status"]);
     let address = status["page"].as_str().and_then(|url| url.split('/').nth(2)).expect("a page");
-    let mut stream = TcpStream::connect(address).expect("it listens");
-    write!(stream, "GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n").expect("it is open");
-    std::io::read_to_string(stream).expect("text")
+    kraft_tests::http::get(address, "/metrics").expect("it answers").body
 }
 
 /// A share session at the leader.

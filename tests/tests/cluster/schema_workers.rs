@@ -1,11 +1,11 @@
 //! The work on a schema or a record fails alone. The words `sabotage_*` make it fail (node/isolation/src/sabotage.rs).
 
 use std::fs;
-use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Output;
 
 use kraft_tests::eventually;
+use kraft_tests::http;
 use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::wire::{self, Connection};
@@ -65,14 +65,9 @@ fn assert_fails(output: &Output, parts: &[&str]) {
     assert!(parts.iter().all(|part| error.contains(part)), "{parts:?}: {error}");
 }
 
-fn response(mut stream: TcpStream) -> Response {
-    let mut text = String::new();
-    stream.read_to_string(&mut text).expect("a response");
-    let (head, body) = text.split_once("\r\n\r\n").expect("a head");
-    Response {
-        status: head[9..12].parse().expect("a status"),
-        body: serde_json::from_str(body).expect("JSON"),
-    }
+fn response(stream: TcpStream) -> Response {
+    let http::Response { status, body } = http::receive(stream).expect("a response");
+    Response { status, body: serde_json::from_str(&body).expect("JSON") }
 }
 
 impl Registry {
@@ -91,14 +86,9 @@ impl Registry {
     }
 
     fn send(&self, host: &str, request: &str, body: &Value) -> TcpStream {
-        let (mut stream, body) =
-            (TcpStream::connect(&self.address).expect("it listens"), body.to_string());
-        let length = body.len();
-        write!(
-            stream,
-            "{request} HTTP/1.1\r\nhost: {host}\r\ncontent-length: {length}\r\n\r\n{body}"
-        )
-        .expect("it is taken");
+        let mut stream = TcpStream::connect(&self.address).expect("it listens");
+        http::send(&mut stream, request, &[&format!("host: {host}")], &body.to_string())
+            .expect("it is taken");
         stream
     }
 

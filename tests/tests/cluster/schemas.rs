@@ -1,8 +1,6 @@
 //! The schema registry of a local cluster. tests/schemas has other people's clients, and node/registry the REST API.
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -29,19 +27,8 @@ impl Registry {
     }
 
     fn call(&self, request: &str, body: &Value) -> Value {
-        let (mut stream, body, mut response) = (
-            TcpStream::connect(&self.address).expect("it listens"),
-            body.to_string(),
-            String::new(),
-        );
-        write!(
-            stream,
-            "{request} HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n{body}",
-            body.len()
-        )
-        .expect("it is taken");
-        stream.read_to_string(&mut response).expect("a response");
-        serde_json::from_str(response.split_once("\r\n\r\n").expect("a head").1).expect("JSON")
+        let response = kraft_tests::http::exchange(&self.address, request, &body.to_string());
+        serde_json::from_str(&response.expect("a response").body).expect("JSON")
     }
 
     fn register(&self, subject: &str, kind: &str) -> Value {

@@ -49,12 +49,6 @@ fn documented_steps(model: &str) -> impl Iterator<Item = &'static str> {
     part.unwrap_or_default().lines()
 }
 
-/// How long the exploration of a model takes.
-pub fn seconds(model: &str) -> Option<f64> {
-    let row = PAGE.lines().find(|line| line.starts_with(&format!("| `{model}` | quick |")))?;
-    row.split(" | ").nth(4)?.parse().ok()
-}
-
 /// The states of the table's row for this model with these bounds.
 fn documented(model: &str, bounds: &str) -> Option<usize> {
     let rows = PAGE.lines().map(|line| line.split(" | ").collect::<Vec<_>>());

@@ -1,7 +1,7 @@
 //! The models hold, with as many states as model/check/results/proof.md says.
 //!
-//! Only the quick ones are explored here. `kraft check` explores all, and `kraft check --mutate all` looks for the
-//! known bugs. With `KRAFT_TEST_ALL_MODELS` in the environment, all of the quick tier are explored here too.
+//! One small model of each family is explored here. `.ci/run` explores the whole quick tier with `kraft check`, and looks
+//! for the known bugs. With `KRAFT_TEST_ALL_MODELS` in the environment, all of the quick tier are explored here too.
 mod counterexamples;
 mod documented;
 mod first_steps;
@@ -10,62 +10,63 @@ mod renumbering;
 mod replay;
 mod traces;
 
-use kraft_check::{Configuration, SearchLimits, Tier, models};
+use kraft_check::{SearchLimits, Tier, models};
 
-/// According to model/check/results/proof.md.
-const MAX_SECONDS: f64 = 2.5;
+fn family_of(model: &str) -> &str {
+    model.split('-').next().unwrap_or_default()
+}
 
-/// Explores the quick models whose names begin with `family`: the fastest, and all others below [`MAX_SECONDS`].
-fn hold(family: &str) {
-    let is_all = std::env::var_os("KRAFT_TEST_ALL_MODELS").is_some();
-    let mut own = models();
-    own.retain(|model| model.tier == Tier::Quick && model.name.split('-').next() == Some(family));
-    let seconds = |model: &Configuration| documented::seconds(model.name).unwrap_or_default();
-    let fastest = own.iter().map(seconds).reduce(f64::min).expect("a model of the family");
-    for model in &own {
-        if is_all || seconds(model) < MAX_SECONDS || seconds(model) <= fastest {
-            documented::holds(&(model.explore)(&SearchLimits::default()));
-        }
+/// Explores the sample of a family, or with `KRAFT_TEST_ALL_MODELS` all of its quick models.
+fn hold(family: &str, sample: &str) {
+    let wants_all = std::env::var_os("KRAFT_TEST_ALL_MODELS").is_some();
+    let mut quick = models();
+    quick.retain(|model| model.tier == Tier::Quick && family_of(model.name) == family);
+    assert!(
+        quick.iter().any(|model| model.name == sample),
+        "{sample} is no quick model of {family}"
+    );
+    for model in quick.iter().filter(|model| wants_all || model.name == sample) {
+        documented::holds(&(model.explore)(&SearchLimits::default()));
     }
 }
 
 /// A test for each family, so that they run beside each other.
-macro_rules! families {
-    ($($family:ident),*) => {
+macro_rules! samples {
+    ($($family:ident: $sample:literal,)*) => {
         mod hold {
             $(#[test]
             fn $family() {
-                super::hold(stringify!($family));
+                super::hold(stringify!($family), $sample);
             })*
         }
 
         #[test]
         fn each_family_has_its_test() {
             for model in models() {
-                let family = model.name.split('-').next().unwrap_or_default();
+                let family = family_of(model.name);
                 assert!([$(stringify!($family)),*].contains(&family), "{family}");
             }
         }
     };
 }
 
-families!(
-    quorum,
-    controller,
-    metadata,
-    balancer,
-    levels,
-    broker,
-    replica,
-    cluster,
-    damage,
-    cleaner,
-    group,
-    consumers,
-    migration,
-    transactions,
-    mirror,
-    share,
-    streams,
-    schemas
-);
+samples! {
+    quorum: "quorum-prevote",
+    controller: "controller-reassign",
+    metadata: "metadata-brokers",
+    balancer: "balancer-single",
+    levels: "levels-first",
+    broker: "broker",
+    replica: "replica-producer",
+    cluster: "cluster-fresh",
+    damage: "damage-producer",
+    cleaner: "cleaner",
+    group: "group-late-commits",
+    consumers: "consumers",
+    migration: "migration-empty",
+    transactions: "transactions-owners",
+    mirror: "mirror",
+    share: "share-latest",
+    streams: "streams",
+    schemas: "schemas-compaction",
+}

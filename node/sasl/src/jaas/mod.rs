@@ -4,7 +4,7 @@
 //! org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";
 //! ```
 //!
-//! `cli/tests/java_files.rs` compares the results with those of Kafka and Java.
+//! `cli/tests/program/java_files.rs` compares the results with those of Kafka and Java.
 
 mod file;
 mod lenient;

@@ -130,15 +130,10 @@ fn exchange(mut stream: impl Read + Write, request: &str, token: &str) -> Option
         Some((end, _)) => request.split_at(end),
         None => (request, if request.starts_with("POST") { BODY } else { "" }),
     };
-    let headers =
-        format!("host: localhost\r\nx-kraft-token: {token}\r\ncontent-length: {}", body.len());
-    stream.write_all(format!("{request} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes()).ok()?;
-    let (mut reader, mut head, mut body) = (BufReader::new(stream), String::new(), String::new());
-    while !head.ends_with("\r\n\r\n") && reader.read_line(&mut head).ok()? > 0 {}
-    if !head.contains("text/event-stream") {
-        reader.read_to_string(&mut body).ok()?;
-    }
-    Some((head.split(' ').nth(1)?.parse().ok()?, body))
+    let headers = ["host: localhost", &format!("x-kraft-token: {token}")];
+    kraft_tests::http::send(&mut stream, request, &headers, body).ok()?;
+    let response = kraft_tests::http::receive(stream).ok()?;
+    Some((response.status, response.body))
 }
 
 pub fn over_tcp(address: &str, request: &str, token: &str) -> Option<(u16, String)> {

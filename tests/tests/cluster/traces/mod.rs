@@ -1,10 +1,7 @@
 //! Traces of real processes under faults, which are replayed.
 
-#[path = "traces/flushed.rs"]
 mod flushed;
-#[path = "traces/operator.rs"]
 mod operator;
-#[path = "traces/voters.rs"]
 mod voters;
 
 use std::collections::BTreeSet;

@@ -1,20 +1,14 @@
 //! The metrics endpoint of a whole cluster.
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, TcpStream};
+use std::net::Ipv4Addr;
 
-use kraft_tests::{Cluster, Layout, Node, eventually};
+use kraft_tests::{Cluster, Layout, Node, eventually, http};
 
 fn scrape(node: &Node) -> Option<String> {
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, node.metrics_port)).ok()?;
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
-    let (head, body) = response.split_once("\r\n\r\n")?;
-    assert!(head.starts_with("HTTP/1.0 200"), "{head}");
-    assert!(body.ends_with("# EOF\n"), "{body}");
-    Some(body.to_owned())
+    let response = http::get((Ipv4Addr::LOCALHOST, node.metrics_port), "/metrics").ok()?;
+    assert!(response.status == 200 && response.body.ends_with("# EOF\n"), "{}", response.body);
+    Some(response.body)
 }
 
 /// The output of a command that must succeed.

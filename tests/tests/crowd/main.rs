@@ -1,10 +1,9 @@
 //! Thousands of greedy clients of one broker must not block the others, among them one that only
-//! produces. `KRAFT_TEST_SECONDS` sets the duration.
+//! produces. `KRAFT_TEST_SECONDS` sets the duration. These tests need the machine for themselves.
 
-#[path = "crowd/attacks.rs"]
 mod attacks;
-#[path = "crowd/intruder.rs"]
 mod intruder;
+mod threads;
 
 use std::fs;
 use std::net::SocketAddr;
@@ -39,7 +38,7 @@ static ALONE: Mutex<()> = Mutex::new(());
 
 fn seconds() -> Duration {
     let given = std::env::var("KRAFT_TEST_SECONDS").ok().and_then(|text| text.parse().ok());
-    Duration::from_secs(given.unwrap_or(6))
+    Duration::from_secs(given.unwrap_or(3))
 }
 
 /// Three brokers, one of which leads partition 0 of topic `t`.

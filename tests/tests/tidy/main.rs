@@ -3,23 +3,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-#[path = "tidy/builds.rs"]
 mod builds;
-#[path = "tidy/circles.rs"]
 mod circles;
-#[path = "tidy/documents.rs"]
 mod documents;
-#[path = "tidy/keys.rs"]
 mod keys;
-#[path = "tidy/layers.rs"]
 mod layers;
-#[path = "tidy/local.rs"]
 mod local;
-#[path = "tidy/rules.rs"]
+mod plain;
 mod rules;
-#[path = "tidy/shard.rs"]
 mod shard;
-#[path = "tidy/shipped.rs"]
 mod shipped;
 
 /// The root of the repository.

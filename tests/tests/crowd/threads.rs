@@ -1,5 +1,6 @@
 //! Which threads of a broker do the work.
 
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_tests::usage::thread_times;
@@ -9,6 +10,7 @@ use kraft_tests::{Cluster, Layout};
 /// throughput of a broker with many cores.
 #[test]
 fn replication_does_not_use_the_main_thread() {
+    let _alone = super::ALONE.lock().unwrap_or_else(PoisonError::into_inner);
     let cluster = Cluster::start(&Layout::split(1, 3).set("num.io.threads", "2"));
     let times = || cluster.brokers().into_iter().map(|id| thread_times(cluster.node(id)));
     let before: Vec<_> = times().collect();

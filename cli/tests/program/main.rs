@@ -1,0 +1,7 @@
+//! The program `kraft` from outside: its command line, and the variables, files and images of others that it understands.
+//! These are one test program, so that their waits overlap.
+
+mod command_line;
+mod from_environment;
+mod java_files;
+mod other_images;
