@@ -33,7 +33,7 @@ pub fn of_option(text: &str) -> Result<i64, String> {
         .ok_or_else(|| format!("'{text}' is not a time such as {EXAMPLES}"))?;
     let is_a_date = text.len() == 8 && (19_000_101..22_000_000).contains(&ms);
     if is_a_date || (15..=19).contains(&text.len()) && text.parse() == Ok(ms) && ms < i64::MAX {
-        crate::output::notice(&format!(
+        kraft_output::notice(&format!(
             "warning: {text} is taken as milliseconds, which is {}",
             iso(ms)
         ));
