@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
 use kraft_admin::registry::{Entry, Registry, SchemaFile};
-use kraft_isolation::Schema;
 use kraft_local::cluster::{Cluster, REGISTRY_VARIABLES};
 use kraft_local::target::Target;
 use kraft_output::{Failure, OutputArgs, list, or_dash, table, visible};
