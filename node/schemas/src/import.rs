@@ -1,9 +1,9 @@
-//! A schema that another one uses.
+//! A schema that another one uses. A registry calls it a reference.
 
-/// Another schema, which one refers to. Those that it refers to itself come before it in a list.
+/// A schema that another one refers to. In a list, its own imports come before it.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Import {
-    /// Avro's full name, Protobuf's import, or the `$ref` of JSON Schema.
+    /// The name that the other schema uses: Avro's full name, Protobuf's import, or a `$ref`.
     pub name: String,
     pub text: String,
 }

@@ -1,7 +1,11 @@
-//! JSON whose members keep their order, and whose numbers keep their digits.
+//! A tree of JSON whose members keep their order, and whose numbers keep their digits.
+//!
+//! `serde_json::Value` keeps neither. A registry must print a schema in the order in which it was
+//! written, and a decimal or a `long` must not pass through a float.
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::str::FromStr;
 
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -10,71 +14,75 @@ use serde_json::value::RawValue;
 use crate::limits::DEPTH;
 use crate::problem::{Problem, wrong};
 
-/// Begins the name of a member that is no field, but says which branch of a union has its value.
-pub(crate) const BRANCH: &str = "\0branch ";
+/// `{"\0branch 2": VALUE}` says that a value is of the branch 2 of its Avro union. No field can have
+/// a name with this prefix.
+pub(crate) const BRANCH_PREFIX: &str = "\0branch ";
 
-pub(crate) type Members = Vec<(String, Json)>;
+/// A message quotes at most so many characters of a value.
+const BRIEF_CHARACTERS: usize = 60;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Json {
     Null,
     Bool(bool),
+    /// A number has the digits with which it was written.
     Number(String),
     Text(String),
     Array(Vec<Json>),
-    Object(Members),
+    Object(Vec<Member>),
 }
 
-struct Entries<'a>(Vec<(String, &'a RawValue)>);
+/// A member of an object.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Member {
+    pub name: String,
+    pub value: Json,
+}
 
-impl<'de> Deserialize<'de> for Entries<'de> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Entries<'de>, D::Error> {
-        from.deserialize_map(Entries(Vec::new()))
+impl Member {
+    pub(crate) fn new(name: impl Into<String>, value: Json) -> Member {
+        Member { name: name.into(), value }
     }
 }
 
-impl<'de> Visitor<'de> for Entries<'de> {
-    type Value = Entries<'de>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    /// As in Java, a name that comes again replaces the value, and keeps its first place.
-    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Entries<'de>, A::Error> {
-        let mut places = BTreeMap::new();
-        while let Some((name, value)) = map.next_entry::<String, _>()? {
-            let place = *places.entry(name.clone()).or_insert(self.0.len());
-            self.0.splice(place..self.0.len().min(place + 1), [(name, value)]);
-        }
-        Ok(self)
-    }
+/// The value of the member with this name.
+pub(crate) fn find<'a>(members: &'a [Member], name: &str) -> Option<&'a Json> {
+    let member = members.iter().find(|member| member.name == name)?;
+    Some(&member.value)
 }
 
 impl Json {
     pub(crate) fn parse(text: &str) -> Result<Json, Problem> {
-        Json::of(parsed(text)?, 0)
+        Json::from_raw(deserialize(text)?, 0)
     }
 
-    fn of(raw: &RawValue, depth: usize) -> Result<Json, Problem> {
-        let (text, inner) = (raw.get(), |raw| Json::of(raw, depth + 1));
+    /// Parses one level at a time, because only a [`RawValue`] shows the digits of a number.
+    fn from_raw(raw: &RawValue, depth: usize) -> Result<Json, Problem> {
+        if depth > DEPTH {
+            return wrong(format!("its JSON has more than {DEPTH} levels, which is the limit"));
+        }
+        let text = raw.get();
         Ok(match text.as_bytes()[0] {
-            _ if depth > DEPTH => {
-                return wrong(format!("its JSON has more than {DEPTH} levels, which is the limit"));
+            b'{' => {
+                let object: RawObject<'_> = deserialize(text)?;
+                let mut members = Vec::with_capacity(object.members.len());
+                for (name, value) in object.members {
+                    members.push(Member { name, value: Json::from_raw(value, depth + 1)? });
+                }
+                Json::Object(members)
             }
-            b'{' => Json::Object(
-                parsed::<Entries<'_>>(text)?
-                    .0
-                    .into_iter()
-                    .map(|it| Ok((it.0, inner(it.1)?)))
-                    .collect::<Result<_, _>>()?,
-            ),
-            b'[' => Json::Array(
-                parsed::<Vec<_>>(text)?.into_iter().map(inner).collect::<Result<_, _>>()?,
-            ),
-            b'"' => Json::Text(parsed(text)?),
+            b'[' => {
+                let raw_items: Vec<&RawValue> = deserialize(text)?;
+                let mut items = Vec::with_capacity(raw_items.len());
+                for raw_item in raw_items {
+                    items.push(Json::from_raw(raw_item, depth + 1)?);
+                }
+                Json::Array(items)
+            }
+            b'"' => Json::Text(deserialize(text)?),
             b'n' => Json::Null,
-            b't' | b'f' => Json::Bool(text == "true"),
+            b't' => Json::Bool(true),
+            b'f' => Json::Bool(false),
             _ => Json::Number(text.to_owned()),
         })
     }
@@ -87,16 +95,26 @@ impl Json {
         Json::Number(number.to_string())
     }
 
+    /// The value of a member, if this is an object that has it.
     pub(crate) fn get(&self, name: &str) -> Option<&Json> {
         find(self.members(), name)
     }
 
-    /// None unless it is an object.
-    pub(crate) fn members(&self) -> &[(String, Json)] {
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.get(name).is_some()
+    }
+
+    /// The value of a member, if it is a string.
+    pub(crate) fn text_at(&self, name: &str) -> Option<&str> {
+        self.get(name)?.as_text()
+    }
+
+    /// The members of an object. Any other value has none.
+    pub(crate) fn members(&self) -> &[Member] {
         if let Json::Object(members) = self { members } else { &[] }
     }
 
-    /// None unless it is an array.
+    /// The items of an array. Any other value has none.
     pub(crate) fn items(&self) -> &[Json] {
         if let Json::Array(items) = self { items } else { &[] }
     }
@@ -105,74 +123,118 @@ impl Json {
         if let Json::Text(text) = self { Some(text) } else { None }
     }
 
-    pub(crate) fn as_number<T: std::str::FromStr>(&self) -> Option<T> {
+    /// The number, if this is one and `T` can hold it.
+    pub(crate) fn as_number<T: FromStr>(&self) -> Option<T> {
         if let Json::Number(digits) = self { digits.parse().ok() } else { None }
     }
 
-    /// Calls `change` with each value, the inner ones first.
-    pub(crate) fn each(&mut self, change: &dyn Fn(&mut Json)) {
+    /// Calls `change` with every value of the tree, the inner ones first.
+    pub(crate) fn change_all(&mut self, change: fn(&mut Json)) {
         match self {
-            Json::Array(items) => items.iter_mut().for_each(|it| it.each(change)),
-            Json::Object(members) => members.iter_mut().for_each(|it| it.1.each(change)),
+            Json::Array(items) => {
+                for item in items {
+                    item.change_all(change);
+                }
+            }
+            Json::Object(members) => {
+                for member in members {
+                    member.value.change_all(change);
+                }
+            }
             _ => {}
         }
         change(self);
     }
 
+    /// The same value, with the members of all its objects sorted by name.
     pub(crate) fn sorted(mut self) -> Json {
-        self.each(&|it| {
-            if let Json::Object(members) = it {
+        self.change_all(|json| {
+            if let Json::Object(members) = json {
                 members.sort();
             }
         });
         self
     }
 
-    /// For a message.
+    /// The beginning of its text, which a message can quote.
     pub(crate) fn brief(&self) -> String {
         let text = self.to_string();
-        text.char_indices().nth(60).map_or(text.clone(), |(at, _)| format!("{}...", &text[..at]))
+        match text.char_indices().nth(BRIEF_CHARACTERS) {
+            Some((end, _)) => format!("{}...", &text[..end]),
+            None => text,
+        }
     }
 }
 
-pub(crate) fn find<'a>(members: &'a [(String, Json)], name: &str) -> Option<&'a Json> {
-    members.iter().find(|it| it.0 == name).map(|it| &it.1)
-}
-
-fn parsed<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Problem> {
+fn deserialize<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Problem> {
     serde_json::from_str(text).map_err(|error| Problem::new(format!("it is not JSON: {error}")))
 }
 
-fn quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
-    f.write_str(&serde_json::to_string(text).map_err(|_| fmt::Error)?)
+/// An object whose values are still text. It is its own visitor.
+struct RawObject<'a> {
+    members: Vec<(String, &'a RawValue)>,
 }
 
-/// Without spaces.
+impl<'de> Deserialize<'de> for RawObject<'de> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RawObject<'de>, D::Error> {
+        deserializer.deserialize_map(RawObject { members: Vec::new() })
+    }
+}
+
+impl<'de> Visitor<'de> for RawObject<'de> {
+    type Value = RawObject<'de>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    /// As in Java, a name that comes again replaces the value, and keeps its first position.
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<RawObject<'de>, A::Error> {
+        let mut positions = BTreeMap::new();
+        while let Some((name, value)) = map.next_entry::<String, _>()? {
+            let position = *positions.entry(name.clone()).or_insert(self.members.len());
+            match self.members.get_mut(position) {
+                Some(earlier) => *earlier = (name, value),
+                None => self.members.push((name, value)),
+            }
+        }
+        Ok(self)
+    }
+}
+
+/// The text has no spaces and no line breaks.
 impl fmt::Display for Json {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let comma = |index| if index > 0 { "," } else { "" };
         match self {
             Json::Null => f.write_str("null"),
             Json::Bool(value) => value.fmt(f),
             Json::Number(digits) => f.write_str(digits),
-            Json::Text(text) => quoted(f, text),
+            Json::Text(text) => write_quoted(f, text),
             Json::Array(items) => {
                 f.write_str("[")?;
-                items
-                    .iter()
-                    .enumerate()
-                    .try_for_each(|(at, item)| write!(f, "{}{item}", comma(at)))?;
+                for (index, item) in items.iter().enumerate() {
+                    if index > 0 {
+                        f.write_str(",")?;
+                    }
+                    write!(f, "{item}")?;
+                }
                 f.write_str("]")
             }
             Json::Object(members) => {
                 f.write_str("{")?;
-                for (at, (name, value)) in members.iter().enumerate() {
-                    f.write_str(comma(at))?;
-                    quoted(f, name)?;
+                for (index, Member { name, value }) in members.iter().enumerate() {
+                    if index > 0 {
+                        f.write_str(",")?;
+                    }
+                    write_quoted(f, name)?;
                     write!(f, ":{value}")?;
                 }
                 f.write_str("}")
             }
         }
     }
+}
+
+fn write_quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
+    f.write_str(&serde_json::to_string(text).map_err(|_| fmt::Error)?)
 }

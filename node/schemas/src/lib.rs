@@ -1,13 +1,22 @@
-//! Avro, Protobuf and JSON Schema as a schema registry and its clients need them. Everything here is a pure function.
+//! Avro, Protobuf and JSON Schema, as a schema registry and its clients need them. Everything here is
+//! a pure function: it reads no file, and fetches no URL.
 //!
 //! ```text
-//! text + imports ── parse ──▶ Schema ─┬─ printed                 the text that a registry stores
-//!                                     ├─ problems_reading        compatibility, by a Level
+//! text + imports ── parse ──▶ Schema ─┬─ printed, normalized       the text that a registry stores
+//!                                     ├─ Level::problems           may it follow an earlier version?
 //!                                     └─ decode, encode, generate  payloads as plain JSON
 //! ```
 //!
-//! [`wire`] finds the schema's id in a record. Schemas and payloads are input: `limits` bounds the work for each.
-//! Nodes and commands do not rely on that, and call [`Schema`] only through `kraft-isolation`.
+//! Read [`Schema`] first. It passes each call on to `avro`, `protobuf` or `json_schema`, and each of
+//! these has a file for parsing, one for compatibility, and one for random values. [`Level`] decides
+//! which schema must be able to read which. [`wire`] finds the id of a schema in a record. Every
+//! failure is a [`Problem`], which says where in the schema or the value it is.
+//!
+//! The formats share `json`, a tree that keeps the order of members and the digits of numbers, and
+//! `samples`, which makes random words and numbers. `leaves` replaces values for masking.
+//!
+//! Schemas and payloads come from users, so `limits` bounds the work for each. Nodes and commands do
+//! not rely on that, and call [`Schema`] only through the worker processes of `kraft-isolation`.
 
 #![warn(unreachable_pub)]
 

@@ -1,26 +1,32 @@
-//! The limits for schemas and payloads, and the budget that enforces those of depth and steps.
+//! The limits for schemas and payloads, and the [`Budget`] that enforces those of depth and steps.
+//!
+//! A short input can ask for much work: a type may contain itself, and an array of a billion nulls
+//! takes five bytes. So every recursive function counts its calls.
 
 use crate::problem::Problem;
 
-/// The text of one schema. A registry stores it in a record, and Kafka's default limit for that is 1 MiB.
+/// The longest text of one schema. A registry stores it in a record, for which Kafka's default limit
+/// is 1 MiB.
 pub const SCHEMA_BYTES: usize = 8 << 20;
-/// Levels of JSON, of types, or of a value. Each takes some frames of the stack.
+/// The most levels of JSON, of types, or of a value. Each takes some frames of the stack.
 pub(crate) const DEPTH: usize = 200;
-/// A type's name with its namespace, which each of its parts repeats.
+/// The longest name of a type with its namespace, which each of its parts repeats.
 pub(crate) const NAME_BYTES: usize = 512;
-/// Types that are compared, or values that are read or written, in one call. An array of nulls needs no bytes.
+/// The most types that one call compares, or values that it reads or writes.
 const STEPS: u32 = 5_000_000;
 
+/// The depth and the steps that one call of this crate has used.
 #[derive(Default)]
 pub(crate) struct Budget {
     depth: usize,
     steps: u32,
-    /// It stays, so that nobody takes it for the failure of one alternative.
+    /// The limit that was exceeded. It stays, so that code which tries alternatives cannot take it
+    /// for the failure of one of them.
     exceeded: Option<Problem>,
 }
 
 impl Budget {
-    /// Begins a level, which [`leave`](Self::leave) ends unless this fails.
+    /// Counts a step and begins a level. Unless this fails, [`leave`](Self::leave) ends the level.
     pub(crate) fn enter(&mut self) -> Result<(), Problem> {
         self.steps = self.steps.saturating_add(1);
         if self.depth >= DEPTH {
@@ -35,7 +41,7 @@ impl Budget {
         Ok(())
     }
 
-    /// For work that takes as long as several steps. The next level fails if that was too much.
+    /// Counts work that takes as long as several steps. The next level fails if that was too much.
     pub(crate) fn spend(&mut self, steps: usize) {
         self.steps = self.steps.saturating_add(steps.try_into().unwrap_or(u32::MAX));
     }
@@ -48,7 +54,11 @@ impl Budget {
         self.depth
     }
 
+    /// Fails if a limit was ever exceeded. Callers ask this before they trust any other result.
     pub(crate) fn check(&self) -> Result<(), Problem> {
-        self.exceeded.clone().map_or(Ok(()), Err)
+        match &self.exceeded {
+            Some(problem) => Err(problem.clone()),
+            None => Ok(()),
+        }
     }
 }

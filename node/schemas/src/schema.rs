@@ -1,8 +1,9 @@
-//! A schema of any format.
+//! A parsed schema of any format. Callers need not know the format, because each method passes the
+//! call on to the module for it.
 
 use fastrand::Rng;
 
-use crate::avro::Avro;
+use crate::avro::{Avro, UnionStyle};
 use crate::import::Import;
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
@@ -12,6 +13,7 @@ use crate::problem::{Problem, wrong};
 use crate::protobuf::{Age, Protobuf};
 use crate::wire::Framed;
 
+/// The language of a schema. A registry calls it `schemaType`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Format {
@@ -22,6 +24,7 @@ pub enum Format {
 }
 
 impl Format {
+    /// The name that messages use.
     pub fn name(self) -> &'static str {
         match self {
             Format::Avro => "Avro",
@@ -31,7 +34,10 @@ impl Format {
     }
 }
 
-pub struct Schema(Parsed);
+/// A schema whose text is valid, linked with its imports.
+pub struct Schema {
+    parsed: Parsed,
+}
 
 enum Parsed {
     Avro(Avro),
@@ -40,27 +46,37 @@ enum Parsed {
 }
 
 impl Schema {
-    /// Protobuf may also be a `FileDescriptorProto` in Base64. Nothing but `imports` is read.
+    /// Parses a new schema. For Protobuf, `text` may also be a `FileDescriptorProto` in Base64.
+    /// References are looked up only in `imports`.
     pub fn parse(format: Format, text: &str, imports: &[Import]) -> Result<Schema, Problem> {
-        Schema::of(format, text, imports, Age::New)
+        Schema::parse_as(format, text, imports, Age::New)
     }
 
-    /// As [`parse`](Self::parse), without the rules that an earlier release did not have. Records of the schema exist.
+    /// Parses a schema that a registry has accepted. Its records must stay readable, so this skips
+    /// the rules that an earlier release did not have.
     pub fn parse_stored(format: Format, text: &str, imports: &[Import]) -> Result<Schema, Problem> {
-        Schema::of(format, text, imports, Age::Stored)
+        Schema::parse_as(format, text, imports, Age::Stored)
     }
 
-    fn of(format: Format, text: &str, imports: &[Import], age: Age) -> Result<Schema, Problem> {
+    fn parse_as(
+        format: Format,
+        text: &str,
+        imports: &[Import],
+        age: Age,
+    ) -> Result<Schema, Problem> {
         check_size(text)?;
-        imports.iter().try_for_each(|it| check_size(&it.text))?;
-        Ok(Schema(match format {
+        for import in imports {
+            check_size(&import.text)?;
+        }
+        let parsed = match format {
             Format::Avro => Parsed::Avro(Avro::parse(text, imports)?),
             Format::Protobuf => Parsed::Protobuf(Protobuf::parse(text, imports, age)?),
             Format::Json => Parsed::Json(JsonSchema::parse(text, imports)?),
-        }))
+        };
+        Ok(Schema { parsed })
     }
 
-    /// The names of the imports that a text needs itself.
+    /// The names of the imports that a text refers to directly.
     pub fn needs(format: Format, text: &str) -> Result<Vec<String>, Problem> {
         check_size(text)?;
         match format {
@@ -71,7 +87,7 @@ impl Schema {
     }
 
     pub fn format(&self) -> Format {
-        match self.0 {
+        match self.parsed {
             Parsed::Avro(_) => Format::Avro,
             Parsed::Protobuf(_) => Format::Protobuf,
             Parsed::Json(_) => Format::Json,
@@ -80,33 +96,34 @@ impl Schema {
 
     /// The text that a registry stores. For Avro it is that of Java's `Schema.toString()`.
     pub fn printed(&self) -> String {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Avro(schema) => schema.printed().to_string(),
             Parsed::Protobuf(schema) => schema.printed(),
             Parsed::Json(schema) => schema.written.to_string(),
         }
     }
 
-    /// [`printed`](Self::printed), and for Avro with the types of its imports.
+    /// The [printed](Self::printed) text. For Avro it also defines the types of its imports.
     pub fn inlined(&self) -> String {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Avro(schema) => schema.inlined().to_string(),
             _ => self.printed(),
         }
     }
 
-    /// One text for schemas that differ only in their spelling. Messages, and Avro's fields, keep their order.
+    /// A text that is equal for schemas that differ only in their spelling. Protobuf's messages and
+    /// Avro's fields keep their order, because records depend on it.
     pub fn normalized(&self) -> Result<String, Problem> {
-        Ok(match &self.0 {
+        Ok(match &self.parsed {
             Parsed::Avro(schema) => schema.normalized()?.to_string(),
-            Parsed::Protobuf(schema) => schema.normalized().printed(),
+            Parsed::Protobuf(schema) => schema.normalized(),
             Parsed::Json(schema) => schema.written.clone().sorted().to_string(),
         })
     }
 
     /// Protobuf's `FileDescriptorProto` in Base64, or else the printed text.
     pub fn serialized(&self) -> String {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Protobuf(schema) => schema.serialized(),
             _ => self.printed(),
         }
@@ -114,27 +131,24 @@ impl Schema {
 
     /// Whether its record, its object or one of its outermost messages has this field.
     pub fn has_field(&self, name: &str) -> bool {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Avro(schema) => schema.has_field(name),
             Parsed::Protobuf(schema) => schema.has_field(name),
-            Parsed::Json(schema) => {
-                schema.written.get("properties").and_then(|it| it.get(name)).is_some()
-            }
+            Parsed::Json(schema) => schema.has_field(name),
         }
     }
 
-    /// Whether the payload is a value of this schema.
+    /// Checks that the payload is a value of this schema.
     pub fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
-        match &self.0 {
-            Parsed::Json(schema) => schema
-                .validate(&Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?),
+        match &self.parsed {
+            Parsed::Json(schema) => schema.validate(&Json::parse(payload_text(framed)?)?),
             _ => self.decode(framed).map(drop),
         }
     }
 
     /// What this schema cannot read of the data that was written with another one.
     pub(crate) fn problems_reading(&self, writer: &Schema) -> Vec<Problem> {
-        match (&self.0, &writer.0) {
+        match (&self.parsed, &writer.parsed) {
             (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.problems_reading(writer),
             (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => reader.problems_reading(writer),
             (Parsed::Json(reader), Parsed::Json(writer)) => reader.problems_reading(writer),
@@ -148,34 +162,36 @@ impl Schema {
 
     /// The payload as plain JSON, in one line.
     pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
-        match &self.0 {
-            Parsed::Avro(schema) => Ok(schema.decode(framed.payload, false)?.to_string()),
-            Parsed::Protobuf(schema) => schema.decode(framed),
-            Parsed::Json(_) => {
-                Ok(Json::parse(str::from_utf8(framed.payload).map_err(Problem::new)?)?.to_string())
+        match &self.parsed {
+            Parsed::Avro(schema) => {
+                Ok(schema.decode(framed.payload, UnionStyle::Plain)?.to_string())
             }
+            Parsed::Protobuf(schema) => schema.decode(framed),
+            Parsed::Json(_) => Ok(Json::parse(payload_text(framed)?)?.to_string()),
         }
     }
 
     /// The payload as JSON that loses nothing which the schema knows, such as the branches of Avro's unions.
     pub fn editable(&self, framed: &Framed<'_>) -> Result<String, Problem> {
-        match &self.0 {
-            Parsed::Json(_) => Ok(str::from_utf8(framed.payload).map_err(Problem::new)?.to_owned()),
-            Parsed::Avro(schema) => Ok(schema.decode(framed.payload, true)?.to_string()),
+        match &self.parsed {
+            Parsed::Json(_) => Ok(payload_text(framed)?.to_owned()),
+            Parsed::Avro(schema) => {
+                Ok(schema.decode(framed.payload, UnionStyle::Indexed)?.to_string())
+            }
             Parsed::Protobuf(schema) => schema.decode(framed),
         }
     }
 
-    /// The inverse of [`editable`](Self::editable): a payload that takes the place of the one in `old`.
+    /// Turns [editable](Self::editable) JSON into a payload that takes the place of the one in `old`.
     pub fn edited(&self, old: &Framed<'_>, json: &str) -> Result<Vec<u8>, Problem> {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Protobuf(schema) => schema.encode_like(json, old),
             _ => self.encode(json, None),
         }
     }
 
-    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
-    /// dropped, because `replace` cannot see them.
+    /// Returns `bytes`, of which `framed` was made, with the values that `replace` gives. Fields of
+    /// Protobuf that the schema lacks are dropped, because `replace` cannot see them.
     pub fn rewrite(
         &self,
         bytes: &[u8],
@@ -184,30 +200,34 @@ impl Schema {
     ) -> Result<Vec<u8>, Problem> {
         let text = self.editable(framed)?;
         let json = match replaced_leaves(&text, replace)? {
-            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
-            json => json.unwrap_or(text),
+            Some(replaced) => replaced,
+            None if self.format() == Format::Protobuf => text,
+            None => return Ok(bytes.to_vec()),
         };
         let payload = self
             .edited(framed, &json)
             .map_err(|why| Problem::new(format!("its schema refuses the new value: {why}")))?;
-        Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat())
+        let schema_id = &bytes[..bytes.len() - framed.payload.len()];
+        Ok([schema_id, &payload].concat())
     }
 
-    /// What follows the id in a record with this JSON. `message` chooses one of Protobuf's, by default the first.
+    /// Encodes plain JSON as the bytes that follow the schema id in a record. `message` chooses one
+    /// of Protobuf's messages; the default is the first.
     pub fn encode(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, Problem> {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Avro(schema) => schema.encode(&Json::parse(json)?),
             Parsed::Protobuf(schema) => schema.encode(json, message),
             Parsed::Json(schema) => {
                 let value = Json::parse(json)?;
-                schema.validate(&value).map(|()| value.to_string().into())
+                schema.validate(&value)?;
+                Ok(value.to_string().into_bytes())
             }
         }
     }
 
-    /// As [`encode`](Self::encode), for a valid value that `random` chooses.
+    /// [Encodes](Self::encode) a valid value that `random` chooses. The same seed gives the same bytes.
     pub fn generate(&self, random: &mut Rng, message: Option<&str>) -> Result<Vec<u8>, Problem> {
-        match &self.0 {
+        match &self.parsed {
             Parsed::Avro(schema) => schema.encode(&schema.generate(random)?),
             Parsed::Protobuf(schema) => schema.generate(random, message),
             Parsed::Json(schema) => Ok(schema.generate(random)?.to_string().into()),
@@ -215,11 +235,15 @@ impl Schema {
     }
 }
 
+/// A payload of JSON Schema is the text of its value.
+fn payload_text<'a>(framed: &Framed<'a>) -> Result<&'a str, Problem> {
+    str::from_utf8(framed.payload).map_err(Problem::new)
+}
+
 fn check_size(text: &str) -> Result<(), Problem> {
-    match text.len() > SCHEMA_BYTES {
-        true => {
-            wrong(format!("it has more than {} MiB, the limit for a schema", SCHEMA_BYTES >> 20))
-        }
-        false => Ok(()),
+    if text.len() > SCHEMA_BYTES {
+        let mebibytes = SCHEMA_BYTES >> 20;
+        return wrong(format!("it has more than {mebibytes} MiB, the limit for a schema"));
     }
+    Ok(())
 }

@@ -1,29 +1,43 @@
-//! Whether one schema can read what another has written, as Java's `SchemaCompatibility` decides it.
+//! Decides whether one schema can read what another has written, as Java's `SchemaCompatibility` does.
+//!
+//! These are the rules of Avro's schema resolution: fields are matched by name or alias, a new field
+//! needs a default, a number may be promoted to a wider one, and every branch that a union may have
+//! written must be readable.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::types::Primitive::{Bytes, Double, Float, Int, Long, String};
-use super::types::{Avro, Field, Kind, Named, Shape, Type, split};
+use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type, simple_name};
 use crate::limits::Budget;
 use crate::problem::Problem;
 
-/// More are not reported for one type.
-const MOST: usize = 20;
+/// At most so many problems are reported for one type.
+const MAX_PROBLEMS: usize = 20;
 
 struct Comparison<'a> {
     reader: &'a Avro,
     writer: &'a Avro,
-    /// By the places of two named types. A pair that is being compared has no problems, which ends recursion.
-    known: BTreeMap<(usize, usize), Vec<Problem>>,
+    /// The problems of the named types that were compared. A pair that is still being compared has
+    /// none, which ends the recursion of a record that contains itself.
+    compared: BTreeMap<NamedPair, Vec<Problem>>,
     budget: Budget,
+}
+
+/// The indexes of two definitions, each in its own schema.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct NamedPair {
+    reader: usize,
+    writer: usize,
 }
 
 impl Avro {
     pub(crate) fn problems_reading(&self, writer: &Avro) -> Vec<Problem> {
-        let mut comparison =
-            Comparison { reader: self, writer, known: BTreeMap::new(), budget: Budget::default() };
+        let budget = Budget::default();
+        let mut comparison = Comparison { reader: self, writer, compared: BTreeMap::new(), budget };
         let problems = comparison.types(&self.root, &writer.root);
-        comparison.budget.check().map_or_else(|it| vec![it], |()| problems)
+        match comparison.budget.check() {
+            Ok(()) => problems,
+            Err(exceeded) => vec![exceeded],
+        }
     }
 }
 
@@ -33,103 +47,144 @@ impl Comparison<'_> {
             return Vec::new();
         }
         let problems = match (&reader.kind, &writer.kind) {
-            (_, Kind::Union(written)) => {
-                Some(written.iter().flat_map(|it| self.types(reader, it)).take(MOST).collect())
+            (_, Kind::Union(written)) => self.all_written_branches(reader, written),
+            (Kind::Union(branches), _) => self.any_read_branch(reader, branches, writer),
+            (Kind::Array(read), Kind::Array(written)) | (Kind::Map(read), Kind::Map(written)) => {
+                self.types(read, written)
             }
-            (Kind::Union(branches), _) => self.any_branch(branches, writer),
-            (Kind::Array(reader), Kind::Array(writer)) | (Kind::Map(reader), Kind::Map(writer)) => {
-                Some(self.types(reader, writer))
+            (&Kind::Named(read), &Kind::Named(written)) if self.names_match(read, written) => {
+                self.named(NamedPair { reader: read, writer: written })
             }
-            (Kind::Named(reader), Kind::Named(writer)) => self.named(*reader, *writer),
-            (Kind::Primitive(reader), Kind::Primitive(writer)) => {
-                let widens = matches!(
-                    (writer, reader),
-                    (Int, Long)
-                        | (Int | Long, Float)
-                        | (Int | Long | Float, Double)
-                        | (Bytes, String)
-                        | (String, Bytes)
-                );
-                (reader == writer || widens).then(Vec::new)
+            (Kind::Primitive(read), Kind::Primitive(written)) if can_read(*read, *written) => {
+                Vec::new()
             }
-            _ => None,
+            _ => self.mismatch(reader, writer),
         };
         self.budget.leave();
-        let mismatch = || {
-            format!(
-                "it is written as {}, and read as {}",
-                self.writer.describe(writer),
-                self.reader.describe(reader)
-            )
-        };
-        problems.unwrap_or_else(|| vec![Problem::new(mismatch())])
+        problems
     }
 
-    /// Without a fit, the problems of the branch with the same name.
-    fn any_branch(&mut self, branches: &[Type], writer: &Type) -> Option<Vec<Problem>> {
-        let mut nearest = None;
+    fn mismatch(&self, reader: &Type, writer: &Type) -> Vec<Problem> {
+        let written = self.writer.describe(writer);
+        let read = self.reader.describe(reader);
+        vec![Problem::new(format!("it is written as {written}, and read as {read}"))]
+    }
+
+    fn all_written_branches(&mut self, reader: &Type, branches: &[Type]) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for branch in branches {
+            problems.extend(self.types(reader, branch));
+            if problems.len() >= MAX_PROBLEMS {
+                break;
+            }
+        }
+        problems.truncate(MAX_PROBLEMS);
+        problems
+    }
+
+    /// One branch of the reader's union must read the type. If none does, the problems of the branch
+    /// with the same name say the most.
+    fn any_read_branch(&mut self, union: &Type, branches: &[Type], writer: &Type) -> Vec<Problem> {
+        let written_name = simple_name(self.writer.name_of(writer));
+        let mut of_namesake = None;
         for branch in branches {
             let problems = self.types(branch, writer);
             if problems.is_empty() {
-                return Some(problems);
-            } else if split(self.reader.name_of(branch)).1 == split(self.writer.name_of(writer)).1 {
-                nearest = Some(problems);
+                return problems;
+            }
+            if simple_name(self.reader.name_of(branch)) == written_name {
+                of_namesake = Some(problems);
             }
         }
-        nearest
+        of_namesake.unwrap_or_else(|| self.mismatch(union, writer))
     }
 
-    /// `None` if they are different types.
-    fn named(&mut self, reader: usize, writer: usize) -> Option<Vec<Problem>> {
-        let (pair, reader, writer) =
-            ((reader, writer), &self.reader.named[reader], &self.writer.named[writer]);
-        let Named { name, aliases, shape, .. } = reader;
-        if split(name).1 != split(&writer.name).1 && !aliases.contains(&writer.name) {
-            return None;
-        } else if let Some(known) = self.known.get(&pair) {
-            return Some(known.clone());
+    /// The namespace may change freely. A new name needs the old full name as an alias.
+    fn names_match(&self, reader_index: usize, writer_index: usize) -> bool {
+        let reader = &self.reader.definitions[reader_index];
+        let written_name = &self.writer.definitions[writer_index].full_name;
+        simple_name(&reader.full_name) == simple_name(written_name)
+            || reader.aliases.contains(written_name)
+    }
+
+    fn named(&mut self, pair: NamedPair) -> Vec<Problem> {
+        if let Some(problems) = self.compared.get(&pair) {
+            return problems.clone();
         }
-        self.known.insert(pair, Vec::new());
-        let problems = match (shape, &writer.shape) {
+        self.compared.insert(pair, Vec::new());
+        let problems = self.definitions(
+            &self.reader.definitions[pair.reader],
+            &self.writer.definitions[pair.writer],
+        );
+        self.compared.insert(pair, problems.clone());
+        problems
+    }
+
+    fn definitions(&mut self, reader: &Definition, writer: &Definition) -> Vec<Problem> {
+        let name = &reader.full_name;
+        match (&reader.shape, &writer.shape) {
             (Shape::Record { fields, .. }, Shape::Record { fields: written, .. }) => {
                 self.fields(fields, written)
             }
             (Shape::Enum { default: Some(_), .. }, Shape::Enum { .. }) => Vec::new(),
             (Shape::Enum { symbols, .. }, Shape::Enum { symbols: written, .. }) => {
-                let known = BTreeSet::from_iter(symbols);
-                let lacks = |it| {
-                    Problem::new(format!(
-                        "the reader's enum {name} has neither the symbol {it} nor a default"
-                    ))
-                };
-                written.iter().filter(|it| !known.contains(it)).take(MOST).map(lacks).collect()
+                missing_symbols(name, symbols, written)
             }
-            (Shape::Fixed(size), Shape::Fixed(written)) if size == written => Vec::new(),
-            (Shape::Fixed(size), Shape::Fixed(written)) => vec![Problem::new(format!(
+            (Shape::Fixed { size }, Shape::Fixed { size: written }) if size == written => {
+                Vec::new()
+            }
+            (Shape::Fixed { size }, Shape::Fixed { size: written }) => vec![Problem::new(format!(
                 "{name} is written with {written} bytes, and read with {size}"
             ))],
             _ => {
                 vec![Problem::new(format!("{name} is another kind of type than it was written as"))]
             }
-        };
-        self.known.insert(pair, problems.clone());
-        Some(problems)
+        }
     }
 
-    fn fields(&mut self, fields: &[Field], written: &[Field]) -> Vec<Problem> {
-        let (written, mut problems) =
-            (BTreeMap::from_iter(written.iter().map(|it| (&it.name, &it.of))), Vec::new());
-        for Field { name, of, default, aliases, .. } in fields {
-            let found = match [name].into_iter().chain(aliases).find_map(|it| written.get(it)) {
-                Some(writer) => self.types(of, writer),
-                None if default.is_some() => continue,
+    /// A field that only the writer has is skipped, so only the reader's fields matter.
+    fn fields(&mut self, read: &[Field], written: &[Field]) -> Vec<Problem> {
+        let mut written_types = BTreeMap::new();
+        for field in written {
+            written_types.insert(&field.name, &field.schema);
+        }
+        let mut problems = Vec::new();
+        for field in read {
+            let mut names = std::iter::once(&field.name).chain(&field.aliases);
+            let of_field = match names.find_map(|name| written_types.get(name)) {
+                Some(written_type) => self.types(&field.schema, written_type),
+                None if field.default.is_some() => continue,
                 None => vec![Problem::new(
                     "the field is not written, and the reader has no default for it",
                 )],
             };
-            problems.extend(found.into_iter().map(|it| it.within(name)));
-            problems.truncate(MOST);
+            problems.extend(of_field.into_iter().map(|problem| problem.within(&field.name)));
+            problems.truncate(MAX_PROBLEMS);
         }
         problems
     }
+}
+
+/// A primitive is read as itself, or as one to which Avro promotes it.
+fn can_read(reader: Primitive, writer: Primitive) -> bool {
+    use Primitive::{Bytes, Double, Float, Int, Long, String};
+    match reader {
+        Long => matches!(writer, Int | Long),
+        Float => matches!(writer, Int | Long | Float),
+        Double => matches!(writer, Int | Long | Float | Double),
+        Bytes | String => matches!(writer, Bytes | String),
+        _ => reader == writer,
+    }
+}
+
+fn missing_symbols(enum_name: &str, read: &[String], written: &[String]) -> Vec<Problem> {
+    let mut known = BTreeSet::new();
+    known.extend(read);
+    let mut problems = Vec::new();
+    for symbol in written.iter().filter(|symbol| !known.contains(symbol)).take(MAX_PROBLEMS) {
+        problems.push(Problem::new(format!(
+            "the reader's enum {enum_name} has neither the symbol {symbol} nor a default"
+        )));
+    }
+    problems
 }

@@ -1,39 +1,50 @@
-//! Avro's binary encoding as plain JSON.
+//! Reads Avro's binary encoding as plain JSON. This is also how a payload is validated.
+//!
+//! The encoding has no tags, so the decoder walks the writer's schema and takes the bytes in order.
 
 use super::logical::Logical;
-use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type};
-use crate::json::{BRANCH, Json};
+use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type};
+use crate::json::{BRANCH_PREFIX, Json, Member};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 use crate::varint;
 
-const SHORT: &str = "the bytes end too early";
-/// The names of fields and symbols that one value may repeat, in bytes. They take no bytes of the payload.
-const NAMES: usize = 256 << 20;
+const TOO_SHORT: &str = "the bytes end too early";
+/// The most bytes that the names of fields and symbols may take in one value. They take no bytes of
+/// the payload, so its size does not bound them.
+const REPEATED_NAME_BYTES: usize = 256 << 20;
+
+/// How the JSON shows the value of a union.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum UnionStyle {
+    /// The value stands alone. Only a record or a map that would be taken for an earlier branch is
+    /// wrapped in the name of its own.
+    Plain,
+    /// Each value is wrapped in [`BRANCH_PREFIX`] and its branch's index, so it is encoded as it was.
+    Indexed,
+}
 
 struct Decoder<'a> {
     avro: &'a Avro,
+    /// The part of the payload that is not read yet.
     rest: &'a [u8],
     budget: Budget,
-    names: usize,
-    names_branches: bool,
+    /// The bytes of the names that were copied from the schema into the JSON.
+    name_bytes: usize,
+    union_style: UnionStyle,
 }
 
 impl Avro {
-    /// With `names_branches` the value of each union is wrapped in [`BRANCH`] and its index, so it is encoded as it was.
-    pub(crate) fn decode(&self, payload: &[u8], names_branches: bool) -> Result<Json, Problem> {
-        // Serializers write these without their length.
+    pub(crate) fn decode(&self, payload: &[u8], union_style: UnionStyle) -> Result<Json, Problem> {
+        // If the whole schema is `bytes`, serializers write them without their length.
         if self.root.is(Primitive::Bytes) {
-            return Ok(of_bytes(payload, Logical::of("bytes", &self.root.properties)));
+            return Ok(bytes_json(payload, Logical::of_primitive(Primitive::Bytes, &self.root)));
         }
-        let mut decoder = Decoder {
-            avro: self,
-            rest: payload,
-            budget: Budget::default(),
-            names: 0,
-            names_branches,
-        };
-        let value = decoder.value(&self.root).or_else(|it| decoder.budget.check().and(Err(it)))?;
+        let budget = Budget::default();
+        let mut decoder = Decoder { avro: self, rest: payload, budget, name_bytes: 0, union_style };
+        let decoded = decoder.value(&self.root);
+        decoder.budget.check()?;
+        let value = decoded?;
         match decoder.rest.len() {
             0 => Ok(value),
             left => wrong(format!("{left} bytes follow the value")),
@@ -42,47 +53,19 @@ impl Avro {
 }
 
 impl<'a> Decoder<'a> {
-    fn value(&mut self, of: &Type) -> Result<Json, Problem> {
+    fn value(&mut self, schema: &Type) -> Result<Json, Problem> {
         self.budget.enter()?;
-        let value = match &of.kind {
+        let value = match &schema.kind {
             Kind::Primitive(primitive) => {
-                self.primitive(*primitive, Logical::of(primitive.name(), &of.properties))?
+                self.primitive(*primitive, Logical::of_primitive(*primitive, schema))?
             }
-            Kind::Array(items) => {
-                Json::Array(self.blocks(|it, at| it.value(items).map_err(|it| it.within(at)))?)
-            }
-            Kind::Map(values) => Json::Object(self.blocks(|it, _| {
-                let key = it.text()?;
-                Ok((key.to_owned(), it.value(values).map_err(|it| it.within(key))?))
-            })?),
+            Kind::Array(of_items) => self.array(of_items)?,
+            Kind::Map(of_values) => self.map(of_values)?,
             Kind::Union(branches) => self.union(branches)?,
-            Kind::Named(at) => self.named(&self.avro.named[*at])?,
+            Kind::Named(index) => self.named(&self.avro.definitions[*index])?,
         };
         self.budget.leave();
         Ok(value)
-    }
-
-    /// A record or a map is wrapped in its name if it would be taken for an earlier branch.
-    fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
-        let branch = self.one_of(branches, "branch")?;
-        let value = self.value(branch)?;
-        if let Some(index) =
-            branches.iter().position(|it| self.names_branches && std::ptr::eq(it, branch))
-        {
-            return Ok(Json::Object(vec![(format!("{BRANCH}{index}"), value)]));
-        }
-        let mut earlier = branches
-            .iter()
-            .take_while(|it| !std::ptr::eq(*it, branch))
-            .filter(|it| matches!(it.kind, Kind::Named(_) | Kind::Map(_)));
-        let is_ambiguous = matches!(value, Json::Object(_))
-            && earlier.any(|it| self.avro.fits(it, &value, &mut self.budget));
-        self.budget.check()?;
-        Ok(if is_ambiguous {
-            Json::Object(vec![(self.copy(self.avro.name_of(branch))?, value)])
-        } else {
-            value
-        })
     }
 
     fn primitive(
@@ -92,112 +75,179 @@ impl<'a> Decoder<'a> {
     ) -> Result<Json, Problem> {
         Ok(match primitive {
             Primitive::Null => Json::Null,
-            Primitive::Boolean => match self.array()? {
-                [byte @ (0 | 1)] => Json::Bool(byte == 1),
+            Primitive::Boolean => match self.take_array()? {
+                [0] => Json::Bool(false),
+                [1] => Json::Bool(true),
                 [byte] => return wrong(format!("{byte} is no boolean")),
             },
-            Primitive::Int | Primitive::Long => match self.long()? {
-                number if primitive == Primitive::Int && i32::try_from(number).is_err() => {
+            Primitive::Int => {
+                let number = self.long()?;
+                if i32::try_from(number).is_err() {
                     return wrong(format!("{number} is no int"));
                 }
-                number => logical
-                    .and_then(|it| it.of_number(number))
-                    .unwrap_or_else(|| Json::number(number)),
-            },
-            Primitive::Float => floating(format!("{:?}", f32::from_le_bytes(self.array()?))),
-            Primitive::Double => floating(format!("{:?}", f64::from_le_bytes(self.array()?))),
-            Primitive::Bytes => of_bytes(self.sized()?, logical),
-            Primitive::String => Json::text(self.text()?),
+                integer_json(number, logical)
+            }
+            Primitive::Long => integer_json(self.long()?, logical),
+            Primitive::Float => float_json(format!("{:?}", f32::from_le_bytes(self.take_array()?))),
+            Primitive::Double => {
+                float_json(format!("{:?}", f64::from_le_bytes(self.take_array()?)))
+            }
+            Primitive::Bytes => bytes_json(self.bytes()?, logical),
+            Primitive::String => Json::text(self.string()?),
         })
     }
 
-    fn named(&mut self, named: &Named) -> Result<Json, Problem> {
-        Ok(match &named.shape {
-            Shape::Record { fields, .. } => {
-                let field = |Field { name, of, .. }: &Field| {
-                    Ok((self.copy(name)?, self.value(of).map_err(|it| it.within(name))?))
-                };
-                Json::Object(fields.iter().map(field).collect::<Result<_, _>>()?)
-            }
-            Shape::Enum { symbols, .. } => {
-                let symbol = self.one_of(symbols, "symbol")?;
-                Json::Text(self.copy(symbol)?)
-            }
-            Shape::Fixed(size) => {
-                of_bytes(self.take(*size)?, Logical::of("fixed", &named.properties))
-            }
-            Shape::Undefined => return wrong(format!("{} is not defined", named.name)),
-        })
-    }
-
-    fn copy(&mut self, name: &str) -> Result<String, Problem> {
-        self.names += name.len();
-        if self.names > NAMES {
-            wrong(format!("its JSON has more than {} MiB, which is the limit", NAMES >> 20))
-        } else {
-            Ok(name.to_owned())
-        }
-    }
-
-    /// The items of an array or a map. A negative count is followed by the block's size.
-    fn blocks<T>(
-        &mut self,
-        item: impl Fn(&mut Self, usize) -> Result<T, Problem>,
-    ) -> Result<Vec<T>, Problem> {
+    fn array(&mut self, of_items: &Type) -> Result<Json, Problem> {
         let mut items = Vec::new();
-        loop {
-            let count = self.long()?;
-            match count {
-                0 => return Ok(items),
-                ..0 => _ = self.long()?,
-                _ => {}
+        while let Some(count) = self.next_block()? {
+            for _ in 0..count {
+                let index = items.len();
+                items.push(self.value(of_items).map_err(|problem| problem.within(index))?);
             }
-            for _ in 0..count.unsigned_abs() {
-                items.push(item(self, items.len())?);
+        }
+        Ok(Json::Array(items))
+    }
+
+    fn map(&mut self, of_values: &Type) -> Result<Json, Problem> {
+        let mut entries = Vec::new();
+        while let Some(count) = self.next_block()? {
+            for _ in 0..count {
+                let key = self.string()?;
+                let value = self.value(of_values).map_err(|problem| problem.within(key))?;
+                entries.push(Member::new(key, value));
             }
+        }
+        Ok(Json::Object(entries))
+    }
+
+    /// Returns the number of items in the next block of an array or a map, or `None` at its end.
+    fn next_block(&mut self) -> Result<Option<u64>, Problem> {
+        let count = self.long()?;
+        if count == 0 {
+            return Ok(None);
+        }
+        // A negative count is followed by the block's size in bytes, for readers that skip it.
+        if count < 0 {
+            self.long()?;
+        }
+        Ok(Some(count.unsigned_abs()))
+    }
+
+    fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
+        let index = self.index_below(branches.len(), "branch")?;
+        let value = self.value(&branches[index])?;
+        let wrapper = if self.union_style == UnionStyle::Indexed {
+            format!("{BRANCH_PREFIX}{index}")
+        } else if self.is_object_of_any(&branches[..index], &value)? {
+            self.copy_name(self.avro.name_of(&branches[index]))?
+        } else {
+            return Ok(value);
+        };
+        Ok(Json::Object(vec![Member::new(wrapper, value)]))
+    }
+
+    /// Whether the value is an object that the encoder would write as one of these branches.
+    fn is_object_of_any(&mut self, branches: &[Type], value: &Json) -> Result<bool, Problem> {
+        if !matches!(value, Json::Object(_)) {
+            return Ok(false);
+        }
+        let is_taken = branches.iter().any(|branch| {
+            matches!(branch.kind, Kind::Named(_) | Kind::Map(_))
+                && self.avro.can_encode(branch, value, &mut self.budget)
+        });
+        self.budget.check()?;
+        Ok(is_taken)
+    }
+
+    fn named(&mut self, definition: &Definition) -> Result<Json, Problem> {
+        match &definition.shape {
+            Shape::Record { fields, .. } => self.record(fields),
+            Shape::Enum { symbols, .. } => {
+                let index = self.index_below(symbols.len(), "symbol")?;
+                Ok(Json::Text(self.copy_name(&symbols[index])?))
+            }
+            Shape::Fixed { size } => {
+                Ok(bytes_json(self.take(*size)?, Logical::of_fixed(definition)))
+            }
+            Shape::Undefined => wrong(format!("{} is not defined", definition.full_name)),
         }
     }
 
-    fn one_of<'t, T>(&mut self, all: &'t [T], noun: &str) -> Result<&'t T, Problem> {
-        let index = self.long()?;
-        usize::try_from(index)
-            .ok()
-            .and_then(|it| all.get(it))
-            .ok_or_else(|| Problem::new(format!("there is no {noun} {index}")))
+    fn record(&mut self, fields: &[Field]) -> Result<Json, Problem> {
+        let mut members = Vec::with_capacity(fields.len());
+        for field in fields {
+            let name = self.copy_name(&field.name)?;
+            let value = self.value(&field.schema).map_err(|problem| problem.within(&name))?;
+            members.push(Member { name, value });
+        }
+        Ok(Json::Object(members))
+    }
+
+    fn copy_name(&mut self, name: &str) -> Result<String, Problem> {
+        self.name_bytes += name.len();
+        if self.name_bytes > REPEATED_NAME_BYTES {
+            let mebibytes = REPEATED_NAME_BYTES >> 20;
+            return wrong(format!("its JSON has more than {mebibytes} MiB, which is the limit"));
+        }
+        Ok(name.to_owned())
+    }
+
+    /// Reads the index of one of `count` branches or symbols. The error calls them by `noun`.
+    fn index_below(&mut self, count: usize, noun: &str) -> Result<usize, Problem> {
+        let written = self.long()?;
+        match usize::try_from(written) {
+            Ok(index) if index < count => Ok(index),
+            _ => wrong(format!("there is no {noun} {written}")),
+        }
     }
 
     fn long(&mut self) -> Result<i64, Problem> {
-        varint::take(&mut self.rest).ok_or_else(|| Problem::new(SHORT))
+        varint::take(&mut self.rest).ok_or_else(|| Problem::new(TOO_SHORT))
     }
 
-    fn take(&mut self, count: usize) -> Result<&'a [u8], Problem> {
-        self.rest.split_off(..count).ok_or_else(|| Problem::new(SHORT))
+    fn bytes(&mut self) -> Result<&'a [u8], Problem> {
+        let written = self.long()?;
+        match usize::try_from(written) {
+            Ok(length) => self.take(length),
+            Err(_) => wrong(format!("{written} is no length")),
+        }
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], Problem> {
+    fn string(&mut self) -> Result<&'a str, Problem> {
+        str::from_utf8(self.bytes()?).map_err(|_| Problem::new("a string is not UTF-8"))
+    }
+
+    fn take(&mut self, length: usize) -> Result<&'a [u8], Problem> {
+        self.rest.split_off(..length).ok_or_else(|| Problem::new(TOO_SHORT))
+    }
+
+    fn take_array<const N: usize>(&mut self) -> Result<[u8; N], Problem> {
         self.take(N)?.try_into().map_err(Problem::new)
     }
+}
 
-    fn sized(&mut self) -> Result<&'a [u8], Problem> {
-        let length = self.long()?;
-        self.take(length.try_into().map_err(|_| Problem::new(format!("{length} is no length")))?)
-    }
-
-    fn text(&mut self) -> Result<&'a str, Problem> {
-        str::from_utf8(self.sized()?).map_err(|_| Problem::new("a string is not UTF-8"))
+/// A number that its logical type cannot show stays a number.
+fn integer_json(number: i64, logical: Option<Logical>) -> Json {
+    match logical.and_then(|logical| logical.show_number(number)) {
+        Some(text) => Json::Text(text),
+        None => Json::number(number),
     }
 }
 
-fn of_bytes(bytes: &[u8], logical: Option<Logical>) -> Json {
-    logical
-        .and_then(|it| it.of_bytes(bytes))
-        .unwrap_or_else(|| Json::Text(bytes.iter().copied().map(char::from).collect()))
+/// Bytes that no logical type shows become a string with one character for each.
+fn bytes_json(bytes: &[u8], logical: Option<Logical>) -> Json {
+    match logical.and_then(|logical| logical.show_bytes(bytes)) {
+        Some(json) => json,
+        None => Json::Text(bytes.iter().copied().map(char::from).collect()),
+    }
 }
 
-/// JSON has no numbers for these three.
-fn floating(text: String) -> Json {
-    match &*text {
-        "NaN" | "inf" | "-inf" => Json::Text(text.replace("inf", "Infinity")),
-        _ => Json::Number(text),
+/// `printed` is Rust's text of a float or a double. JSON has no numbers for three of these.
+fn float_json(printed: String) -> Json {
+    match printed.as_str() {
+        "NaN" => Json::text("NaN"),
+        "inf" => Json::text("Infinity"),
+        "-inf" => Json::text("-Infinity"),
+        _ => Json::Number(printed),
     }
 }

@@ -1,238 +1,344 @@
-//! Plain JSON in Avro's binary encoding.
+//! Writes plain JSON in Avro's binary encoding.
+//!
+//! Plain JSON does not name the branch of a union, so the encoder tries the branches in turn, and
+//! takes back what a failed attempt has written.
+
+use std::collections::BTreeMap;
 
 use super::logical::Logical;
-use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
-use crate::json::{BRANCH, Json, Members};
+use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type, simple_name};
+use crate::json::{BRANCH_PREFIX, Json, Member};
 use crate::limits::Budget;
-use crate::problem::{Problem, wrong};
+use crate::problem::Problem;
 use crate::varint;
 
 struct Encoder<'a> {
     avro: &'a Avro,
     out: Vec<u8>,
     budget: Budget,
-    /// A default has the bytes of a decimal, not its digits.
+    /// Whether the value is the default of a missing field. A default ignores logical types: it has
+    /// the bytes of a decimal, and not its digits.
     is_in_default: bool,
+}
+
+/// Why a value was not written.
+enum Rejection {
+    /// The value is of another type. [`Encoder::value`] puts that into words.
+    WrongType,
+    /// More is known, such as the field that is at fault.
+    Explained(Problem),
+}
+
+impl From<Problem> for Rejection {
+    fn from(problem: Problem) -> Rejection {
+        Rejection::Explained(problem)
+    }
+}
+
+/// When a branch of a union is tried for a value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Preference {
+    First,
+    /// A double would round this integer.
+    Later,
+    /// A float loses the digits of most numbers, and bytes would take most strings.
+    Last,
+}
+
+impl Preference {
+    fn of(branch: &Type, value: &Json) -> Preference {
+        let is_rounded = |integer: i64| integer.unsigned_abs() > 1 << f64::MANTISSA_DIGITS;
+        match branch.kind {
+            Kind::Primitive(Primitive::Float | Primitive::Bytes) => Preference::Last,
+            Kind::Primitive(Primitive::Double) if value.as_number().is_some_and(is_rounded) => {
+                Preference::Later
+            }
+            _ => Preference::First,
+        }
+    }
+}
+
+/// One way to write a value as a union.
+struct Attempt<'a> {
+    branch_index: usize,
+    value: &'a Json,
 }
 
 impl Avro {
     pub(crate) fn encode(&self, value: &Json) -> Result<Vec<u8>, Problem> {
-        let mut encoder = Encoder {
-            avro: self,
-            out: Vec::new(),
-            budget: Budget::default(),
-            is_in_default: false,
-        };
-        let encoded = encoder.value(&self.root, value);
-        encoder.budget.check().and(encoded)?;
-        let mut bytes = &encoder.out[..];
-        // Serializers write these without their length.
+        let mut encoder = Encoder::new(self, Budget::default());
+        let written = encoder.value(&self.root, value);
+        encoder.budget.check()?;
+        written?;
+        let mut payload = &encoder.out[..];
+        // If the whole schema is `bytes`, serializers write them without their length.
         if self.root.is(Primitive::Bytes) {
-            varint::take(&mut bytes);
+            varint::take(&mut payload);
         }
-        Ok(bytes.to_vec())
+        Ok(payload.to_vec())
     }
 
     /// Whether the value could be written as this type.
-    pub(super) fn fits(&self, of: &Type, value: &Json, budget: &mut Budget) -> bool {
-        let mut encoder = Encoder {
-            avro: self,
-            out: Vec::new(),
-            budget: std::mem::take(budget),
-            is_in_default: false,
-        };
-        let fits = encoder.value(of, value).is_ok();
+    pub(super) fn can_encode(&self, schema: &Type, value: &Json, budget: &mut Budget) -> bool {
+        let mut encoder = Encoder::new(self, std::mem::take(budget));
+        let is_written = encoder.value(schema, value).is_ok();
         *budget = encoder.budget;
-        fits
+        is_written
+    }
+
+    fn wrong_type(&self, schema: &Type, value: &Json) -> Problem {
+        let properties = match schema.kind {
+            Kind::Named(index) => &self.definitions[index].properties,
+            _ => &schema.properties,
+        };
+        let mut reason = format!("{} is no {}", value.brief(), self.describe(schema));
+        // The logical type may be what the value does not fit.
+        if !properties.is_empty() {
+            reason += &format!(" with {}", Json::Object(properties.clone()).brief());
+        }
+        Problem::new(reason)
+    }
+
+    /// Lists the ways to write a value as a union, the best first.
+    fn attempts<'v>(&self, branches: &[Type], value: &'v Json) -> Vec<Attempt<'v>> {
+        let mut attempts = Vec::with_capacity(branches.len());
+        for preference in [Preference::First, Preference::Later, Preference::Last] {
+            for (branch_index, branch) in branches.iter().enumerate() {
+                if Preference::of(branch, value) == preference {
+                    attempts.push(Attempt { branch_index, value });
+                }
+            }
+        }
+        // Avro's own JSON encoding wraps the value in the name of its branch.
+        if let [wrapper] = value.members() {
+            for (branch_index, branch) in branches.iter().enumerate() {
+                let name = self.name_of(branch);
+                if wrapper.name == name || wrapper.name == simple_name(name) {
+                    attempts.push(Attempt { branch_index, value: &wrapper.value });
+                }
+            }
+        }
+        attempts
     }
 }
 
-impl Encoder<'_> {
-    fn value(&mut self, of: &Type, value: &Json) -> Result<(), Problem> {
+impl<'a> Encoder<'a> {
+    fn new(avro: &'a Avro, budget: Budget) -> Encoder<'a> {
+        Encoder { avro, out: Vec::new(), budget, is_in_default: false }
+    }
+
+    fn value(&mut self, schema: &Type, value: &Json) -> Result<(), Problem> {
         self.budget.enter()?;
-        let written = match (&of.kind, value) {
-            (Kind::Primitive(it), _) => {
-                self.primitive(*it, self.logical(it.name(), &of.properties), value).map(Ok)
+        let written = match (&schema.kind, value) {
+            (Kind::Primitive(primitive), _) => {
+                let logical = self.unless_in_default(Logical::of_primitive(*primitive, schema));
+                self.primitive(*primitive, logical, value).ok_or(Rejection::WrongType)
             }
-            (Kind::Array(of), Json::Array(items)) => Some(
-                self.block(items, |it, at, item| it.value(of, item).map_err(|it| it.within(at))),
-            ),
-            (Kind::Map(of), Json::Object(members)) => {
-                Some(self.block(members, |it, _, (key, value)| {
-                    it.sized(key.as_bytes());
-                    it.value(of, value).map_err(|it| it.within(key))
-                }))
-            }
+            (Kind::Array(of_items), Json::Array(items)) => self.array(of_items, items),
+            (Kind::Map(of_values), Json::Object(entries)) => self.map(of_values, entries),
             (Kind::Union(branches), _) => self.union(branches, value),
-            (Kind::Named(at), _) => self.named(&self.avro.named[*at], value),
-            _ => None,
+            (Kind::Named(index), _) => self.named(&self.avro.definitions[*index], value),
+            _ => Err(Rejection::WrongType),
         };
         self.budget.leave();
-        written.unwrap_or_else(|| {
-            let properties = if let Kind::Named(at) = of.kind {
-                &self.avro.named[at].properties
-            } else {
-                &of.properties
-            };
-            let more = if properties.is_empty() {
-                String::new()
-            } else {
-                format!(" with {}", Json::Object(properties.clone()).brief())
-            };
-            wrong(format!("{} is no {}{more}", value.brief(), self.avro.describe(of)))
-        })
+        match written {
+            Ok(()) => Ok(()),
+            Err(Rejection::WrongType) => Err(self.avro.wrong_type(schema, value)),
+            Err(Rejection::Explained(problem)) => Err(problem),
+        }
     }
 
-    fn logical(&self, base: &str, properties: &Members) -> Option<Logical> {
-        Logical::of(base, properties).filter(|_| !self.is_in_default)
+    fn unless_in_default(&self, logical: Option<Logical>) -> Option<Logical> {
+        if self.is_in_default { None } else { logical }
     }
 
-    /// `None` if the value is of another type, as in the next functions.
+    /// Returns `None` if the value is of another type.
     fn primitive(
         &mut self,
         primitive: Primitive,
         logical: Option<Logical>,
         value: &Json,
     ) -> Option<()> {
-        let whole = || value.as_number::<i64>().or_else(|| logical?.to_number(value.as_text()?));
-        let real = || match value {
-            Json::Text(word) if ["NaN", "Infinity", "-Infinity"].contains(&&**word) => {
-                word.parse().ok()
-            }
-            _ => value.as_number::<f64>().filter(|it| it.is_finite()),
-        };
         match (primitive, value) {
             (Primitive::Null, Json::Null) => {}
-            (Primitive::Boolean, Json::Bool(value)) => self.out.push((*value).into()),
-            (Primitive::Int, _) => varint::put(&mut self.out, i32::try_from(whole()?).ok()?.into()),
-            (Primitive::Long, _) => varint::put(&mut self.out, whole()?),
-            (Primitive::Float, _) => self.out.extend(
-                (real().filter(|it| it.is_finite() == (*it as f32).is_finite())? as f32)
-                    .to_le_bytes(),
-            ),
-            (Primitive::Double, _) => self.out.extend(real()?.to_le_bytes()),
-            (Primitive::Bytes, _) => self.sized(&bytes(value, logical, None)?),
-            (Primitive::String, Json::Text(text))
-                if logical.is_none_or(|it| it.to_bytes(value, None).is_some()) =>
-            {
-                self.sized(text.as_bytes())
+            (Primitive::Boolean, Json::Bool(is_true)) => self.out.push(u8::from(*is_true)),
+            (Primitive::Int, _) => {
+                let int = i32::try_from(as_long(value, logical)?).ok()?;
+                varint::put(&mut self.out, int.into());
+            }
+            (Primitive::Long, _) => varint::put(&mut self.out, as_long(value, logical)?),
+            (Primitive::Float, _) => self.out.extend(as_float(value)?.to_le_bytes()),
+            (Primitive::Double, _) => self.out.extend(as_double(value)?.to_le_bytes()),
+            (Primitive::Bytes, _) => self.length_and_bytes(&as_bytes(value, logical, None)?),
+            (Primitive::String, Json::Text(text)) => {
+                // A UUID is written as its text, but it must be a valid one.
+                if let Some(uuid) = logical {
+                    uuid.to_bytes(value, None)?;
+                }
+                self.length_and_bytes(text.as_bytes());
             }
             _ => return None,
         }
         Some(())
     }
 
-    fn named(&mut self, named: &Named, value: &Json) -> Option<Result<(), Problem>> {
-        match (&named.shape, value) {
+    fn named(&mut self, definition: &Definition, value: &Json) -> Result<(), Rejection> {
+        match (&definition.shape, value) {
             (Shape::Record { fields, .. }, Json::Object(members)) => {
-                return Some(self.record(&named.name, fields, members));
+                self.record(&definition.full_name, fields, members)?;
             }
-            (Shape::Enum { symbols, .. }, Json::Text(symbol)) => {
-                match symbols.iter().position(|it| it == symbol) {
-                    Some(index) => varint::put(&mut self.out, index as i64),
-                    None => {
-                        return Some(wrong(format!(
-                            "{} is none of {}",
-                            value.brief(),
-                            Json::text(symbols.join(", ")).brief()
-                        )));
-                    }
+            (Shape::Enum { symbols, .. }, Json::Text(wanted)) => {
+                let Some(index) = symbols.iter().position(|symbol| symbol == wanted) else {
+                    let symbols = Json::text(symbols.join(", ")).brief();
+                    let reason = format!("{} is none of {symbols}", value.brief());
+                    return Err(Problem::new(reason).into());
+                };
+                self.count(index);
+            }
+            (Shape::Fixed { size }, _) => {
+                let logical = self.unless_in_default(Logical::of_fixed(definition));
+                match as_bytes(value, logical, Some(*size)) {
+                    Some(bytes) if bytes.len() == *size => self.out.extend(bytes),
+                    _ => return Err(Rejection::WrongType),
                 }
             }
-            (Shape::Fixed(size), _) => {
-                let logical = self.logical("fixed", &named.properties);
-                self.out.extend(bytes(value, logical, Some(*size)).filter(|it| it.len() == *size)?);
-            }
-            _ => return None,
-        }
-        Some(Ok(()))
-    }
-
-    fn record(&mut self, name: &str, fields: &[Field], members: &Members) -> Result<(), Problem> {
-        let mut given =
-            std::collections::BTreeMap::from_iter(members.iter().map(|it| (&it.0, &it.1)));
-        let values = Vec::from_iter(fields.iter().map(|it| given.remove(&it.name)));
-        if let Some((unknown, _)) = given.pop_first().filter(|_| !self.is_in_default) {
-            return Err(Problem::new(format!("{name} has no such field")).within(unknown));
-        }
-        for (Field { name, of, default, .. }, value) in fields.iter().zip(values) {
-            let was_in_default = self.is_in_default;
-            self.is_in_default |= value.is_none();
-            let written = self.value(of, value.or(default.as_ref()).unwrap_or(&Json::Null));
-            self.is_in_default = was_in_default;
-            let missing = |_| Problem::new("the field is missing, and has no valid default");
-            if value.is_some() { written } else { written.map_err(missing) }
-                .map_err(|it| it.within(name))?;
+            _ => return Err(Rejection::WrongType),
         }
         Ok(())
     }
 
-    /// The first branch that fits, with those last that lose digits or take any text for bytes. Avro's own JSON, which
-    /// names the branch, is accepted too.
-    fn union(&mut self, branches: &[Type], value: &Json) -> Option<Result<(), Problem>> {
-        if let [(name, inner)] = value.members()
-            && let Some(index) = name.strip_prefix(BRANCH).and_then(|it| it.parse::<usize>().ok())
-        {
-            varint::put(&mut self.out, index as i64);
-            return Some(self.value(branches.get(index)?, inner));
+    fn record(&mut self, name: &str, fields: &[Field], members: &[Member]) -> Result<(), Problem> {
+        let mut unused = BTreeMap::new();
+        for member in members {
+            unused.insert(&member.name, &member.value);
         }
-        let mut plain =
-            Vec::from_iter(branches.iter().enumerate().map(|(index, of)| (index, of, value)));
-        let is_huge = value
-            .as_number::<i64>()
-            .is_some_and(|it| it.unsigned_abs() > 1 << f64::MANTISSA_DIGITS);
-        plain.sort_by_key(|(_, of, _)| {
-            (
-                of.is(Primitive::Float) || of.is(Primitive::Bytes),
-                is_huge && of.is(Primitive::Double),
-            )
-        });
-        let avro = self.avro;
-        let wrapped = branches.iter().enumerate().filter_map(|(index, of)| match value.members() {
-            [(name, inner)] if [avro.name_of(of), split(avro.name_of(of)).1].contains(&&**name) => {
-                Some((index, of, inner))
-            }
-            _ => None,
-        });
-        let (length, mut deepest) = (self.out.len(), None::<Problem>);
-        for (index, of, value) in plain.into_iter().chain(wrapped) {
-            varint::put(&mut self.out, index as i64);
-            let Err(problem) = self.value(of, value) else { return Some(Ok(())) };
-            self.out.truncate(length);
-            let is_the_only = branches.len() == 2
-                && !of.is(Primitive::Null)
-                && branches.iter().any(|it| it.is(Primitive::Null));
-            if (is_the_only || !problem.path.is_empty())
-                && deepest.as_ref().is_none_or(|it| it.path.len() < problem.path.len())
-            {
+        let values = Vec::from_iter(fields.iter().map(|field| unused.remove(&field.name)));
+        // An unknown member is probably a misspelt field, so it is reported before a missing one.
+        if !self.is_in_default
+            && let Some(unknown) = unused.keys().next()
+        {
+            return Err(Problem::new(format!("{name} has no such field")).within(unknown));
+        }
+        for (field, value) in fields.iter().zip(values) {
+            let written = match value {
+                Some(value) => self.value(&field.schema, value),
+                None => self.missing_field(field),
+            };
+            written.map_err(|problem| problem.within(&field.name))?;
+        }
+        Ok(())
+    }
+
+    /// Writes the default of a field, or null if it has none.
+    fn missing_field(&mut self, field: &Field) -> Result<(), Problem> {
+        let was_in_default = std::mem::replace(&mut self.is_in_default, true);
+        let written = self.value(&field.schema, field.default.as_ref().unwrap_or(&Json::Null));
+        self.is_in_default = was_in_default;
+        written.map_err(|_| Problem::new("the field is missing, and has no valid default"))
+    }
+
+    /// Writes the index of the first branch that takes the value, and then the value.
+    fn union(&mut self, branches: &[Type], value: &Json) -> Result<(), Rejection> {
+        if let Some(Attempt { branch_index, value }) = indexed_branch(value) {
+            let branch = branches.get(branch_index).ok_or(Rejection::WrongType)?;
+            self.count(branch_index);
+            return Ok(self.value(branch, value)?);
+        }
+        let start = self.out.len();
+        let mut deepest: Option<Problem> = None;
+        for Attempt { branch_index, value } in self.avro.attempts(branches, value) {
+            let branch = &branches[branch_index];
+            self.count(branch_index);
+            let Err(problem) = self.value(branch, value) else { return Ok(()) };
+            self.out.truncate(start);
+            // That a value is not of one branch says little, unless that branch must have been meant.
+            let is_telling = problem.is_nested() || is_only_branch_beside_null(branch, branches);
+            if is_telling && deepest.as_ref().is_none_or(|known| problem.is_deeper_than(known)) {
                 deepest = Some(problem);
             }
         }
-        deepest.map(Err)
+        Err(deepest.map_or(Rejection::WrongType, Rejection::Explained))
     }
 
-    fn block<T>(
-        &mut self,
-        items: &[T],
-        put: impl Fn(&mut Self, usize, &T) -> Result<(), Problem>,
-    ) -> Result<(), Problem> {
-        if !items.is_empty() {
-            varint::put(&mut self.out, items.len() as i64);
+    fn array(&mut self, of_items: &Type, items: &[Json]) -> Result<(), Rejection> {
+        self.begin_blocks(items.len());
+        for (index, item) in items.iter().enumerate() {
+            self.value(of_items, item).map_err(|problem| problem.within(index))?;
         }
-        items.iter().enumerate().try_for_each(|(at, item)| put(self, at, item))?;
-        self.out.push(0);
+        self.end_blocks();
         Ok(())
     }
 
-    fn sized(&mut self, bytes: &[u8]) {
-        varint::put(&mut self.out, bytes.len() as i64);
+    fn map(&mut self, of_values: &Type, entries: &[Member]) -> Result<(), Rejection> {
+        self.begin_blocks(entries.len());
+        for Member { name: key, value } in entries {
+            self.length_and_bytes(key.as_bytes());
+            self.value(of_values, value).map_err(|problem| problem.within(key))?;
+        }
+        self.end_blocks();
+        Ok(())
+    }
+
+    /// An array or a map is a series of blocks that ends with an empty one. All items go into one.
+    fn begin_blocks(&mut self, item_count: usize) {
+        if item_count > 0 {
+            self.count(item_count);
+        }
+    }
+
+    fn end_blocks(&mut self) {
+        self.out.push(0);
+    }
+
+    /// Writes a length, a number of items, or an index.
+    fn count(&mut self, count: usize) {
+        varint::put(&mut self.out, count as i64);
+    }
+
+    fn length_and_bytes(&mut self, bytes: &[u8]) {
+        self.count(bytes.len());
         self.out.extend(bytes);
     }
 }
 
-fn bytes(value: &Json, logical: Option<Logical>, size: Option<usize>) -> Option<Vec<u8>> {
+/// Unwraps a value that was decoded with [`UnionStyle::Indexed`](super::UnionStyle::Indexed).
+fn indexed_branch(value: &Json) -> Option<Attempt<'_>> {
+    let [wrapper] = value.members() else { return None };
+    let branch_index = wrapper.name.strip_prefix(BRANCH_PREFIX)?.parse().ok()?;
+    Some(Attempt { branch_index, value: &wrapper.value })
+}
+
+fn is_only_branch_beside_null(branch: &Type, branches: &[Type]) -> bool {
+    let [first, second] = branches else { return false };
+    !branch.is(Primitive::Null) && (first.is(Primitive::Null) || second.is(Primitive::Null))
+}
+
+/// A date or a time may be given as its number, or as text.
+fn as_long(value: &Json, logical: Option<Logical>) -> Option<i64> {
+    match value {
+        Json::Text(text) => logical?.to_number(text),
+        _ => value.as_number(),
+    }
+}
+
+fn as_double(value: &Json) -> Option<f64> {
+    match value.as_text() {
+        // JSON has no numbers for these three.
+        Some(word @ ("NaN" | "Infinity" | "-Infinity")) => word.parse().ok(),
+        _ => value.as_number::<f64>().filter(|number| number.is_finite()),
+    }
+}
+
+/// A number may lose digits, but it must not become infinite.
+fn as_float(value: &Json) -> Option<f32> {
+    let double = as_double(value)?;
+    let float = double as f32;
+    if float.is_finite() == double.is_finite() { Some(float) } else { None }
+}
+
+fn as_bytes(value: &Json, logical: Option<Logical>, fixed_size: Option<usize>) -> Option<Vec<u8>> {
     match logical {
-        Some(logical) => logical.to_bytes(value, size),
-        None => value.as_text()?.chars().map(|it| u8::try_from(it).ok()).collect(),
+        Some(logical) => logical.to_bytes(value, fixed_size),
+        None => value.as_text()?.chars().map(|character| u8::try_from(character).ok()).collect(),
     }
 }

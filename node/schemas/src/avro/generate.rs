@@ -1,10 +1,10 @@
-//! Random values of a schema.
+//! Makes random values of an Avro schema. They are plain JSON, which the encoder turns into a payload.
 
 use fastrand::Rng;
 
-use super::logical::Logical;
-use super::types::{Avro, Field, Kind, Primitive, Shape, Type};
-use crate::json::Json;
+use super::logical::{DAY_S, Logical, units_per_second};
+use super::types::{Avro, Definition, Kind, Primitive, Shape, Type};
+use crate::json::{Json, Member};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 use crate::samples::{self, SECONDS, SHALLOW};
@@ -12,84 +12,110 @@ use crate::samples::{self, SECONDS, SHALLOW};
 /// A larger fixed fits no record.
 const LARGEST_FIXED: usize = 100 << 20;
 
+struct Generator<'a> {
+    avro: &'a Avro,
+    random: &'a mut Rng,
+    budget: Budget,
+}
+
 impl Avro {
     pub(crate) fn generate(&self, random: &mut Rng) -> Result<Json, Problem> {
-        self.sample(&self.root, random, &mut Budget::default())
-    }
-
-    fn sample(&self, of: &Type, random: &mut Rng, budget: &mut Budget) -> Result<Json, Problem> {
-        budget.enter()?;
-        let count = samples::count(random, budget.depth());
-        let value = match &of.kind {
-            Kind::Primitive(it) => Logical::of(it.name(), &of.properties)
-                .map(|it| logical(it, random))
-                .unwrap_or_else(|| primitive(*it, random)),
-            Kind::Array(items) => Json::Array(
-                (0..count).map(|_| self.sample(items, random, budget)).collect::<Result<_, _>>()?,
-            ),
-            Kind::Map(values) => {
-                let member = |at| {
-                    Ok((
-                        format!("{}{at}", samples::text(random)),
-                        self.sample(values, random, budget)?,
-                    ))
-                };
-                Json::Object((0..count).map(member).collect::<Result<_, _>>()?)
-            }
-            Kind::Union(branches) => {
-                let flat = branches
-                    .iter()
-                    .find(|it| budget.depth() >= SHALLOW && !matches!(it.kind, Kind::Named(_)));
-                let branch = flat
-                    .or(random.choice(branches))
-                    .ok_or_else(|| Problem::new("an empty union has no value"))?;
-                self.sample(branch, random, budget)?
-            }
-            Kind::Named(at) => match &self.named[*at].shape {
-                Shape::Record { fields, .. } => {
-                    let member = |Field { name, of, .. }: &Field| {
-                        Ok((name.clone(), self.sample(of, random, budget)?))
-                    };
-                    Json::Object(fields.iter().map(member).collect::<Result<_, _>>()?)
-                }
-                Shape::Enum { symbols, .. } if !symbols.is_empty() => {
-                    Json::text(&symbols[random.usize(..symbols.len())])
-                }
-                Shape::Fixed(size @ ..=LARGEST_FIXED) => {
-                    match Logical::of("fixed", &self.named[*at].properties) {
-                        Some(it) => logical(it, random),
-                        None => Json::Text(samples::word(random, *size)),
-                    }
-                }
-                _ => return wrong(format!("{} has no value", self.named[*at].name)),
-            },
-        };
-        budget.leave();
-        Ok(value)
+        Generator { avro: self, random, budget: Budget::default() }.value(&self.root)
     }
 }
 
-fn primitive(primitive: Primitive, random: &mut Rng) -> Json {
+impl Generator<'_> {
+    fn value(&mut self, schema: &Type) -> Result<Json, Problem> {
+        self.budget.enter()?;
+        let item_count = samples::item_count(self.random, self.budget.depth());
+        let value = match &schema.kind {
+            Kind::Primitive(primitive) => match Logical::of_primitive(*primitive, schema) {
+                Some(logical) => logical_value(logical, self.random),
+                None => primitive_value(*primitive, self.random),
+            },
+            Kind::Array(of_items) => {
+                let mut items = Vec::new();
+                for _ in 0..item_count {
+                    items.push(self.value(of_items)?);
+                }
+                Json::Array(items)
+            }
+            Kind::Map(of_values) => {
+                let mut entries = Vec::new();
+                for index in 0..item_count {
+                    // The index keeps the keys apart.
+                    let key = format!("{}{index}", samples::word(self.random));
+                    entries.push(Member::new(key, self.value(of_values)?));
+                }
+                Json::Object(entries)
+            }
+            Kind::Union(branches) => self.union(branches)?,
+            Kind::Named(index) => self.named(&self.avro.definitions[*index])?,
+        };
+        self.budget.leave();
+        Ok(value)
+    }
+
+    fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
+        let Some(chosen) = self.random.choice(branches) else {
+            return wrong("an empty union has no value");
+        };
+        // Only a named type can contain itself, so a deep value avoids those.
+        if self.budget.depth() >= SHALLOW
+            && let Some(unnamed) =
+                branches.iter().find(|branch| !matches!(branch.kind, Kind::Named(_)))
+        {
+            return self.value(unnamed);
+        }
+        self.value(chosen)
+    }
+
+    fn named(&mut self, definition: &Definition) -> Result<Json, Problem> {
+        match &definition.shape {
+            Shape::Record { fields, .. } => {
+                let mut members = Vec::with_capacity(fields.len());
+                for field in fields {
+                    members.push(Member::new(&field.name, self.value(&field.schema)?));
+                }
+                Ok(Json::Object(members))
+            }
+            Shape::Enum { symbols, .. } if !symbols.is_empty() => {
+                Ok(Json::text(&symbols[self.random.usize(..symbols.len())]))
+            }
+            Shape::Fixed { size } if *size <= LARGEST_FIXED => {
+                Ok(match Logical::of_fixed(definition) {
+                    Some(logical) => logical_value(logical, self.random),
+                    None => Json::Text(samples::word_of_length(self.random, *size)),
+                })
+            }
+            _ => wrong(format!("{} has no value", definition.full_name)),
+        }
+    }
+}
+
+fn primitive_value(primitive: Primitive, random: &mut Rng) -> Json {
     match primitive {
         Primitive::Null => Json::Null,
         Primitive::Boolean => Json::Bool(random.bool()),
         Primitive::Int => Json::number(random.u32(..1_000)),
         Primitive::Long => Json::number(random.u32(..1_000_000)),
         Primitive::Float | Primitive::Double => Json::number(samples::real(random)),
-        Primitive::Bytes | Primitive::String => Json::Text(samples::text(random)),
+        Primitive::Bytes | Primitive::String => Json::Text(samples::word(random)),
     }
 }
 
-fn logical(logical: Logical, random: &mut Rng) -> Json {
+fn logical_value(logical: Logical, random: &mut Rng) -> Json {
     let second = random.i64(SECONDS);
     match logical {
-        Logical::Decimal { precision, scale } => Json::Number(format!(
-            "{}e-{scale}",
-            random.u64(..10_u64.pow(precision.min(scale + 4).min(18) as u32))
-        )),
+        Logical::Decimal { precision, scale } => {
+            // It has at most four digits before its point, and fits into a `u64`.
+            let digits = precision.min(scale + 4).min(18);
+            let unscaled = random.u64(..10_u64.pow(digits as u32));
+            Json::Number(format!("{unscaled}e-{scale}"))
+        }
         Logical::Uuid => Json::Text(samples::uuid(random)),
-        Logical::Date => Json::number(second / 86_400),
-        Logical::Time(digits) => Json::number(second % 86_400 * 10_i64.pow(digits as u32)),
-        Logical::Timestamp { digits, .. } => Json::number(second * 10_i64.pow(digits as u32)),
+        Logical::Date => Json::number(second / DAY_S),
+        Logical::Time { digits } => Json::number(second % DAY_S * units_per_second(digits)),
+        Logical::Timestamp { digits, .. } => Json::number(second * units_per_second(digits)),
     }
 }

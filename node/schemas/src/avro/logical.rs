@@ -1,210 +1,205 @@
-//! Logical types as people write them: decimals as numbers; dates, times and UUIDs as strings.
+//! Converts the values of Avro's logical types to and from what people write: decimals are numbers,
+//! and dates, times and UUIDs are strings.
 
 use kraft_base::date::{DAY_MS, days_until, iso};
 
-use crate::json::{Json, Members, find};
+use super::decimal;
+use super::types::{Definition, Primitive, Type};
+use crate::json::{Json, Member, find};
 use crate::wire::uuid_text;
 
-/// A decimal of more bytes stays bytes, because the conversion is quadratic.
-const DECIMAL_BYTES: usize = 512;
-const DAY_S: i64 = 86_400;
+pub(super) const DAY_S: i64 = 86_400;
 
+/// A time counts in fractions of a second, which have `digits` digits: 3 for milliseconds, 6 for
+/// microseconds, and 9 for nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Logical {
+    /// A decimal has at most `precision` digits, of which `scale` are behind its point.
     Decimal {
         precision: usize,
         scale: usize,
     },
     Uuid,
+    /// A date is the number of days since 1970.
     Date,
-    /// With the digits of a second.
-    Time(usize),
+    /// A time of day counts from midnight.
+    Time {
+        digits: usize,
+    },
+    /// A timestamp counts from 1970. A local one has no time zone.
     Timestamp {
         digits: usize,
         is_local: bool,
     },
 }
 
+pub(super) fn units_per_second(digits: usize) -> i64 {
+    10_i64.pow(digits as u32)
+}
+
 impl Logical {
-    /// One that does not fit its type is ignored, as the specification demands.
-    pub(super) fn of(base: &str, properties: &Members) -> Option<Logical> {
-        let number = |name| find(properties, name).and_then(Json::as_number::<usize>);
-        Some(match (base, find(properties, "logicalType")?.as_text()?) {
-            ("bytes" | "fixed", "decimal") => {
-                let (precision, scale) = (number("precision")?, number("scale").unwrap_or(0));
-                ((scale.max(1)..=2 * DECIMAL_BYTES).contains(&precision))
-                    .then_some(Logical::Decimal { precision, scale })?
-            }
-            ("string" | "fixed", "uuid") => Logical::Uuid,
-            ("int", "date") => Logical::Date,
-            ("int", "time-millis") => Logical::Time(3),
-            ("long", "time-micros") => Logical::Time(6),
-            ("long", name) => {
-                let unit = name.trim_start_matches("local-").strip_prefix("timestamp-")?;
-                let digits =
-                    3 + 3 * ["millis", "micros", "nanos"].iter().position(|it| *it == unit)?;
-                Logical::Timestamp { digits, is_local: name.starts_with("local-") }
-            }
+    /// A logical type that is unknown, or does not fit its type, is ignored, as the specification
+    /// demands.
+    pub(super) fn of_primitive(primitive: Primitive, schema: &Type) -> Option<Logical> {
+        match (primitive, logical_name(&schema.properties)?) {
+            (Primitive::Bytes, "decimal") => Logical::decimal(&schema.properties),
+            (Primitive::String, "uuid") => Some(Logical::Uuid),
+            (Primitive::Int, "date") => Some(Logical::Date),
+            (Primitive::Int, "time-millis") => Some(Logical::Time { digits: 3 }),
+            (Primitive::Long, "time-micros") => Some(Logical::Time { digits: 6 }),
+            (Primitive::Long, name) => Logical::timestamp(name),
+            _ => None,
+        }
+    }
+
+    pub(super) fn of_fixed(fixed: &Definition) -> Option<Logical> {
+        match logical_name(&fixed.properties)? {
+            "decimal" => Logical::decimal(&fixed.properties),
+            "uuid" => Some(Logical::Uuid),
+            _ => None,
+        }
+    }
+
+    fn decimal(properties: &[Member]) -> Option<Logical> {
+        let precision: usize = find(properties, "precision")?.as_number()?;
+        let scale: usize = find(properties, "scale").and_then(Json::as_number).unwrap_or(0);
+        if precision == 0 || precision < scale || precision > decimal::MAX_PRECISION {
+            return None;
+        }
+        Some(Logical::Decimal { precision, scale })
+    }
+
+    fn timestamp(name: &str) -> Option<Logical> {
+        let digits = match name.trim_start_matches("local-") {
+            "timestamp-millis" => 3,
+            "timestamp-micros" => 6,
+            "timestamp-nanos" => 9,
             _ => return None,
-        })
-    }
-
-    /// `None` if there is no such time, as in the years beyond 9999.
-    pub(super) fn of_number(self, number: i64) -> Option<Json> {
-        let at = |digits: usize| {
-            let unit = 10_i64.pow(digits as u32);
-            let text = iso(number.div_euclid(unit).checked_mul(1_000)?);
-            Some(format!(
-                "{}.{:0digits$}",
-                text.strip_suffix(".000Z").filter(|it| it.len() == 19 && !it.starts_with('-'))?,
-                number.rem_euclid(unit)
-            ))
         };
-        Some(Json::Text(match self {
-            Logical::Date => Some(iso(number.checked_mul(DAY_MS)?))
-                .filter(|it| it.len() == 24 && !it.starts_with('-'))?[..10]
-                .to_owned(),
-            Logical::Time(digits) => at(digits)?.strip_prefix("1970-01-01T")?.to_owned(),
-            Logical::Timestamp { digits, is_local } => {
-                at(digits)? + if is_local { "" } else { "Z" }
-            }
-            Logical::Decimal { .. } | Logical::Uuid => return None,
-        }))
+        Some(Logical::Timestamp { digits, is_local: name.starts_with("local-") })
     }
 
-    pub(super) fn to_number(self, text: &str) -> Option<i64> {
+    /// Shows an `int` or a `long` as a date or a time, if there is one in the years 0 to 9999.
+    pub(super) fn show_number(self, number: i64) -> Option<String> {
         match self {
-            Logical::Date => days(text),
-            Logical::Time(digits) => time(text, digits).map(|it| it as i64),
-            Logical::Timestamp { digits, .. } => {
-                let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
-                let (clock, zone) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
-                let ahead = match zone.split_at_checked(1) {
-                    None | Some(("Z", "")) => 0,
-                    Some((sign, distance)) => {
-                        time(distance, digits)? * if sign == "-" { -1 } else { 1 }
-                    }
-                };
-                let midnight =
-                    i128::from(days(date)?) * i128::from(DAY_S) * 10_i128.pow(digits as u32);
-                (midnight + time(clock, digits)? - ahead).try_into().ok()
+            Logical::Date => {
+                let midnight = iso_with_short_year(number.checked_mul(DAY_MS)?)?;
+                Some(midnight[.."1970-01-01".len()].to_owned())
+            }
+            Logical::Time { digits } => {
+                Some(date_and_time(number, digits)?.strip_prefix("1970-01-01T")?.to_owned())
+            }
+            Logical::Timestamp { digits, is_local } => {
+                let zone = if is_local { "" } else { "Z" };
+                Some(date_and_time(number, digits)? + zone)
             }
             Logical::Decimal { .. } | Logical::Uuid => None,
         }
     }
 
-    pub(super) fn of_bytes(self, bytes: &[u8]) -> Option<Json> {
+    /// Reads a date or a time as the `int` or the `long` that is written for it.
+    pub(super) fn to_number(self, text: &str) -> Option<i64> {
+        match self {
+            Logical::Date => parse_date(text),
+            Logical::Time { digits } => parse_time(text, digits),
+            Logical::Timestamp { digits, .. } => parse_timestamp(text, digits),
+            Logical::Decimal { .. } | Logical::Uuid => None,
+        }
+    }
+
+    /// Shows `bytes` or a `fixed` as a UUID or a decimal, if their length allows that.
+    pub(super) fn show_bytes(self, bytes: &[u8]) -> Option<Json> {
         match self {
             Logical::Uuid => {
-                Some(Json::Text(uuid_text(u128::from_be_bytes(bytes.try_into().ok()?))))
+                let uuid = u128::from_be_bytes(bytes.try_into().ok()?);
+                Some(Json::Text(uuid_text(uuid)))
             }
-            Logical::Decimal { scale, .. } if bytes.len() <= DECIMAL_BYTES => {
-                Some(Json::Number(decimal_text(bytes, scale)))
+            Logical::Decimal { scale, .. } if bytes.len() <= decimal::MAX_BYTES => {
+                Some(Json::Number(decimal::to_text(bytes, scale)))
             }
             _ => None,
         }
     }
 
-    /// `size` is that of a fixed. A decimal is never rounded.
-    pub(super) fn to_bytes(self, value: &Json, size: Option<usize>) -> Option<Vec<u8>> {
+    /// Reads a UUID or a decimal as the bytes that are written for it.
+    pub(super) fn to_bytes(self, value: &Json, fixed_size: Option<usize>) -> Option<Vec<u8>> {
         match (self, value) {
             (Logical::Uuid, Json::Text(text)) if text.len() == 36 => {
-                Some(u128::from_str_radix(&text.replace('-', ""), 16).ok()?.to_be_bytes().into())
+                let uuid = u128::from_str_radix(&text.replace('-', ""), 16).ok()?;
+                Some(uuid.to_be_bytes().into())
             }
             (Logical::Decimal { precision, scale }, Json::Number(text) | Json::Text(text)) => {
-                let bytes = decimal_bytes(text, precision, scale)?;
-                let padding = size
-                    .filter(|it| *it <= DECIMAL_BYTES)
-                    .map_or(Some(0), |it| it.checked_sub(bytes.len()))?;
-                Some([vec![if bytes[0] < 0x80 { 0 } else { 0xff }; padding], bytes].concat())
+                let bytes = decimal::to_bytes(text, precision, scale)?;
+                match fixed_size {
+                    Some(size) if size <= decimal::MAX_BYTES => decimal::padded(&bytes, size),
+                    _ => Some(bytes),
+                }
             }
             _ => None,
         }
     }
 }
 
-fn days(text: &str) -> Option<i64> {
-    let mut parts = text.splitn(3, '-').map(|it| it.parse::<u16>().ok().map(i64::from));
-    days_until(parts.next()??, parts.next()??, parts.next()??)
+fn logical_name(properties: &[Member]) -> Option<&str> {
+    find(properties, "logicalType")?.as_text()
 }
 
-/// `01:55` or `01:55:02.5`, in units with so many digits of a second.
-fn time(text: &str, digits: usize) -> Option<i128> {
+/// Prints a time in ISO 8601, unless its year has a sign or more than four digits.
+fn iso_with_short_year(ms: i64) -> Option<String> {
+    let text = iso(ms);
+    let has_short_year = text.len() == "1970-01-01T00:00:00.000Z".len() && !text.starts_with('-');
+    if has_short_year { Some(text) } else { None }
+}
+
+/// Prints a timestamp with all digits of its fraction, and without a zone.
+fn date_and_time(timestamp: i64, digits: usize) -> Option<String> {
+    let seconds = timestamp.div_euclid(units_per_second(digits));
+    let fraction = timestamp.rem_euclid(units_per_second(digits));
+    let text = iso_with_short_year(seconds.checked_mul(1_000)?)?;
+    Some(format!("{}.{fraction:0digits$}", text.strip_suffix(".000Z")?))
+}
+
+/// Reads `2026-12-24` as days since 1970.
+fn parse_date(text: &str) -> Option<i64> {
+    let (year, rest) = text.split_once('-')?;
+    let (month, day) = rest.split_once('-')?;
+    let number = |digits: &str| digits.parse::<u16>().ok().map(i64::from);
+    days_until(number(year)?, number(month)?, number(day)?)
+}
+
+/// Reads `01:55` or `01:55:02.5`. A fraction with more than `digits` digits is refused, not rounded.
+fn parse_time(text: &str, digits: usize) -> Option<i64> {
     let (clock, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let mut parts =
-        clock.splitn(3, ':').map(|it| it.parse::<u8>().ok().filter(|it| *it < 60).map(i128::from));
-    let seconds = (parts.next()?.filter(|it| *it < 24)? * 60 + parts.next()??) * 60
-        + parts.next().unwrap_or(Some(0))?;
-    let fraction = Some(fraction.trim_end_matches('0')).filter(|it| it.len() <= digits)?;
-    Some(
-        seconds * 10_i128.pow(digits as u32)
-            + i128::from(format!("{fraction:0<digits$}").parse::<u32>().ok()?),
-    )
+    let (hours, rest) = clock.split_once(':')?;
+    let (minutes, seconds) = rest.split_once(':').unwrap_or((rest, "0"));
+    let minute_of_day = parse_below(hours, 24)? * 60 + parse_below(minutes, 60)?;
+    let second_of_day = minute_of_day * 60 + parse_below(seconds, 60)?;
+    let fraction = fraction.trim_end_matches('0');
+    if fraction.len() > digits {
+        return None;
+    }
+    let units: u32 = format!("{fraction:0<digits$}").parse().ok()?;
+    Some(second_of_day * units_per_second(digits) + i64::from(units))
 }
 
-/// Two's complement, with the highest byte first.
-fn negate(bytes: &mut [u8]) {
-    let mut carries = true;
-    for byte in bytes.iter_mut().rev() {
-        (*byte, carries) = (!*byte).overflowing_add(carries.into());
-    }
+fn parse_below(text: &str, limit: u8) -> Option<i64> {
+    let number: u8 = text.parse().ok()?;
+    if number < limit { Some(number.into()) } else { None }
 }
 
-/// The digits of a number in another base, the lowest first.
-fn rebased(digits: impl Iterator<Item = u8>, from: u32, to: u32) -> Vec<u8> {
-    let mut result = Vec::new();
-    for digit in digits {
-        let mut carry = u32::from(digit);
-        for place in &mut result {
-            carry += u32::from(*place) * from;
-            (*place, carry) = ((carry % to) as u8, carry / to);
-        }
-        while carry > 0 {
-            result.push((carry % to) as u8);
-            carry /= to;
-        }
-    }
-    result
-}
-
-fn decimal_text(bytes: &[u8], scale: usize) -> String {
-    let (mut magnitude, is_negative) = (bytes.to_vec(), bytes.first() >= Some(&0x80));
-    if is_negative {
-        negate(&mut magnitude);
-    }
-    let mut digits = rebased(magnitude.into_iter(), 256, 10);
-    digits.resize(digits.len().max(scale + 1), 0);
-    let mut text = String::from_iter(digits.iter().rev().map(|it| char::from(b'0' + it)));
-    if scale > 0 {
-        text.insert(text.len() - scale, '.');
-    }
-    if is_negative { format!("-{text}") } else { text }
-}
-
-fn decimal_bytes(text: &str, precision: usize, scale: usize) -> Option<Vec<u8>> {
-    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-    let unsigned = mantissa.strip_prefix('-').unwrap_or(mantissa);
-    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
-    let all = Some(format!("{whole}{fraction}"))
-        .filter(|it| !it.is_empty() && it.bytes().all(|it| it.is_ascii_digit()))?;
-    let significant = all.trim_end_matches('0');
-    let zeros = scale as i64 + i64::from(exponent.parse::<i16>().ok()?) + whole.len() as i64
-        - significant.len() as i64;
-    let digits = match significant.trim_start_matches('0') {
-        "" => String::new(),
-        digits => Some(digits.to_owned() + &"0".repeat(zeros.try_into().ok()?))
-            .filter(|it| it.len() <= precision)?,
+/// Reads `2026-12-24T01:55:02+01:00`. The time defaults to midnight, and the zone to UTC.
+fn parse_timestamp(text: &str, digits: usize) -> Option<i64> {
+    let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
+    let (clock, zone) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
+    let ahead_of_utc = match zone.split_at_checked(1) {
+        None | Some(("Z", "")) => 0,
+        Some(("-", offset)) => -parse_time(offset, digits)?,
+        Some((_, offset)) => parse_time(offset, digits)?,
     };
-    let mut bytes = rebased(digits.bytes().map(|it| it - b'0'), 10, 256);
-    bytes.push(0);
-    bytes.reverse();
-    if mantissa.starts_with('-') {
-        negate(&mut bytes);
-    }
-    if matches!(bytes[..], [0, 0..0x80, ..] | [0xff, 0x80..=0xff, ..]) {
-        bytes.remove(0);
-    }
-    Some(bytes)
+    // In nanoseconds, midnight may be out of range while the timestamp is not.
+    let midnight = i128::from(parse_date(date)? * DAY_S) * i128::from(units_per_second(digits));
+    let since_midnight = parse_time(clock, digits)? - ahead_of_utc;
+    (midnight + i128::from(since_midnight)).try_into().ok()
 }
 
 #[cfg(test)]
@@ -212,41 +207,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decimal_has_the_fewest_bytes_and_is_never_rounded() {
-        for (text, bytes) in [
-            ("0.00", &[0][..]),
-            ("1.27", &[127]),
-            ("1.28", &[0, 128]),
-            ("-1.28", &[128]),
-            ("-1.29", &[255, 127]),
-            ("-0.01", &[255]),
-        ] {
-            assert_eq!(
-                (decimal_bytes(text, 4, 2).as_deref(), &*decimal_text(bytes, 2)),
-                (Some(bytes), text)
-            );
-        }
-        assert_eq!(decimal_bytes("1.2e1", 4, 2), decimal_bytes("12.000", 4, 2));
-        assert!(
-            ["0.001", "100", "1e999", "", "-", "1.2.3", "x"]
-                .iter()
-                .all(|it| decimal_bytes(it, 4, 2).is_none())
-        );
-    }
-
-    #[test]
     fn a_time_is_read_with_its_zone_and_one_without_a_date_stays_a_number() {
         let micros = Logical::Timestamp { digits: 6, is_local: false };
+        let time_of_day = Logical::Time { digits: 3 };
         assert_eq!(micros.to_number("1970-01-01T00:59:59.5+01:00"), Some(-500_000));
-        assert_eq!(micros.of_number(-1), Some(Json::text("1969-12-31T23:59:59.999999Z")));
-        assert_eq!(
-            [
-                micros.of_number(i64::MAX),
-                Logical::Time(3).of_number(-1),
-                Logical::Date.of_number(-800_000)
-            ],
-            [None, None, None]
-        );
-        assert_eq!(Logical::Time(3).to_number("00:00:00.0001"), None);
+        assert_eq!(micros.show_number(-1).as_deref(), Some("1969-12-31T23:59:59.999999Z"));
+        assert_eq!(micros.show_number(i64::MAX), None);
+        assert_eq!(time_of_day.show_number(-1), None);
+        assert_eq!(Logical::Date.show_number(-800_000), None);
+        assert_eq!(time_of_day.to_number("00:00:00.0001"), None);
     }
 }

@@ -1,17 +1,22 @@
-//! The text of a schema as types. Invalid defaults are accepted, as Confluent's registry accepts them.
+//! Turns the text of an Avro schema into types.
+//!
+//! A name may be used before its definition: its first use reserves an entry, which the definition
+//! fills. The entries that stay empty are the imports that the schema needs. Invalid defaults are
+//! accepted, as Confluent's registry accepts them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::value::RawValue;
-
-use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
+use super::java;
+use super::types::{
+    Avro, Definition, Field, Kind, Primitive, Shape, Type, namespace_of, simple_name,
+};
 use crate::import::Import;
-use crate::json::{Json, Members};
+use crate::json::{Json, Member};
 use crate::limits::{Budget, NAME_BYTES};
 use crate::problem::{Problem, wrong};
 
-/// The attributes that are no properties.
-const OF_TYPES: &[&str] = &[
+/// The attributes that Avro knows for a type. All others are properties.
+const TYPE_ATTRIBUTES: &[&str] = &[
     "aliases",
     "doc",
     "fields",
@@ -23,55 +28,64 @@ const OF_TYPES: &[&str] = &[
     "type",
     "values",
 ];
-const OF_FIELDS: &[&str] = &["aliases", "default", "doc", "name", "order", "type"];
+/// The attributes that Avro knows for a field.
+const FIELD_ATTRIBUTES: &[&str] = &["aliases", "default", "doc", "name", "order", "type"];
 
 #[derive(Default)]
 struct Parser {
-    named: Vec<Named>,
-    places: BTreeMap<String, usize>,
+    definitions: Vec<Definition>,
+    /// The index in `definitions` of each full name.
+    indexes: BTreeMap<String, usize>,
 }
 
 impl Avro {
     pub(crate) fn parse(text: &str, imports: &[Import]) -> Result<Avro, Problem> {
         let mut parser = Parser::default();
-        for Import { name, text } in imports {
-            parser
-                .document(text)
-                .map_err(|it| Problem::new(format!("in the reference {name}: {it}")))?;
-            parser.named.iter_mut().for_each(|it| it.is_imported = true);
+        for import in imports {
+            parser.document(&import.text).map_err(|problem| problem.in_reference(&import.name))?;
+            for definition in &mut parser.definitions {
+                definition.is_imported = true;
+            }
         }
         let root = parser.document(text)?;
-        if let Some(name) = parser.undefined().next() {
+        if let Some(name) = parser.undefined_names().first() {
             return wrong(format!(
                 "'{name}' is no type: it is neither defined here nor by a reference"
             ));
         }
-        let avro = Avro { root, named: parser.named };
-        avro.check_depth(&avro.root, &mut BTreeSet::new(), &mut Budget::default()).map(|()| avro)
+        let avro = Avro { root, definitions: parser.definitions };
+        avro.check_depth(&avro.root, &mut BTreeSet::new(), &mut Budget::default())?;
+        Ok(avro)
     }
 
     pub(crate) fn needs(text: &str) -> Result<Vec<String>, Problem> {
         let mut parser = Parser::default();
-        parser.document(text).map(|_| parser.undefined().collect())
+        parser.document(text)?;
+        Ok(parser.undefined_names())
     }
 
-    /// Types that are used before their definitions can nest deeper than their JSON does.
+    /// Types that are used before their definitions can nest deeper than their JSON does, and the
+    /// printer follows them by recursion.
     fn check_depth(
         &self,
-        of: &Type,
-        seen: &mut BTreeSet<usize>,
+        schema: &Type,
+        visited: &mut BTreeSet<usize>,
         budget: &mut Budget,
     ) -> Result<(), Problem> {
         budget.enter()?;
-        match &of.kind {
-            Kind::Array(inner) | Kind::Map(inner) => self.check_depth(inner, seen, budget)?,
-            Kind::Union(all) => all.iter().try_for_each(|it| self.check_depth(it, seen, budget))?,
-            Kind::Named(at) if seen.insert(*at) => {
-                if let Shape::Record { fields, .. } = &self.named[*at].shape {
-                    fields.iter().try_for_each(|it| self.check_depth(&it.of, seen, budget))?;
+        match &schema.kind {
+            Kind::Array(inner) | Kind::Map(inner) => self.check_depth(inner, visited, budget)?,
+            Kind::Union(branches) => {
+                for branch in branches {
+                    self.check_depth(branch, visited, budget)?;
                 }
             }
-            _ => {}
+            Kind::Named(index) if visited.insert(*index) => {
+                for field in self.definitions[*index].fields() {
+                    self.check_depth(&field.schema, visited, budget)?;
+                }
+            }
+            Kind::Named(_) | Kind::Primitive(_) => {}
         }
         budget.leave();
         Ok(())
@@ -80,271 +94,249 @@ impl Avro {
 
 impl Parser {
     fn document(&mut self, text: &str) -> Result<Type, Problem> {
-        let mut json = Json::parse(&without_comments(text))?;
-        json.each(&as_java_prints_it);
-        self.of(&json, "")
+        self.schema(&java::parse_json(text)?, "")
     }
 
-    fn undefined(&self) -> impl Iterator<Item = String> {
-        self.named
-            .iter()
-            .filter(|it| matches!(it.shape, Shape::Undefined))
-            .map(|it| it.name.clone())
+    fn undefined_names(&self) -> Vec<String> {
+        let undefined = self.definitions.iter().filter(|definition| !definition.is_defined());
+        undefined.map(|definition| definition.full_name.clone()).collect()
     }
 
-    fn of(&mut self, json: &Json, space: &str) -> Result<Type, Problem> {
-        let plain = |kind| Ok(Type { kind, properties: Members::new() });
+    /// Parses a type. Here and below, `namespace` is that of the definition around it.
+    fn schema(&mut self, json: &Json, namespace: &str) -> Result<Type, Problem> {
         let kind = match json {
-            Json::Text(name) => return plain(self.by_name(name, space)),
-            Json::Array(branches) => return plain(self.union(branches, space)?),
-            Json::Object(_) => match text(json, "type")? {
-                "array" => Kind::Array(Box::new(self.of(required(json, "items")?, space)?)),
-                "map" => Kind::Map(Box::new(self.of(required(json, "values")?, space)?)),
-                kind @ ("record" | "error" | "enum" | "fixed") => {
-                    return plain(self.define(kind, json, space)?);
+            Json::Text(name) => self.resolve(name, namespace),
+            Json::Array(branches) => self.union(branches, namespace)?,
+            Json::Object(_) => match required_text(json, "type")? {
+                "array" => Kind::Array(Box::new(self.schema(required(json, "items")?, namespace)?)),
+                "map" => Kind::Map(Box::new(self.schema(required(json, "values")?, namespace)?)),
+                keyword @ ("record" | "error" | "enum" | "fixed") => {
+                    self.define(keyword, json, namespace)?
                 }
-                name => match self.by_name(name, space) {
-                    primitive @ Kind::Primitive(_) => primitive,
-                    named => return plain(named),
-                },
+                name => self.resolve(name, namespace),
             },
             _ => return wrong(format!("{} is no type", json.brief())),
         };
-        Ok(Type { kind, properties: others(json, OF_TYPES) })
+        if let Kind::Named(_) = kind {
+            return Ok(Type::without_properties(kind));
+        }
+        Ok(Type { kind, properties: properties(json, TYPE_ATTRIBUTES) })
     }
 
-    fn by_name(&mut self, name: &str, space: &str) -> Kind {
+    /// Finds the type that a name means: a primitive, one in this namespace, or one without any.
+    fn resolve(&mut self, name: &str, namespace: &str) -> Kind {
         if let Some(primitive) = Primitive::named(name) {
             return Kind::Primitive(primitive);
         }
-        let full = full_name(name, space);
-        let known = self.places.get(&full).or(self.places.get(name)).copied();
-        Kind::Named(known.unwrap_or_else(|| self.place_of(full)))
+        let full_name = qualified(name, namespace);
+        match self.indexes.get(&full_name).or(self.indexes.get(name)) {
+            Some(index) => Kind::Named(*index),
+            None => Kind::Named(self.reserve(&full_name)),
+        }
     }
 
-    fn place_of(&mut self, name: String) -> usize {
-        *self.places.entry(name).or_insert_with_key(|name| {
-            self.named.push(Named { name: name.clone(), ..Named::default() });
-            self.named.len() - 1
-        })
+    /// Returns the index for a name, and adds an undefined entry if the name is new.
+    fn reserve(&mut self, full_name: &str) -> usize {
+        if let Some(index) = self.indexes.get(full_name) {
+            return *index;
+        }
+        let index = self.definitions.len();
+        self.definitions.push(Definition { full_name: full_name.to_owned(), ..Default::default() });
+        self.indexes.insert(full_name.to_owned(), index);
+        index
     }
 
-    fn union(&mut self, branches: &[Json], space: &str) -> Result<Kind, Problem> {
-        let branches: Vec<_> =
-            branches.iter().map(|it| self.of(it, space)).collect::<Result<_, _>>()?;
-        let mut seen = BTreeSet::new();
+    fn union(&mut self, written: &[Json], namespace: &str) -> Result<Kind, Problem> {
+        let mut branches = Vec::new();
+        for branch in written {
+            branches.push(self.schema(branch, namespace)?);
+        }
+        let mut names = BTreeSet::new();
         for branch in &branches {
-            let name = match &branch.kind {
-                Kind::Union(_) => return wrong("a union cannot have a union"),
-                Kind::Primitive(it) => it.name(),
-                Kind::Array(_) => "array",
-                Kind::Map(_) => "map",
-                Kind::Named(at) => &self.named[*at].name,
-            };
-            if !seen.insert(name) {
+            if let Kind::Union(_) = branch.kind {
+                return wrong("a union cannot have a union");
+            }
+            let name = branch.name(&self.definitions);
+            if !names.insert(name) {
                 return wrong(format!("a union has {name} twice"));
             }
         }
         Ok(Kind::Union(branches))
     }
 
-    fn define(&mut self, kind: &str, json: &Json, space: &str) -> Result<Kind, Problem> {
-        let name = full_name(
-            text(json, "name")?,
-            json.get("namespace").and_then(Json::as_text).unwrap_or(space),
-        );
-        let ((space, simple), at) = (split(&name), self.place_of(name.clone()));
-        check_name(simple)?;
-        if name.len() > NAME_BYTES {
+    /// Parses the definition of a named type. `keyword` is the value of its `type`.
+    fn define(&mut self, keyword: &str, json: &Json, outer: &str) -> Result<Kind, Problem> {
+        let full_name =
+            qualified(required_text(json, "name")?, json.text_at("namespace").unwrap_or(outer));
+        let index = self.begin_definition(&full_name)?;
+        let namespace = namespace_of(&full_name);
+        let shape = match keyword {
+            "enum" => enum_shape(json)?,
+            "fixed" => fixed_shape(json, &full_name)?,
+            _ => Shape::Record {
+                fields: self.fields(json, namespace)?,
+                is_error: keyword == "error",
+            },
+        };
+        let mut properties = properties(json, TYPE_ATTRIBUTES);
+        if keyword == "enum" {
+            properties.retain(|property| property.name != "default");
+        }
+        let aliases = aliases(json)?.iter().map(|alias| qualified(alias, namespace)).collect();
+        let doc = json.text_at("doc").map(str::to_owned);
+        self.definitions[index] =
+            Definition { full_name, aliases, doc, properties, shape, is_imported: false };
+        Ok(Kind::Named(index))
+    }
+
+    /// Checks that a name is valid and free, and takes it. The name of an imported type is free.
+    fn begin_definition(&mut self, full_name: &str) -> Result<usize, Problem> {
+        check_name(simple_name(full_name))?;
+        if full_name.len() > NAME_BYTES {
             return wrong(format!(
                 "a full name has more than {NAME_BYTES} bytes, which is the limit"
             ));
         }
-        let known = &mut self.named[at];
-        if Primitive::named(&name).is_some()
-            || !matches!(known.shape, Shape::Undefined) && !known.is_imported
-        {
-            return wrong(format!("'{name}' is defined twice"));
+        let index = self.reserve(full_name);
+        let definition = &mut self.definitions[index];
+        let is_taken = definition.is_defined() && !definition.is_imported;
+        if is_taken || Primitive::named(full_name).is_some() {
+            return wrong(format!("'{full_name}' is defined twice"));
         }
-        // So its own fields cannot define it again.
-        (known.shape, known.is_imported) = (Shape::Fixed(0), false);
-        let shape = match kind {
-            "enum" => symbols(json),
-            "fixed" => match required(json, "size")?.as_number::<i32>() {
-                Some(size @ 0..) => Ok(Shape::Fixed(size as usize)),
-                _ => wrong(format!("the size of {name} is no whole number from 0 on")),
-            },
-            _ => self
-                .fields(json, space)
-                .map(|fields| Shape::Record { fields, is_error: kind == "error" }),
-        }?;
-        let mut properties = others(json, OF_TYPES);
-        properties.retain(|it| kind != "enum" || it.0 != "default");
-        let aliases = aliases(json)?.iter().map(|it| full_name(it, space)).collect();
-        self.named[at] = Named {
-            name,
-            aliases,
-            doc: optional(json, "doc"),
-            properties,
-            shape,
-            is_imported: false,
-        };
-        Ok(Kind::Named(at))
+        // Any shape will do for now. It keeps the type's own fields from defining the name again.
+        definition.shape = Shape::Fixed { size: 0 };
+        definition.is_imported = false;
+        Ok(index)
     }
 
-    fn fields(&mut self, json: &Json, space: &str) -> Result<Vec<Field>, Problem> {
-        let (Some(Json::Array(all)), mut seen) = (json.get("fields"), BTreeSet::new()) else {
+    fn fields(&mut self, record: &Json, namespace: &str) -> Result<Vec<Field>, Problem> {
+        let Some(Json::Array(written)) = record.get("fields") else {
             return wrong("a record needs a list \"fields\"");
         };
-        let field = |json| {
-            let name = text(json, "name")?;
-            if !seen.insert(name) {
+        let mut names = BTreeSet::new();
+        let mut fields = Vec::new();
+        for json in written {
+            let name = required_text(json, "name")?;
+            if !names.insert(name) {
                 return wrong(format!("there are two fields '{name}'"));
             }
-            self.field(name, json, space).map_err(|it| it.within(name))
-        };
-        all.iter().map(field).collect()
+            fields.push(self.field(name, json, namespace).map_err(|problem| problem.within(name))?);
+        }
+        Ok(fields)
     }
 
-    fn field(&mut self, name: &str, json: &Json, space: &str) -> Result<Field, Problem> {
+    fn field(&mut self, name: &str, json: &Json, namespace: &str) -> Result<Field, Problem> {
         check_name(name)?;
-        let (of, order) = (
-            self.of(required(json, "type")?, space)?,
-            optional(json, "order").map(|it| it.to_lowercase()),
-        );
-        if order.as_deref().is_some_and(|it| !["ascending", "descending", "ignore"].contains(&it)) {
-            return wrong("its order is not ascending, descending or ignore");
-        }
-        let default = json.get("default").map(|it| {
-            match it.as_text().and_then(|it| it.parse::<f64>().ok()) {
-                Some(number)
-                    if number.is_finite()
-                        && (of.is(Primitive::Float) || of.is(Primitive::Double)) =>
-                {
-                    java_number(number)
-                }
-                _ => it.clone(),
-            }
-        });
-        let (order, properties) = (order.filter(|it| it != "ascending"), others(json, OF_FIELDS));
+        let schema = self.schema(required(json, "type")?, namespace)?;
         Ok(Field {
             name: name.to_owned(),
-            of,
-            doc: optional(json, "doc"),
-            default,
-            order,
+            doc: json.text_at("doc").map(str::to_owned),
+            default: field_default(json, &schema),
+            order: field_order(json)?,
             aliases: aliases(json)?,
-            properties,
+            properties: properties(json, FIELD_ATTRIBUTES),
+            schema,
         })
     }
 }
 
-/// Java's parser allows `//` and `/* */`. They become spaces, so that errors keep their positions.
-fn without_comments(text: &str) -> String {
-    let (mut kept, mut rest) = (String::with_capacity(text.len()), text);
-    while let Some(at) = rest.find(['"', '/']) {
-        let (before, from) = rest.split_at(at);
-        let behind = |end: &str| from[2..].find(end).map(|it| 2 + it + end.len());
-        let comment = match from.as_bytes() {
-            [b'/', b'/', ..] => Some(behind("\n").unwrap_or(from.len())),
-            [b'/', b'*', ..] => behind("*/"),
-            _ => None,
-        };
-        let string =
-            || serde_json::Deserializer::from_str(from).into_iter::<&RawValue>().next()?.ok();
-        let (token, following) =
-            from.split_at(comment.or_else(|| Some(string()?.get().len())).unwrap_or(from.len()));
-        kept.push_str(before);
-        kept.extend(token.chars().map(|it| if comment.is_none() || it == '\n' { it } else { ' ' }));
-        rest = following;
+/// Java reads the default `"1"` of a float or a double as the number `1.0`.
+fn field_default(field: &Json, schema: &Type) -> Option<Json> {
+    let default = field.get("default")?;
+    if (schema.is(Primitive::Float) || schema.is(Primitive::Double))
+        && let Some(number) = default.as_text().and_then(java::parse_double)
+    {
+        return Some(number);
     }
-    kept + rest
+    Some(default.clone())
 }
 
-fn symbols(json: &Json) -> Result<Shape, Problem> {
-    let (symbols, default) =
-        (texts(required(json, "symbols")?, "symbols")?, optional(json, "default"));
-    let mut seen = BTreeSet::new();
+fn field_order(field: &Json) -> Result<Option<String>, Problem> {
+    let order = field.text_at("order").map(str::to_lowercase);
+    match order.as_deref() {
+        None | Some("ascending") => Ok(None),
+        Some("descending" | "ignore") => Ok(order),
+        Some(_) => wrong("its order is not ascending, descending or ignore"),
+    }
+}
+
+fn enum_shape(json: &Json) -> Result<Shape, Problem> {
+    let symbols = strings(required(json, "symbols")?, "symbols")?;
+    let mut known = BTreeSet::new();
     for symbol in &symbols {
         check_name(symbol)?;
-        if !seen.insert(symbol) {
+        if !known.insert(symbol.as_str()) {
             return wrong(format!("an enum has the symbol {symbol} twice"));
         }
     }
-    match &default {
-        Some(default) if !seen.contains(default) => {
-            wrong(format!("the default {default} is none of its enum's symbols"))
-        }
-        _ => Ok(Shape::Enum { symbols, default }),
+    let default = json.text_at("default");
+    if let Some(default) = default
+        && !known.contains(default)
+    {
+        return wrong(format!("the default {default} is none of its enum's symbols"));
+    }
+    Ok(Shape::Enum { symbols, default: default.map(str::to_owned) })
+}
+
+fn fixed_shape(json: &Json, full_name: &str) -> Result<Shape, Problem> {
+    match required(json, "size")?.as_number::<i32>() {
+        Some(size @ 0..) => Ok(Shape::Fixed { size: size as usize }),
+        _ => wrong(format!("the size of {full_name} is no whole number from 0 on")),
     }
 }
 
 fn check_name(name: &str) -> Result<(), Problem> {
-    match name.starts_with(|it: char| !it.is_numeric())
-        && name.chars().all(|it| it.is_alphanumeric() || it == '_')
-    {
-        true => Ok(()),
-        false => wrong(format!(
-            "'{name}' is no name: that has letters, digits and '_', and begins with no digit"
-        )),
+    let begins_well = name.starts_with(|first: char| !first.is_numeric());
+    if begins_well && name.chars().all(|letter| letter.is_alphanumeric() || letter == '_') {
+        return Ok(());
+    }
+    wrong(format!(
+        "'{name}' is no name: that has letters, digits and '_', and begins with no digit"
+    ))
+}
+
+/// The full name for a name that is written within a namespace. A name with a dot is already full.
+fn qualified(name: &str, namespace: &str) -> String {
+    if name.contains('.') || namespace.is_empty() {
+        name.strip_prefix('.').unwrap_or(name).to_owned()
+    } else {
+        format!("{namespace}.{name}")
     }
 }
 
-fn full_name(name: &str, space: &str) -> String {
-    match name.contains('.') || space.is_empty() {
-        true => name.strip_prefix('.').unwrap_or(name).to_owned(),
-        false => format!("{space}.{name}"),
+fn required<'a>(json: &'a Json, attribute: &str) -> Result<&'a Json, Problem> {
+    match json.get(attribute) {
+        Some(value) => Ok(value),
+        None => wrong(format!("{} has no \"{attribute}\"", json.brief())),
     }
 }
 
-fn required<'a>(json: &'a Json, name: &str) -> Result<&'a Json, Problem> {
-    json.get(name).ok_or_else(|| Problem::new(format!("{} has no \"{name}\"", json.brief())))
+fn required_text<'a>(json: &'a Json, attribute: &str) -> Result<&'a str, Problem> {
+    match required(json, attribute)? {
+        Json::Text(text) => Ok(text),
+        _ => wrong(format!("the \"{attribute}\" of {} is no string", json.brief())),
+    }
 }
 
-fn text<'a>(json: &'a Json, name: &str) -> Result<&'a str, Problem> {
-    required(json, name)?
-        .as_text()
-        .ok_or_else(|| Problem::new(format!("the \"{name}\" of {} is no string", json.brief())))
+/// Reads the value of an attribute that must be a list of strings.
+fn strings(list: &Json, attribute: &str) -> Result<Vec<String>, Problem> {
+    let texts = Vec::from_iter(list.items().iter().filter_map(Json::as_text).map(str::to_owned));
+    match list {
+        Json::Array(items) if items.len() == texts.len() => Ok(texts),
+        _ => wrong(format!("\"{attribute}\" is no list of strings")),
+    }
 }
 
-fn optional(json: &Json, name: &str) -> Option<String> {
-    json.get(name)?.as_text().map(str::to_owned)
-}
-
-fn texts(json: &Json, name: &str) -> Result<Vec<String>, Problem> {
-    let all: Option<_> = json.items().iter().map(|it| it.as_text().map(str::to_owned)).collect();
-    all.filter(|_| matches!(json, Json::Array(_)))
-        .ok_or_else(|| Problem::new(format!("\"{name}\" is no list of strings")))
-}
-
+/// The aliases of a type or a field in their order, each of them once.
 fn aliases(json: &Json) -> Result<Vec<String>, Problem> {
-    let (mut all, mut seen) =
-        (json.get("aliases").map_or(Ok(Vec::new()), |it| texts(it, "aliases"))?, BTreeSet::new());
-    all.retain(|it| seen.insert(it.clone()));
-    Ok(all)
+    let Some(written) = json.get("aliases") else { return Ok(Vec::new()) };
+    let mut aliases = strings(written, "aliases")?;
+    let mut seen = BTreeSet::new();
+    aliases.retain(|alias| seen.insert(alias.clone()));
+    Ok(aliases)
 }
 
-fn others(json: &Json, known: &[&str]) -> Members {
-    json.members().iter().filter(|it| !known.contains(&&*it.0)).cloned().collect()
-}
-
-fn as_java_prints_it(json: &mut Json) {
-    if let Json::Number(digits) = json
-        && digits.contains(['.', 'e', 'E'])
-        && let Some(number) = digits.parse::<f64>().ok().filter(|it| it.is_finite())
-    {
-        *json = java_number(number);
-    }
-}
-
-/// `Double.toString`.
-fn java_number(number: f64) -> Json {
-    let with_point =
-        |digits: &str| if digits.contains('.') { digits.to_owned() } else { format!("{digits}.0") };
-    Json::Number(match format!("{number:e}").split_once('e') {
-        Some((digits, exponent)) if number != 0.0 && !(1e-3..1e7).contains(&number.abs()) => {
-            format!("{}E{exponent}", with_point(digits))
-        }
-        _ => with_point(&number.to_string()),
-    })
+fn properties(json: &Json, attributes: &[&str]) -> Vec<Member> {
+    let is_property = |member: &&Member| !attributes.contains(&member.name.as_str());
+    json.members().iter().filter(is_property).cloned().collect()
 }

@@ -1,142 +1,173 @@
-//! A schema as Java's `Schema.toString()` prints it. Parsing Canonical Form would drop the defaults.
+//! Prints a schema as Java's `Schema.toString()` does, down to the order of the attributes.
+//!
+//! A registry stores this text, and compares it to find a schema again. Avro's Parsing Canonical Form
+//! would not do, because it drops the defaults.
 
-use super::types::{Avro, Field, Kind, Named, Primitive, Shape, Type, split};
-use crate::json::{Json, Members};
+use super::types::{
+    Avro, Definition, Field, Kind, Primitive, Shape, Type, namespace_of, simple_name,
+};
+use crate::json::{Json, Member};
 use crate::problem::Problem;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Style {
+    /// Imported types have only their names.
+    Plain,
+    /// Imported types are defined where they are first used.
+    Inlined,
+    /// This is `Plain` with full names, and with aliases and properties sorted.
+    Normalized,
+}
 
 struct Printer<'a> {
     avro: &'a Avro,
-    /// By place: whether its name is enough.
+    style: Style,
+    /// For each definition, whether a reader of the text knows it by now, so that its name is enough.
     is_known: Vec<bool>,
-    /// With full names, and with aliases and other attributes sorted.
-    is_normal: bool,
 }
 
 impl Avro {
     pub(crate) fn printed(&self) -> Json {
-        self.printer(false).of(&self.root, "")
+        self.print(Style::Plain)
     }
 
     pub(crate) fn inlined(&self) -> Json {
-        Printer { is_known: vec![false; self.named.len()], ..self.printer(false) }
-            .of(&self.root, "")
+        self.print(Style::Inlined)
     }
 
     pub(crate) fn normalized(&self) -> Result<Json, Problem> {
-        self.check_default_values().map(|()| self.printer(true).of(&self.root, ""))
+        self.check_default_values()?;
+        Ok(self.print(Style::Normalized))
     }
 
-    fn printer(&self, is_normal: bool) -> Printer<'_> {
-        Printer {
-            avro: self,
-            is_known: self.named.iter().map(|it| it.is_imported).collect(),
-            is_normal,
-        }
+    fn print(&self, style: Style) -> Json {
+        let is_known = |definition: &Definition| definition.is_imported && style != Style::Inlined;
+        let is_known = self.definitions.iter().map(is_known).collect();
+        Printer { avro: self, style, is_known }.schema(&self.root, "")
     }
 }
 
 impl Printer<'_> {
-    fn properties(&self, all: &Members) -> Members {
-        if self.is_normal {
-            Json::Object(all.clone()).sorted().members().to_vec()
-        } else {
-            all.clone()
-        }
-    }
-
-    fn aliases(&self, all: impl Iterator<Item = Json>) -> Option<Json> {
-        let mut all = Vec::from_iter(all);
-        if self.is_normal {
-            all.sort();
-        }
-        (!all.is_empty()).then_some(Json::Array(all))
-    }
-
-    fn name(&self, name: &str, space: &str) -> Json {
-        if self.is_normal { Json::text(name) } else { relative(name, space) }
-    }
-
-    fn of(&mut self, of: &Type, space: &str) -> Json {
-        let name = Json::text(self.avro.name_of(of));
-        let inner = match &of.kind {
-            Kind::Primitive(_) if of.properties.is_empty() => return name,
-            Kind::Primitive(_) => ("", None),
-            Kind::Array(items) => ("items", Some(self.of(items, space))),
-            Kind::Map(values) => ("values", Some(self.of(values, space))),
+    /// Prints a type. Here and below, `namespace` is that of the definition around it.
+    fn schema(&mut self, schema: &Type, namespace: &str) -> Json {
+        let type_name = Json::text(self.avro.name_of(schema));
+        let content = match &schema.kind {
+            Kind::Primitive(_) if schema.properties.is_empty() => return type_name,
+            Kind::Primitive(_) => None,
+            Kind::Array(items) => Some(Member::new("items", self.schema(items, namespace))),
+            Kind::Map(values) => Some(Member::new("values", self.schema(values, namespace))),
             Kind::Union(branches) => {
-                return Json::Array(branches.iter().map(|it| self.of(it, space)).collect());
+                let printed = branches.iter().map(|branch| self.schema(branch, namespace));
+                return Json::Array(printed.collect());
             }
-            Kind::Named(at) if std::mem::replace(&mut self.is_known[*at], true) => {
-                return self.name(&self.avro.named[*at].name, space);
-            }
-            Kind::Named(at) => return self.definition(&self.avro.named[*at], space),
+            Kind::Named(index) => return self.named(*index, namespace),
         };
-        Json::Object(
-            [members([("type", Some(name)), inner]), self.properties(&of.properties)].concat(),
-        )
+        let mut members = vec![Member::new("type", type_name)];
+        members.extend(content);
+        members.extend(self.properties(&schema.properties));
+        Json::Object(members)
     }
 
-    fn definition(
-        &mut self,
-        Named { name, aliases, doc, properties, shape, .. }: &Named,
-        outer: &str,
-    ) -> Json {
-        let (space, simple) = split(name);
-        let (kind, content, default) = match shape {
+    /// Prints the definition of a type where it first occurs, and its name from then on.
+    fn named(&mut self, index: usize, namespace: &str) -> Json {
+        let definition = &self.avro.definitions[index];
+        if self.is_known[index] {
+            return self.reference(&definition.full_name, namespace);
+        }
+        self.is_known[index] = true;
+        self.definition(definition, namespace)
+    }
+
+    fn definition(&mut self, definition: &Definition, outer: &str) -> Json {
+        let Definition { full_name, aliases, doc, properties, shape, .. } = definition;
+        let namespace = namespace_of(full_name);
+        let (keyword, content) = match shape {
             Shape::Record { fields, is_error } => {
-                let fields = Json::Array(fields.iter().map(|it| self.field(it, space)).collect());
-                (if *is_error { "error" } else { "record" }, ("fields", Some(fields)), None)
+                let fields = fields.iter().map(|field| self.field(field, namespace)).collect();
+                let keyword = if *is_error { "error" } else { "record" };
+                (keyword, Member::new("fields", Json::Array(fields)))
             }
-            Shape::Enum { symbols, default } => (
-                "enum",
-                ("symbols", Some(Json::Array(symbols.iter().map(Json::text).collect()))),
-                default.as_ref().map(Json::text),
-            ),
-            Shape::Fixed(size) => ("fixed", ("size", Some(Json::number(size))), None),
-            Shape::Undefined => return relative(name, outer),
+            Shape::Enum { symbols, .. } => {
+                let symbols = symbols.iter().map(Json::text).collect();
+                ("enum", Member::new("symbols", Json::Array(symbols)))
+            }
+            Shape::Fixed { size } => ("fixed", Member::new("size", Json::number(size))),
+            Shape::Undefined => return relative_name(full_name, outer),
         };
-        let first = members([
-            ("type", Some(Json::text(kind))),
-            ("name", Some(Json::text(if self.is_normal { name } else { simple }))),
-            (
-                "namespace",
-                (space != outer && (space.is_empty() || !self.is_normal))
-                    .then(|| Json::text(space)),
-            ),
-            ("doc", doc.as_ref().map(Json::text)),
-            content,
-            ("default", default),
-        ]);
-        let last =
-            members([("aliases", self.aliases(aliases.iter().map(|it| self.name(it, space))))]);
-        Json::Object([first, self.properties(properties), last].concat())
+        let has_full_name = self.style == Style::Normalized;
+        let name = if has_full_name { full_name } else { simple_name(full_name) };
+        let mut members = vec![text_member("type", keyword), text_member("name", name)];
+        // A name without a dot would inherit the outer namespace.
+        if namespace != outer && (namespace.is_empty() || !has_full_name) {
+            members.push(text_member("namespace", namespace));
+        }
+        if let Some(doc) = doc {
+            members.push(text_member("doc", doc));
+        }
+        members.push(content);
+        if let Shape::Enum { default: Some(default), .. } = shape {
+            members.push(text_member("default", default));
+        }
+        members.extend(self.properties(properties));
+        let aliases = aliases.iter().map(|alias| self.reference(alias, namespace)).collect();
+        members.extend(self.aliases(aliases));
+        Json::Object(members)
     }
 
-    fn field(
-        &mut self,
-        Field { name, of, doc, default, order, aliases, properties }: &Field,
-        space: &str,
-    ) -> Json {
-        let first = members([
-            ("name", Some(Json::text(name))),
-            ("type", Some(self.of(of, space))),
-            ("doc", doc.as_ref().map(Json::text)),
-            ("default", default.clone()),
-            ("order", order.as_ref().map(Json::text)),
-            ("aliases", self.aliases(aliases.iter().map(Json::text))),
-        ]);
-        Json::Object([first, self.properties(properties)].concat())
+    fn field(&mut self, field: &Field, namespace: &str) -> Json {
+        let mut members = vec![
+            text_member("name", &field.name),
+            Member::new("type", self.schema(&field.schema, namespace)),
+        ];
+        if let Some(doc) = &field.doc {
+            members.push(text_member("doc", doc));
+        }
+        if let Some(default) = &field.default {
+            members.push(Member::new("default", default.clone()));
+        }
+        if let Some(order) = &field.order {
+            members.push(text_member("order", order));
+        }
+        members.extend(self.aliases(field.aliases.iter().map(Json::text).collect()));
+        members.extend(self.properties(&field.properties));
+        Json::Object(members)
+    }
+
+    fn properties(&self, properties: &[Member]) -> Vec<Member> {
+        if self.style == Style::Normalized {
+            return Json::Object(properties.to_vec()).sorted().members().to_vec();
+        }
+        properties.to_vec()
+    }
+
+    /// The member `aliases`, which is left out if there are none.
+    fn aliases(&self, mut aliases: Vec<Json>) -> Option<Member> {
+        if aliases.is_empty() {
+            return None;
+        }
+        if self.style == Style::Normalized {
+            aliases.sort();
+        }
+        Some(Member::new("aliases", Json::Array(aliases)))
+    }
+
+    fn reference(&self, full_name: &str, namespace: &str) -> Json {
+        match self.style {
+            Style::Normalized => Json::text(full_name),
+            Style::Plain | Style::Inlined => relative_name(full_name, namespace),
+        }
     }
 }
 
-fn members<const N: usize>(all: [(&str, Option<Json>); N]) -> Members {
-    all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+fn text_member(name: &str, text: &str) -> Member {
+    Member::new(name, Json::text(text))
 }
 
-/// Without its namespace if that is the one around it, unless the rest is a word of Avro.
-fn relative(name: &str, space: &str) -> Json {
-    let (own, simple) = split(name);
+/// A name is printed without the namespace around it, unless the rest is a word of Avro.
+fn relative_name(full_name: &str, namespace: &str) -> Json {
+    let simple = simple_name(full_name);
     let is_reserved = Primitive::named(simple).is_some()
         || ["record", "enum", "array", "map", "union", "fixed"].contains(&simple);
-    Json::text(if own == space && !is_reserved { simple } else { name })
+    let is_enough = namespace_of(full_name) == namespace && !is_reserved;
+    Json::text(if is_enough { simple } else { full_name })
 }

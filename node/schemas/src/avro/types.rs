@@ -1,17 +1,21 @@
-//! A parsed schema.
+//! The types of a parsed Avro schema.
+//!
+//! Records, enums and fixed types have names, and a record may contain itself. So their definitions
+//! are in one list, and the tree of types refers to them by their index.
 
-use crate::json::{Json, Members};
+use crate::json::{Json, Member};
 
 pub(crate) struct Avro {
     pub(super) root: Type,
-    /// With those of the imports.
-    pub(super) named: Vec<Named>,
+    /// The named types of the schema and of its imports.
+    pub(super) definitions: Vec<Definition>,
 }
 
 pub(super) struct Type {
     pub kind: Kind,
-    /// The attributes that Avro itself does not know, such as `logicalType`. A named type has them in its definition.
-    pub properties: Members,
+    /// The attributes that Avro itself does not know, such as `logicalType`. A named type has them
+    /// in its definition.
+    pub properties: Vec<Member>,
 }
 
 pub(super) enum Kind {
@@ -19,7 +23,7 @@ pub(super) enum Kind {
     Array(Box<Type>),
     Map(Box<Type>),
     Union(Vec<Type>),
-    /// Its place in [`Avro::named`].
+    /// A record, an enum or a fixed has its index in [`Avro::definitions`].
     Named(usize),
 }
 
@@ -35,100 +39,130 @@ pub(super) enum Primitive {
     String,
 }
 
-const PRIMITIVES: [(Primitive, &str); 8] = [
-    (Primitive::Null, "null"),
-    (Primitive::Boolean, "boolean"),
-    (Primitive::Int, "int"),
-    (Primitive::Long, "long"),
-    (Primitive::Float, "float"),
-    (Primitive::Double, "double"),
-    (Primitive::Bytes, "bytes"),
-    (Primitive::String, "string"),
-];
-
-impl Primitive {
-    pub(super) fn named(name: &str) -> Option<Primitive> {
-        PRIMITIVES.iter().find(|it| it.1 == name).map(|it| it.0)
-    }
-
-    pub(super) fn name(self) -> &'static str {
-        PRIMITIVES[self as usize].1
-    }
-}
-
+/// The definition of a record, an enum or a fixed.
 #[derive(Default)]
-pub(super) struct Named {
-    /// With its namespace, as are the aliases.
-    pub name: String,
+pub(super) struct Definition {
+    /// The name includes its namespace, as each alias does.
+    pub full_name: String,
     pub aliases: Vec<String>,
     pub doc: Option<String>,
-    pub properties: Members,
+    pub properties: Vec<Member>,
     pub shape: Shape,
+    /// Whether an import defines it. The printed text then has only its name.
     pub is_imported: bool,
 }
 
 #[derive(Default)]
 pub(super) enum Shape {
-    /// It is used before its definition. None remains in a parsed schema.
+    /// The name was used, and its definition has not come yet. A parsed schema has no such type.
     #[default]
     Undefined,
     Record {
         fields: Vec<Field>,
+        /// Whether it was declared as `error`, which only the printed text shows.
         is_error: bool,
     },
     Enum {
         symbols: Vec<String>,
+        /// The symbol that a reader takes for those that it lacks.
         default: Option<String>,
     },
-    Fixed(usize),
+    Fixed {
+        size: usize,
+    },
 }
 
 pub(super) struct Field {
     pub name: String,
-    pub of: Type,
+    pub schema: Type,
     pub doc: Option<String>,
     pub default: Option<Json>,
-    /// Unless it is `ascending`.
+    /// The sort order is `None` for `ascending`, which Java does not print.
     pub order: Option<String>,
     pub aliases: Vec<String>,
-    pub properties: Members,
-}
-
-/// The namespace, which may be empty, and the rest.
-pub(super) fn split(name: &str) -> (&str, &str) {
-    name.rsplit_once('.').unwrap_or(("", name))
+    pub properties: Vec<Member>,
 }
 
 impl Avro {
     pub(crate) fn has_field(&self, name: &str) -> bool {
-        let Kind::Named(at) = self.root.kind else { return false };
-        matches!(&self.named[at].shape, Shape::Record { fields, .. } if fields.iter().any(|it| it.name == name))
+        let Kind::Named(index) = self.root.kind else { return false };
+        self.definitions[index].fields().iter().any(|field| field.name == name)
     }
 
-    /// As a union's branch is called.
-    pub(super) fn name_of(&self, of: &Type) -> &str {
-        match &of.kind {
-            Kind::Primitive(it) => it.name(),
-            Kind::Array(_) => "array",
-            Kind::Map(_) => "map",
-            Kind::Union(_) => "union",
-            Kind::Named(at) => &self.named[*at].name,
-        }
+    pub(super) fn name_of(&self, schema: &Type) -> &str {
+        schema.name(&self.definitions)
     }
 
-    /// For a message: `long`, or `null or string`.
-    pub(super) fn describe(&self, of: &Type) -> String {
-        match &of.kind {
+    /// Describes a type for a message, such as `long`, or `null or string`.
+    pub(super) fn describe(&self, schema: &Type) -> String {
+        match &schema.kind {
             Kind::Union(branches) => {
-                Vec::from_iter(branches.iter().map(|it| self.name_of(it))).join(" or ")
+                Vec::from_iter(branches.iter().map(|branch| self.name_of(branch))).join(" or ")
             }
-            _ => self.name_of(of).to_owned(),
+            _ => self.name_of(schema).to_owned(),
         }
     }
 }
 
 impl Type {
-    pub(super) fn is(&self, primitive: Primitive) -> bool {
-        matches!(self.kind, Kind::Primitive(it) if it == primitive)
+    pub(super) fn without_properties(kind: Kind) -> Type {
+        Type { kind, properties: Vec::new() }
     }
+
+    pub(super) fn is(&self, primitive: Primitive) -> bool {
+        matches!(self.kind, Kind::Primitive(own) if own == primitive)
+    }
+
+    /// The name by which a union tells its branches apart.
+    pub(super) fn name<'a>(&self, definitions: &'a [Definition]) -> &'a str {
+        match &self.kind {
+            Kind::Primitive(primitive) => primitive.name(),
+            Kind::Array(_) => "array",
+            Kind::Map(_) => "map",
+            Kind::Union(_) => "union",
+            Kind::Named(index) => &definitions[*index].full_name,
+        }
+    }
+}
+
+impl Definition {
+    pub(super) fn is_defined(&self) -> bool {
+        !matches!(self.shape, Shape::Undefined)
+    }
+
+    /// The fields of a record. The other shapes have none.
+    pub(super) fn fields(&self) -> &[Field] {
+        if let Shape::Record { fields, .. } = &self.shape { fields } else { &[] }
+    }
+}
+
+impl Primitive {
+    pub(super) fn named(name: &str) -> Option<Primitive> {
+        use Primitive::{Boolean, Bytes, Double, Float, Int, Long, Null, String};
+        let all = [Null, Boolean, Int, Long, Float, Double, Bytes, String];
+        all.into_iter().find(|primitive| primitive.name() == name)
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Primitive::Null => "null",
+            Primitive::Boolean => "boolean",
+            Primitive::Int => "int",
+            Primitive::Long => "long",
+            Primitive::Float => "float",
+            Primitive::Double => "double",
+            Primitive::Bytes => "bytes",
+            Primitive::String => "string",
+        }
+    }
+}
+
+/// The part of a full name before its last dot. It is empty if there is no dot.
+pub(super) fn namespace_of(full_name: &str) -> &str {
+    full_name.rsplit_once('.').map_or("", |(namespace, _)| namespace)
+}
+
+/// A full name without its namespace.
+pub(super) fn simple_name(full_name: &str) -> &str {
+    full_name.rsplit_once('.').map_or(full_name, |(_, name)| name)
 }

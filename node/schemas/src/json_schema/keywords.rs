@@ -1,158 +1,236 @@
-//! The keywords that drafts write in several ways.
+//! Reads the keywords of a schema. The drafts spell some of them in several ways, and each function
+//! here accepts all of these, so that the other modules need not know drafts.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
-use regex_automata::nfa::thompson::NFA;
-use regex_automata::nfa::thompson::pikevm::PikeVM;
+use crate::json::{Json, Member};
 
-use crate::json::Json;
+/// The schema that allows every value. It stands in for a keyword that is absent.
+pub(super) static ANYTHING: Json = Json::Bool(true);
+/// The schema that allows no value.
+pub(super) static NOTHING: Json = Json::Bool(false);
 
-pub(super) const TYPES: [&str; 7] =
-    ["string", "number", "integer", "boolean", "object", "array", "null"];
-/// Each has a least and a most: `minLength` and `maxLength`.
-pub(super) const SIZES: [(&str, &str); 3] =
-    [("string", "Length"), ("array", "Items"), ("object", "Properties")];
-pub(super) static ANY: Json = Json::Bool(true);
-
-/// A limit for numbers, and whether it is excluded itself.
-pub(super) type Bound = (f64, bool);
-
-/// `None` if all are allowed.
-pub(super) fn types(schema: &Json) -> Option<Vec<&str>> {
-    let given = schema.get("type")?;
-    Some(
-        given.as_text().into_iter().chain(given.items().iter().filter_map(Json::as_text)).collect(),
-    )
+pub(super) fn allows_anything(schema: &Json) -> bool {
+    *schema == ANYTHING || *schema == Json::Object(Vec::new())
 }
 
+/// The members of a keyword whose value is an object. There are none if it is absent.
+pub(super) fn members<'a>(schema: &'a Json, keyword: &str) -> &'a [Member] {
+    schema.get(keyword).map_or(&[], Json::members)
+}
+
+/// The items of a keyword whose value is a list. There are none if it is absent.
+pub(super) fn list<'a>(schema: &'a Json, keyword: &str) -> &'a [Json] {
+    schema.get(keyword).map_or(&[], Json::items)
+}
+
+fn number(schema: &Json, keyword: &str) -> Option<f64> {
+    schema.get(keyword)?.as_number()
+}
+
+fn is_true(schema: &Json, keyword: &str) -> bool {
+    schema.get(keyword) == Some(&Json::Bool(true))
+}
+
+/// The names in `type`, or `None` if the schema allows all types.
+pub(super) fn types(schema: &Json) -> Option<Vec<&str>> {
+    Some(match schema.get("type")? {
+        Json::Text(name) => vec![name],
+        names => names.items().iter().filter_map(Json::as_text).collect(),
+    })
+}
+
+/// The narrowest type of a value. `1.0` is an integer.
 pub(super) fn type_of(value: &Json) -> &'static str {
     match value {
         Json::Null => "null",
         Json::Bool(_) => "boolean",
-        Json::Number(_) if value.as_number::<f64>().is_some_and(|it| it.fract() == 0.0) => {
-            "integer"
-        }
-        Json::Number(_) => "number",
+        Json::Number(_) => match value.as_number::<f64>() {
+            Some(number) if number.fract() == 0.0 => "integer",
+            _ => "number",
+        },
         Json::Text(_) => "string",
         Json::Array(_) => "array",
         Json::Object(_) => "object",
     }
 }
 
-pub(super) fn is_of(narrow: &str, wide: &str) -> bool {
-    narrow == wide || (narrow, wide) == ("integer", "number")
+/// Whether each value of the type `narrow` is also of the type `wide`.
+pub(super) fn is_subtype(narrow: &str, wide: &str) -> bool {
+    narrow == wide || narrow == "integer" && wide == "number"
 }
 
-/// Those of `const` or `enum`.
-pub(super) fn values(schema: &Json) -> Option<&[Json]> {
-    schema.get("const").map(std::slice::from_ref).or(schema.get("enum").map(Json::items))
+/// The values that `const` or `enum` lists, or `None` if the schema has neither.
+pub(super) fn listed_values(schema: &Json) -> Option<&[Json]> {
+    match schema.get("const") {
+        Some(only) => Some(std::slice::from_ref(only)),
+        None => schema.get("enum").map(Json::items),
+    }
 }
 
-/// Equal for equal values: `1.0` is `1`, and the order of members does not count.
+/// A form that is equal for equal values: `1.0` is `1`, and the order of members does not count.
 pub(super) fn canonical(value: &Json) -> Json {
     let mut value = value.clone().sorted();
-    value.each(&|it| {
-        if let Some(number) = it.as_number::<f64>().filter(|it| it.abs() < 1e15) {
-            *it = Json::number(number + 0.0);
+    value.change_all(|part| {
+        // A larger number would lose digits. Adding zero turns -0 into 0.
+        if let Some(number) = part.as_number::<f64>()
+            && number.abs() < 1e15
+        {
+            *part = Json::number(number + 0.0);
         }
     });
     value
 }
 
-/// The lower bound, or the upper one negated, so that a greater bound is always the stricter one.
-pub(super) fn bound(schema: &Json, is_upper: bool) -> Option<Bound> {
-    let (plain, exclusive, sign) = if is_upper {
-        ("maximum", "exclusiveMaximum", -1.0)
-    } else {
-        ("minimum", "exclusiveMinimum", 1.0)
-    };
-    let number = |name| Some(sign * schema.get(name)?.as_number::<f64>()?);
-    // Draft 4 has a boolean beside the bound.
-    let plain = number(plain).map(|it| (it, schema.get(exclusive) == Some(&Json::Bool(true))));
-    plain
-        .into_iter()
-        .chain(number(exclusive).map(|it| (it, true)))
-        .reduce(|one, other| if one > other { one } else { other })
+/// One end of the range of numbers that a schema allows.
+#[derive(Clone, Copy)]
+pub(super) enum Side {
+    Minimum,
+    Maximum,
 }
 
-pub(super) fn sizes(schema: &Json, of: &str) -> std::ops::RangeInclusive<usize> {
-    let number = |side| Some(schema.get(&format!("{side}{of}"))?.as_number::<f64>()? as usize);
-    number("min").unwrap_or(0)..=number("max").unwrap_or(usize::MAX)
+/// The limit at one [`Side`]. Of two bounds at the same side, the greater is the stricter one.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) struct Bound {
+    /// This is the minimum, or the negated maximum.
+    signed_limit: f64,
+    is_exclusive: bool,
 }
 
-pub(super) fn is_multiple(number: f64, of: f64) -> bool {
-    let quotient = number / of;
-    (quotient - quotient.round()).abs() <= 4.0 * f64::EPSILON * quotient.abs()
-}
+impl Side {
+    pub(super) const BOTH: [Side; 2] = [Side::Minimum, Side::Maximum];
 
-/// The schemas of a tuple's items, and that of all others.
-pub(super) fn items(schema: &Json) -> (&[Json], &Json) {
-    match (schema.get("prefixItems"), schema.get("items")) {
-        (_, Some(Json::Array(first))) => (first, schema.get("additionalItems").unwrap_or(&ANY)),
-        (first, rest) => (first.map_or(&[], Json::items), rest.unwrap_or(&ANY)),
+    pub(super) fn keyword(self) -> &'static str {
+        match self {
+            Side::Minimum => "minimum",
+            Side::Maximum => "maximum",
+        }
+    }
+
+    fn exclusive_keyword(self) -> &'static str {
+        match self {
+            Side::Minimum => "exclusiveMinimum",
+            Side::Maximum => "exclusiveMaximum",
+        }
+    }
+
+    fn signed(self, number: f64) -> f64 {
+        match self {
+            Side::Minimum => number,
+            Side::Maximum => -number,
+        }
+    }
+
+    /// The strictest bound that a schema has at this side.
+    pub(super) fn bound(self, schema: &Json) -> Option<Bound> {
+        // Draft 4 has a boolean beside the plain keyword. Later drafts have a number of its own.
+        let plain = number(schema, self.keyword()).map(|limit| Bound {
+            signed_limit: self.signed(limit),
+            is_exclusive: is_true(schema, self.exclusive_keyword()),
+        });
+        let exclusive = number(schema, self.exclusive_keyword())
+            .map(|limit| Bound { signed_limit: self.signed(limit), is_exclusive: true });
+        if plain > exclusive { plain } else { exclusive }
+    }
+
+    /// The number at which the bound is, whether or not it is allowed itself.
+    pub(super) fn limit(self, schema: &Json) -> Option<f64> {
+        Some(self.signed(self.bound(schema)?.signed_limit))
+    }
+
+    pub(super) fn excludes(self, schema: &Json, number: f64) -> bool {
+        let just_allowing = Bound { signed_limit: self.signed(number), is_exclusive: false };
+        self.bound(schema) > Some(just_allowing)
     }
 }
 
-pub(super) fn members<'a>(schema: &'a Json, keyword: &str) -> &'a [(String, Json)] {
-    schema.get(keyword).map_or(&[], Json::members)
+pub(super) fn multiple_of(schema: &Json) -> Option<f64> {
+    number(schema, "multipleOf")
 }
 
-pub(super) fn list<'a>(schema: &'a Json, keyword: &str) -> &'a [Json] {
-    schema.get(keyword).map_or(&[], Json::items)
+/// This tolerates the rounding of floats, so that 0.3 is a multiple of 0.1.
+pub(super) fn is_multiple(number: f64, step: f64) -> bool {
+    let quotient = number / step;
+    (quotient - quotient.round()).abs() <= 4.0 * f64::EPSILON * quotient.abs()
+}
+
+/// Two keywords that limit a count in the values of one type.
+pub(super) struct CountKeywords {
+    pub for_type: &'static str,
+    pub min: &'static str,
+    pub max: &'static str,
+}
+
+pub(super) const LENGTH: CountKeywords =
+    CountKeywords { for_type: "string", min: "minLength", max: "maxLength" };
+pub(super) const ITEMS: CountKeywords =
+    CountKeywords { for_type: "array", min: "minItems", max: "maxItems" };
+const PROPERTIES: CountKeywords =
+    CountKeywords { for_type: "object", min: "minProperties", max: "maxProperties" };
+/// These count only the items that fit `contains`.
+pub(super) const CONTAINS: CountKeywords =
+    CountKeywords { for_type: "array", min: "minContains", max: "maxContains" };
+/// The keywords for the size of a whole value.
+pub(super) const SIZES: [CountKeywords; 3] = [LENGTH, ITEMS, PROPERTIES];
+
+impl CountKeywords {
+    pub(super) fn allowed_by(&self, schema: &Json) -> RangeInclusive<usize> {
+        let min = number(schema, self.min).map_or(0, |min| min as usize);
+        let max = number(schema, self.max).map_or(usize::MAX, |max| max as usize);
+        min..=max
+    }
+}
+
+/// The schemas for the items of an array.
+pub(super) struct ItemSchemas<'a> {
+    /// Each of the first items of a tuple has a schema of its own.
+    pub prefix: &'a [Json],
+    pub rest: &'a Json,
+}
+
+impl<'a> ItemSchemas<'a> {
+    pub(super) fn of(schema: &'a Json) -> ItemSchemas<'a> {
+        match schema.get("items") {
+            // This is how the drafts before 2020-12 write a tuple.
+            Some(Json::Array(prefix)) => {
+                ItemSchemas { prefix, rest: schema.get("additionalItems").unwrap_or(&ANYTHING) }
+            }
+            rest => {
+                ItemSchemas { prefix: list(schema, "prefixItems"), rest: rest.unwrap_or(&ANYTHING) }
+            }
+        }
+    }
+
+    pub(super) fn at(&self, index: usize) -> &'a Json {
+        self.prefix.get(index).unwrap_or(self.rest)
+    }
+}
+
+pub(super) fn demands_unique_items(schema: &Json) -> bool {
+    is_true(schema, "uniqueItems")
+}
+
+/// The schema that `properties` has for a name.
+pub(super) fn declared_property<'a>(schema: &'a Json, name: &str) -> Option<&'a Json> {
+    schema.get("properties")?.get(name)
+}
+
+/// The schema for the properties that are neither declared nor matched by a pattern.
+pub(super) fn additional_properties(schema: &Json) -> &Json {
+    schema.get("additionalProperties").unwrap_or(&ANYTHING)
 }
 
 pub(super) fn required(schema: &Json) -> impl Iterator<Item = &str> {
     list(schema, "required").iter().filter_map(Json::as_text)
 }
 
-/// By a property: the others that it needs, or a schema for the whole object.
-pub(super) fn dependencies(schema: &Json) -> impl Iterator<Item = &(String, Json)> {
-    ["dependencies", "dependentRequired", "dependentSchemas"]
-        .into_iter()
-        .flat_map(|it| members(schema, it))
+pub(super) fn is_required(schema: &Json, property: &str) -> bool {
+    required(schema).any(|name| name == property)
 }
 
-pub(super) fn additional(schema: &Json) -> &Json {
-    schema.get("additionalProperties").unwrap_or(&ANY)
-}
-
-/// Compiled expressions.
-#[derive(Default)]
-pub(super) struct Patterns(RefCell<BTreeMap<String, Option<PikeVM>>>);
-
-impl Patterns {
-    /// `None` for an expression with lookaround or backreferences, or one that is too large.
-    pub(super) fn finds(&self, pattern: &str, text: &str) -> Option<bool> {
-        let compile = || {
-            // JavaScript's classes have only ASCII.
-            let ascii = pattern
-                .replace(r"\\", "\\x5c")
-                .replace(r"\d", "[0-9]")
-                .replace(r"\w", "[0-9A-Za-z_]")
-                .replace(r"\s", r"[ \t-\r]");
-            PikeVM::builder()
-                .thompson(NFA::config().nfa_size_limit(Some(1 << 20)))
-                .build(&ascii)
-                .ok()
-        };
-        let mut known = self.0.borrow_mut();
-        let compiled = known.entry(pattern.to_owned()).or_insert_with(compile).as_ref()?;
-        Some(compiled.is_match(&mut compiled.create_cache(), text))
-    }
-
-    /// All schemas that hold for a property.
-    pub(super) fn of_property<'a>(&self, schema: &'a Json, name: &str) -> Vec<&'a Json> {
-        let matching = members(schema, "patternProperties")
-            .iter()
-            .filter(|it| self.finds(&it.0, name) == Some(true));
-        let all = Vec::from_iter(
-            schema
-                .get("properties")
-                .and_then(|it| it.get(name))
-                .into_iter()
-                .chain(matching.map(|it| &it.1)),
-        );
-        if all.is_empty() { vec![additional(schema)] } else { all }
-    }
+/// What an object must fit if it has the property with a member's name. The member's value is a list
+/// of further properties that it must have, or a schema for the whole object.
+pub(super) fn dependencies(schema: &Json) -> impl Iterator<Item = &Member> {
+    let keywords = ["dependencies", "dependentRequired", "dependentSchemas"];
+    keywords.into_iter().flat_map(|keyword| members(schema, keyword))
 }

@@ -1,289 +1,194 @@
-//! Checks the keywords of a schema, and resolves its references. No URL is fetched.
+//! Parses a schema and its imports, and links them.
+//!
+//! First a [`Survey`] walks each document: it checks the keywords, and notes the addresses and the
+//! references. Then the [`Linker`] replaces each `$ref` by the location of its target, so that later
+//! code can follow it without knowing the `$id`s around it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, VecDeque};
 
-use super::keywords::{TYPES, types};
+use super::address::{self, Addresses, Location, follow_link, without_fragment};
+use super::keywords::declared_property;
+use super::syntax::{check_keywords, subschemas};
 use crate::import::Import;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
 
-/// Each schema below it has a copy.
+/// The longest pointer and base of a schema together. Each schema below it has a copy of both.
 const PLACE_BYTES: usize = 8_192;
 
-/// The keywords whose value is a schema or a list of them, and those with schemas by name.
-#[rustfmt::skip]
-const WITH_SCHEMAS: &[&str] = &[
-    "additionalItems", "additionalProperties", "allOf", "anyOf", "contains", "else", "if", "items", "not", "oneOf", "prefixItems",
-    "propertyNames", "then", "unevaluatedItems", "unevaluatedProperties",
-];
-const WITH_NAMES: &[&str] = &[
-    "$defs",
-    "definitions",
-    "dependencies",
-    "dependentSchemas",
-    "patternProperties",
-    "properties",
-];
-
 pub(crate) struct JsonSchema {
+    /// The schema as the user has written it, which is what a registry stores.
     pub(crate) written: Json,
-    /// The imports, and last the schema itself. Each `$ref` is `NUMBER#POINTER` here.
+    /// The imports, and last the schema itself, with each `$ref` as a [link](Location::to_link).
     documents: Vec<Json>,
 }
 
-/// A schema within a document.
-struct Place {
-    document: usize,
-    pointer: String,
-    /// The address that its references are relative to.
-    base: String,
-}
-
-/// By address, maybe with an anchor: a document and a pointer.
-type Addresses = BTreeMap<String, (usize, String)>;
-
 impl JsonSchema {
     pub(crate) fn parse(text: &str, imports: &[Import]) -> Result<JsonSchema, Problem> {
-        let (schema, missing) = JsonSchema::linked(text, imports)?;
-        match missing.first() {
-            Some(name) => {
-                wrong(format!("no reference has the name '{name}', and nothing is fetched"))
-            }
-            None => Ok(schema),
+        let linker = Linker::link(text, imports)?;
+        if let Some(name) = linker.missing.first() {
+            return wrong(format!("no reference has the name '{name}', and nothing is fetched"));
         }
+        Ok(linker.schema)
     }
 
     pub(crate) fn needs(text: &str) -> Result<Vec<String>, Problem> {
-        Ok(JsonSchema::linked(text, &[])?.1.into_iter().collect())
+        Ok(Linker::link(text, &[])?.missing.into_iter().collect())
     }
 
-    /// With the documents that it lacks.
-    fn linked(text: &str, imports: &[Import]) -> Result<(JsonSchema, BTreeSet<String>), Problem> {
-        let named = imports.iter().map(|it| (&*it.name, &*it.text)).chain([("", text)]);
-        let (mut documents, mut addresses, mut references) =
-            (Vec::new(), Addresses::new(), Vec::new());
-        for (document, (name, text)) in named.enumerate() {
-            addresses.insert(name.to_owned(), (document, String::new()));
-            let json = Json::parse(text).and_then(|json| {
-                survey(
-                    &json,
-                    Place { document, pointer: String::new(), base: name.to_owned() },
-                    &mut addresses,
-                    &mut references,
-                )
-                .map(|()| json)
-            });
-            documents.push(json.map_err(|it| {
-                if name.is_empty() {
-                    it
-                } else {
-                    Problem::new(format!("in the reference {name}: {it}"))
-                }
-            })?);
-        }
-        let mut schema = JsonSchema { written: documents[imports.len()].clone(), documents };
-        let (mut missing, mut done) = (BTreeSet::new(), BTreeSet::new());
-        while let Some((place, written)) = references.pop() {
-            if !done.insert((place.document, place.pointer.clone())) {
-                continue;
-            }
-            let Some((document, pointer)) = resolve(&place.base, &written, &addresses) else {
-                missing.insert(
-                    written
-                        .split('#')
-                        .next()
-                        .filter(|it| !it.is_empty())
-                        .unwrap_or(&written)
-                        .to_owned(),
-                );
-                continue;
-            };
-            let target = format!("{document}#{pointer}");
-            let found = schema.at(&target).ok_or_else(|| Problem {
-                path: place.pointer.clone(),
-                reason: format!("there is nothing at '{written}'"),
-            })?;
-            // It may be under any keyword, as in OpenAPI's `components`.
-            if done.insert((document, format!("#{pointer}"))) {
-                let base = if document == place.document {
-                    place.base.clone()
-                } else {
-                    imports.get(document).map(|it| it.name.clone()).unwrap_or_default()
-                };
-                let mut more = Vec::new();
-                survey(found, Place { document, pointer, base }, &mut Addresses::new(), &mut more)?;
-                references.splice(..0, more);
-            }
-            if let Some(value) =
-                descend(&mut schema.documents[place.document], &format!("{}/$ref", place.pointer))
-            {
-                *value = Json::Text(target);
-            }
-        }
-        Ok((schema, missing))
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        declared_property(&self.written, name).is_some()
     }
 
     pub(super) fn root(&self) -> &Json {
         &self.documents[self.documents.len() - 1]
     }
 
-    /// That of its `$ref`.
-    pub(super) fn target(&self, schema: &Json) -> Option<&Json> {
-        self.at(schema.get("$ref")?.as_text()?)
-    }
-
-    fn at(&self, target: &str) -> Option<&Json> {
-        let (document, pointer) = target.split_once('#')?;
-        steps(pointer)
-            .try_fold(self.documents.get(document.parse::<usize>().ok()?)?, |json, step| {
-                json.get(&step).or_else(|| json.items().get(step.parse::<usize>().ok()?))
-            })
+    /// The target of the `$ref` that a part of this schema has.
+    pub(super) fn target_of(&self, part: &Json) -> Option<&Json> {
+        follow_link(part.text_at("$ref")?, &self.documents)
     }
 }
 
-fn steps(pointer: &str) -> impl Iterator<Item = String> {
-    pointer.split('/').skip(1).map(|it| it.replace("~1", "/").replace("~0", "~"))
+/// Where a schema is, and how its references are read.
+struct Place {
+    location: Location,
+    /// The address that its references are relative to.
+    base: String,
 }
 
-fn descend<'a>(json: &'a mut Json, pointer: &str) -> Option<&'a mut Json> {
-    steps(pointer).try_fold(json, |json, step| match json {
-        Json::Object(members) => members.iter_mut().find(|it| it.0 == step).map(|it| &mut it.1),
-        Json::Array(items) => items.get_mut(step.parse::<usize>().ok()?),
-        _ => None,
-    })
+/// A `$ref` that is not linked yet.
+struct Reference {
+    /// The place of the schema that has it.
+    place: Place,
+    written: String,
 }
 
-/// Checks a schema and those within it, and gathers their addresses and references.
-fn survey(
-    schema: &Json,
-    mut place: Place,
-    addresses: &mut Addresses,
-    references: &mut Vec<(Place, String)>,
-) -> Result<(), Problem> {
-    check(schema).map_err(|reason| Problem { path: place.pointer.clone(), reason })?;
-    let text = |name| schema.get(name).and_then(Json::as_text);
-    for id in text("$id")
-        .or(text("id"))
-        .map(str::to_owned)
-        .into_iter()
-        .chain(text("$anchor").map(|it| format!("#{it}")))
-    {
-        let address = joined(&place.base, id.trim_end_matches('#'));
-        addresses.entry(address.clone()).or_insert((place.document, place.pointer.clone()));
-        place.base = address.split('#').next().unwrap_or_default().to_owned();
+#[derive(Default)]
+struct Survey {
+    addresses: Addresses,
+    references: VecDeque<Reference>,
+}
+
+impl Survey {
+    /// Parses and surveys a document. The schema's own has the empty name.
+    fn document(&mut self, index: usize, name: &str, text: &str) -> Result<Json, Problem> {
+        self.addresses.add_document(name, index);
+        let json = Json::parse(text)?;
+        self.schema(&json, Place { location: Location::root_of(index), base: name.to_owned() })?;
+        Ok(json)
     }
-    if place.pointer.len() + place.base.len() > PLACE_BYTES {
-        return wrong(format!(
-            "a path with its $id has more than {PLACE_BYTES} bytes, which is the limit"
-        ));
-    }
-    let below = |steps: String| Place {
-        document: place.document,
-        pointer: place.pointer.clone() + &steps,
-        base: place.base.clone(),
-    };
-    references.extend(text("$ref").map(|it| (below(String::new()), it.to_owned())));
-    for (keyword, value) in schema.members() {
-        let inner: Vec<_> = match value {
-            Json::Array(all) if WITH_SCHEMAS.contains(&&**keyword) => {
-                all.iter().enumerate().map(|(at, it)| (format!("/{keyword}/{at}"), it)).collect()
-            }
-            _ if WITH_SCHEMAS.contains(&&**keyword) => vec![(format!("/{keyword}"), value)],
-            Json::Object(all) if WITH_NAMES.contains(&&**keyword) => {
-                let schemas = all
-                    .iter()
-                    .filter(|it| keyword != "dependencies" || !matches!(it.1, Json::Array(_)));
-                schemas
-                    .map(|(name, it)| {
-                        (format!("/{keyword}/{}", name.replace('~', "~0").replace('/', "~1")), it)
-                    })
-                    .collect()
-            }
-            _ => continue,
+
+    /// Checks a schema and those within it, and notes their addresses and references.
+    fn schema(&mut self, schema: &Json, mut place: Place) -> Result<(), Problem> {
+        if let Err(reason) = check_keywords(schema) {
+            return Err(Problem { path: place.location.pointer, reason });
+        }
+        // Draft 4 calls it `id`.
+        if let Some(id) = schema.text_at("$id").or(schema.text_at("id")) {
+            self.name(&mut place, id);
+        }
+        if let Some(anchor) = schema.text_at("$anchor") {
+            self.name(&mut place, &format!("#{anchor}"));
+        }
+        if place.location.pointer.len() + place.base.len() > PLACE_BYTES {
+            return wrong(format!(
+                "a path with its $id has more than {PLACE_BYTES} bytes, which is the limit"
+            ));
+        }
+        let place_at = |pointer: &str| Place {
+            location: place.location.join(pointer),
+            base: place.base.clone(),
         };
-        inner
-            .into_iter()
-            .try_for_each(|(steps, it)| survey(it, below(steps), addresses, references))?;
+        if let Some(written) = schema.text_at("$ref") {
+            self.references.push_back(Reference { place: place_at(""), written: written.into() });
+        }
+        for inner in subschemas(schema) {
+            self.schema(inner.schema, place_at(&inner.pointer))?;
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Gives a schema an address, which also becomes the base of its references.
+    fn name(&mut self, place: &mut Place, id: &str) {
+        let address = address::join(&place.base, id.trim_end_matches('#'));
+        self.addresses.add_schema(&address, &place.location);
+        place.base = without_fragment(&address).to_owned();
+    }
 }
 
-fn check(schema: &Json) -> Result<(), String> {
-    if !matches!(schema, Json::Object(_) | Json::Bool(_)) {
-        return Err(format!("{} is no schema: that is an object or a boolean", schema.brief()));
-    } else if let Some(unknown) = types(schema).into_iter().flatten().find(|it| !TYPES.contains(it))
-    {
-        return Err(format!("'{unknown}' is no type; there are {}", TYPES.join(", ")));
-    }
-    for (keyword, value) in schema.members() {
-        let (fits, expected) = match &**keyword {
-            "type" => {
-                (matches!(value, Json::Text(_) | Json::Array(_)), "a name or a list of names")
+struct Linker<'a> {
+    imports: &'a [Import],
+    schema: JsonSchema,
+    survey: Survey,
+    /// The targets that were surveyed on their own.
+    surveyed_targets: BTreeSet<Location>,
+    /// The names of the documents that are referred to, and not given.
+    missing: BTreeSet<String>,
+}
+
+impl<'a> Linker<'a> {
+    fn link(text: &str, imports: &'a [Import]) -> Result<Linker<'a>, Problem> {
+        let mut survey = Survey::default();
+        let mut documents = Vec::new();
+        for Import { name, text } in imports {
+            match survey.document(documents.len(), name, text) {
+                Ok(document) => documents.push(document),
+                Err(problem) if name.is_empty() => return Err(problem),
+                Err(problem) => return Err(problem.in_reference(name)),
             }
-            "required" | "enum" | "allOf" | "anyOf" | "oneOf" | "prefixItems" => {
-                (matches!(value, Json::Array(_)), "a list")
-            }
-            "pattern" | "$ref" => (matches!(value, Json::Text(_)), "a string"),
-            "minimum" | "maximum" | "minLength" | "maxLength" | "minItems" | "maxItems"
-            | "minProperties" | "maxProperties" => (matches!(value, Json::Number(_)), "a number"),
-            "multipleOf" => (value.as_number::<f64>() > Some(0.0), "a number above 0"),
-            keyword => {
-                (!WITH_NAMES.contains(&keyword) || matches!(value, Json::Object(_)), "an object")
-            }
+        }
+        let written = survey.document(documents.len(), "", text)?;
+        documents.push(written.clone());
+        let mut linker = Linker {
+            imports,
+            schema: JsonSchema { written, documents },
+            survey,
+            surveyed_targets: BTreeSet::new(),
+            missing: BTreeSet::new(),
         };
-        if !fits {
-            return Err(format!("\"{keyword}\" is {}, and not {expected}", value.brief()));
+        // The survey of a target can find a reference again, which must not be linked twice.
+        let mut linked = BTreeSet::new();
+        while let Some(reference) = linker.survey.references.pop_back() {
+            if linked.insert(reference.place.location.clone()) {
+                linker.link_reference(&reference)?;
+            }
         }
+        Ok(linker)
     }
-    Ok(())
-}
 
-/// A registry's references are named as they are written, or by their whole address.
-fn resolve(base: &str, written: &str, addresses: &Addresses) -> Option<(usize, String)> {
-    let (file, fragment) = written.split_once('#').unwrap_or((written, ""));
-    let candidates =
-        [joined(base, file), file.to_owned(), file.trim_start_matches("./").to_owned()];
-    if !fragment.is_empty() && !fragment.starts_with('/') {
-        return candidates
-            .iter()
-            .find_map(|it| addresses.get(&format!("{it}#{fragment}")))
-            .cloned();
-    }
-    let (document, pointer) = candidates.iter().find_map(|it| addresses.get(it))?;
-    Some((*document, format!("{pointer}{}", without_percents(fragment))))
-}
-
-fn joined(base: &str, relative: &str) -> String {
-    if relative.is_empty() || relative.starts_with('#') {
-        return format!("{base}{relative}");
-    } else if relative.split('/').next().is_some_and(|it| it.contains(':')) {
-        return relative.to_owned();
-    }
-    let mut parts = Vec::from_iter(base.split('/'));
-    parts.truncate(if relative.starts_with('/') {
-        3 * usize::from(base.contains("://"))
-    } else {
-        parts.len() - 1
-    });
-    for part in relative.trim_start_matches('/').split('/').filter(|it| *it != ".") {
-        if part != ".." || parts.pop_if(|it| *it != "..").is_none() {
-            parts.push(part);
+    fn link_reference(&mut self, Reference { place, written }: &Reference) -> Result<(), Problem> {
+        let Some(target) = self.survey.addresses.resolve(&place.base, written) else {
+            let file = without_fragment(written);
+            self.missing.insert(if file.is_empty() { written } else { file }.to_owned());
+            return Ok(());
+        };
+        let link = target.to_link();
+        let Some(target_schema) = follow_link(&link, &self.schema.documents) else {
+            let reason = format!("there is nothing at '{written}'");
+            return Err(Problem { path: place.location.pointer.clone(), reason });
+        };
+        // A target may be under a keyword that no survey enters, such as OpenAPI's `components`.
+        if self.surveyed_targets.insert(target.clone()) {
+            let base = self.base_of_target(&target, place);
+            let mut of_target = Survey::default();
+            of_target.schema(target_schema, Place { location: target, base })?;
+            // These come last, because the survey of a whole document knows their bases better.
+            for reference in of_target.references.into_iter().rev() {
+                self.survey.references.push_front(reference);
+            }
         }
-    }
-    parts.join("/")
-}
-
-fn without_percents(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        match part
-            .split_at_checked(2)
-            .and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)))
-        {
-            Some((byte, rest)) => bytes.extend([byte].into_iter().chain(rest.bytes())),
-            None => bytes.extend(format!("%{part}").bytes()),
+        if let Some(value) = place.location.join("/$ref").find_mut(&mut self.schema.documents) {
+            *value = Json::Text(link);
         }
+        Ok(())
     }
-    String::from_utf8_lossy(&bytes).into_owned()
+
+    /// A target has the base of its referrer, or the name of its document if that is another one.
+    fn base_of_target(&self, target: &Location, referrer: &Place) -> String {
+        if target.document == referrer.location.document {
+            return referrer.base.clone();
+        }
+        self.imports.get(target.document).map(|import| import.name.clone()).unwrap_or_default()
+    }
 }

@@ -1,177 +1,253 @@
-//! Whether a value fits a schema.
+//! Checks whether a value fits a schema, and reports the first keyword that it does not fit.
+//!
+//! The generator and the check of compatibility use the [`Validator`] too, and share its budget.
 
 use std::collections::BTreeSet;
 
 use super::keywords::{
-    Patterns, SIZES, bound, canonical, dependencies, is_multiple, is_of, items, list, required,
-    sizes, type_of, types, values,
+    CONTAINS, ItemSchemas, NOTHING, SIZES, Side, canonical, demands_unique_items, dependencies,
+    is_multiple, is_subtype, list, listed_values, multiple_of, required, type_of, types,
 };
 use super::parse::JsonSchema;
-use crate::json::Json;
+use super::patterns::{Patterns, Search};
+use crate::json::{Json, Member};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 
+/// Comparing a value with so many of an `enum` counts as one step.
+const COMPARISONS_PER_STEP: usize = 16;
+
 pub(super) struct Validator<'a> {
-    of: &'a JsonSchema,
+    /// The schema whose parts are checked. Each `$ref` is looked up in it.
+    pub whole: &'a JsonSchema,
     pub patterns: Patterns,
     pub budget: Budget,
 }
 
 impl JsonSchema {
     pub(crate) fn validate(&self, value: &Json) -> Result<(), Problem> {
-        let mut validator = Validator::of(self);
+        let mut validator = Validator::new(self);
         let verdict = validator.check(self.root(), value);
-        validator.budget.check().and(verdict)
+        validator.budget.check()?;
+        verdict
     }
 }
 
 impl<'a> Validator<'a> {
-    pub(super) fn of(of: &'a JsonSchema) -> Validator<'a> {
-        Validator { of, patterns: Patterns::default(), budget: Budget::default() }
+    pub(super) fn new(whole: &'a JsonSchema) -> Validator<'a> {
+        Validator { whole, patterns: Patterns::default(), budget: Budget::default() }
     }
 
     pub(super) fn check(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
         self.budget.enter()?;
-        let verdict = self
-            .itself(schema, value)
-            .and_then(|()| self.parts(schema, value))
-            .and_then(|()| self.combined(schema, value));
+        let verdict = self.check_all_keywords(schema, value);
         self.budget.leave();
         verdict
     }
 
-    fn itself(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
-        let fails = |what: String| wrong(format!("{} {what}", value.brief()));
-        if *schema == Json::Bool(false) {
+    pub(super) fn fits(&mut self, schema: &Json, value: &Json) -> bool {
+        self.check(schema, value).is_ok()
+    }
+
+    fn check_all_keywords(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
+        if *schema == NOTHING {
             return wrong("the schema allows nothing here");
-        } else if let Some(allowed) =
-            types(schema).filter(|all| !all.iter().any(|it| is_of(type_of(value), it)))
-        {
-            return fails(format!("is no {}", allowed.join(" or ")));
-        } else if let Some(allowed) = values(schema).filter(|all| !self.is_among(all, value)) {
-            return fails(format!("is none of {}", Json::Array(allowed.to_vec()).brief()));
         }
-        if let Some(number) = value.as_number::<f64>() {
-            for (is_upper, signed, side) in [(false, number, "minimum"), (true, -number, "maximum")]
-            {
-                if bound(schema, is_upper).is_some_and(|it| it > (signed, false)) {
-                    return fails(format!("is beyond the {side}"));
-                }
-            }
-            if let Some(step) = schema
-                .get("multipleOf")
-                .and_then(Json::as_number)
-                .filter(|it| !is_multiple(number, *it))
-            {
-                return fails(format!("is no multiple of {step}"));
-            }
-        }
-        let size = value
-            .as_text()
-            .map_or(value.items().len() + value.members().len(), |it| it.chars().count());
-        if let Some((_, of)) =
-            SIZES.iter().find(|it| it.0 == type_of(value) && !sizes(schema, it.1).contains(&size))
-        {
-            return fails(format!("has the size {size}, which min{of} or max{of} forbids"));
-        }
-        match schema.get("pattern").and_then(Json::as_text).zip(value.as_text()) {
-            Some((pattern, text)) if self.patterns.finds(pattern, text) == Some(false) => {
-                fails(format!("does not match {pattern}"))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    fn parts(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
+        check_type(schema, value)?;
+        self.check_listed_values(schema, value)?;
         match value {
-            Json::Array(all) => self.array(schema, all),
-            Json::Object(_) => self.object(schema, value),
-            _ => Ok(()),
-        }
-    }
-
-    fn array(&mut self, schema: &Json, all: &[Json]) -> Result<(), Problem> {
-        let (first, rest) = items(schema);
-        all.iter().enumerate().try_for_each(|(at, it)| {
-            self.check(first.get(at).unwrap_or(rest), it).map_err(|it| it.within(at))
-        })?;
-        if schema.get("uniqueItems") == Some(&Json::Bool(true))
-            && BTreeSet::from_iter(all.iter().map(canonical)).len() < all.len()
-        {
-            return wrong("it has an item twice");
-        }
-        let Some(wanted) = schema.get("contains") else { return Ok(()) };
-        let count = all.iter().filter(|it| self.check(wanted, it).is_ok()).count();
-        match sizes(schema, "Contains").contains(&count)
-            && (count > 0 || schema.get("minContains").is_some())
-        {
-            true => Ok(()),
-            false => wrong(format!("{count} of its items fit \"contains\"")),
-        }
-    }
-
-    fn object(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
-        let mut needed = Vec::from_iter(required(schema));
-        for (_, dependency) in dependencies(schema).filter(|it| value.get(&it.0).is_some()) {
-            match dependency {
-                Json::Array(names) => needed.extend(names.iter().filter_map(Json::as_text)),
-                schema => self.check(schema, value)?,
+            Json::Null | Json::Bool(_) => {}
+            Json::Number(_) => check_number(schema, value)?,
+            Json::Text(text) => {
+                check_size(schema, value, text.chars().count())?;
+                self.check_pattern(schema, value, text)?;
+            }
+            Json::Array(items) => {
+                check_size(schema, value, items.len())?;
+                self.check_items(schema, items)?;
+                self.check_contains(schema, items)?;
+            }
+            Json::Object(properties) => {
+                check_size(schema, value, properties.len())?;
+                self.check_required(schema, value)?;
+                self.check_properties(schema, properties)?;
             }
         }
-        if let Some(missing) = needed.iter().find(|it| value.get(it).is_none()) {
-            return Err(Problem::new("the property is missing").within(missing));
+        self.check_combinations(schema, value)
+    }
+
+    fn check_listed_values(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
+        let Some(allowed) = listed_values(schema) else { return Ok(()) };
+        // Most values are spelled as in the schema, which is cheaper to compare.
+        let position = allowed.iter().position(|listed| listed == value).or_else(|| {
+            let wanted = canonical(value);
+            allowed.iter().position(|listed| canonical(listed) == wanted)
+        });
+        self.budget.spend(position.unwrap_or(allowed.len()) / COMPARISONS_PER_STEP);
+        if position.is_none() {
+            let allowed = Json::Array(allowed.to_vec());
+            return wrong(format!("{} is none of {}", value.brief(), allowed.brief()));
         }
-        for (name, member) in value.members() {
-            schema.get("propertyNames").map_or(Ok(()), |it| self.check(it, &Json::text(name)))?;
-            for schema in self.patterns.of_property(schema, name) {
-                self.check(schema, member).map_err(|it| it.within(name))?;
+        Ok(())
+    }
+
+    fn check_pattern(&mut self, schema: &Json, value: &Json, text: &str) -> Result<(), Problem> {
+        if let Some(pattern) = schema.text_at("pattern")
+            && self.patterns.search(pattern, text) == Search::NotFound
+        {
+            return wrong(format!("{} does not match {pattern}", value.brief()));
+        }
+        Ok(())
+    }
+
+    fn check_items(&mut self, schema: &Json, items: &[Json]) -> Result<(), Problem> {
+        let item_schemas = ItemSchemas::of(schema);
+        for (index, item) in items.iter().enumerate() {
+            self.check(item_schemas.at(index), item).map_err(|problem| problem.within(index))?;
+        }
+        if demands_unique_items(schema) {
+            let mut seen = BTreeSet::new();
+            for item in items {
+                if !seen.insert(canonical(item)) {
+                    return wrong("it has an item twice");
+                }
             }
         }
         Ok(())
     }
 
-    fn combined(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
-        self.of
-            .target(schema)
-            .into_iter()
-            .chain(list(schema, "allOf"))
-            .try_for_each(|it| self.check(it, value))?;
-        for keyword in ["anyOf", "oneOf"].into_iter().filter(|it| schema.get(it).is_some()) {
-            let problems = Vec::from_iter(
-                list(schema, keyword).iter().filter_map(|it| self.check(it, value).err()),
-            );
-            match list(schema, keyword).len() - problems.len() {
-                0 => {
-                    let deepest = problems
-                        .into_iter()
-                        .filter(|it| !it.path.is_empty())
-                        .max_by_key(|it| it.path.len());
-                    return Err(deepest.unwrap_or_else(|| {
-                        Problem::new(format!("{} fits nothing in {keyword}", value.brief()))
-                    }));
-                }
-                count @ 2.. if keyword == "oneOf" => {
-                    return wrong(format!("{} fits {count} schemas of oneOf", value.brief()));
-                }
-                _ => {}
-            }
+    fn check_contains(&mut self, schema: &Json, items: &[Json]) -> Result<(), Problem> {
+        let Some(wanted) = schema.get("contains") else { return Ok(()) };
+        let count = items.iter().filter(|item| self.fits(wanted, item)).count();
+        // Without `minContains` one item must fit.
+        let lacks_one = count == 0 && !schema.has(CONTAINS.min);
+        if lacks_one || !CONTAINS.allowed_by(schema).contains(&count) {
+            return wrong(format!("{count} of its items fit \"contains\""));
         }
-        if schema.get("not").is_some_and(|it| self.check(it, value).is_ok()) {
-            return wrong(format!("{} fits what \"not\" forbids", value.brief()));
-        }
-        let branch = schema
-            .get("if")
-            .and_then(|it| schema.get(if self.check(it, value).is_ok() { "then" } else { "else" }));
-        branch.map_or(Ok(()), |it| self.check(it, value))
+        Ok(())
     }
 
-    fn is_among(&mut self, all: &[Json], value: &Json) -> bool {
-        let wanted = canonical(value);
-        let found = all
-            .iter()
-            .position(|it| it == value)
-            .or_else(|| all.iter().position(|it| canonical(it) == wanted));
-        self.budget.spend(found.unwrap_or(all.len()) / 16);
-        found.is_some()
+    /// Checks `required`, and the dependencies of the properties that the object has.
+    fn check_required(&mut self, schema: &Json, object: &Json) -> Result<(), Problem> {
+        let mut needed = Vec::from_iter(required(schema));
+        for dependency in dependencies(schema).filter(|dependency| object.has(&dependency.name)) {
+            match &dependency.value {
+                Json::Array(names) => needed.extend(names.iter().filter_map(Json::as_text)),
+                dependent_schema => self.check(dependent_schema, object)?,
+            }
+        }
+        match needed.iter().find(|name| !object.has(name)) {
+            Some(missing) => Err(Problem::new("the property is missing").within(missing)),
+            None => Ok(()),
+        }
     }
+
+    fn check_properties(&mut self, schema: &Json, properties: &[Member]) -> Result<(), Problem> {
+        let of_names = schema.get("propertyNames");
+        for Member { name, value } in properties {
+            if let Some(of_names) = of_names {
+                self.check(of_names, &Json::text(name))?;
+            }
+            for of_property in self.patterns.schemas_of_property(schema, name) {
+                self.check(of_property, value).map_err(|problem| problem.within(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the keywords that apply further schemas to the same value.
+    fn check_combinations(&mut self, schema: &Json, value: &Json) -> Result<(), Problem> {
+        if let Some(target) = self.whole.target_of(schema) {
+            self.check(target, value)?;
+        }
+        for part in list(schema, "allOf") {
+            self.check(part, value)?;
+        }
+        if let Some(alternatives) = schema.get("anyOf") {
+            self.count_fitting("anyOf", alternatives.items(), value)?;
+        }
+        if let Some(alternatives) = schema.get("oneOf") {
+            let count = self.count_fitting("oneOf", alternatives.items(), value)?;
+            if count > 1 {
+                return wrong(format!("{} fits {count} schemas of oneOf", value.brief()));
+            }
+        }
+        if let Some(forbidden) = schema.get("not")
+            && self.fits(forbidden, value)
+        {
+            return wrong(format!("{} fits what \"not\" forbids", value.brief()));
+        }
+        if let Some(condition) = schema.get("if") {
+            let keyword = if self.fits(condition, value) { "then" } else { "else" };
+            if let Some(branch) = schema.get(keyword) {
+                self.check(branch, value)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the alternatives that a value fits, and fails if there is none.
+    fn count_fitting(
+        &mut self,
+        keyword: &str,
+        alternatives: &[Json],
+        value: &Json,
+    ) -> Result<usize, Problem> {
+        let mut count = 0;
+        let mut deepest: Option<Problem> = None;
+        for alternative in alternatives {
+            let Err(problem) = self.check(alternative, value) else {
+                count += 1;
+                continue;
+            };
+            let knows_deeper = deepest.as_ref().is_some_and(|known| known.is_deeper_than(&problem));
+            if problem.is_nested() && !knows_deeper {
+                deepest = Some(problem);
+            }
+        }
+        match deepest {
+            _ if count > 0 => Ok(count),
+            Some(problem) => Err(problem),
+            None => wrong(format!("{} fits nothing in {keyword}", value.brief())),
+        }
+    }
+}
+
+fn check_type(schema: &Json, value: &Json) -> Result<(), Problem> {
+    let Some(allowed) = types(schema) else { return Ok(()) };
+    let actual = type_of(value);
+    if allowed.iter().any(|name| is_subtype(actual, name)) {
+        return Ok(());
+    }
+    wrong(format!("{} is no {}", value.brief(), allowed.join(" or ")))
+}
+
+fn check_number(schema: &Json, value: &Json) -> Result<(), Problem> {
+    let Some(number) = value.as_number::<f64>() else { return Ok(()) };
+    for side in Side::BOTH {
+        if side.excludes(schema, number) {
+            return wrong(format!("{} is beyond the {}", value.brief(), side.keyword()));
+        }
+    }
+    if let Some(step) = multiple_of(schema)
+        && !is_multiple(number, step)
+    {
+        return wrong(format!("{} is no multiple of {step}", value.brief()));
+    }
+    Ok(())
+}
+
+/// `size` is the number of the value's characters, items or properties.
+fn check_size(schema: &Json, value: &Json, size: usize) -> Result<(), Problem> {
+    for keywords in &SIZES {
+        if keywords.for_type == type_of(value) && !keywords.allowed_by(schema).contains(&size) {
+            return wrong(format!(
+                "{} has the size {size}, which {} or {} forbids",
+                value.brief(),
+                keywords.min,
+                keywords.max
+            ));
+        }
+    }
+    Ok(())
 }

@@ -1,145 +1,208 @@
-//! Refuses what `protoc` would, and the libraries do not: they would panic, take minutes, or print another file.
+//! Refuses files that `protoc` would refuse, and the libraries do not. With these they would panic,
+//! take minutes, or print another file than they have read.
+//!
+//! A descriptor has passed no parser, so even its names and ranges must be checked.
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 use prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
 
+use super::fields::items_of;
+use super::parse::Origin;
 use crate::limits::NAME_BYTES;
 use crate::problem::{Problem, wrong};
 
-pub(super) const EDITIONS: &str =
+pub(super) const NO_EDITIONS: &str =
     "editions of Protobuf are not supported; write syntax = \"proto3\"";
-/// Messages, fields, values and options in one file.
-const DECLARATIONS: usize = 50_000;
-/// The library compares each with each field.
-const RANGES: usize = 1_000;
-/// Each is a level of the option's value.
-const OPTION_PARTS: usize = 16;
+/// The most messages, fields, values and options in one file.
+const MAX_DECLARATIONS: usize = 50_000;
+/// The most ranges of one message or enum. The library compares each with each field.
+const MAX_RANGES: usize = 1_000;
+/// The most parts of an option's name. Each is a level of the option's value.
+const MAX_OPTION_PARTS: usize = 16;
 
-fn children(message: &DynamicMessage) -> impl Iterator<Item = &DynamicMessage> {
-    let values =
-        message.fields().flat_map(|(_, it)| it.as_list().unwrap_or(std::slice::from_ref(it)));
-    values.filter_map(Value::as_message).filter(|it| it.descriptor().name() != "SourceCodeInfo")
-}
-
-/// Before it is linked. Returns the number of its declarations.
-pub(super) fn check_file(file: &FileDescriptorProto, is_text: bool) -> Result<usize, Problem> {
-    match file.syntax() {
-        _ if file.package().len() > NAME_BYTES => return too_long(),
-        "editions" => return wrong(EDITIONS),
-        "proto2" | "proto3" => {}
-        _ if file.syntax.is_none() => {}
-        other => return wrong(format!("its syntax is {other:?}, and not proto2 or proto3")),
+/// Checks a file before it is linked, and returns the number of its declarations.
+pub(super) fn check_file(file: &FileDescriptorProto, origin: Origin) -> Result<usize, Problem> {
+    let package = file.package();
+    check_name_length(package)?;
+    match file.syntax.as_deref() {
+        None | Some("proto2" | "proto3") => {}
+        Some("editions") => return wrong(NO_EDITIONS),
+        Some(other) => return wrong(format!("its syntax is {other:?}, and not proto2 or proto3")),
     }
-    file.package
-        .iter()
-        .filter(|it| !it.is_empty())
-        .flat_map(|it| it.split('.'))
-        .try_for_each(check_name)?;
-    let mut count = 0;
-    check_declaration(&file.transcode_to_dynamic(), is_text, &mut count)?;
-    file.message_type.iter().try_for_each(|it| check_message(it, file.package(), false))?;
-    Ok(count)
+    if !package.is_empty() {
+        for part in package.split('.') {
+            check_name(part)?;
+        }
+    }
+    let mut walk = Walk { origin, declarations: 0 };
+    walk.check(&file.transcode_to_dynamic())?;
+    for message in &file.message_type {
+        check_message(message, package, Position::TopLevel)?;
+    }
+    Ok(walk.declarations)
 }
 
-pub(super) fn check_count(declarations: usize) -> Result<(), Problem> {
-    if declarations > DECLARATIONS {
-        return wrong(format!("it has more than {DECLARATIONS} declarations, which is the limit"));
+/// Checks that the options of a linked file fit their types.
+pub(super) fn check_options(file: &FileDescriptor) -> Result<(), Problem> {
+    // Only a file that imports descriptor.proto can have options of its own.
+    let pool = file.parent_pool();
+    let Some(of_files) = pool.get_message_by_name("google.protobuf.FileDescriptorProto") else {
+        return Ok(());
+    };
+    match DynamicMessage::decode(of_files, &file.encode_to_vec()[..]) {
+        Ok(_) => Ok(()),
+        Err(why) => wrong(format!("an option does not fit its type: {why}")),
+    }
+}
+
+pub(super) fn check_declaration_count(declarations: usize) -> Result<(), Problem> {
+    if declarations > MAX_DECLARATIONS {
+        return wrong(format!(
+            "it has more than {MAX_DECLARATIONS} declarations, which is the limit"
+        ));
     }
     Ok(())
 }
 
-fn too_long<T>() -> Result<T, Problem> {
-    wrong(format!("a full name has more than {NAME_BYTES} bytes, which is the limit"))
+fn check_name_length(name: &str) -> Result<(), Problem> {
+    if name.len() > NAME_BYTES {
+        return wrong(format!("a full name has more than {NAME_BYTES} bytes, which is the limit"));
+    }
+    Ok(())
 }
 
 fn check_name(name: &str) -> Result<(), Problem> {
-    let is_valid = name.starts_with(|it: char| !it.is_ascii_digit())
-        && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
-    match name.len() {
-        length if length > NAME_BYTES => too_long(),
-        _ if is_valid => Ok(()),
-        _ => wrong(format!("{name:?} is no name")),
+    check_name_length(name)?;
+    let begins_well = name.starts_with(|first: char| !first.is_ascii_digit());
+    if begins_well && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
+        return Ok(());
+    }
+    wrong(format!("{name:?} is no name"))
+}
+
+/// A walk through all parts of a file. It uses reflection, so that it misses no kind of declaration.
+struct Walk {
+    origin: Origin,
+    declarations: usize,
+}
+
+impl Walk {
+    fn check(&mut self, message: &DynamicMessage) -> Result<(), Problem> {
+        self.declarations += 1;
+        check_declaration_count(self.declarations)?;
+        Declaration { message }.check(self.origin)?;
+        for (_, value) in message.fields() {
+            for part in items_of(value).iter().filter_map(Value::as_message) {
+                if part.descriptor().name() != "SourceCodeInfo" {
+                    self.check(part)?;
+                }
+            }
+        }
+        Ok(())
     }
 }
 
-fn check_declaration(
-    part: &DynamicMessage,
-    is_text: bool,
-    count: &mut usize,
-) -> Result<(), Problem> {
-    *count += 1;
-    check_count(*count)?;
-    let kind = part.descriptor();
-    let get = |name| part.get_field_by_name(name).filter(|_| part.has_field_by_name(name));
-    let length = |name| get(name).and_then(|it| Some(it.as_list()?.len())).unwrap_or_default();
-    let number = |name| get(name).and_then(|it| it.as_i32().or(it.as_enum_number()));
-    let problem = match kind.name() {
-        _ if length("reserved_range") + length("extension_range") > RANGES => {
-            format!("it has more than {RANGES} ranges in one place, which is the limit")
-        }
-        "UninterpretedOption" if !is_text => "it has an option that was not compiled".to_owned(),
-        "UninterpretedOption" if length("name") > OPTION_PARTS => {
-            format!("an option's name has more than {OPTION_PARTS} parts, which is the limit")
-        }
-        "FieldDescriptorProto"
-            if number("type")
-                .map_or(get("type_name").is_none(), |it| Type::try_from(it).is_err()) =>
-        {
-            "a field has no valid type".to_owned()
-        }
-        "ReservedRange" | "ExtensionRange" if number("start") >= number("end") => {
-            "a range ends before it begins".to_owned()
-        }
-        name => {
-            if name.ends_with("DescriptorProto") && name != "FileDescriptorProto" {
-                check_name(get("name").as_deref().and_then(Value::as_str).unwrap_or_default())?;
-            }
-            return children(part).try_for_each(|it| check_declaration(it, is_text, count));
-        }
-    };
-    wrong(problem)
+/// Any part of a file, as a message of descriptor.proto.
+struct Declaration<'a> {
+    message: &'a DynamicMessage,
 }
 
-fn check_message(message: &DescriptorProto, scope: &str, is_nested: bool) -> Result<(), Problem> {
+impl Declaration<'_> {
+    fn check(&self, origin: Origin) -> Result<(), Problem> {
+        if self.length_of("reserved_range") + self.length_of("extension_range") > MAX_RANGES {
+            return wrong(format!(
+                "it has more than {MAX_RANGES} ranges in one place, which is the limit"
+            ));
+        }
+        match self.message.descriptor().name() {
+            "UninterpretedOption" if origin == Origin::Descriptor => {
+                wrong("it has an option that was not compiled")
+            }
+            "UninterpretedOption" if self.length_of("name") > MAX_OPTION_PARTS => wrong(format!(
+                "an option's name has more than {MAX_OPTION_PARTS} parts, which is the limit"
+            )),
+            "FieldDescriptorProto" if !self.has_valid_type() => wrong("a field has no valid type"),
+            "ReservedRange" | "ExtensionRange" if self.number("start") >= self.number("end") => {
+                wrong("a range ends before it begins")
+            }
+            // The name of a file is a path.
+            "FileDescriptorProto" => Ok(()),
+            kind if kind.ends_with("DescriptorProto") => {
+                let name = self.message.get_field_by_name("name");
+                check_name(name.as_deref().and_then(Value::as_str).unwrap_or_default())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Before linking, a field whose type is a message or an enum may have only its name.
+    fn has_valid_type(&self) -> bool {
+        match self.number("type") {
+            Some(number) => Type::try_from(number).is_ok(),
+            None => self.message.has_field_by_name("type_name"),
+        }
+    }
+
+    /// The length of a list, or 0 if this kind of declaration has no such list.
+    fn length_of(&self, field: &str) -> usize {
+        let value = self.message.get_field_by_name(field);
+        value.as_deref().and_then(Value::as_list).map_or(0, <[Value]>::len)
+    }
+
+    /// The value of an integer or an enum, if it is set.
+    fn number(&self, field: &str) -> Option<i32> {
+        if !self.message.has_field_by_name(field) {
+            return None;
+        }
+        let value = self.message.get_field_by_name(field)?;
+        value.as_i32().or(value.as_enum_number())
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Position {
+    TopLevel,
+    Nested,
+}
+
+fn check_message(
+    message: &DescriptorProto,
+    scope: &str,
+    position: Position,
+) -> Result<(), Problem> {
     let name = format!("{scope}.{}", message.name());
-    // Text has the option by its name.
-    let is_entry = message.options.as_ref().is_some_and(|it| {
-        it.map_entry()
-            || it
-                .uninterpreted_option
-                .iter()
-                .flat_map(|it| &it.name)
-                .any(|it| it.name_part == "map_entry")
-    });
-    let is_valid_entry = || {
-        let [key, value] = &message.field[..] else { return false };
-        let is_scalar = key.type_name.is_none()
-            && ![Type::Double, Type::Float, Type::Bytes, Type::Message, Type::Group, Type::Enum]
-                .contains(&key.r#type());
-        is_nested
-            && is_scalar
-            && (key.number(), value.number()) == (1, 2)
-            && [key, value].iter().all(|it| it.label() == Label::Optional)
-    };
-    if name.len() > NAME_BYTES {
-        return too_long();
-    } else if is_entry && !is_valid_entry() {
+    check_name_length(&name)?;
+    if claims_to_be_entry(message) && (position == Position::TopLevel || !is_key_and_value(message))
+    {
         return wrong(format!("{} is no valid entry of a map", message.name()));
-    } else if scope.trim_start_matches('.') == "google.protobuf" && name.ends_with("Options") {
+    }
+    if scope.trim_start_matches('.') == "google.protobuf" && name.ends_with("Options") {
         return wrong(
             "it defines a type of google/protobuf/descriptor.proto; import that file, which needs no reference",
         );
     }
-    message.nested_type.iter().try_for_each(|it| check_message(it, &name, true))
+    for nested in &message.nested_type {
+        check_message(nested, &name, Position::Nested)?;
+    }
+    Ok(())
 }
 
-/// After it is linked: whether its options fit their types.
-pub(super) fn check_options(file: &FileDescriptor) -> Result<(), Problem> {
-    let Some(kind) = file.parent_pool().get_message_by_name("google.protobuf.FileDescriptorProto")
-    else {
-        return Ok(());
-    };
-    let decoded = DynamicMessage::decode(kind, &file.encode_to_vec()[..]);
-    decoded.map(drop).map_err(|why| Problem::new(format!("an option does not fit its type: {why}")))
+fn claims_to_be_entry(message: &DescriptorProto) -> bool {
+    let Some(options) = &message.options else { return false };
+    // Until it is linked, a text has the option only by its name.
+    let mut name_parts = options.uninterpreted_option.iter().flat_map(|option| &option.name);
+    options.map_entry() || name_parts.any(|part| part.name_part == "map_entry")
+}
+
+/// Whether a message has the two fields that the libraries expect in the entry of a map.
+fn is_key_and_value(message: &DescriptorProto) -> bool {
+    let [key, value] = &message.field[..] else { return false };
+    let no_keys = [Type::Double, Type::Float, Type::Bytes, Type::Message, Type::Group, Type::Enum];
+    key.type_name.is_none()
+        && !no_keys.contains(&key.r#type())
+        && key.number() == 1
+        && value.number() == 2
+        && key.label() == Label::Optional
+        && value.label() == Label::Optional
 }

@@ -1,4 +1,7 @@
-//! Whether one file can read the messages of another. Fields are compared by their numbers.
+//! Decides whether one file can read the messages of another.
+//!
+//! Messages are matched by their full names, and fields by their numbers, because the encoding has
+//! only these. So a field may be added, removed or renamed, and may get a type with the same encoding.
 
 use std::collections::BTreeSet;
 
@@ -6,150 +9,181 @@ use prost_reflect::{
     Cardinality, FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor, Syntax,
 };
 
+use super::fields::{MapKinds, declared_oneof, value_kind};
 use super::parse::Protobuf;
-use crate::problem::Problem;
+use crate::problem::{Problem, wrong};
 
-const MOST: usize = 20;
+/// At most so many problems are reported.
+const MAX_PROBLEMS: usize = 20;
 
 impl Protobuf {
     pub(crate) fn problems_reading(&self, writer: &Protobuf) -> Vec<Problem> {
-        let (package, written) = (self.file.package_name(), writer.file.package_name());
-        if package != written {
+        let read_package = self.file.package_name();
+        let written_package = writer.file.package_name();
+        if read_package != written_package {
             return vec![Problem::new(format!(
-                "it is written in the package '{written}', and read in '{package}'"
+                "it is written in the package '{written_package}', and read in '{read_package}'"
             ))];
         }
-        let (mut due, mut seen, mut problems) =
-            (Vec::from_iter(writer.file.messages()), BTreeSet::new(), Vec::new());
-        while let Some(old) = due.pop() {
-            if !seen.insert(old.full_name().to_owned()) {
+        let mut problems = Vec::new();
+        let mut compared = BTreeSet::new();
+        let mut pending = Vec::from_iter(writer.file.messages());
+        while let Some(written) = pending.pop() {
+            let name = written.full_name();
+            if !compared.insert(name.to_owned()) {
                 continue;
             }
-            let found = match self.file.parent_pool().get_message_by_name(old.full_name()) {
-                Some(new) => {
-                    // Also those of imports, which may have changed too.
-                    let still_used = old
-                        .fields()
-                        .filter(|it| new.get_field(it.number()).is_some())
-                        .filter_map(|it| value_kind(&it).as_message().cloned());
-                    due.extend(
-                        old.child_messages().filter(|it| !it.is_map_entry()).chain(still_used),
-                    );
-                    messages(&new, &old)
-                }
-                None => vec![Problem::new("the reader lacks this message")],
+            let Some(read) = self.file.parent_pool().get_message_by_name(name) else {
+                problems.push(Problem::new("the reader lacks this message").within(name));
+                continue;
             };
-            problems.extend(found.into_iter().map(|it| it.within(old.full_name())));
+            for problem in compare_messages(&read, &written) {
+                problems.push(problem.within(name));
+            }
+            pending.extend(messages_below(&read, &written));
         }
-        problems.truncate(MOST);
+        problems.truncate(MAX_PROBLEMS);
         problems
     }
 }
 
-fn oneof_of(field: &FieldDescriptor) -> Option<OneofDescriptor> {
-    field.containing_oneof().filter(|it| !it.is_synthetic())
+/// The writer's messages to compare next: the nested ones, and the types of the fields that are still
+/// read. These may be in imports, which can have changed too.
+fn messages_below(
+    reader: &MessageDescriptor,
+    writer: &MessageDescriptor,
+) -> Vec<MessageDescriptor> {
+    let mut below = Vec::from_iter(writer.child_messages().filter(|child| !child.is_map_entry()));
+    for field in writer.fields() {
+        if reader.get_field(field.number()).is_some()
+            && let Kind::Message(message) = value_kind(&field)
+        {
+            below.push(message);
+        }
+    }
+    below
 }
 
-fn messages(reader: &MessageDescriptor, writer: &MessageDescriptor) -> Vec<Problem> {
-    let is_required = |it: &FieldDescriptor| it.cardinality() == Cardinality::Required;
+fn compare_messages(reader: &MessageDescriptor, writer: &MessageDescriptor) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for old in writer.fields() {
-        let new = reader.get_field(old.number());
-        let has_left = oneof_of(&old).is_some_and(|oneof| {
-            reader.oneofs().any(|it| {
-                it.name() == oneof.name() && it.fields().all(|it| it.number() != old.number())
-            })
-        });
-        let reason = match &new {
-            _ if has_left => Some("the reader's oneof lacks this field".to_owned()),
-            None if is_required(&old) => {
-                Some("the field is required, and the reader lacks it".to_owned())
-            }
-            None => None,
-            Some(new) => fields(new, &old),
-        };
-        problems.extend(reason.map(|it| Problem::new(it).within(old.name())));
+    for written in writer.fields() {
+        if let Err(problem) = check_written_field(reader, &written) {
+            problems.push(problem.within(written.name()));
+        }
     }
-    let added =
-        reader.fields().filter(|it| is_required(it) && writer.get_field(it.number()).is_none());
-    problems.extend(added.map(|it| {
-        Problem::new("the reader requires the field, and it is not written").within(it.name())
-    }));
-    for oneof in reader.oneofs().filter(|it| !it.is_synthetic()) {
-        let written = Vec::from_iter(oneof.fields().filter_map(|it| writer.get_field(it.number())));
-        let moved = Vec::from_iter(
-            written.iter().filter(|it| oneof_of(it).is_none()).map(FieldDescriptor::name),
-        );
-        if !moved.is_empty() && written.len() > 1 {
-            let reason = format!(
-                "{} can be written together with other fields of this oneof",
-                moved.join(" and ")
-            );
-            problems.push(Problem::new(reason).within(oneof.name()));
+    for read in reader.fields() {
+        if is_required(&read) && writer.get_field(read.number()).is_none() {
+            let reason = "the reader requires the field, and it is not written";
+            problems.push(Problem::new(reason).within(read.name()));
+        }
+    }
+    for oneof in reader.oneofs().filter(|oneof| !oneof.is_synthetic()) {
+        if let Err(problem) = check_read_oneof(&oneof, writer) {
+            problems.push(problem.within(oneof.name()));
         }
     }
     problems
 }
 
-fn fields(reader: &FieldDescriptor, writer: &FieldDescriptor) -> Option<String> {
-    if family(reader) != family(writer) {
-        return Some(format!(
-            "it is written as {}, and read as {}",
-            described(writer),
-            described(reader)
-        ));
+fn check_written_field(
+    reader: &MessageDescriptor,
+    written: &FieldDescriptor,
+) -> Result<(), Problem> {
+    if has_left_its_oneof(reader, written) {
+        return wrong("the reader's oneof lacks this field");
     }
+    match reader.get_field(written.number()) {
+        Some(read) => compare_fields(&read, written),
+        None if is_required(written) => wrong("the field is required, and the reader lacks it"),
+        None => Ok(()),
+    }
+}
+
+/// The reader would take such a oneof for one that is not set.
+fn has_left_its_oneof(reader: &MessageDescriptor, written: &FieldDescriptor) -> bool {
+    let Some(written_oneof) = declared_oneof(written) else { return false };
+    match reader.oneofs().find(|oneof| oneof.name() == written_oneof.name()) {
+        Some(read_oneof) => read_oneof.fields().all(|field| field.number() != written.number()),
+        None => false,
+    }
+}
+
+/// A oneof keeps only one of its fields. So a field may move into it only if no other is written.
+fn check_read_oneof(oneof: &OneofDescriptor, writer: &MessageDescriptor) -> Result<(), Problem> {
+    let written = Vec::from_iter(oneof.fields().filter_map(|read| writer.get_field(read.number())));
+    let moved_in = written.iter().filter(|field| declared_oneof(field).is_none());
+    let moved_in = Vec::from_iter(moved_in.map(FieldDescriptor::name));
+    if written.len() > 1 && !moved_in.is_empty() {
+        let names = moved_in.join(" and ");
+        return wrong(format!("{names} can be written together with other fields of this oneof"));
+    }
+    Ok(())
+}
+
+fn compare_fields(reader: &FieldDescriptor, writer: &FieldDescriptor) -> Result<(), Problem> {
+    if field_encoding(reader) != field_encoding(writer) {
+        return mismatch(&type_name(writer), &type_name(reader));
+    }
+    // Repeated numbers may be packed. Other types have the same encoding whatever their label is.
     let is_number = !matches!(reader.kind(), Kind::String | Kind::Bytes | Kind::Message(_));
-    let (new, old) =
-        written_label(reader).zip(written_label(writer)).filter(|it| is_number && it.0 != it.1)?;
-    Some(format!("it is written as {old}, and read as {new}"))
+    if is_number
+        && let Some(read) = explicit_label(reader)
+        && let Some(written) = explicit_label(writer)
+        && read != written
+    {
+        return mismatch(written, read);
+    }
+    Ok(())
 }
 
-fn value_kind(field: &FieldDescriptor) -> Kind {
-    match field.kind() {
-        Kind::Message(entry) if field.is_map() => entry.map_entry_value_field().kind(),
-        kind => kind,
+fn mismatch(written: &str, read: &str) -> Result<(), Problem> {
+    wrong(format!("it is written as {written}, and read as {read}"))
+}
+
+fn is_required(field: &FieldDescriptor) -> bool {
+    field.cardinality() == Cardinality::Required
+}
+
+/// The debug form of a [`Kind`] is its name in a `.proto` file.
+fn type_name(field: &FieldDescriptor) -> String {
+    match MapKinds::of(field) {
+        Some(MapKinds { key, value }) => format!("map<{key:?}, {value:?}>"),
+        None => format!("{:?}", field.kind()),
     }
 }
 
-fn described(field: &FieldDescriptor) -> String {
-    match field.kind() {
-        Kind::Message(entry) if field.is_map() => {
-            format!("map<{:?}, {:?}>", entry.map_entry_key_field().kind(), value_kind(field))
-        }
-        kind => format!("{kind:?}"),
+/// A name that is equal for the types that can read each other.
+fn field_encoding(field: &FieldDescriptor) -> String {
+    match MapKinds::of(field) {
+        Some(MapKinds { key, value }) => format!("{} to {}", encoding(&key), encoding(&value)),
+        None => encoding(&field.kind()),
     }
 }
 
-/// Types of one family have the same encoding.
-fn family(field: &FieldDescriptor) -> String {
-    let of = |kind| match kind {
-        Kind::Int32 | Kind::Int64 | Kind::Uint32 | Kind::Uint64 | Kind::Bool | Kind::Enum(_) => {
-            "int64".to_owned()
-        }
-        Kind::Sint32 => "sint64".to_owned(),
-        Kind::Bytes => "string".to_owned(),
-        Kind::Sfixed32 => "fixed32".to_owned(),
-        Kind::Sfixed64 => "fixed64".to_owned(),
-        kind => format!("{kind:?}"),
+fn encoding(kind: &Kind) -> String {
+    let representative = match kind {
+        Kind::Int32 | Kind::Uint32 | Kind::Uint64 | Kind::Bool | Kind::Enum(_) => &Kind::Int64,
+        Kind::Sint32 => &Kind::Sint64,
+        Kind::Bytes => &Kind::String,
+        Kind::Sfixed32 => &Kind::Fixed32,
+        Kind::Sfixed64 => &Kind::Fixed64,
+        other => other,
     };
-    match field.kind() {
-        Kind::Message(entry) if field.is_map() => {
-            format!("{} to {}", of(entry.map_entry_key_field().kind()), of(value_kind(field)))
-        }
-        kind => of(kind),
-    }
+    format!("{representative:?}")
 }
 
-fn written_label(field: &FieldDescriptor) -> Option<&'static str> {
+/// The label that a field has in its text, if it has one.
+fn explicit_label(field: &FieldDescriptor) -> Option<&'static str> {
+    let is_proto2 = field.parent_file().syntax() == Syntax::Proto2;
     match field.cardinality() {
         Cardinality::Repeated => Some("repeated"),
         Cardinality::Required => Some("required"),
-        Cardinality::Optional => {
-            let is_proto2 = field.parent_file().syntax() == Syntax::Proto2;
-            (field.field_descriptor_proto().proto3_optional()
-                || is_proto2 && field.containing_oneof().is_none())
-            .then_some("optional")
+        Cardinality::Optional if field.field_descriptor_proto().proto3_optional() => {
+            Some("optional")
         }
+        Cardinality::Optional if is_proto2 && field.containing_oneof().is_none() => {
+            Some("optional")
+        }
+        Cardinality::Optional => None,
     }
 }

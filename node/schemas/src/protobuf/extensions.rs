@@ -1,4 +1,6 @@
-//! Refuses two extensions with one number. The library takes one for the other: it panics, or prints the wrong option.
+//! Refuses two extensions of one message that have the same number.
+//!
+//! The library would take one for the other: it panics, or prints the wrong option.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +9,76 @@ use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDesc
 
 use crate::problem::{Problem, wrong};
 
-/// The messages and the extensions of a file that is not linked yet.
+/// Checks the extensions of one file, before it is linked.
+pub(super) fn check_numbers(file: &FileDescriptorProto) -> Result<(), Problem> {
+    let package = if file.package().is_empty() { "" } else { &format!(".{}", file.package()) };
+    let mut declared = Declared::default();
+    declared.add(package, &file.extension, &file.message_type);
+    let mut names = BTreeMap::new();
+    for Extension { scope, field } in &declared.extensions {
+        let message = declared.resolve(scope, field.extendee());
+        if let Some(other) = names.insert((message.clone(), field.number()), field.name()) {
+            return conflict(other, field.name(), &message, field.number().into());
+        }
+    }
+    Ok(())
+}
+
+/// Checks a linked file against its imports. Files of different authors may choose the same number,
+/// which hides one of their options. That is harmless until `text` uses the hidden one.
+pub(super) fn check_used_options(file: &FileDescriptor, text: &str) -> Result<(), Problem> {
+    let used = names_in_parentheses(text);
+    for extension in file.parent_pool().all_extensions() {
+        let message = extension.containing_message();
+        if let Some(found) = message.get_extension(extension.number())
+            && found != extension
+            && is_any_suffix_in(extension.full_name(), &used)
+        {
+            let number = extension.number().into();
+            return conflict(found.full_name(), extension.full_name(), message.full_name(), number);
+        }
+    }
+    Ok(())
+}
+
+/// A custom option is written as `(name)`.
+fn names_in_parentheses(text: &str) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+    for after_opening in text.split('(').skip(1) {
+        if let Some((name, _)) = after_opening.split_once(')') {
+            names.insert(name.trim().trim_start_matches('.'));
+        }
+    }
+    names
+}
+
+/// `a.b.c` may be written as `a.b.c`, `b.c` or `c`.
+fn is_any_suffix_in(full_name: &str, names: &BTreeSet<&str>) -> bool {
+    let mut suffix = full_name;
+    while !names.contains(suffix) {
+        let Some((_, shorter)) = suffix.split_once('.') else { return false };
+        suffix = shorter;
+    }
+    true
+}
+
+fn conflict(one: &str, other: &str, message: &str, number: i64) -> Result<(), Problem> {
+    wrong(format!(
+        "the extensions {one} and {other} of {message} both have the number {number}; give one of them another number"
+    ))
+}
+
+/// The messages and the extensions of a file that is not linked yet. Full names begin with a dot here.
 #[derive(Default)]
 struct Declared<'a> {
-    /// Their full names, which begin with a dot.
     messages: BTreeSet<String>,
-    /// Each has the full name of its scope.
-    extensions: Vec<(String, &'a FieldDescriptorProto)>,
+    extensions: Vec<Extension<'a>>,
+}
+
+struct Extension<'a> {
+    /// The full name of the package or the message in which it is declared.
+    scope: String,
+    field: &'a FieldDescriptorProto,
 }
 
 impl<'a> Declared<'a> {
@@ -23,7 +88,9 @@ impl<'a> Declared<'a> {
         extensions: &'a [FieldDescriptorProto],
         messages: &'a [DescriptorProto],
     ) {
-        self.extensions.extend(extensions.iter().map(|field| (scope.to_owned(), field)));
+        for field in extensions {
+            self.extensions.push(Extension { scope: scope.to_owned(), field });
+        }
         for message in messages {
             let name = format!("{scope}.{}", message.name());
             self.add(&name, &message.extension, &message.nested_type);
@@ -31,51 +98,20 @@ impl<'a> Declared<'a> {
         }
     }
 
-    /// The full name of a message of this file. That of an imported one stays as it is written.
-    fn resolve(&self, scope: &str, name: &str) -> String {
-        let outwards = std::iter::successors(Some(scope), |inner| Some(inner.rsplit_once('.')?.0));
-        let mut candidates = outwards.map(|scope| format!("{scope}.{name}"));
-        let own = candidates.find(|candidate| self.messages.contains(candidate));
-        own.as_deref().unwrap_or(name).trim_start_matches('.').to_owned()
-    }
-}
-
-fn conflict(one: &str, other: &str, message: &str, number: i64) -> Result<(), Problem> {
-    wrong(format!(
-        "the extensions {one} and {other} of {message} both have the number {number}; give one of them another number"
-    ))
-}
-
-/// Checks the extensions of one file, before it is linked.
-pub(super) fn check_numbers(file: &FileDescriptorProto) -> Result<(), Problem> {
-    let (mut declared, mut names) = (Declared::default(), BTreeMap::new());
-    let package = if file.package().is_empty() { "" } else { &format!(".{}", file.package()) };
-    declared.add(package, &file.extension, &file.message_type);
-    for (scope, field) in &declared.extensions {
-        let message = declared.resolve(scope, field.extendee());
-        if let Some(other) = names.insert((message.clone(), field.number()), field.name()) {
-            return conflict(other, field.name(), &message, field.number().into());
+    /// Finds the full name of a message of this file, from the innermost scope outwards. The name of
+    /// an imported message stays as it is written.
+    fn resolve(&self, mut scope: &str, name: &str) -> String {
+        loop {
+            let candidate = format!("{scope}.{name}");
+            if self.messages.contains(&candidate) {
+                return candidate.trim_start_matches('.').to_owned();
+            }
+            match scope.rsplit_once('.') {
+                Some((outer, _)) => scope = outer,
+                None => return name.trim_start_matches('.').to_owned(),
+            }
         }
     }
-    Ok(())
-}
-
-/// Files of different authors may choose the same number. That is harmless until `text` uses the option that is hidden.
-pub(super) fn check_used_options(file: &FileDescriptor, text: &str) -> Result<(), Problem> {
-    let in_brackets = text.split('(').skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
-    let used = BTreeSet::from_iter(in_brackets.map(|name| name.trim().trim_start_matches('.')));
-    for extension in file.parent_pool().all_extensions() {
-        let (message, name) = (extension.containing_message(), extension.full_name());
-        let mut spellings = std::iter::successors(Some(name), |rest| Some(rest.split_once('.')?.1));
-        if let Some(found) = message.get_extension(extension.number())
-            && found != extension
-            && spellings.any(|spelling| used.contains(spelling))
-        {
-            let number = extension.number().into();
-            return conflict(found.full_name(), name, message.full_name(), number);
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,89 +1,119 @@
-//! Random messages.
+//! Makes random messages of a schema. Each of them can also be shown as JSON.
+
+use std::collections::HashMap;
 
 use fastrand::Rng;
 use prost_reflect::{Cardinality, DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value};
 
+use super::fields::{MapKinds, value_kind};
 use super::parse::Protobuf;
 use crate::limits::Budget;
 use crate::problem::Problem;
 use crate::samples::{self, SECONDS, SHALLOW};
 
-/// Only some of their values have a form in JSON.
-const SPECIAL: [&str; 5] = ["Any", "FieldMask", "ListValue", "Struct", "Value"];
+/// These messages of `google.protobuf` are left out, because only some of their values have a form
+/// in JSON.
+const WITH_SPECIAL_JSON: [&str; 5] = ["Any", "FieldMask", "ListValue", "Struct", "Value"];
+
+struct Generator<'a> {
+    random: &'a mut Rng,
+    budget: Budget,
+}
 
 impl Protobuf {
     pub(crate) fn generate(
         &self,
         random: &mut Rng,
-        name: Option<&str>,
+        message_name: Option<&str>,
     ) -> Result<Vec<u8>, Problem> {
-        Ok(self.with_indexes(&message(self.message(name)?, random, &mut Budget::default())?))
+        let descriptor = self.find_message(message_name)?;
+        let message = Generator { random, budget: Budget::default() }.message(&descriptor)?;
+        Ok(self.indexes_and_encoding(&message))
     }
 }
 
-fn message(
-    of: MessageDescriptor,
-    random: &mut Rng,
-    budget: &mut Budget,
-) -> Result<DynamicMessage, Problem> {
-    budget.enter()?;
-    let (mut made, mut fields) = (DynamicMessage::new(of.clone()), Vec::from_iter(of.fields()));
-    // Of a oneof the last one stays.
-    random.shuffle(&mut fields);
-    for field in fields {
-        let (kind, count) = (field.kind(), samples::count(random, 2 * budget.depth()));
-        let is_left_out =
-            is_special(&field) || kind.as_message().is_some() && 2 * budget.depth() >= SHALLOW;
-        let value = match &kind {
-            _ if is_left_out && field.cardinality() != Cardinality::Required => continue,
-            _ if field.full_name() == "google.protobuf.Timestamp.seconds" => {
-                Value::I64(random.i64(SECONDS))
+impl Generator<'_> {
+    fn message(&mut self, descriptor: &MessageDescriptor) -> Result<DynamicMessage, Problem> {
+        self.budget.enter()?;
+        let mut message = DynamicMessage::new(descriptor.clone());
+        // A oneof keeps the field that is set last, so the order chooses it.
+        let mut fields = Vec::from_iter(descriptor.fields());
+        self.random.shuffle(&mut fields);
+        for field in fields {
+            let item_count = samples::item_count(self.random, self.depth());
+            if !self.leaves_out(&field) {
+                let value = self.field(&field, item_count)?;
+                message.try_set_field(&field, value).map_err(Problem::new)?;
             }
-            Kind::Message(entry) if field.is_map() => {
-                let mut map = std::collections::HashMap::new();
-                for _ in 0..count.min(1) {
-                    let key =
-                        single(&entry.map_entry_key_field().kind(), random, budget)?.into_map_key();
-                    map.extend(key.zip(Some(single(
-                        &entry.map_entry_value_field().kind(),
-                        random,
-                        budget,
-                    )?)));
+        }
+        self.budget.leave();
+        Ok(message)
+    }
+
+    /// A message counts as two levels. The other formats also have one for the union or the list
+    /// around it.
+    fn depth(&self) -> usize {
+        2 * self.budget.depth()
+    }
+
+    fn leaves_out(&self, field: &FieldDescriptor) -> bool {
+        if field.cardinality() == Cardinality::Required {
+            return false;
+        }
+        let is_too_deep = field.kind().as_message().is_some() && self.depth() >= SHALLOW;
+        is_too_deep || has_special_json(field)
+    }
+
+    fn field(&mut self, field: &FieldDescriptor, item_count: usize) -> Result<Value, Problem> {
+        if field.full_name() == "google.protobuf.Timestamp.seconds" {
+            return Ok(Value::I64(self.random.i64(SECONDS)));
+        }
+        if let Some(kinds) = MapKinds::of(field) {
+            // Several entries would be encoded in another order each time.
+            let mut map = HashMap::new();
+            if item_count > 0 {
+                let key = self.single(&kinds.key)?;
+                let value = self.single(&kinds.value)?;
+                if let Some(key) = key.into_map_key() {
+                    map.insert(key, value);
                 }
-                Value::Map(map)
             }
-            _ if field.is_list() => Value::List(
-                (0..count).map(|_| single(&kind, random, budget)).collect::<Result<_, _>>()?,
-            ),
-            _ => single(&kind, random, budget)?,
-        };
-        made.try_set_field(&field, value).map_err(Problem::new)?;
+            return Ok(Value::Map(map));
+        }
+        let kind = field.kind();
+        if field.is_list() {
+            let mut items = Vec::new();
+            for _ in 0..item_count {
+                items.push(self.single(&kind)?);
+            }
+            return Ok(Value::List(items));
+        }
+        self.single(&kind)
     }
-    budget.leave();
-    Ok(made)
+
+    fn single(&mut self, kind: &Kind) -> Result<Value, Problem> {
+        let small = self.random.u16(..1_000);
+        let large = self.random.u32(..1_000_000);
+        Ok(match kind {
+            Kind::Double => Value::F64(samples::real(self.random)),
+            Kind::Float => Value::F32(samples::real(self.random) as f32),
+            Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => Value::I32(small.into()),
+            Kind::Int64 | Kind::Sint64 | Kind::Sfixed64 => Value::I64(large.into()),
+            Kind::Uint32 | Kind::Fixed32 => Value::U32(small.into()),
+            Kind::Uint64 | Kind::Fixed64 => Value::U64(large.into()),
+            Kind::Bool => Value::Bool(self.random.bool()),
+            Kind::String => Value::String(samples::word(self.random)),
+            Kind::Bytes => Value::Bytes(samples::word(self.random).into()),
+            Kind::Enum(descriptor) => {
+                let chosen = self.random.choice(descriptor.values());
+                Value::EnumNumber(chosen.map_or(0, |symbol| symbol.number()))
+            }
+            Kind::Message(descriptor) => Value::Message(self.message(descriptor)?),
+        })
+    }
 }
 
-fn is_special(field: &FieldDescriptor) -> bool {
-    match field.kind() {
-        Kind::Message(entry) if field.is_map() => is_special(&entry.map_entry_value_field()),
-        Kind::Message(of) => of.package_name() == "google.protobuf" && SPECIAL.contains(&of.name()),
-        _ => false,
-    }
-}
-
-fn single(kind: &Kind, random: &mut Rng, budget: &mut Budget) -> Result<Value, Problem> {
-    let (small, large) = (random.u16(..1_000), random.u32(..1_000_000));
-    Ok(match kind {
-        Kind::Double => Value::F64(samples::real(random)),
-        Kind::Float => Value::F32(samples::real(random) as f32),
-        Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => Value::I32(small.into()),
-        Kind::Int64 | Kind::Sint64 | Kind::Sfixed64 => Value::I64(large.into()),
-        Kind::Uint32 | Kind::Fixed32 => Value::U32(small.into()),
-        Kind::Uint64 | Kind::Fixed64 => Value::U64(large.into()),
-        Kind::Bool => Value::Bool(random.bool()),
-        Kind::String => Value::String(samples::text(random)),
-        Kind::Bytes => Value::Bytes(samples::text(random).into()),
-        Kind::Enum(of) => Value::EnumNumber(random.choice(of.values()).map_or(0, |it| it.number())),
-        Kind::Message(of) => Value::Message(message(of.clone(), random, budget)?),
-    })
+fn has_special_json(field: &FieldDescriptor) -> bool {
+    let Kind::Message(message) = value_kind(field) else { return false };
+    message.package_name() == "google.protobuf" && WITH_SPECIAL_JSON.contains(&message.name())
 }

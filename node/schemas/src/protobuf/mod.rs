@@ -1,9 +1,25 @@
-//! Protobuf, by `protox` and `prost-reflect`. As JSON its fields have the names of the `.proto` file.
+//! Protobuf. `protox` compiles the text, and `prost-reflect` reads and writes messages.
+//!
+//! ```text
+//!   text or descriptor ── parse ──▶ Protobuf ─┬─ print (options), serialized   what a registry stores and serves
+//!                           │                 ├─ compatibility                 can a reader read a writer's data?
+//!     outline, checks, extensions, built_in   ├─ payload, indexes              JSON ⇄ the bytes of a record
+//!                                             └─ generate                      random messages
+//! ```
+//!
+//! Read `parse` first. The libraries trust their input, so `outline`, `checks` and `extensions` refuse
+//! what would make them panic or run for minutes. `built_in` has the imports that need no reference.
+//!
+//! A schema is a whole file, so a record also names its message, by `indexes`. In JSON the fields have
+//! the names of the `.proto` file, and not their camel case.
 
+mod built_in;
 mod checks;
 mod compatibility;
 mod extensions;
+mod fields;
 mod generate;
+mod indexes;
 mod options;
 mod outline;
 mod parse;

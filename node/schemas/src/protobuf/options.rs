@@ -1,80 +1,90 @@
-//! Options and constants as a `.proto` file has them.
+//! Prints options and their values as a `.proto` file has them.
+//!
+//! The library has a printer for values too, but it would print a map in another order each time, and
+//! a registry needs the same text for the same schema.
 
 use prost_reflect::{DynamicMessage, Kind, Value};
 
-/// `name = value` for each. An option of a list comes once for each item.
-pub(super) fn options(all: &DynamicMessage) -> Vec<String> {
-    let own = all
-        .fields()
-        .filter(|it| it.0.name() != "uninterpreted_option")
-        .map(|(it, value)| (it.name().to_owned(), it.kind(), value));
-    let added =
-        all.extensions().map(|(it, value)| (format!("({})", it.full_name()), it.kind(), value));
-    let each = |(name, kind, value): (String, Kind, &Value)| {
-        let items = value.as_list().unwrap_or(std::slice::from_ref(value));
-        Vec::from_iter(items.iter().map(|it| format!("{name} = {}", constant(&kind, it))))
+use super::fields::{MapKinds, items_of};
+
+/// Prints `name = value` for each option that is set. A repeated option comes once for each item.
+pub(super) fn assignments(options: &DynamicMessage) -> Vec<String> {
+    let mut assignments = Vec::new();
+    let mut assign = |name: &str, kind: Kind, value: &Value| {
+        for item in items_of(value) {
+            assignments.push(format!("{name} = {}", constant(&kind, item)));
+        }
     };
-    own.chain(added).flat_map(each).collect()
+    for (standard, value) in options.fields() {
+        if standard.name() != "uninterpreted_option" {
+            assign(standard.name(), standard.kind(), value);
+        }
+    }
+    for (custom, value) in options.extensions() {
+        assign(&format!("({})", custom.full_name()), custom.kind(), value);
+    }
+    assignments
 }
 
-pub(super) fn constant(kind: &Kind, value: &Value) -> String {
+fn constant(kind: &Kind, value: &Value) -> String {
     match value {
         Value::String(text) => quoted(text),
         Value::Bytes(bytes) => format!("\"{}\"", bytes.escape_ascii()),
+        // Protobuf writes `nan`, where Rust writes `NaN`.
         Value::F32(number) => format!("{number:?}").to_lowercase(),
         Value::F64(number) => format!("{number:?}").to_lowercase(),
-        Value::EnumNumber(number) => kind
-            .as_enum()
-            .and_then(|it| it.get_value(*number))
-            .map_or(number.to_string(), |it| it.name().to_owned()),
+        Value::EnumNumber(number) => {
+            match kind.as_enum().and_then(|descriptor| descriptor.get_value(*number)) {
+                Some(known) => known.name().to_owned(),
+                None => number.to_string(),
+            }
+        }
         Value::Message(message) => aggregate(message),
         _ => value.to_string(),
     }
 }
 
-/// The library would print maps in another order each time.
+/// Prints a message in Protobuf's text format: `{ name: "a" [pkg.extension]: 1 }`.
 fn aggregate(message: &DynamicMessage) -> String {
-    let own = message.fields().map(|(it, value)| (it.name().to_owned(), it.kind(), value));
-    let added =
-        message.extensions().map(|(it, value)| (format!("[{}]", it.full_name()), it.kind(), value));
-    let mut parts = Vec::new();
-    for (name, kind, value) in own.chain(added) {
-        let mut items: Vec<_> = match (value, &kind) {
-            (Value::Map(map), Kind::Message(entry)) => {
-                let (of_key, of_value) =
-                    (entry.map_entry_key_field().kind(), entry.map_entry_value_field().kind());
-                map.iter()
-                    .map(|(key, value)| {
-                        format!(
-                            "{{ key: {} value: {} }}",
-                            constant(&of_key, &key.clone().into()),
-                            constant(&of_value, value)
-                        )
-                    })
-                    .collect()
-            }
-            _ => value
-                .as_list()
-                .unwrap_or(std::slice::from_ref(value))
-                .iter()
-                .map(|it| constant(&kind, it))
-                .collect(),
-        };
-        if value.as_map().is_some() {
-            items.sort();
+    let mut content = String::new();
+    for (field, value) in message.fields() {
+        for item in constants(&field.kind(), value) {
+            content += &format!(" {}: {item}", field.name());
         }
-        parts.extend(items.iter().map(|it| format!(" {name}: {it}")));
     }
-    format!("{{{} }}", parts.concat())
+    for (extension, value) in message.extensions() {
+        for item in constants(&extension.kind(), value) {
+            content += &format!(" [{}]: {item}", extension.full_name());
+        }
+    }
+    format!("{{{content} }}")
 }
 
-pub(super) fn quoted(text: &str) -> String {
-    let letter = |it: char| {
-        if it.is_ascii() && it != '\'' {
-            (it as u8).escape_ascii().to_string()
-        } else {
-            it.to_string()
+/// Prints each value of a field: its only one, its items, or its sorted entries.
+fn constants(kind: &Kind, value: &Value) -> Vec<String> {
+    if let Value::Map(map) = value
+        && let Some(kinds) = MapKinds::of_entry(kind)
+    {
+        let mut entries = Vec::new();
+        for (key, value) in map {
+            let key = constant(&kinds.key, &key.clone().into());
+            entries.push(format!("{{ key: {key} value: {} }}", constant(&kinds.value, value)));
         }
-    };
-    format!("\"{}\"", String::from_iter(text.chars().map(letter)))
+        entries.sort();
+        return entries;
+    }
+    items_of(value).iter().map(|item| constant(kind, item)).collect()
+}
+
+/// Prints a string in double quotes. Apostrophes and characters beyond ASCII need no escapes.
+pub(super) fn quoted(text: &str) -> String {
+    let mut escaped = String::new();
+    for character in text.chars() {
+        if character.is_ascii() && character != '\'' {
+            escaped.extend((character as u8).escape_ascii().map(char::from));
+        } else {
+            escaped.push(character);
+        }
+    }
+    format!("\"{escaped}\"")
 }

@@ -1,197 +1,206 @@
-//! Text or a descriptor, linked with its imports.
+//! Compiles a `.proto` text or a descriptor in Base64, and links it with its imports.
+//!
+//! Linking forgets how the file was written. The printer and the message indexes need some of that,
+//! so [`Protobuf`] notes it from the file as it was before.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use prost_reflect::FileDescriptor;
 use prost_reflect::prost::encoding::string;
-use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
-use prost_reflect::{FileDescriptor, MessageDescriptor};
-use protox::file::{File, FileResolver, GoogleFileResolver};
+use prost_reflect::prost_types::{
+    DescriptorProto, FieldDescriptorProto, FileDescriptorProto, MessageOptions,
+};
+use protox::file::{File, FileResolver};
 use protox::{Compiler, Error};
 
-use super::checks::{EDITIONS, check_count, check_file, check_options};
+use super::built_in;
+use super::checks::{NO_EDITIONS, check_declaration_count, check_file, check_options};
 use super::extensions::{check_numbers, check_used_options};
+use super::fields::full_name;
 use super::outline::Outline;
 use crate::import::Import;
 use crate::problem::{Problem, wrong};
 
-const BUILT_IN: &str = include_str!("built_in.txt");
 /// The name of the schema's own file.
-const OWN: &str = "default";
-/// The libraries follow brackets and imports by recursion.
-const NESTING: usize = 64;
-const IMPORTS: usize = 500;
-/// Up to so many declarations an error has its line.
-const LOCATED: usize = 1_000;
+const OWN_FILE: &str = "default";
+/// The libraries follow brackets and imports by recursion, so both have a limit.
+const MAX_NESTING: usize = 64;
+const MAX_IMPORTS: usize = 500;
+/// In a file with up to so many declarations, an error of the linker has its line.
+const MAX_LOCATED_DECLARATIONS: usize = 1_000;
+/// The number of the field `name` in a `FileDescriptorProto`.
+const FILE_NAME_TAG: u32 = 1;
 
-#[derive(Clone)]
 pub(crate) struct Protobuf {
     pub(super) file: FileDescriptor,
-    /// By the full name of a field: its type as it was written.
+    /// The type of each field as it was written, by the field's full name. Scalars are left out.
     pub(super) written_types: BTreeMap<String, String>,
-    /// The full names of the messages that `map<,>` stands for. The indexes in a record do not count them.
-    pub(super) maps: BTreeSet<String>,
-    /// It is printed with full type names, and with its imports and fields sorted.
-    pub(super) is_normal: bool,
+    /// The full names of the entry messages that `map<K, V>` stands for. They are not printed, and the
+    /// message indexes of a record do not count them.
+    pub(super) hidden_entries: BTreeSet<String>,
 }
 
+/// Which rules a schema must keep.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Age {
     New,
-    /// A registry has it.
+    /// A registry has it, so it is spared the checks of `extensions`, which an earlier release lacked.
     Stored,
 }
 
-struct Files(BTreeMap<String, File>);
+/// How a file was sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Text,
+    Descriptor,
+}
 
-impl FileResolver for Files {
-    fn open_file(&self, name: &str) -> Result<File, Error> {
-        match (self.0.get(name), built_in(name)) {
-            (Some(file), _) => Ok(file.clone()),
-            (_, Some(text)) => File::from_source(name, &text),
-            _ => GoogleFileResolver::new().open_file(name),
-        }
+impl Origin {
+    fn of(file: &File) -> Origin {
+        if file.source().is_some() { Origin::Text } else { Origin::Descriptor }
     }
 }
 
-fn built_in(name: &str) -> Option<String> {
-    // Python's client has it in another folder.
-    let name = name.replace("confluent/types/", "confluent/type/");
-    let body = BUILT_IN.split_once(&format!("\n// {name}\n"))?.1.split("\n//").next()?;
-    Some(format!(
-        "syntax = \"proto3\"; package {}; {body}",
-        name.rsplit_once('/')?.0.replace('/', ".")
-    ))
+/// The files that the compiler may open, besides the built-in ones.
+struct Files {
+    by_name: BTreeMap<String, File>,
 }
 
-fn is_built_in(name: &str) -> bool {
-    Files(BTreeMap::new()).open_file(name).is_ok()
+impl FileResolver for Files {
+    fn open_file(&self, name: &str) -> Result<File, Error> {
+        match self.by_name.get(name) {
+            Some(file) => Ok(file.clone()),
+            None => built_in::open(name),
+        }
+    }
 }
 
 impl Protobuf {
     pub(crate) fn parse(text: &str, imports: &[Import], age: Age) -> Result<Protobuf, Problem> {
-        if imports.len() > IMPORTS {
-            return wrong(format!("it has more than {IMPORTS} imports, which is the limit"));
+        if imports.len() > MAX_IMPORTS {
+            return wrong(format!("it has more than {MAX_IMPORTS} imports, which is the limit"));
         }
-        let (own, mut files) = (file(OWN, text)?, BTreeMap::new());
-        let (is_text, written) = (own.source().is_some(), without_positions(&own));
+        let own = read_file(OWN_FILE, text)?;
+        let origin = Origin::of(&own);
+        let written = without_positions(&own);
         if age == Age::New {
             check_numbers(&written)?;
         }
-        // Clients register Google's files too. The compiler needs its own descriptor.proto.
-        for Import { name, text } in imports
-            .iter()
-            .filter(|it| !it.name.starts_with("google/protobuf/") || !is_built_in(&it.name))
-        {
-            files.insert(name.clone(), checked(file(name, text)?)?);
-        }
-        files.insert(OWN.to_owned(), checked(own)?);
-        let mut compiler = Compiler::with_file_resolver(Files(files));
-        compiler.open_file(OWN).map_err(problem)?;
-        let file = compiler
-            .descriptor_pool()
-            .get_file_by_name(OWN)
-            .ok_or_else(|| Problem::new("it has no file"))?;
+        let file = link(own, imports)?;
         if age == Age::New {
             check_used_options(&file, text)?;
         }
         check_options(&file)?;
-        let mut parsed = Protobuf {
-            file,
-            written_types: BTreeMap::new(),
-            maps: BTreeSet::new(),
-            is_normal: false,
-        };
-        parsed.note(written.package(), &written.extension, &written.message_type, is_text);
-        Ok(parsed)
+        let mut schema =
+            Protobuf { file, written_types: BTreeMap::new(), hidden_entries: BTreeSet::new() };
+        schema.note_types(written.package(), &written.extension);
+        schema.note_messages(written.package(), &written.message_type, origin);
+        Ok(schema)
     }
 
     pub(crate) fn needs(text: &str) -> Result<Vec<String>, Problem> {
-        let file = file(OWN, text)?;
-        Ok(file
-            .file_descriptor_proto()
-            .dependency
-            .iter()
-            .filter(|it| !is_built_in(it))
-            .cloned()
-            .collect())
-    }
-
-    /// Clients that send descriptors count the entries of maps. So one that comes before another message stays a message.
-    fn note(
-        &mut self,
-        scope: &str,
-        fields: &[FieldDescriptorProto],
-        messages: &[DescriptorProto],
-        is_text: bool,
-    ) {
-        let full =
-            |name: &str| if scope.is_empty() { name.to_owned() } else { format!("{scope}.{name}") };
-        self.written_types
-            .extend(fields.iter().filter_map(|it| Some((full(it.name()), it.type_name.clone()?))));
-        let is_entry = |it: &DescriptorProto| it.options.as_ref().is_some_and(|it| it.map_entry());
-        let last = messages.iter().rposition(|it| !is_entry(it));
-        for (at, message) in messages.iter().enumerate() {
-            self.maps.extend(
-                (is_entry(message) && (is_text || Some(at) > last)).then(|| full(message.name())),
-            );
-            self.note(
-                &full(message.name()),
-                &[&message.field[..], &message.extension].concat(),
-                &message.nested_type,
-                is_text,
-            );
-        }
+        let mut names = read_file(OWN_FILE, text)?.file_descriptor_proto().dependency.clone();
+        names.retain(|name| !built_in::exists(name));
+        Ok(names)
     }
 
     pub(crate) fn has_field(&self, name: &str) -> bool {
-        self.file.messages().any(|it| it.get_field_by_name(name).is_some())
+        self.file.messages().any(|message| message.get_field_by_name(name).is_some())
     }
 
-    /// In their order. `None` stands for the file.
-    pub(super) fn messages_in(&self, parent: Option<&MessageDescriptor>) -> Vec<MessageDescriptor> {
-        let mut all: Vec<_> = parent
-            .map_or_else(|| self.file.messages().collect(), |it| it.child_messages().collect());
-        all.retain(|it| !self.maps.contains(it.full_name()));
-        all
+    fn note_types(&mut self, scope: &str, fields: &[FieldDescriptorProto]) {
+        for field in fields {
+            if let Some(type_name) = &field.type_name {
+                self.written_types.insert(full_name(scope, field.name()), type_name.clone());
+            }
+        }
+    }
+
+    fn note_messages(&mut self, scope: &str, messages: &[DescriptorProto], origin: Origin) {
+        let last_ordinary = messages.iter().rposition(|message| !is_map_entry(message));
+        for (index, message) in messages.iter().enumerate() {
+            let name = full_name(scope, message.name());
+            self.note_types(&name, &message.field);
+            self.note_types(&name, &message.extension);
+            self.note_messages(&name, &message.nested_type, origin);
+            // Clients that send descriptors count the entries in their indexes. So an entry before
+            // an ordinary message stays visible, or that message would get another index.
+            let is_counted =
+                origin == Origin::Descriptor && last_ordinary.is_some_and(|last| index < last);
+            if is_map_entry(message) && !is_counted {
+                self.hidden_entries.insert(name);
+            }
+        }
     }
 }
 
-fn file(name: &str, text: &str) -> Result<File, Problem> {
+fn is_map_entry(message: &DescriptorProto) -> bool {
+    message.options.as_ref().is_some_and(MessageOptions::map_entry)
+}
+
+/// Parses one file, without looking at its imports.
+fn read_file(name: &str, text: &str) -> Result<File, Problem> {
     if text.trim().is_empty() {
         return wrong("it is empty");
-    } else if let Ok(mut descriptor) = STANDARD.decode(text.trim()) {
-        // Of a field that comes twice, the last counts.
-        string::encode(1, &name.to_owned(), &mut descriptor);
-        let file = File::decode_file_descriptor_proto(&descriptor[..]);
-        return file.map_err(|why| {
-            Problem::new(format!("it is neither a .proto file nor a descriptor in Base64: {why}"))
-        });
     }
-    let outline = Outline::of(text);
-    if outline.nesting > NESTING {
-        return wrong(format!("it has more than {NESTING} levels of brackets, which is the limit"));
+    match STANDARD.decode(text.trim()) {
+        Ok(descriptor) => read_descriptor(name, descriptor),
+        Err(_) => read_text(name, text),
     }
-    check_count(outline.declarations)?;
-    File::from_source(name, text).map_err(|error| {
-        match text.lines().any(|it| it.trim_start().starts_with("edition")) {
-            true => Problem::new(EDITIONS),
-            false => problem(error),
-        }
+}
+
+fn read_descriptor(name: &str, mut descriptor: Vec<u8>) -> Result<File, Problem> {
+    // This renames the file, because of a field that comes twice the last counts.
+    string::encode(FILE_NAME_TAG, &name.to_owned(), &mut descriptor);
+    File::decode_file_descriptor_proto(&descriptor[..]).map_err(|why| {
+        Problem::new(format!("it is neither a .proto file nor a descriptor in Base64: {why}"))
     })
 }
 
-/// The library searches a file's positions for each of its errors, so a large file is linked without them.
-fn checked(file: File) -> Result<File, Problem> {
-    let descriptor = without_positions(&file);
-    if check_file(&descriptor, file.source().is_some())? <= LOCATED || file.source().is_none() {
-        return Ok(file);
+fn read_text(name: &str, text: &str) -> Result<File, Problem> {
+    let outline = Outline::of(text);
+    if outline.nesting > MAX_NESTING {
+        return wrong(format!(
+            "it has more than {MAX_NESTING} levels of brackets, which is the limit"
+        ));
     }
-    Ok(File::from_file_descriptor_proto(descriptor))
+    check_declaration_count(outline.declarations)?;
+    File::from_source(name, text).map_err(|error| {
+        let has_edition = text.lines().any(|line| line.trim_start().starts_with("edition"));
+        if has_edition { Problem::new(NO_EDITIONS) } else { compiler_problem(error) }
+    })
 }
 
-/// The positions are several times as large as the declarations.
+fn link(own: File, imports: &[Import]) -> Result<FileDescriptor, Problem> {
+    let mut by_name = BTreeMap::new();
+    for Import { name, text } in imports {
+        // Clients register Google's files too, but the compiler needs its own descriptor.proto.
+        if name.starts_with("google/protobuf/") && built_in::exists(name) {
+            continue;
+        }
+        by_name.insert(name.clone(), ready_to_link(read_file(name, text)?)?);
+    }
+    by_name.insert(OWN_FILE.to_owned(), ready_to_link(own)?);
+    let mut compiler = Compiler::with_file_resolver(Files { by_name });
+    compiler.open_file(OWN_FILE).map_err(compiler_problem)?;
+    let linked = compiler.descriptor_pool().get_file_by_name(OWN_FILE);
+    linked.ok_or_else(|| Problem::new("it has no file"))
+}
+
+/// Checks a file. A large one loses its positions, because the linker searches them for each error.
+fn ready_to_link(file: File) -> Result<File, Problem> {
+    let origin = Origin::of(&file);
+    let descriptor = without_positions(&file);
+    let declarations = check_file(&descriptor, origin)?;
+    if origin == Origin::Text && declarations > MAX_LOCATED_DECLARATIONS {
+        return Ok(File::from_file_descriptor_proto(descriptor));
+    }
+    Ok(file)
+}
+
+/// Copies a file field by field, because the positions are several times as large as the rest.
 fn without_positions(file: &File) -> FileDescriptorProto {
     let whole = file.file_descriptor_proto();
     FileDescriptorProto {
@@ -210,15 +219,17 @@ fn without_positions(file: &File) -> FileDescriptorProto {
     }
 }
 
-fn problem(error: Error) -> Problem {
-    // Only this form has the line and the column.
+/// Rewords `default:3:7: why` as `line 3, column 7: why`. An error in an import keeps its file's name.
+fn compiler_problem(error: Error) -> Problem {
+    // Only the debug form has the line and the column.
     let text = format!("{error:?}");
-    Problem::new(text.strip_prefix(&format!("{OWN}:")).map_or(text.clone(), |rest| {
-        match rest.split_once(':') {
-            Some((line, rest)) if line.parse::<u32>().is_ok() => {
-                format!("line {line}, column {rest}")
-            }
-            _ => rest.trim().to_owned(),
+    let Some(in_own_file) = text.strip_prefix(&format!("{OWN_FILE}:")) else {
+        return Problem::new(text);
+    };
+    match in_own_file.split_once(':') {
+        Some((line, from_column)) if line.parse::<u32>().is_ok() => {
+            Problem::new(format!("line {line}, column {from_column}"))
         }
-    }))
+        _ => Problem::new(in_own_file.trim()),
+    }
 }

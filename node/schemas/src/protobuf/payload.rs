@@ -1,20 +1,26 @@
-//! Messages as JSON, and the indexes by which a record names its message.
+//! Converts the payload of a record to JSON and back, by Protobuf's JSON mapping.
+//!
+//! The JSON is meant for people. It has the field names of the `.proto` file, numbers for integers of
+//! 64 bits, and also the fields that have their default value.
 
 use prost_reflect::prost::Message;
-use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
+use prost_reflect::{DynamicMessage, MessageDescriptor, ReflectMessage, SerializeOptions};
 
 use super::parse::Protobuf;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
-use crate::varint;
 use crate::wire::Framed;
 
 impl Protobuf {
     pub(crate) fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
-        let (mut payload, mut of_header) = (framed.payload, framed.of_header);
-        let descriptor = self.indexed(of_header.as_mut().unwrap_or(&mut payload));
-        let descriptor =
-            descriptor.ok_or_else(|| Problem::new("its indexes name no message of the schema"))?;
+        let mut payload = framed.payload;
+        let descriptor = match framed.of_header {
+            Some(mut indexes) => self.take_indexes(&mut indexes),
+            None => self.take_indexes(&mut payload),
+        };
+        let Some(descriptor) = descriptor else {
+            return wrong("its indexes name no message of the schema");
+        };
         let message = DynamicMessage::decode(descriptor, payload).map_err(Problem::new)?;
         let options = SerializeOptions::new()
             .use_proto_field_name(true)
@@ -25,96 +31,76 @@ impl Protobuf {
         String::from_utf8(json.into_inner()).map_err(Problem::new)
     }
 
-    /// A count, and the path through the nested messages. An empty path is the first message.
-    fn indexed(&self, bytes: &mut &[u8]) -> Option<MessageDescriptor> {
-        let mut found = None;
-        for _ in 0..u8::try_from(varint::take(bytes)?).ok()? {
-            let (mut all, at) =
-                (self.messages_in(found.as_ref()), usize::try_from(varint::take(bytes)?).ok()?);
-            // No record is a map's entry. JavaScript's client sends a descriptor, and does not count them.
-            if all.get(at)?.is_map_entry() {
-                all.retain(|it| !it.is_map_entry());
-            }
-            found = Some(all.get(at)?.clone());
-        }
-        found.or_else(|| self.file.messages().next())
-    }
-
-    pub(crate) fn encode(&self, json: &str, name: Option<&str>) -> Result<Vec<u8>, Problem> {
+    /// Returns the message's indexes, followed by its encoding.
+    pub(crate) fn encode(
+        &self,
+        json: &str,
+        message_name: Option<&str>,
+    ) -> Result<Vec<u8>, Problem> {
+        // This gives all formats the same errors for what is no JSON, or is too deep.
         Json::parse(json)?;
-        let message = DynamicMessage::deserialize(
-            self.message(name)?,
-            &mut serde_json::Deserializer::from_str(json),
-        );
-        Ok(self.with_indexes(&message.map_err(|error| located(json, &error))?))
+        let descriptor = self.find_message(message_name)?;
+        let mut deserializer = serde_json::Deserializer::from_str(json);
+        match DynamicMessage::deserialize(descriptor, &mut deserializer) {
+            Ok(message) => Ok(self.indexes_and_encoding(&message)),
+            Err(error) => Err(problem_with_field(json, &error)),
+        }
     }
 
-    /// The same message as in `old`, behind its indexes unless a header has them.
+    /// Encodes the same type of message as `old` is. The indexes are left out if a header has them.
     pub(crate) fn encode_like(&self, json: &str, old: &Framed<'_>) -> Result<Vec<u8>, Problem> {
-        let name = self
-            .indexed(&mut old.of_header.unwrap_or(old.payload))
-            .map(|it| it.full_name().to_owned());
-        let whole = self.encode(json, name.as_deref())?;
-        let mut payload = &whole[..];
+        let mut old_indexes = old.of_header.unwrap_or(old.payload);
+        let descriptor = self.take_indexes(&mut old_indexes);
+        let encoded = self.encode(json, descriptor.as_ref().map(MessageDescriptor::full_name))?;
+        let mut payload = &encoded[..];
         if old.of_header.is_some() {
-            self.indexed(&mut payload);
+            self.take_indexes(&mut payload);
         }
         Ok(payload.to_vec())
     }
 
-    /// By its full name, or by the part behind the package.
-    pub(super) fn message(&self, name: Option<&str>) -> Result<MessageDescriptor, Problem> {
+    /// Finds a message of this file by its name, with or without the package. The default is the first.
+    pub(super) fn find_message(&self, name: Option<&str>) -> Result<MessageDescriptor, Problem> {
         let Some(name) = name else {
-            return self
-                .file
-                .messages()
-                .next()
-                .ok_or_else(|| Problem::new("the schema has no message"));
+            let first = self.file.messages().next();
+            return first.ok_or_else(|| Problem::new("the schema has no message"));
         };
-        let found = [format!("{}.{name}", self.file.package_name()), name.to_owned()]
-            .map(|it| self.file.parent_pool().get_message_by_name(&it));
-        match found
-            .into_iter()
-            .flatten()
-            .find(|it| it.parent_file() == self.file && !self.maps.contains(it.full_name()))
-        {
-            Some(message) => Ok(message),
-            None => wrong(format!(
-                "the schema has no message {name}, but {}",
-                Vec::from_iter(self.file.messages().map(|it| it.name().to_owned())).join(", ")
-            )),
+        let in_package = format!("{}.{name}", self.file.package_name());
+        for full_name in [in_package.as_str(), name] {
+            if let Some(message) = self.file.parent_pool().get_message_by_name(full_name)
+                && message.parent_file() == self.file
+                && !self.hidden_entries.contains(message.full_name())
+            {
+                return Ok(message);
+            }
         }
+        let known = Vec::from_iter(self.file.messages().map(|message| message.name().to_owned()));
+        wrong(format!("the schema has no message {name}, but {}", known.join(", ")))
     }
 
-    pub(super) fn with_indexes(&self, message: &DynamicMessage) -> Vec<u8> {
-        let outwards = std::iter::successors(
-            Some(prost_reflect::ReflectMessage::descriptor(message)),
-            MessageDescriptor::parent_message,
-        );
-        let mut path = Vec::from_iter(outwards.filter_map(|it| {
-            self.messages_in(it.parent_message().as_ref()).iter().position(|other| *other == it)
-        }));
-        if path == [0] {
-            path.clear();
-        }
-        let mut out = Vec::new();
-        [path.len()]
-            .iter()
-            .chain(path.iter().rev())
-            .for_each(|it| varint::put(&mut out, *it as i64));
-        [out, message.encode_to_vec()].concat()
+    pub(super) fn indexes_and_encoding(&self, message: &DynamicMessage) -> Vec<u8> {
+        [self.encode_indexes(message.descriptor()), message.encode_to_vec()].concat()
     }
 }
 
-/// The library gives a position, and a person wants the field.
-fn located(json: &str, error: &serde_json::Error) -> Problem {
+/// The library gives a line and a column, and a person wants the name of the field.
+fn problem_with_field(json: &str, error: &serde_json::Error) -> Problem {
     let text = error.to_string();
-    let problem = Problem::new(text.rsplit_once(" at line ").map_or(&*text, |it| it.0));
-    let line = json.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
-    let before = line.get(..error.column()).unwrap_or(line);
-    let name = before.rsplit_once("\":").and_then(|it| it.0.rsplit('"').next());
-    match name.filter(|_| !text.starts_with("unrecognized field")) {
-        Some(name) => Problem::new(format!("{name}: {problem}")),
-        None => problem,
+    let reason = text.rsplit_once(" at line ").map_or(text.as_str(), |(reason, _)| reason);
+    // That error has the name already, and the one before its position is another field's.
+    if text.starts_with("unrecognized field") {
+        return Problem::new(reason);
     }
+    match last_name_before(json, error.line(), error.column()) {
+        Some(name) => Problem::new(format!("{name}: {reason}")),
+        None => Problem::new(reason),
+    }
+}
+
+/// Finds the last `"name":` before a position, within its line. Lines count from 1.
+fn last_name_before(json: &str, line: usize, column: usize) -> Option<&str> {
+    let line = json.lines().nth(line.saturating_sub(1))?;
+    let before = line.get(..column).unwrap_or(line);
+    let (through_name, _) = before.rsplit_once("\":")?;
+    through_name.rsplit('"').next()
 }

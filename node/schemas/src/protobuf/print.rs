@@ -1,293 +1,382 @@
-//! A file as text without comments. Messages keep their order, because records name them by it.
+//! Prints a file as `.proto` text without comments. This is the text that a registry stores.
+//!
+//! Messages keep their order, even in the normalised text, because the indexes of records depend on it.
+//! Each function returns its lines without indentation, and [`block`] indents them.
 
 use prost_reflect::prost_types::FieldDescriptorProto;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::{
     DynamicMessage, EnumDescriptor, ExtensionDescriptor, FieldDescriptor, Kind, MessageDescriptor,
-    ServiceDescriptor, Syntax,
+    OneofDescriptor, ServiceDescriptor, Syntax,
 };
 
-use super::options::{options, quoted};
+use super::fields::declared_oneof;
+use super::options::{assignments, quoted};
 use super::parse::Protobuf;
 
-const LAST_FIELD: i32 = (1 << 29) - 1;
+/// The highest number of a field, which a range calls `max`.
+const MAX_FIELD_NUMBER: i32 = (1 << 29) - 1;
 
 type Lines = Vec<String>;
 
-/// With an empty line between those that have any.
-fn sections(all: impl IntoIterator<Item = Lines>) -> Lines {
-    Vec::from_iter(all.into_iter().filter(|it| !it.is_empty())).join(&String::new())
+struct Printer<'a> {
+    schema: &'a Protobuf,
+    /// Whether types have their full names, and imports and fields are sorted.
+    is_normalized: bool,
+}
+
+/// What fields and extensions have in common.
+struct Declaration<'a> {
+    full_name: &'a str,
+    proto: &'a FieldDescriptorProto,
+    kind: Kind,
+    options: DynamicMessage,
+}
+
+/// The types that are declared directly in a file or a message.
+struct Scope {
+    messages: Vec<MessageDescriptor>,
+    enums: Vec<EnumDescriptor>,
+    extensions: Vec<ExtensionDescriptor>,
+}
+
+impl Protobuf {
+    pub(crate) fn printed(&self) -> String {
+        Printer { schema: self, is_normalized: false }.file()
+    }
+
+    pub(crate) fn normalized(&self) -> String {
+        Printer { schema: self, is_normalized: true }.file()
+    }
+}
+
+impl Printer<'_> {
+    fn file(&self) -> String {
+        let file = &self.schema.file;
+        let syntax = if file.syntax() == Syntax::Proto3 { "proto3" } else { "proto2" };
+        let mut head = vec![format!("syntax = \"{syntax}\";")];
+        if !file.package_name().is_empty() {
+            head.push(format!("package {};", file.package_name()));
+        }
+        let types = self.scope(Scope {
+            messages: self.schema.messages_in(None),
+            enums: file.enums().collect(),
+            extensions: file.extensions().collect(),
+        });
+        let services = file.services().flat_map(|descriptor| service(&descriptor)).collect();
+        let lines =
+            sections([head, self.imports(), option_statements(&file.options()), types, services]);
+        lines.join("\n") + "\n"
+    }
+
+    fn imports(&self) -> Lines {
+        let proto = self.schema.file.file_descriptor_proto();
+        let mut lines = Lines::new();
+        for (index, name) in (0..).zip(&proto.dependency) {
+            let modifier = if proto.public_dependency.contains(&index) { "public " } else { "" };
+            lines.push(format!("import {modifier}{};", quoted(name)));
+        }
+        if self.is_normalized {
+            lines.sort();
+        }
+        lines
+    }
+
+    fn scope(&self, Scope { mut messages, enums, extensions }: Scope) -> Lines {
+        for extension in extensions.iter().filter(|extension| extension.is_group()) {
+            remove_group(&mut messages, &extension.kind());
+        }
+        let mut types = Lines::new();
+        for message in &messages {
+            types.extend(block(&format!("message {}", message.name()), self.body(message)));
+        }
+        for descriptor in &enums {
+            types.extend(enumeration(descriptor));
+        }
+        sections([types, self.extend_blocks(&extensions)])
+    }
+
+    /// Extensions of the same message that follow each other share a block.
+    fn extend_blocks(&self, extensions: &[ExtensionDescriptor]) -> Lines {
+        let mut lines = Lines::new();
+        let runs =
+            extensions.chunk_by(|one, next| one.containing_message() == next.containing_message());
+        for run in runs {
+            let mut body = Lines::new();
+            for extension in run {
+                body.extend(self.field(&Declaration::of_extension(extension)));
+            }
+            let head = format!("extend .{}", run[0].containing_message().full_name());
+            lines.extend(block(&head, body));
+        }
+        lines
+    }
+
+    /// Prints what is between the braces of a message or a group.
+    fn body(&self, message: &MessageDescriptor) -> Lines {
+        let proto = message.descriptor_proto();
+        let fields = self.fields_in_order(message);
+        let mut oneofs = Lines::new();
+        for oneof in message.oneofs().filter(|oneof| !oneof.is_synthetic()) {
+            let options = option_statements(&oneof.options());
+            let body = sections([options, self.fields_in(Some(&oneof), &fields)]);
+            oneofs.extend(block(&format!("oneof {}", oneof.name()), body));
+        }
+        let reserved_ranges =
+            proto.reserved_range.iter().map(|range| field_range(range.start(), range.end()));
+        let mut extension_ranges = Lines::new();
+        for range in &proto.extension_range {
+            extension_ranges
+                .push(format!("extensions {};", field_range(range.start(), range.end())));
+        }
+        let mut messages = self.schema.messages_in(Some(message));
+        for field in message.fields().filter(FieldDescriptor::is_group) {
+            remove_group(&mut messages, &field.kind());
+        }
+        let nested = Scope {
+            messages,
+            enums: message.child_enums().collect(),
+            extensions: message.child_extensions().collect(),
+        };
+        sections([
+            option_statements(&message.options()),
+            reserved(reserved_ranges.collect(), &proto.reserved_name),
+            self.fields_in(None, &fields),
+            oneofs,
+            extension_ranges,
+            self.scope(nested),
+        ])
+    }
+
+    /// The fields are as they were written, or in a normalised text by their numbers.
+    fn fields_in_order(&self, message: &MessageDescriptor) -> Vec<FieldDescriptor> {
+        let written = &message.descriptor_proto().field;
+        let mut fields = Vec::from_iter(
+            written.iter().filter_map(|field| message.get_field_by_name(field.name())),
+        );
+        if self.is_normalized {
+            fields.sort_by_key(FieldDescriptor::number);
+        }
+        fields
+    }
+
+    /// Prints those of the fields that are in this oneof, or in none.
+    fn fields_in(&self, oneof: Option<&OneofDescriptor>, fields: &[FieldDescriptor]) -> Lines {
+        let mut lines = Lines::new();
+        for field in fields {
+            if declared_oneof(field).as_ref() == oneof {
+                lines.extend(self.field(&Declaration::of_field(field)));
+            }
+        }
+        lines
+    }
+
+    fn field(&self, field: &Declaration<'_>) -> Lines {
+        let name = field.proto.name();
+        let end = format!("= {}{}", field.proto.number(), bracketed(&field.bracket_options()));
+        if let Some(entry) = self.map_entry(field) {
+            let key_and_value =
+                entry.fields().map(|part| self.type_name(&Declaration::of_field(&part)));
+            let label = if field.proto.proto3_optional() { "optional " } else { "" };
+            let types = Vec::from_iter(key_and_value).join(", ");
+            return vec![format!("{label}map<{types}> {name} {end};")];
+        }
+        let label = self.label(field.proto);
+        match field.own_group() {
+            Some(group) => block(&format!("{label}group {} {end}", group.name()), self.body(group)),
+            None => vec![format!("{label}{} {name} {end};", self.type_name(field))],
+        }
+    }
+
+    /// The entry of a field that is printed as `map<K, V>`.
+    fn map_entry<'d>(&self, field: &'d Declaration<'_>) -> Option<&'d MessageDescriptor> {
+        let entry = field.kind.as_message()?;
+        let is_hidden = self.schema.hidden_entries.contains(entry.full_name());
+        if is_hidden && entry.is_map_entry() { Some(entry) } else { None }
+    }
+
+    fn label(&self, field: &FieldDescriptorProto) -> &'static str {
+        match field.label() {
+            _ if field.proto3_optional() => "optional ",
+            _ if field.oneof_index.is_some() => "",
+            Label::Repeated => "repeated ",
+            Label::Required => "required ",
+            Label::Optional if self.schema.file.syntax() == Syntax::Proto3 => "",
+            Label::Optional => "optional ",
+        }
+    }
+
+    fn type_name(&self, field: &Declaration<'_>) -> String {
+        if !self.is_normalized
+            && let Some(written) = self.schema.written_types.get(field.full_name)
+        {
+            return written.clone();
+        }
+        match &field.kind {
+            Kind::Message(descriptor) => format!(".{}", descriptor.full_name()),
+            Kind::Enum(descriptor) => format!(".{}", descriptor.full_name()),
+            scalar => format!("{scalar:?}"),
+        }
+    }
+}
+
+impl<'a> Declaration<'a> {
+    fn of_field(field: &'a FieldDescriptor) -> Declaration<'a> {
+        Declaration {
+            full_name: field.full_name(),
+            proto: field.field_descriptor_proto(),
+            kind: field.kind(),
+            options: field.options(),
+        }
+    }
+
+    fn of_extension(extension: &'a ExtensionDescriptor) -> Declaration<'a> {
+        Declaration {
+            full_name: extension.full_name(),
+            proto: extension.field_descriptor_proto(),
+            kind: extension.kind(),
+            options: extension.options(),
+        }
+    }
+
+    /// The assignments between the field's square brackets.
+    fn bracket_options(&self) -> Vec<String> {
+        let proto = self.proto;
+        let mut options = Vec::new();
+        if let Some(default) = &proto.default_value {
+            options.push(match proto.r#type() {
+                Type::String => format!("default = {}", quoted(default)),
+                // A descriptor has bytes with their escapes.
+                Type::Bytes => format!("default = \"{default}\""),
+                _ => format!("default = {default}"),
+            });
+        }
+        // The compiler gives every field a name for JSON. Only one that the author chose is printed.
+        if let Some(json_name) = &proto.json_name
+            && proto.extendee.is_none()
+            && *json_name != camel_case(proto.name())
+        {
+            options.push(format!("json_name = {}", quoted(json_name)));
+        }
+        options.extend(assignments(&self.options));
+        options
+    }
+
+    /// The message of a group, if it is beside its field and has its name, as text would define it.
+    /// A descriptor could name any message, also the one around it, whose text would never end.
+    fn own_group(&self) -> Option<&MessageDescriptor> {
+        let group = self.kind.as_message()?;
+        let is_own = self.proto.r#type() == Type::Group
+            && scope_of(group.full_name()) == scope_of(self.full_name)
+            && group.name().to_lowercase() == self.proto.name();
+        if is_own { Some(group) } else { None }
+    }
+}
+
+fn scope_of(full_name: &str) -> &str {
+    full_name.rsplit_once('.').map_or("", |(scope, _)| scope)
+}
+
+/// The message of a group is printed at its field, and not among the other messages.
+fn remove_group(messages: &mut Vec<MessageDescriptor>, group: &Kind) {
+    messages.retain(|message| group.as_message() != Some(message));
+}
+
+fn enumeration(descriptor: &EnumDescriptor) -> Lines {
+    let proto = descriptor.enum_descriptor_proto();
+    let mut values = Lines::new();
+    for value in proto.value.iter().filter_map(|value| descriptor.get_value_by_name(value.name())) {
+        let options = bracketed(&assignments(&value.options()));
+        values.push(format!("{} = {}{options};", value.name(), value.number()));
+    }
+    let reserved_ranges =
+        proto.reserved_range.iter().map(|range| number_range(range.start(), range.end(), i32::MAX));
+    let body = sections([
+        option_statements(&descriptor.options()),
+        reserved(reserved_ranges.collect(), &proto.reserved_name),
+        values,
+    ]);
+    block(&format!("enum {}", descriptor.name()), body)
+}
+
+fn service(descriptor: &ServiceDescriptor) -> Lines {
+    let mut methods = Lines::new();
+    for method in descriptor.methods() {
+        let head = format!(
+            "rpc {} ({}.{}) returns ({}.{})",
+            method.name(),
+            if method.is_client_streaming() { "stream " } else { "" },
+            method.input().full_name(),
+            if method.is_server_streaming() { "stream " } else { "" },
+            method.output().full_name(),
+        );
+        methods.extend(block(&head, option_statements(&method.options())));
+    }
+    let body = sections([option_statements(&descriptor.options()), methods]);
+    block(&format!("service {}", descriptor.name()), body)
+}
+
+fn option_statements(options: &DynamicMessage) -> Lines {
+    assignments(options).iter().map(|assignment| format!("option {assignment};")).collect()
+}
+
+fn bracketed(options: &[String]) -> String {
+    if options.is_empty() { String::new() } else { format!(" [{}]", options.join(", ")) }
+}
+
+fn reserved(ranges: Vec<String>, names: &[String]) -> Lines {
+    let names = names.iter().map(|name| quoted(name));
+    ranges.into_iter().chain(names).map(|what| format!("reserved {what};")).collect()
+}
+
+/// A descriptor has the ranges of fields without their end, and those of enums with it.
+fn field_range(start: i32, end: i32) -> String {
+    number_range(start, end.saturating_sub(1), MAX_FIELD_NUMBER)
+}
+
+fn number_range(first: i32, last: i32, max: i32) -> String {
+    if last == first {
+        first.to_string()
+    } else if last >= max {
+        format!("{first} to max")
+    } else {
+        format!("{first} to {last}")
+    }
+}
+
+/// Joins the sections that have lines, with an empty line between them.
+fn sections(sections: impl IntoIterator<Item = Lines>) -> Lines {
+    let mut lines = Lines::new();
+    for section in sections {
+        if !lines.is_empty() && !section.is_empty() {
+            lines.push(String::new());
+        }
+        lines.extend(section);
+    }
+    lines
 }
 
 fn block(head: &str, body: Lines) -> Lines {
     if body.is_empty() {
         return vec![format!("{head} {{}}")];
     }
-    let indented = body.into_iter().map(|it| if it.is_empty() { it } else { format!("  {it}") });
-    [format!("{head} {{")].into_iter().chain(indented).chain(["}".to_owned()]).collect()
-}
-
-fn statements(all: &DynamicMessage) -> Lines {
-    options(all).iter().map(|it| format!("option {it};")).collect()
-}
-
-fn bracketed(all: &[String]) -> String {
-    if all.is_empty() { String::new() } else { format!(" [{}]", all.join(", ")) }
-}
-
-fn range(first: i32, last: i32, most: i32) -> String {
-    match last {
-        _ if last == first => first.to_string(),
-        _ if last >= most => format!("{first} to max"),
-        _ => format!("{first} to {last}"),
+    let mut lines = vec![format!("{head} {{")];
+    for line in body {
+        lines.push(if line.is_empty() { line } else { format!("  {line}") });
     }
+    lines.push("}".to_owned());
+    lines
 }
 
-fn reserved(ranges: impl Iterator<Item = String>, names: &[String]) -> Lines {
-    ranges.chain(names.iter().map(|it| quoted(it))).map(|it| format!("reserved {it};")).collect()
-}
-
-/// What fields and extensions have in common.
-struct Declaration<'a> {
-    full_name: &'a str,
-    field: &'a FieldDescriptorProto,
-    kind: Kind,
-    options: DynamicMessage,
-}
-
-impl<'a> Declaration<'a> {
-    fn of(it: &'a FieldDescriptor) -> Declaration<'a> {
-        Declaration {
-            full_name: it.full_name(),
-            field: it.field_descriptor_proto(),
-            kind: it.kind(),
-            options: it.options(),
-        }
-    }
-}
-
-impl Protobuf {
-    pub(crate) fn normalized(&self) -> Protobuf {
-        Protobuf { is_normal: true, ..self.clone() }
-    }
-
-    pub(crate) fn printed(&self) -> String {
-        let (file, written) = (&self.file, self.file.file_descriptor_proto());
-        let syntax =
-            format!("syntax = \"proto{}\";", if file.syntax() == Syntax::Proto3 { 3 } else { 2 });
-        let package = Some(file.package_name())
-            .filter(|it| !it.is_empty())
-            .map(|it| format!("package {it};"));
-        let import = |(at, name): (i32, &String)| {
-            format!(
-                "import {}{};",
-                if written.public_dependency.contains(&at) { "public " } else { "" },
-                quoted(name)
-            )
-        };
-        let mut imports = Vec::from_iter((0..).zip(&written.dependency).map(import));
-        if self.is_normal {
-            imports.sort();
-        }
-        let types = self.types(None, file.enums(), file.extensions().collect());
-        let services = file.services().flat_map(|it| service(&it)).collect();
-        let head = [syntax].into_iter().chain(package).collect();
-        sections([head, imports, statements(&file.options()), types, services]).join("\n") + "\n"
-    }
-
-    fn types(
-        &self,
-        parent: Option<&MessageDescriptor>,
-        enums: impl Iterator<Item = EnumDescriptor>,
-        extensions: Vec<ExtensionDescriptor>,
-    ) -> Lines {
-        let fields = parent
-            .into_iter()
-            .flat_map(|it| it.fields())
-            .filter(FieldDescriptor::is_group)
-            .map(|it| it.kind());
-        let groups = Vec::from_iter(
-            fields
-                .chain(extensions.iter().filter(|it| it.is_group()).map(ExtensionDescriptor::kind)),
-        );
-        let messages = self
-            .messages_in(parent)
-            .into_iter()
-            .filter(|it| !groups.contains(&Kind::Message(it.clone())));
-        let extend = |same: &[ExtensionDescriptor]| {
-            let each = |it: &ExtensionDescriptor| {
-                self.field(&Declaration {
-                    full_name: it.full_name(),
-                    field: it.field_descriptor_proto(),
-                    kind: it.kind(),
-                    options: it.options(),
-                })
-            };
-            block(
-                &format!("extend .{}", same[0].containing_message().full_name()),
-                same.iter().flat_map(each).collect(),
-            )
-        };
-        let types = messages
-            .flat_map(|it| block(&format!("message {}", it.name()), self.body(&it)))
-            .chain(enums.flat_map(|it| enumeration(&it)));
-        sections([
-            types.collect(),
-            extensions
-                .chunk_by(|one, next| one.containing_message() == next.containing_message())
-                .flat_map(extend)
-                .collect(),
-        ])
-    }
-
-    fn body(&self, message: &MessageDescriptor) -> Lines {
-        let written = message.descriptor_proto();
-        let mut fields = Vec::from_iter(
-            written.field.iter().filter_map(|it| message.get_field_by_name(it.name())),
-        );
-        if self.is_normal {
-            fields.sort_by_key(FieldDescriptor::number);
-        }
-        let oneof_of =
-            |field: &FieldDescriptor| field.containing_oneof().filter(|it| !it.is_synthetic());
-        let in_oneof = |oneof| {
-            fields
-                .iter()
-                .filter(|it| oneof_of(it) == oneof)
-                .flat_map(|it| self.field(&Declaration::of(it)))
-                .collect::<Lines>()
-        };
-        let oneofs = message.oneofs().filter(|it| !it.is_synthetic());
-        let oneofs = oneofs.flat_map(|it| {
-            block(
-                &format!("oneof {}", it.name()),
-                sections([statements(&it.options()), in_oneof(Some(it.clone()))]),
-            )
-        });
-        sections([
-            statements(&message.options()),
-            reserved(
-                written
-                    .reserved_range
-                    .iter()
-                    .map(|it| range(it.start(), it.end().saturating_sub(1), LAST_FIELD)),
-                &written.reserved_name,
-            ),
-            in_oneof(None),
-            oneofs.collect(),
-            written
-                .extension_range
-                .iter()
-                .map(|it| {
-                    format!(
-                        "extensions {};",
-                        range(it.start(), it.end().saturating_sub(1), LAST_FIELD)
-                    )
-                })
-                .collect(),
-            self.types(Some(message), message.child_enums(), message.child_extensions().collect()),
-        ])
-    }
-
-    fn field(&self, declaration: &Declaration<'_>) -> Lines {
-        let Declaration { field, kind, options: given, .. } = declaration;
-        let entry =
-            kind.as_message().filter(|it| self.maps.contains(it.full_name()) && it.is_map_entry());
-        let label = match field.label() {
-            _ if field.proto3_optional() => "optional ",
-            _ if entry.is_some() || field.oneof_index.is_some() => "",
-            Label::Repeated => "repeated ",
-            Label::Required => "required ",
-            Label::Optional if self.file.syntax() == Syntax::Proto3 => "",
-            Label::Optional => "optional ",
-        };
-        let default = field.default_value.as_ref().map(|it| match field.r#type() {
-            Type::String => format!("default = {}", quoted(it)),
-            // A descriptor has them with their escapes.
-            Type::Bytes => format!("default = \"{it}\""),
-            _ => format!("default = {it}"),
-        });
-        let json_name = field
-            .json_name
-            .as_ref()
-            .filter(|it| field.extendee.is_none() && **it != camel_case(field.name()));
-        let all = default
-            .into_iter()
-            .chain(json_name.map(|it| format!("json_name = {}", quoted(it))))
-            .chain(options(given));
-        let end = format!("= {}{}", field.number(), bracketed(&Vec::from_iter(all)));
-        let of = match (entry, kind) {
-            (Some(entry), _) => format!(
-                "map<{}>",
-                Vec::from_iter(entry.fields().map(|it| self.type_name(&Declaration::of(&it))))
-                    .join(", ")
-            ),
-            (_, Kind::Message(group))
-                if field.r#type() == Type::Group && is_child(group, declaration.full_name) =>
-            {
-                return block(&format!("{label}group {} {end}", group.name()), self.body(group));
-            }
-            _ => self.type_name(declaration),
-        };
-        vec![format!("{label}{of} {} {end};", field.name())]
-    }
-
-    fn type_name(&self, Declaration { full_name, kind, .. }: &Declaration<'_>) -> String {
-        match (self.written_types.get(*full_name), kind) {
-            (Some(written), _) if !self.is_normal => written.clone(),
-            (_, Kind::Message(it)) => format!(".{}", it.full_name()),
-            (_, Kind::Enum(it)) => format!(".{}", it.full_name()),
-            _ => format!("{kind:?}"),
-        }
-    }
-}
-
-/// Text defines a group where its field is. A descriptor could name any message, also the one around it.
-fn is_child(group: &MessageDescriptor, field: &str) -> bool {
-    let scope = |name: &'_ str| name.rsplit_once('.').map(|it| it.0.to_owned());
-    scope(group.full_name()) == scope(field)
-        && group.name().to_lowercase() == field.rsplit('.').next().unwrap_or_default()
-}
-
-fn enumeration(of: &EnumDescriptor) -> Lines {
-    let written = of.enum_descriptor_proto();
-    let values = written.value.iter().filter_map(|it| of.get_value_by_name(it.name()));
-    let values = values.map(|it| {
-        format!("{} = {}{};", it.name(), it.number(), bracketed(&options(&it.options())))
-    });
-    let reserved = reserved(
-        written.reserved_range.iter().map(|it| range(it.start(), it.end(), i32::MAX)),
-        &written.reserved_name,
-    );
-    block(
-        &format!("enum {}", of.name()),
-        sections([statements(&of.options()), reserved, values.collect()]),
-    )
-}
-
-fn service(of: &ServiceDescriptor) -> Lines {
-    let side = |is_stream, message: MessageDescriptor| {
-        format!("({}.{})", if is_stream { "stream " } else { "" }, message.full_name())
-    };
-    let methods = of.methods().flat_map(|it| {
-        let head = format!(
-            "rpc {} {} returns {}",
-            it.name(),
-            side(it.is_client_streaming(), it.input()),
-            side(it.is_server_streaming(), it.output())
-        );
-        block(&head, statements(&it.options()))
-    });
-    block(
-        &format!("service {}", of.name()),
-        sections([statements(&of.options()), methods.collect()]),
-    )
-}
-
+/// The name that `protoc` gives a field in JSON: `order_id` becomes `orderId`.
 fn camel_case(name: &str) -> String {
-    let word = |(at, word): (usize, &str)| match word.split_at_checked(1).filter(|_| at > 0) {
-        Some((first, rest)) => first.to_ascii_uppercase() + rest,
-        None => word.to_owned(),
-    };
-    name.split('_').enumerate().map(word).collect()
+    let mut camel = String::new();
+    let mut begins_word = false;
+    for letter in name.chars() {
+        if letter != '_' {
+            camel.push(if begins_word { letter.to_ascii_uppercase() } else { letter });
+        }
+        begins_word = letter == '_';
+    }
+    camel
 }

@@ -1,44 +1,49 @@
-//! A file as a `FileDescriptorProto` in Base64, which the clients for Python, JavaScript and .NET ask for.
+//! Gives a file as a `FileDescriptorProto` in Base64. The clients for Python, JavaScript and .NET ask
+//! for this form.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, ReflectMessage, Value};
 
+use super::fields::full_name;
 use super::parse::Protobuf;
 
 impl Protobuf {
     pub(crate) fn serialized(&self) -> String {
-        // The typed descriptor would drop custom options.
-        let (kind, whole) =
-            (self.file.file_descriptor_proto().descriptor(), self.file.encode_to_vec());
-        let Ok(mut file) = DynamicMessage::decode(kind, &whole[..]) else {
-            return STANDARD.encode(whole);
+        // The file is changed by reflection, because the typed descriptor would drop custom options.
+        let of_files = self.file.file_descriptor_proto().descriptor();
+        let encoded = self.file.encode_to_vec();
+        let Ok(mut file) = DynamicMessage::decode(of_files, &encoded[..]) else {
+            return STANDARD.encode(encoded);
         };
         file.clear_field_by_name("source_code_info");
-        self.put_maps_last(self.file.package_name(), &mut file, "message_type");
+        self.put_entries_last(self.file.package_name(), &mut file, "message_type");
         STANDARD.encode(file.encode_to_vec())
     }
 
-    /// These clients count the entries of maps in a record's indexes, and those that read the text do not.
-    fn put_maps_last(&self, scope: &str, parent: &mut DynamicMessage, field: &str) {
-        let full_name = |message: &Value| {
-            let name = message
-                .as_message()
-                .and_then(|it| Some(it.get_field_by_name("name")?.as_str()?.to_owned()));
-            [scope, &name.unwrap_or_default()].join(if scope.is_empty() { "" } else { "." })
-        };
-        let Some(messages) = parent.get_field_by_name_mut(field).and_then(Value::as_list_mut)
-        else {
-            return;
-        };
-        messages.sort_by_cached_key(|it| self.maps.contains(&full_name(it)));
-        for message in messages {
-            let name = full_name(message);
-            message
-                .as_message_mut()
-                .into_iter()
-                .for_each(|it| self.put_maps_last(&name, it, "nested_type"));
+    /// These clients count the entries of maps in a record's indexes, and those that read the text do
+    /// not. With the entries last, both get the same indexes. `list` is the field of `parent` that has
+    /// its messages.
+    fn put_entries_last(&self, scope: &str, parent: &mut DynamicMessage, list: &str) {
+        let Some(Value::List(messages)) = parent.get_field_by_name_mut(list) else { return };
+        let mut entries = Vec::new();
+        for mut message in std::mem::take(messages) {
+            let name = full_name(scope, &declared_name(&message).unwrap_or_default());
+            if let Value::Message(message) = &mut message {
+                self.put_entries_last(&name, message, "nested_type");
+            }
+            if self.hidden_entries.contains(&name) {
+                entries.push(message);
+            } else {
+                messages.push(message);
+            }
         }
+        messages.extend(entries);
     }
+}
+
+fn declared_name(message: &Value) -> Option<String> {
+    let name = message.as_message()?.get_field_by_name("name")?;
+    Some(name.as_str()?.to_owned())
 }
