@@ -1,4 +1,5 @@
-//! What the registry needs of its broker.
+//! What the registry needs of its broker: the log of `_schemas`, the metadata, and links to other
+//! brokers. The node implements it, so this crate knows nothing of shards or peers.
 
 use std::sync::Arc;
 
@@ -16,21 +17,25 @@ pub trait Broker: 'static {
 
     fn cluster_name(&self) -> &str;
 
+    /// The current metadata, which says who leads `_schemas`.
     fn images(&self) -> &watch::Receiver<Arc<Image>>;
 
     fn now_ms(&self) -> i64;
 
+    /// Opens the recorder through which the leader takes the steps of its machine.
+    ///
     /// # Errors
     /// The trace's file cannot be created.
     fn open_recorder(&self) -> Result<Recorder, TraceError>;
 
-    /// Of a partition that this broker leads.
+    /// The offsets, the epoch and the ISR of a partition that this broker leads.
     async fn standing(&self, partition: TopicPartition) -> Result<Standing, ErrorCode>;
 
-    /// Of a partition of which this broker has a replica.
+    /// The leader epoch that this broker's replica of the partition knows.
     async fn leader_epoch(&self, partition: TopicPartition) -> Result<LeaderEpoch, ErrorCode>;
 
-    /// The log's start, and committed batches from `from` on. There may be none after a short wait.
+    /// Returns the log's start offset, and the committed batches from `from` on. After a short wait
+    /// there may be none.
     async fn read(
         &self,
         partition: TopicPartition,
@@ -47,9 +52,9 @@ pub trait Broker: 'static {
         batch: Bytes,
     ) -> Result<(), ErrorCode>;
 
-    /// `None` if there is no link, or if it closes first.
+    /// Asks another broker. There is no answer if there is no link, or if it closes first.
     async fn ask(&self, broker: NodeId, question: RegistryQuestion) -> Option<RegistryAnswer>;
 
-    /// Asks the controller for `_schemas`. With `only_ask` it creates nothing.
+    /// Asks the controller to create `_schemas`. With `only_ask` it only says whether it would.
     async fn create_topic(&self, only_ask: bool) -> Result<(), Refusal>;
 }

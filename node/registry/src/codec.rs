@@ -1,145 +1,85 @@
-//! The JSON of the records in `_schemas`. Confluent's registry, Karapace and Redpanda write the same.
-
-use std::sync::Arc;
+//! The JSON of the records in `_schemas`. Confluent's registry, Karapace and Redpanda write the same, so
+//! kraft can take over their topic.
+//!
+//! ```text
+//!   key    {"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}
+//!   value  {"id":1,"schema":"\"int\"","subject":"orders-value","version":1,"deleted":false,…}
+//! ```
+//!
+//! Compaction compares keys byte by byte. So a record remembers how another registry has spelled its
+//! key, and a deletion writes a tombstone for each spelling (R7).
 
 use kraft_model::Offset;
 use kraft_model::schemas::{
-    Key, Mode, Record, Reference, Schema, Settings, Value, Version, in_context, split_context,
+    DEFAULT_CONTEXT, Key, Record, Reference, Schema, Settings, Value, Version, in_context,
+    split_context,
 };
-use kraft_schemas::wire::SchemaId;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
-use crate::identity::{parse_guid, with_guid};
+use crate::guid::with_given_guid;
+use crate::json::{
+    DEFAULT_SCHEMA_TYPE, canonical, mode_json, parse_mode, settings_members, version_members,
+};
 
-/// R2: the subject of the `NOOP` record with a context's highest id. Other registries skip it.
-const HIGHEST_ID: &str = "__kraft_highest_id";
+/// R2: a `NOOP` record with this subject has the highest id of a context. Other registries skip it.
+const HIGHEST_ID_SUBJECT: &str = "__kraft_highest_id";
 
-const MODES: [(Mode, &str); 4] = [
-    (Mode::ReadWrite, "READWRITE"),
-    (Mode::ReadOnly, "READONLY"),
-    (Mode::ReadOnlyOverride, "READONLY_OVERRIDE"),
-    (Mode::Import, "IMPORT"),
-];
-
-pub(crate) fn mode_name(mode: Mode) -> &'static str {
-    MODES[mode as usize].1
-}
-
-pub(crate) fn mode_named(name: &str) -> Option<Mode> {
-    MODES.iter().find(|it| it.1.eq_ignore_ascii_case(name)).map(|it| it.0)
-}
-
-/// The key and the value.
+/// Returns the bytes of the key and of the value. A tombstone has no value.
 pub fn encode(Record { key, spelling, value }: &Record) -> (Vec<u8>, Option<Vec<u8>>) {
-    let value = value.as_ref().map(|value| match (key, value) {
+    let key_bytes = match spelling {
+        Some(foreign) => foreign.clone(),
+        None => key_text(key).into_bytes(),
+    };
+    let value_bytes = value.as_ref().map(|value| value_json(key, value).to_string().into_bytes());
+    (key_bytes, value_bytes)
+}
+
+/// The members are in Confluent's order, so the text is not left to a serializer.
+fn key_text(key: &Key) -> String {
+    match key {
+        Key::Version((subject, version)) => {
+            let subject = json!(subject);
+            format!(r#"{{"keytype":"SCHEMA","subject":{subject},"version":{version},"magic":1}}"#)
+        }
+        Key::Settings(scope) => scope_key_text("CONFIG", scope),
+        Key::Mode(scope) => scope_key_text("MODE", scope),
+        Key::DeleteSubject(subject) => scope_key_text("DELETE_SUBJECT", subject),
+        Key::Clear(scope) => scope_key_text("CLEAR_SUBJECT", scope),
+        Key::HighestId(context) => scope_key_text("NOOP", &in_context(context, HIGHEST_ID_SUBJECT)),
+        Key::Other => scope_key_text("NOOP", ""),
+    }
+}
+
+fn scope_key_text(keytype: &str, scope: &str) -> String {
+    let subject = if scope.is_empty() { Json::Null } else { json!(scope) };
+    format!(r#"{{"keytype":"{keytype}","subject":{subject},"magic":0}}"#)
+}
+
+fn value_json(key: &Key, value: &Value) -> Json {
+    match (key, value) {
         (Key::Version((subject, number)), Value::Version(version)) => {
-            let mut entry = entry(subject, *number, version);
-            entry.insert("deleted".into(), version.is_deleted.into());
-            entry.into()
+            let mut members = version_members(subject, *number, version);
+            members.insert("deleted".into(), version.is_deleted.into());
+            members.into()
         }
         (Key::Settings(scope), Value::Settings(settings)) => {
-            with_subject(scope, members(settings).into())
+            with_subject(settings_members(settings).into(), scope)
         }
-        (Key::Mode(scope), Value::Mode(mode)) => {
-            with_subject(scope, json!({"mode": mode_name(*mode)}))
-        }
-        (Key::DeleteSubject(subject), Value::Number(last)) => {
-            json!({"subject": subject, "version": last})
+        (Key::Mode(scope), Value::Mode(mode)) => with_subject(mode_json(*mode), scope),
+        (Key::DeleteSubject(subject), Value::Number(last_version)) => {
+            json!({"subject": subject, "version": last_version})
         }
         (_, Value::Number(id)) => json!({"id": id}),
         _ => json!({}),
-    });
-    (
-        spelling.clone().unwrap_or_else(|| spelled(key).into()),
-        value.map(|it: Json| it.to_string().into()),
-    )
+    }
 }
 
-fn with_subject(scope: &str, mut json: Json) -> Json {
+fn with_subject(mut json: Json, scope: &str) -> Json {
     if !scope.is_empty() {
         json["subject"] = scope.into();
     }
     json
-}
-
-/// With its members in Confluent's order, because compaction compares bytes.
-fn spelled(key: &Key) -> String {
-    let (kind, subject) = match key {
-        Key::Version((subject, version)) => {
-            return format!(
-                r#"{{"keytype":"SCHEMA","subject":{},"version":{version},"magic":1}}"#,
-                json!(subject)
-            );
-        }
-        Key::Settings(scope) => ("CONFIG", scope.clone()),
-        Key::Mode(scope) => ("MODE", scope.clone()),
-        Key::DeleteSubject(subject) => ("DELETE_SUBJECT", subject.clone()),
-        Key::Clear(scope) => ("CLEAR_SUBJECT", scope.clone()),
-        Key::HighestId(context) => ("NOOP", in_context(context, HIGHEST_ID)),
-        Key::Other => ("NOOP", String::new()),
-    };
-    let subject = json!(Some(subject).filter(|it| !it.is_empty()));
-    format!(r#"{{"keytype":"{kind}","subject":{subject},"magic":0}}"#)
-}
-
-/// A version as the topic and the API have it.
-pub(crate) fn entry(
-    subject: &str,
-    number: i32,
-    Version { id, schema, .. }: &Version,
-) -> Map<String, Json> {
-    let mut entry = described(schema);
-    entry.extend([
-        ("subject".into(), subject.into()),
-        ("version".into(), number.into()),
-        ("id".into(), (*id).into()),
-    ]);
-    entry
-}
-
-/// Without empty members.
-pub(crate) fn described(schema: &Schema) -> Map<String, Json> {
-    let parsed = |json: &Option<String>| serde_json::from_str(json.as_ref()?).ok();
-    let members = [
-        ("guid", Some(SchemaId::Guid(schema.guid).to_string().into())),
-        ("schemaType", Some(schema.format.as_str().into())),
-        ("schema", Some(schema.text.as_str().into())),
-        ("references", (!schema.references.is_empty()).then(|| json!(schema.references))),
-        ("metadata", parsed(&schema.metadata)),
-        ("ruleSet", parsed(&schema.rules)),
-    ];
-    members.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
-}
-
-pub(crate) fn members(settings: &Settings) -> Map<String, Json> {
-    settings
-        .iter()
-        .map(|it| (it.0.clone(), serde_json::from_str(it.1).unwrap_or_default()))
-        .collect()
-}
-
-/// Metadata or rules in the one form in which they are compared: sorted, and without empty members.
-pub(crate) fn canonical(mut json: Json) -> Option<String> {
-    prune(&mut json);
-    (!is_empty(&json)).then(|| json.to_string())
-}
-
-fn prune(json: &mut Json) {
-    match json {
-        Json::Array(items) => items.iter_mut().for_each(prune),
-        Json::Object(members) => {
-            members.values_mut().for_each(prune);
-            members.retain(|_, it| !is_empty(it));
-        }
-        _ => {}
-    }
-}
-
-fn is_empty(json: &Json) -> bool {
-    json.is_null()
-        || json.as_array().is_some_and(Vec::is_empty)
-        || json.as_object().is_some_and(Map::is_empty)
 }
 
 #[derive(Deserialize)]
@@ -147,7 +87,7 @@ struct StoredKey {
     keytype: String,
     subject: Option<String>,
     version: Option<i32>,
-    /// Redpanda's writers race for an offset, and name it here.
+    /// Redpanda's writers race for an offset, and name it here. A record at another offset has lost.
     seq: Option<i64>,
 }
 
@@ -164,68 +104,90 @@ struct StoredVersion {
     deleted: Option<bool>,
 }
 
-/// A record that means nothing to a registry has [`Key::Other`].
+/// Reads the record at an offset. One that means nothing to a registry gets [`Key::Other`].
 ///
 /// # Errors
-/// Why it cannot be read.
-pub fn decode(offset: Offset, bytes: &[u8], value: Option<&[u8]>) -> Result<Record, String> {
+/// The key or the value cannot be read, and the text says why.
+pub fn decode(offset: Offset, key_bytes: &[u8], value: Option<&[u8]>) -> Result<Record, String> {
     let stored: StoredKey =
-        serde_json::from_slice(bytes).map_err(|why| format!("its key: {why}"))?;
+        serde_json::from_slice(key_bytes).map_err(|why| format!("its key: {why}"))?;
     // Karapace's tombstones are empty.
-    let value = value.filter(|it| !it.is_empty());
-    let scope = in_context(".", &stored.subject.unwrap_or_default());
-    let key = match (&*stored.keytype, stored.version) {
-        _ if value.is_some() && stored.seq.is_some_and(|it| it != offset.0) => Key::Other,
-        ("SCHEMA", Some(version @ 1..)) if !scope.is_empty() => Key::Version((scope, version)),
-        ("SCHEMA", _) => return Err("its key lacks the subject or the version".to_owned()),
-        ("CONFIG", _) => Key::Settings(scope),
-        ("MODE", _) => Key::Mode(scope),
-        ("DELETE_SUBJECT", _) => Key::DeleteSubject(scope),
-        ("CLEAR_SUBJECT", _) => Key::Clear(scope),
-        ("NOOP", _) if split_context(&scope).1 == HIGHEST_ID => {
-            Key::HighestId(split_context(&scope).0.to_owned())
-        }
-        _ => Key::Other,
+    let value_bytes = value.filter(|bytes| !bytes.is_empty());
+    let has_lost_race =
+        value_bytes.is_some() && stored.seq.is_some_and(|seq| Offset(seq) != offset);
+    let key = if has_lost_race { Key::Other } else { stored.into_key()? };
+    if key == Key::Other {
+        return Ok(Record { key, spelling: None, value: None });
+    }
+    let value = match value_bytes {
+        Some(bytes) => Some(decode_value(&key, bytes).map_err(|why| format!("its value: {why}"))?),
+        None => None,
     };
-    let value = value.filter(|_| key != Key::Other).map(|it| decode_value(&key, it));
-    let value = value.transpose().map_err(|why| format!("its value: {why}"))?;
-    let spelling = (key != Key::Other && spelled(&key).as_bytes() != bytes).then(|| bytes.to_vec());
+    let is_own_spelling = key_text(&key).as_bytes() == key_bytes;
+    let spelling = if is_own_spelling { None } else { Some(key_bytes.to_vec()) };
     Ok(Record { key, spelling, value })
+}
+
+impl StoredKey {
+    fn into_key(self) -> Result<Key, String> {
+        let scope = in_context(DEFAULT_CONTEXT, &self.subject.unwrap_or_default());
+        Ok(match self.keytype.as_str() {
+            "SCHEMA" => match self.version {
+                Some(version @ 1..) if !scope.is_empty() => Key::Version((scope, version)),
+                _ => return Err("its key lacks the subject or the version".to_owned()),
+            },
+            "CONFIG" => Key::Settings(scope),
+            "MODE" => Key::Mode(scope),
+            "DELETE_SUBJECT" => Key::DeleteSubject(scope),
+            "CLEAR_SUBJECT" => Key::Clear(scope),
+            "NOOP" => match split_context(&scope) {
+                (context, HIGHEST_ID_SUBJECT) => Key::HighestId(context.to_owned()),
+                _ => Key::Other,
+            },
+            _ => Key::Other,
+        })
+    }
 }
 
 fn decode_value(key: &Key, bytes: &[u8]) -> serde_json::Result<Value> {
     if let Key::Version(_) = key {
-        return serde_json::from_slice(bytes).map(version).map(Value::Version);
+        let stored: StoredVersion = serde_json::from_slice(bytes)?;
+        return Ok(Value::Version(stored.into_version()));
     }
-    let mut members: Map<String, Json> = serde_json::from_slice(bytes)?;
-    let mut take = |name: &str| members.remove(name).unwrap_or_default();
-    Ok(match key {
+    let members: Map<String, Json> = serde_json::from_slice(bytes)?;
+    let member = |name: &str| members.get(name).unwrap_or(&Json::Null);
+    match key {
         Key::Settings(_) => {
-            members.retain(|name, value| name != "subject" && !value.is_null());
-            Value::Settings(members.into_iter().map(|it| (it.0, it.1.to_string())).collect())
+            let mut settings = Settings::new();
+            for (name, value) in &members {
+                if name != "subject" && !value.is_null() {
+                    settings.insert(name.clone(), value.to_string());
+                }
+            }
+            Ok(Value::Settings(settings))
         }
-        Key::Mode(_) => {
-            let mode = take("mode").as_str().and_then(mode_named);
-            Value::Mode(mode.ok_or_else(|| serde::de::Error::custom("its mode is unknown"))?)
-        }
-        Key::HighestId(_) => Value::Number(i32::deserialize(take("id"))?),
-        _ => Value::Number(Option::deserialize(take("version"))?.unwrap_or(i32::MAX)),
-    })
+        Key::Mode(_) => match member("mode").as_str().and_then(parse_mode) {
+            Some(mode) => Ok(Value::Mode(mode)),
+            None => Err(serde::de::Error::custom("its mode is unknown")),
+        },
+        Key::HighestId(_) => Ok(Value::Number(i32::deserialize(member("id"))?)),
+        // A deletion that names no last version is of all versions.
+        _ => Ok(Value::Number(Option::deserialize(member("version"))?.unwrap_or(i32::MAX))),
+    }
 }
 
-/// The text stays as it is. Records may name it by the GUID that another registry has given it.
-fn version(stored: StoredVersion) -> Version {
-    let schema = Schema {
-        guid: 0,
-        format: stored.schema_type.unwrap_or_else(|| "AVRO".to_owned()),
-        text: stored.schema,
-        references: stored.references.unwrap_or_default(),
-        metadata: stored.metadata.and_then(canonical),
-        rules: stored.rule_set.and_then(canonical),
-    };
-    let schema = match stored.guid.as_deref().and_then(parse_guid) {
-        Some(guid) => Arc::new(Schema { guid, ..schema }),
-        None => with_guid(schema),
-    };
-    Version { id: stored.id, schema, is_deleted: stored.deleted.unwrap_or_default() }
+impl StoredVersion {
+    /// The text stays as it is, even if kraft would print the schema in another way.
+    fn into_version(self) -> Version {
+        let schema = Schema {
+            guid: 0,
+            format: self.schema_type.unwrap_or_else(|| DEFAULT_SCHEMA_TYPE.to_owned()),
+            text: self.schema,
+            references: self.references.unwrap_or_default(),
+            metadata: self.metadata.and_then(canonical),
+            rules: self.rule_set.and_then(canonical),
+        };
+        let schema = with_given_guid(schema, self.guid.as_deref());
+        Version { id: self.id, schema, is_deleted: self.deleted.unwrap_or_default() }
+    }
 }

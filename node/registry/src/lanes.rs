@@ -1,4 +1,6 @@
-//! The work that takes too long for the registry's thread. Each kind waits only for its own kind.
+//! Runs the work that takes too long for the registry's thread in the blocking pool.
+//!
+//! Each kind of work has a lane of its own, so that a flood of one kind does not delay the others.
 
 use std::sync::Arc;
 
@@ -7,39 +9,50 @@ use kraft_model::ErrorCode;
 use tokio::sync::Semaphore;
 
 pub(crate) struct Lanes {
-    /// Requests that parse no schema.
+    /// This lane is for requests that parse no schema.
     pub reads: Lane,
-    /// Requests that do.
+    /// This lane is for requests that parse or compare schemas.
     pub schemas: Lane,
-    /// Batches whose producers wait for their validation.
+    /// This lane is for batches whose producers wait for their validation.
     pub produced: Lane,
-    /// Batches that are checked for the report.
+    /// This lane is for batches that are checked only for `kraft report`.
     pub observed: Lane,
 }
 
 impl Default for Lanes {
     fn default() -> Lanes {
-        let lane = |places| Lane(Arc::new(Semaphore::new(places)));
         Lanes {
-            reads: lane(REGISTRY_READS),
-            schemas: lane(REGISTRY_JOBS),
-            produced: lane(REGISTRY_VALIDATIONS),
-            observed: lane(1),
+            reads: Lane::new(REGISTRY_READS),
+            schemas: Lane::new(REGISTRY_JOBS),
+            produced: Lane::new(REGISTRY_VALIDATIONS),
+            observed: Lane::new(1),
         }
     }
 }
 
-/// Some places in the blocking pool, which are given in the order of arrival.
-pub(crate) struct Lane(Arc<Semaphore>);
+/// A lane has some places in the blocking pool, and gives them out in the order of arrival.
+pub(crate) struct Lane {
+    places: Arc<Semaphore>,
+}
 
 impl Lane {
-    /// The work keeps its place if its request is dropped.
+    fn new(places: usize) -> Lane {
+        Lane { places: Arc::new(Semaphore::new(places)) }
+    }
+
+    /// Waits for a place, and runs the work there.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ErrorCode> {
-        let place = Arc::clone(&self.0).acquire_owned().await;
-        kraft_platform::spawn_blocking(move || (work(), place).0).await.map_err(|error| {
+        let place = Arc::clone(&self.places).acquire_owned().await;
+        // The work owns its place, because it goes on even if its request is dropped.
+        let work_in_place = move || {
+            let result = work();
+            drop(place);
+            result
+        };
+        kraft_platform::spawn_blocking(work_in_place).await.map_err(|error| {
             tracing::error!(%error, "the schema registry cannot answer");
             ErrorCode::KafkaStorageError
         })

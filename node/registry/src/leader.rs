@@ -1,11 +1,13 @@
-//! The registry on the leader of `_schemas/0`: the shell of [`Registrar`].
+//! Answers requests on the leader of `_schemas/0`. This is the shell of the model's [`Registrar`]: it
+//! feeds that machine with the log, and appends what it decides.
 //!
-//! It does nothing between requests. Each one first replays what the log has gained, also from other writers.
+//! Nothing runs between requests. Each one first replays what the log has gained, also from other
+//! writers. [`Leader::answer`] shows the whole way of a request.
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
@@ -17,49 +19,273 @@ use kraft_model::schemas::{
     Change, Effect, Event, Outcome, Record, Refusal, Registrar, Registry, RegistryService,
     SCHEMAS_TOPIC, Standing, Start,
 };
-use kraft_model::shell::coordinator::Chunk;
 use kraft_model::trace::Track;
 use kraft_model::{Epoch, ErrorCode, LeaderEpoch, Offset, Shipped, TopicPartition};
-use kraft_records::{BatchBuilder, BatchIter, Codec, Identity, RecordError};
 use tokio::sync::Mutex;
 
-use crate::api::{self, Call, Error, Parser, Plan, Route};
+use crate::api::{self, Call, Error, Parser, Plan};
+use crate::batches;
 use crate::broker::Broker;
-use crate::codec;
 use crate::lanes::Lanes;
-
-/// The topic may be created again, and an unclean election may change its records.
-type Leadership = (TopicPartition, LeaderEpoch);
 
 pub(crate) struct Leader<B> {
     pub broker: B,
-    /// One change or replay at a time.
+    /// The lock allows one change or replay at a time.
     shell: Mutex<Shell>,
-    /// The machine's committed state, for reads that need not wait for a change.
-    published: RefCell<(Option<Leadership>, Registry)>,
+    /// This is a copy of the machine's committed state, so that a read need not wait for a change.
+    published: RefCell<Option<Published>>,
     pub parser: Parser,
     pub lanes: Lanes,
 }
 
+/// A replayed state is valid only within one leadership. The topic may be created again, and an unclean
+/// election may change its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Leadership {
+    partition: TopicPartition,
+    epoch: LeaderEpoch,
+}
+
+struct Published {
+    leadership: Leadership,
+    registry: Registry,
+}
+
+/// What has become of a change.
+enum Submitted {
+    Committed(Outcome),
+    Refused(Refusal),
+    /// The registry has changed since the plan was made, so the request needs a new plan.
+    Outdated,
+}
+
+impl<B: Broker> Leader<B> {
+    pub(crate) fn new(broker: B, workers: Arc<Workers>) -> Leader<B> {
+        Leader {
+            broker,
+            shell: Mutex::default(),
+            published: RefCell::default(),
+            parser: Parser::new(workers),
+            lanes: Lanes::default(),
+        }
+    }
+
+    /// Replays the log, plans the request, and submits the change if it is one. Planning holds no lock,
+    /// because comparing schemas can take seconds.
+    pub(crate) async fn answer(
+        &self,
+        partition: TopicPartition,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, Unanswered> {
+        loop {
+            let standing = self.broker.standing(partition).await?;
+            let leadership = Leadership { partition, epoch: standing.epoch };
+            let registry = self.replayed(leadership, standing.high_watermark).await?;
+            let response = match self.plan(registry, request).await? {
+                Plan::Lasting(response) => return Ok(response),
+                Plan::Current(response) => response,
+                Plan::Change(change, respond) => match self.submit(partition, &change).await? {
+                    // The commit has shown that this broker leads.
+                    Submitted::Committed(outcome) => return Ok(api::ok(&respond(outcome))),
+                    Submitted::Refused(refusal) => Error::refused(&change, refusal).into(),
+                    Submitted::Outdated => continue,
+                },
+            };
+            self.confirm_leadership(partition, &standing).await?;
+            return Ok(response);
+        }
+    }
+
+    /// Runs [`api::plan_with`] in the lane for this kind of request.
+    pub(crate) async fn plan(
+        &self,
+        registry: Registry,
+        request: &ApiRequest,
+    ) -> Result<Plan, ErrorCode> {
+        let call = Call::of(request);
+        let request = request.clone();
+        // If the client goes, this future is dropped, and the parser begins no further schema.
+        let is_awaited = Arc::new(());
+        let parser = self.parser.while_alive(&is_awaited);
+        let plan = move || api::plan_with(&registry, &request, &parser);
+        match call {
+            Ok(call) if call.parses() => self.lanes.schemas.run(plan).await,
+            // Deserializers wait for these, and they are quick enough for this thread.
+            Ok(call) if call.is_plain_fetch_by_id() => Ok(plan()),
+            _ => self.lanes.reads.run(plan).await,
+        }
+    }
+
+    /// R6: a deposed leader may lack acknowledged changes. So before it answers from its state, enough
+    /// other replicas must say that they know no later leader epoch.
+    async fn confirm_leadership(
+        &self,
+        partition: TopicPartition,
+        standing: &Standing,
+    ) -> Result<(), ErrorCode> {
+        let mut answers = FuturesUnordered::new();
+        for witness in &standing.witnesses {
+            answers.push(self.broker.ask(*witness, RegistryQuestion::LeaderEpoch(partition)));
+        }
+        let mut confirmations = 0;
+        while !standing.is_current(confirmations, Shipped) {
+            let Some(answer) = answers.next().await else {
+                return Err(ErrorCode::NotLeaderOrFollower);
+            };
+            if let Some(RegistryAnswer::LeaderEpoch(Ok(known_epoch))) = answer
+                && known_epoch <= standing.epoch
+            {
+                confirmations += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a state that has all records below `end`.
+    async fn replayed(&self, leadership: Leadership, end: Offset) -> Result<Registry, ErrorCode> {
+        if let Some(published) = &*self.published.borrow()
+            && published.leadership == leadership
+            && published.registry.end() >= end
+        {
+            return Ok(published.registry.clone());
+        }
+        self.catch_up(&mut *self.shell.lock().await, leadership, end).await
+    }
+
+    /// Replays the log up to `end`. A new leadership begins with an empty machine.
+    async fn catch_up(
+        &self,
+        shell: &mut Shell,
+        leadership: Leadership,
+        end: Offset,
+    ) -> Result<Registry, ErrorCode> {
+        if !shell.is_of(leadership) {
+            warn_unless_compacted(&self.broker.images().borrow());
+            let recorder = match shell.recorder.take() {
+                Some(recorder) => recorder,
+                None => self.broker.open_recorder().map_err(storage_error)?,
+            };
+            shell.restart(leadership, recorder);
+        }
+        // A change whose client has gone may be in the log or not. The machine forgets it, and the
+        // log decides.
+        shell.step(Event::LostLeadership)?;
+        while let from = shell.committed().end()
+            && from < end
+        {
+            let (log_start, read) =
+                self.broker.read(leadership.partition, leadership.epoch, from).await?;
+            let decode = move || batches::decode(from.max(log_start), read);
+            let decoded = kraft_platform::spawn_blocking(decode).await.map_err(storage_error)?;
+            let chunk = decoded.map_err(storage_error)?;
+            for (base, records) in chunk.batches {
+                shell.commit(base, records)?;
+            }
+            // The last offsets may have had no record for the machine.
+            shell.commit(chunk.end, Vec::new())?;
+        }
+        self.publish(leadership, shell);
+        Ok(shell.committed())
+    }
+
+    fn publish(&self, leadership: Leadership, shell: &Shell) {
+        self.published.replace(Some(Published { leadership, registry: shell.committed() }));
+    }
+
+    /// Lets the machine decide a change at the end of the log, and commits its records.
+    async fn submit(
+        &self,
+        partition: TopicPartition,
+        change: &Change,
+    ) -> Result<Submitted, Unanswered> {
+        let shell = &mut *self.shell.lock().await;
+        let Standing { epoch, end, .. } = self.broker.standing(partition).await?;
+        let leadership = Leadership { partition, epoch };
+        let next = self.catch_up(shell, leadership, end).await?.end();
+        shell.step(Event::Lead { epoch: Epoch(epoch.0), next })?;
+        let request = Event::Request { id: 0, request: change.clone(), entropy: 0 };
+        let mut effects = VecDeque::from(shell.step(request)?);
+        let mut has_appended = false;
+        while let Some(effect) = effects.pop_front() {
+            match effect {
+                Effect::Append { base, records } => {
+                    let batch =
+                        batches::encode(&records, self.broker.now_ms()).map_err(storage_error)?;
+                    match self.broker.append(partition, epoch, base, batch).await {
+                        Ok(()) => has_appended = true,
+                        // Another writer has appended first.
+                        Err(ErrorCode::OffsetOutOfRange) => return Ok(Submitted::Outdated),
+                        Err(code) => {
+                            // Only this error says that the batch was not appended.
+                            let is_in_doubt = has_appended || code != ErrorCode::NotEnoughReplicas;
+                            return Err(Unanswered { code, is_in_doubt });
+                        }
+                    }
+                    effects.extend(shell.commit(base, records)?);
+                    self.publish(leadership, shell);
+                }
+                Effect::Reply { response, .. } => {
+                    return Ok(match response {
+                        Ok(outcome) if has_appended => Submitted::Committed(outcome),
+                        // A change that needs no records after all is answered as a read (R6).
+                        Ok(_) | Err(Refusal::Stale) => Submitted::Outdated,
+                        Err(refusal) => Submitted::Refused(refusal),
+                    });
+                }
+                other => return Err(storage_error(format!("{other:?}")).into()),
+            }
+        }
+        Ok(Submitted::Outdated)
+    }
+}
+
+/// The machine, and the recorder that traces its steps. The first request starts both.
 #[derive(Default)]
 struct Shell {
-    machine: Option<(Leadership, Registrar, Option<Track>)>,
+    machine: Option<Machine>,
     recorder: Option<Recorder>,
 }
 
+struct Machine {
+    leadership: Leadership,
+    registrar: Registrar,
+    track: Option<Track>,
+}
+
 impl Shell {
+    fn is_of(&self, leadership: Leadership) -> bool {
+        self.machine.as_ref().is_some_and(|machine| machine.leadership == leadership)
+    }
+
+    fn restart(&mut self, leadership: Leadership, mut recorder: Recorder) {
+        let track = recorder.begin(&(), || Start);
+        let registrar = Registrar::of(RegistryService, Shipped);
+        self.machine = Some(Machine { leadership, registrar, track });
+        self.recorder = Some(recorder);
+    }
+
     fn step(&mut self, event: Event) -> Result<Vec<Effect>, ErrorCode> {
         let mut effects = Vec::new();
-        if let (Some((_, machine, track)), Some(recorder)) = (&mut self.machine, &mut self.recorder)
+        if let Some(machine) = &mut self.machine
+            && let Some(recorder) = &mut self.recorder
         {
-            recorder.step(track, machine, &mut (), event, &mut effects);
+            recorder.step(&mut machine.track, &mut machine.registrar, &mut (), event, &mut effects);
             recorder.write().map_err(storage_error)?;
         }
         Ok(effects)
     }
 
+    /// Tells the machine that these records are committed, from the offset `base` on.
+    fn commit(&mut self, base: Offset, records: Vec<Record>) -> Result<Vec<Effect>, ErrorCode> {
+        let end = base.plus(records.len() as i64);
+        self.step(Event::Committed { base, end, records })
+    }
+
     fn committed(&self) -> Registry {
-        self.machine.as_ref().map(|it| it.1.committed().clone()).unwrap_or_default()
+        match &self.machine {
+            Some(machine) => machine.registrar.committed().clone(),
+            None => Registry::default(),
+        }
     }
 }
 
@@ -72,201 +298,8 @@ fn warn_unless_compacted(image: &Image) {
     }
 }
 
+/// Logs the cause, because the client gets only a code.
 fn storage_error(error: impl std::fmt::Display) -> ErrorCode {
     tracing::error!(%error, "the schema registry cannot answer");
     ErrorCode::KafkaStorageError
-}
-
-impl<B: Broker> Leader<B> {
-    pub(crate) fn new(broker: B, workers: Arc<Workers>) -> Leader<B> {
-        let (shell, published, lanes) = Default::default();
-        Leader { broker, shell, published, parser: Parser::new(workers), lanes }
-    }
-
-    pub(crate) async fn plan(
-        &self,
-        registry: Registry,
-        request: &ApiRequest,
-    ) -> Result<Plan, ErrorCode> {
-        let (call, request, alive) = (Call::of(request), request.clone(), Arc::new(()));
-        let parser = self.parser.while_alive(&alive);
-        let plan = move || api::plan_with(&registry, &request, &parser);
-        match call {
-            Ok(call) if call.parses() => self.lanes.schemas.run(plan).await,
-            // Deserializers ask for these, and each has one schema.
-            Ok(call)
-                if matches!(call.route, Route::Schema(..))
-                    && call.parameter("format").is_none() =>
-            {
-                Ok(plan())
-            }
-            _ => self.lanes.reads.run(plan).await,
-        }
-    }
-
-    pub(crate) async fn answer(
-        &self,
-        partition: TopicPartition,
-        request: &ApiRequest,
-    ) -> Result<ApiResponse, Unanswered> {
-        loop {
-            let standing = self.broker.standing(partition).await?;
-            let registry =
-                self.replayed((partition, standing.epoch), standing.high_watermark).await?;
-            let response = match self.plan(registry, request).await? {
-                Plan::Lasting(response) => return Ok(response),
-                Plan::Current(response) => response,
-                Plan::Change(change, respond) => {
-                    match self.submit(partition, change.clone()).await? {
-                        Some(Ok(outcome)) => return Ok(api::ok(&respond(outcome))),
-                        // The registry has changed since it was read.
-                        None | Some(Err(Refusal::Stale)) => continue,
-                        Some(Err(refusal)) => Error::refused(&change, refusal).into(),
-                    }
-                }
-            };
-            return self
-                .confirm(partition, &standing)
-                .await
-                .map(|()| response)
-                .map_err(Unanswered::from);
-        }
-    }
-
-    /// R6
-    async fn confirm(
-        &self,
-        partition: TopicPartition,
-        standing: &Standing,
-    ) -> Result<(), ErrorCode> {
-        let ask = |witness: &_| self.broker.ask(*witness, RegistryQuestion::LeaderEpoch(partition));
-        let (mut answers, mut confirmations) =
-            (FuturesUnordered::from_iter(standing.witnesses.iter().map(ask)), 0);
-        while !standing.is_current(confirmations, Shipped) {
-            let answer = answers.next().await.ok_or(ErrorCode::NotLeaderOrFollower)?;
-            confirmations += usize::from(
-                matches!(answer, Some(RegistryAnswer::LeaderEpoch(Ok(it))) if it <= standing.epoch),
-            );
-        }
-        Ok(())
-    }
-
-    /// With all records below `end`.
-    async fn replayed(&self, leadership: Leadership, end: Offset) -> Result<Registry, ErrorCode> {
-        let (of, registry) = self.published.borrow().clone();
-        if of == Some(leadership) && registry.end() >= end {
-            return Ok(registry);
-        }
-        self.catch_up(&mut *self.shell.lock().await, leadership, end).await
-    }
-
-    async fn catch_up(
-        &self,
-        shell: &mut Shell,
-        leadership: Leadership,
-        end: Offset,
-    ) -> Result<Registry, ErrorCode> {
-        if shell.machine.as_ref().is_none_or(|it| it.0 != leadership) {
-            warn_unless_compacted(&self.broker.images().borrow());
-            let recorder = shell.recorder.take().map_or_else(|| self.broker.open_recorder(), Ok);
-            let track =
-                shell.recorder.insert(recorder.map_err(storage_error)?).begin(&(), || Start);
-            shell.machine = Some((leadership, Registrar::of(RegistryService, Shipped), track));
-        }
-        // A change whose client has gone may be in the log, or not.
-        shell.step(Event::LostLeadership)?;
-        while let from = shell.committed().end()
-            && from < end
-        {
-            let (start, batches) = self.broker.read(leadership.0, leadership.1, from).await?;
-            let chunk = kraft_platform::spawn_blocking(move || decode(from.max(start), batches));
-            let Chunk { batches, end } =
-                chunk.await.map_err(storage_error)?.map_err(storage_error)?;
-            for (base, records) in batches.into_iter().chain([(end, Vec::new())]) {
-                shell.step(Event::Committed {
-                    base,
-                    end: base.plus(records.len() as i64),
-                    records,
-                })?;
-            }
-        }
-        self.published.replace((Some(leadership), shell.committed()));
-        Ok(shell.committed())
-    }
-
-    /// `None` if the change was not made because the log has other records, or needs no records after all.
-    async fn submit(
-        &self,
-        partition: TopicPartition,
-        request: Change,
-    ) -> Result<Option<Result<Outcome, Refusal>>, Unanswered> {
-        let shell = &mut *self.shell.lock().await;
-        let Standing { epoch, end, .. } = self.broker.standing(partition).await?;
-        let next = self.catch_up(shell, (partition, epoch), end).await?.end();
-        shell.step(Event::Lead { epoch: Epoch(epoch.0), next })?;
-        let (mut effects, mut has_appended) =
-            (shell.step(Event::Request { id: 0, request, entropy: 0 })?, false);
-        while !effects.is_empty() {
-            match effects.remove(0) {
-                Effect::Append { base, records } => {
-                    match self
-                        .broker
-                        .append(partition, epoch, base, batch(&records, self.broker.now_ms())?)
-                        .await
-                    {
-                        Ok(()) => has_appended = true,
-                        Err(ErrorCode::OffsetOutOfRange) => return Ok(None),
-                        Err(code) => {
-                            return Err(Unanswered {
-                                code,
-                                is_in_doubt: has_appended || code != ErrorCode::NotEnoughReplicas,
-                            });
-                        }
-                    }
-                    effects.extend(shell.step(Event::Committed {
-                        base,
-                        end: base.plus(records.len() as i64),
-                        records,
-                    })?);
-                    self.published.replace((Some((partition, epoch)), shell.committed()));
-                }
-                Effect::Reply { response, .. } => {
-                    return Ok(Some(response).filter(|it| has_appended || it.is_err()));
-                }
-                other => return Err(storage_error(format!("{other:?}")).into()),
-            }
-        }
-        Ok(None)
-    }
-}
-
-fn batch(records: &[Record], now_ms: i64) -> Result<Bytes, ErrorCode> {
-    let mut builder = BatchBuilder::new(0);
-    for (key, value) in records.iter().map(codec::encode) {
-        builder.append(now_ms, Some(&key), value.as_deref());
-    }
-    Ok(builder.seal(Codec::None, Identity::NONE).map_err(storage_error)?.bytes)
-}
-
-/// A record that cannot be read is skipped: it must not take all other schemas with it.
-fn decode(from: Offset, batches: Vec<Bytes>) -> Result<Chunk<Record>, RecordError> {
-    let (mut chunk, mut scratch, mut unreadable) =
-        (Chunk { batches: Vec::new(), end: from }, Vec::new(), Vec::new());
-    for batch in batches.into_iter().flat_map(BatchIter::new) {
-        let batch = batch?;
-        batch.for_each_record(&mut scratch, |record| {
-            if record.offset >= from && !batch.header.is_control() {
-                match codec::decode(record.offset, record.key.unwrap_or_default(), record.value) {
-                    Ok(decoded) => chunk.add(record.offset, decoded),
-                    Err(why) => unreadable.push((record.offset, why)),
-                }
-            }
-        })?;
-        chunk.end = chunk.end.max(Offset(batch.end_offset()));
-    }
-    if let Some((offset, why)) = unreadable.first() {
-        let count = unreadable.len();
-        tracing::warn!(count, %offset, why, "the schema registry skips records of {SCHEMAS_TOPIC} that it cannot read");
-    }
-    Ok(chunk)
 }

@@ -1,4 +1,7 @@
-//! Takes a request to the leader of `_schemas/0`, wherever that is, and waits out an election.
+//! Takes a request to the leader of `_schemas/0`, which may be this broker or another one.
+//!
+//! While there is no leader, or it changes, the router repeats the request, so that a client does not
+//! notice an election. It also creates the topic for the first change.
 
 use std::time::Duration;
 
@@ -10,21 +13,38 @@ use kraft_model::schemas::{Registry, SCHEMAS_TOPIC};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::time::{sleep, timeout};
 
-use crate::api::{self, Call, Error, Plan};
+use crate::api::{self, Call, Error, Plan, code};
 use crate::broker::Broker;
 use crate::leader::Leader;
 
-/// The pauses between two attempts double, from the first to the last. A link takes about a millisecond.
-const PAUSES: [Duration; 2] = [Duration::from_millis(1), Duration::from_millis(50)];
+/// The pause between two attempts doubles, from the first to the longest. Making a link takes about a
+/// millisecond.
+const FIRST_PAUSE: Duration = Duration::from_millis(1);
+const LONGEST_PAUSE: Duration = Duration::from_millis(50);
+
+/// The leader may have made the change, and its response is lost.
+const LEADER_LOST: Unanswered =
+    Unanswered { code: ErrorCode::NotLeaderOrFollower, is_in_doubt: true };
 
 pub struct Router<B> {
+    /// It answers the requests while this broker leads `_schemas/0`.
     pub(crate) leader: Leader<B>,
 }
 
-/// The partition, and its leader.
-fn place(image: &Image) -> Option<(TopicPartition, Option<NodeId>)> {
-    let topic = image.topic_named(SCHEMAS_TOPIC)?;
-    Some((TopicPartition { topic: topic.id, partition: 0 }, topic.partitions.get(&0)?.leader))
+/// Where the metadata says that requests must go.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Destination {
+    partition: TopicPartition,
+    leader: Option<NodeId>,
+}
+
+impl Destination {
+    /// There is none until the topic is created.
+    fn of(image: &Image) -> Option<Destination> {
+        let topic = image.topic_named(SCHEMAS_TOPIC)?;
+        let partition = TopicPartition { topic: topic.id, partition: 0 };
+        Some(Destination { partition, leader: topic.partitions.get(&0)?.leader })
+    }
 }
 
 impl<B: Broker> Router<B> {
@@ -48,101 +68,123 @@ impl<B: Broker> Router<B> {
                 RegistryAnswer::LeaderEpoch(self.broker().leader_epoch(partition).await)
             }
             RegistryQuestion::Forward(request) => {
-                let place = place(&self.broker().images().borrow());
-                let answer = async {
-                    self.leader
-                        .answer(place.ok_or(ErrorCode::NotLeaderOrFollower)?.0, &request)
-                        .await
-                };
-                let late = Unanswered { code: ErrorCode::RequestTimedOut, is_in_doubt: true };
-                RegistryAnswer::Response(timeout(REGISTRY_TIME, answer).await.unwrap_or(Err(late)))
+                RegistryAnswer::Response(self.answer_forwarded(&request).await)
             }
         }
     }
 
-    /// The response to a client, which may make this request.
-    pub async fn respond(&self, request: &ApiRequest) -> ApiResponse {
-        match Call::of(request).map(|it| api::constant(&it.route, self.broker().cluster_name())) {
-            Ok(Some(response)) => return response,
-            Ok(None) => {}
-            Err(error) => return error.into(),
+    /// A request is forwarded only once. If this broker does not lead, the sender tries again.
+    async fn answer_forwarded(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
+        let Some(destination) = Destination::of(&self.broker().images().borrow()) else {
+            return Err(ErrorCode::NotLeaderOrFollower.into());
+        };
+        match timeout(REGISTRY_TIME, self.leader.answer(destination.partition, request)).await {
+            Ok(answer) => answer,
+            Err(_) => Err(Unanswered { code: ErrorCode::RequestTimedOut, is_in_doubt: true }),
         }
-        let mut last = ErrorCode::RequestTimedOut;
+    }
+
+    /// Responds to a client whose permission for this request is checked already.
+    pub async fn respond(&self, request: &ApiRequest) -> ApiResponse {
+        let constant = match Call::of(request) {
+            Ok(call) => api::constant(&call.route, self.broker().cluster_name()),
+            Err(error) => return error.into(),
+        };
+        if let Some(response) = constant {
+            return response;
+        }
+        let mut last_failure = ErrorCode::RequestTimedOut;
         let attempts = async {
-            let mut pause = PAUSES[0];
+            let mut pause = FIRST_PAUSE;
             loop {
-                let Unanswered { code, is_in_doubt } = match self.attempt(request).await {
+                match self.attempt(request).await {
                     Ok(response) => return response,
-                    Err(unanswered) => unanswered,
-                };
-                // R3: a registration may be repeated. A second deletion of `latest` would take another version.
-                if is_in_doubt && request.method == "DELETE"
-                    || Error::unavailable(code).code < 50_000
-                {
-                    return Error::unavailable(code).into();
+                    Err(failure) if may_repeat(request, failure) => last_failure = failure.code,
+                    Err(failure) => return Error::unavailable(failure.code).into(),
                 }
-                last = code;
                 sleep(pause).await;
-                pause = PAUSES[1].min(2 * pause);
+                pause = LONGEST_PAUSE.min(2 * pause);
             }
         };
-        timeout(REGISTRY_TIME, attempts).await.unwrap_or_else(|_| Error::unavailable(last).into())
+        match timeout(REGISTRY_TIME, attempts).await {
+            Ok(response) => response,
+            Err(_) => Error::unavailable(last_failure).into(),
+        }
     }
 
-    /// Ends when the metadata names another leader, because the old one may hang.
+    /// An attempt ends when the metadata names another leader, because the old one may hang.
     async fn attempt(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
         let mut images = self.broker().images().clone();
-        let Some((partition, leader)) = place(&images.borrow()) else {
-            return self.without_topic(request).await;
+        let Some(destination) = Destination::of(&images.borrow()) else {
+            return self.attempt_without_topic(request).await;
         };
-        let asking = async {
-            match leader.ok_or(ErrorCode::LeaderNotAvailable)? {
-                leader if leader == self.broker().id() => {
-                    self.leader.answer(partition, request).await
-                }
-                leader => self.forward(leader, partition, request).await,
-            }
-        };
+        let has_moved = images.wait_for(|image| Destination::of(image) != Some(destination));
         tokio::select! {
             biased;
-            answer = asking => answer,
-            _ = images.wait_for(|it| place(it) != Some((partition, leader))) => {
-                Err(Unanswered { code: ErrorCode::NotLeaderOrFollower, is_in_doubt: true })
-            }
+            answer = self.ask_leader(destination, request) => answer,
+            _ = has_moved => Err(LEADER_LOST),
         }
     }
 
-    async fn forward(
+    async fn ask_leader(
         &self,
-        leader: NodeId,
-        partition: TopicPartition,
+        Destination { partition, leader }: Destination,
         request: &ApiRequest,
     ) -> Result<ApiResponse, Unanswered> {
-        let (broker, code) = (self.broker(), ErrorCode::NotLeaderOrFollower);
-        // So a link that is still to be made leaves no doubt.
-        if request.method == "DELETE" {
-            broker.ask(leader, RegistryQuestion::LeaderEpoch(partition)).await.ok_or(code)?;
+        let broker = self.broker();
+        let leader = leader.ok_or(ErrorCode::LeaderNotAvailable)?;
+        if leader == broker.id() {
+            return self.leader.answer(partition, request).await;
+        }
+        // A deletion in doubt is not repeated. So a harmless question first shows that there is a link.
+        if is_deletion(request)
+            && broker.ask(leader, RegistryQuestion::LeaderEpoch(partition)).await.is_none()
+        {
+            return Err(ErrorCode::NotLeaderOrFollower.into());
         }
         match broker.ask(leader, RegistryQuestion::Forward(request.clone())).await {
             Some(RegistryAnswer::Response(response)) => response,
-            _ => Err(Unanswered { code, is_in_doubt: true }),
+            _ => Err(LEADER_LOST),
         }
     }
 
-    /// The first change creates the topic. Until then the controller confirms that the registry is empty (R6).
-    async fn without_topic(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
+    /// The first change creates the topic. Other requests are answered from an empty registry, once the
+    /// controller has confirmed that this broker is not just behind with its metadata (R6).
+    async fn attempt_without_topic(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
+        // With this failure the next attempt comes, which may find the topic in the metadata.
+        let topic_exists = Unanswered::from(ErrorCode::LeaderNotAvailable);
         let response = match self.leader.plan(Registry::default(), request).await? {
             Plan::Lasting(response) | Plan::Current(response) => Some(response),
             Plan::Change(..) => None,
         };
-        let created = self.broker().create_topic(response.is_some()).await;
-        match (created.map_err(|it| (it.code, it.message)), response) {
-            (Ok(()), None) | (Err((ErrorCode::TopicAlreadyExists, _)), _) => Err(ErrorCode::LeaderNotAvailable.into()),
-            (Err((ErrorCode::RequestTimedOut, _)), _) => Err(ErrorCode::RequestTimedOut.into()),
+        let only_ask = response.is_some();
+        let Err(refusal) = self.broker().create_topic(only_ask).await else {
+            return response.ok_or(topic_exists);
+        };
+        match (refusal.code, response) {
+            (ErrorCode::TopicAlreadyExists, _) => Err(topic_exists),
+            (ErrorCode::RequestTimedOut, _) => Err(ErrorCode::RequestTimedOut.into()),
             (_, Some(response)) => Ok(response),
-            (Err((_, why)), None) => Ok(Error::new(50001, format!(
-                "The topic {SCHEMAS_TOPIC} cannot be created with offsets.topic.replication.factor: {why}"
-            )).into()),
+            (_, None) => {
+                let message = format!(
+                    "The topic {SCHEMAS_TOPIC} cannot be created with offsets.topic.replication.factor: {}",
+                    refusal.message
+                );
+                Ok(Error::new(code::STORE_ERROR, message).into())
+            }
         }
     }
+}
+
+fn is_deletion(request: &ApiRequest) -> bool {
+    request.method == "DELETE"
+}
+
+/// R3: a registration may be repeated, but a second deletion of `latest` would take another version.
+/// A failure that is the request's fault, such as its size, would only come again.
+fn may_repeat(request: &ApiRequest, failure: Unanswered) -> bool {
+    if failure.is_in_doubt && is_deletion(request) {
+        return false;
+    }
+    Error::unavailable(failure.code).is_of_server()
 }

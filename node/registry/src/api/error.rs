@@ -1,14 +1,19 @@
-//! Errors with Confluent's codes. Clients' tests match the beginnings of some messages.
+//! The errors of the REST API, and the one for each failure of a worker, the cluster or a change.
+//!
+//! They have Confluent's codes. Some messages also begin as Confluent's do, because the tests of clients
+//! match these beginnings.
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
 
 use kraft_base::registry::{ApiResponse, REGISTRY_ERRORS};
 use kraft_isolation::Error as WorkError;
 use kraft_model::ErrorCode;
-use kraft_model::schemas::{Change, Mode, Refusal, SCHEMAS_TOPIC};
+use kraft_model::schemas::{Change, Mode, Place, Refusal, SCHEMAS_TOPIC};
 use serde_json::json;
 
-use crate::codec::mode_name;
+use super::code;
+use super::endpoint::WhichVersion;
+use crate::json::mode_name;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Error {
@@ -17,29 +22,34 @@ pub struct Error {
     pub message: String,
 }
 
-/// A third member would break Java's client.
+/// The body has just these two members. A third would break Java's client.
 impl From<Error> for ApiResponse {
     fn from(Error { code, message }: Error) -> ApiResponse {
-        let status = if code > 999 { code / 100 } else { code } as u16;
-        ApiResponse {
-            status,
-            body: json!({"error_code": code, "message": message}).to_string().into(),
-        }
+        let body = json!({"error_code": code, "message": message});
+        ApiResponse { status: status_of(code), body: body.to_string().into() }
     }
 }
 
-/// Each is a response, so no broker repeats the request at another leader.
+fn status_of(code: u32) -> u16 {
+    let status = if code > 999 { code / 100 } else { code };
+    status as u16
+}
+
+/// A worker's failure becomes a response, so no broker repeats the request at another leader.
 impl From<WorkError> for Error {
     fn from(error: WorkError) -> Error {
         match error {
-            WorkError::Invalid(why) => Error::invalid(why),
+            WorkError::Invalid(why) => Error::invalid_schema(why),
             WorkError::Aborted(why) => {
                 tracing::warn!("the schema registry refuses a schema: {why}");
-                Error::invalid(why)
+                Error::invalid_schema(why)
             }
             WorkError::Unavailable(_) => {
                 tracing::warn!("the schema registry cannot answer: {error}");
-                Error::new(500, format!("The schema is not at fault, so try again: {error}"))
+                Error::new(
+                    code::INTERNAL_SERVER_ERROR,
+                    format!("The schema is not at fault, so try again: {error}"),
+                )
             }
         }
     }
@@ -50,134 +60,173 @@ impl Error {
         Error { code, message: message.into() }
     }
 
-    /// Whether its status is 500 or above.
-    pub(super) fn is_of_server(&self) -> bool {
-        matches!(self.code, 500..600 | 50_000..)
+    /// Whether the server is at fault, so that the same request may succeed later.
+    pub(crate) fn is_of_server(&self) -> bool {
+        status_of(self.code) >= 500
     }
 
     pub(super) fn no_route() -> Error {
-        Error::new(404, "HTTP 404 Not Found")
+        Error::new(code::NOT_FOUND, "HTTP 404 Not Found")
     }
 
     pub(super) fn no_subject(subject: &str) -> Error {
-        Error::new(40401, format!("Subject '{subject}' not found."))
+        Error::new(code::SUBJECT_NOT_FOUND, format!("Subject '{subject}' not found."))
     }
 
-    pub(super) fn no_version(version: Option<i32>) -> Error {
-        Error::new(40402, format!("Version {} not found.", version.unwrap_or(-1)))
+    pub(super) fn no_version(version: WhichVersion) -> Error {
+        let number = match version {
+            WhichVersion::Number(number) => number,
+            WhichVersion::Latest => -1,
+        };
+        Error::new(code::VERSION_NOT_FOUND, format!("Version {number} not found."))
     }
 
-    pub(super) fn invalid(why: impl Display) -> Error {
-        Error::new(42201, format!("Invalid schema: {why}"))
+    pub(super) fn no_schema(id: impl Display) -> Error {
+        Error::new(code::SCHEMA_NOT_FOUND, format!("Schema {id} not found"))
     }
 
-    pub(super) fn dangling((subject, version): &(String, i32)) -> Error {
-        Error::invalid(format!(
+    pub(super) fn invalid_schema(why: impl Display) -> Error {
+        Error::new(code::INVALID_SCHEMA, format!("Invalid schema: {why}"))
+    }
+
+    pub(super) fn dangling_reference((subject, version): &Place) -> Error {
+        Error::invalid_schema(format!(
             "it refers to version {version} of the subject '{subject}', which does not exist or is deleted; register that first"
         ))
     }
 
-    /// The cluster cannot answer now. Clients try again.
-    pub fn unavailable(code: ErrorCode) -> Error {
-        match code {
+    /// The error for a request that no leader has answered. Clients try again, unless it is too large.
+    pub fn unavailable(cause: ErrorCode) -> Error {
+        match cause {
             ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => Error::new(
-                42209,
+                code::SCHEMA_TOO_LARGE,
                 format!(
                     "The schema is too large for max.message.bytes of the topic {SCHEMAS_TOPIC}"
                 ),
             ),
             ErrorCode::RequestTimedOut => Error::new(
-                50002,
+                code::OPERATION_TIMEOUT,
                 format!(
                     "The leader of {SCHEMAS_TOPIC} has not answered in time; a change may still take effect"
                 ),
             ),
             ErrorCode::LeaderNotAvailable | ErrorCode::NotLeaderOrFollower => Error::new(
-                50004,
+                code::UNKNOWN_LEADER,
                 format!("No leader of {SCHEMAS_TOPIC} can be reached; see 'kraft health'"),
             ),
             _ => Error::new(
-                50001,
-                format!("The topic {SCHEMAS_TOPIC} cannot be used: {code}; see 'kraft health'"),
+                code::STORE_ERROR,
+                format!("The topic {SCHEMAS_TOPIC} cannot be used: {cause}; see 'kraft health'"),
             ),
         }
     }
 
-    /// That of `kraft answer`.
-    pub fn injected(error: ErrorCode) -> Error {
-        let code = REGISTRY_ERRORS.iter().find(|it| it.0 == error).map_or(50001, |it| it.1);
+    /// The error that `kraft answer` has ordered by the name of one of Kafka's.
+    pub fn injected(ordered: ErrorCode) -> Error {
+        let code = match REGISTRY_ERRORS.iter().find(|(of_kafka, _)| *of_kafka == ordered) {
+            Some((_, of_registry)) => *of_registry,
+            None => code::STORE_ERROR,
+        };
         Error::new(code, "This error was ordered with 'kraft answer'")
     }
 
+    /// The error for a change that the model has refused.
     pub fn refused(change: &Change, refusal: Refusal) -> Error {
-        let (scope, version) = match change {
-            Change::Register(it) => (&it.subject, None),
-            Change::DeleteVersion { place, .. } => (&place.0, Some(place.1)),
+        let target = Target::of(change);
+        let not_permitted = |message: String| Error::new(code::OPERATION_NOT_PERMITTED, message);
+        match refusal {
+            Refusal::NoSubject => Error::no_subject(target.scope),
+            Refusal::NoVersion => {
+                Error::no_version(target.version.map_or(WhichVersion::Latest, WhichVersion::Number))
+            }
+            Refusal::Dangling(place) => Error::dangling_reference(&place),
+            Refusal::NotNext(next) => Error::invalid_schema(format!(
+                "the next version is {next}; another one needs the mode IMPORT"
+            )),
+            Refusal::Stale | Refusal::NotLeader => {
+                Error::unavailable(ErrorCode::NotLeaderOrFollower)
+            }
+            Refusal::Deleted => target.already_soft_deleted(),
+            Refusal::NotDeleted => target.not_soft_deleted(),
+            Refusal::Referenced((subject, version)) => {
+                let message = format!(
+                    "{target} cannot be deleted: version {version} of '{subject}' has a reference to it"
+                );
+                Error::new(code::REFERENCE_EXISTS, message)
+            }
+            Refusal::Mode(Mode::ReadWrite) => not_permitted(format!(
+                "{target} is not in import mode, so a registration cannot have an id"
+            )),
+            Refusal::Mode(Mode::Import) => {
+                not_permitted(format!("{target} is in import mode, so a registration needs an id"))
+            }
+            Refusal::Mode(read_only) => not_permitted(format!(
+                "{target} is in read-only mode ({}); PUT /mode changes that",
+                mode_name(read_only)
+            )),
+            Refusal::NotEmpty => not_permitted(
+                "Cannot import since found existing subjects; delete them, or set force=true"
+                    .into(),
+            ),
+            Refusal::IdTaken(id) => not_permitted(format!(
+                "Overwrite new schema with id {id} is not permitted: another schema has it"
+            )),
+            Refusal::VersionTaken(number) => {
+                not_permitted(format!("{target} has another schema as version {number}"))
+            }
+            Refusal::Exhausted => {
+                not_permitted(format!("{target} has no id or version left below 2^31"))
+            }
+        }
+    }
+}
+
+/// What a change is about: a subject or a context, and perhaps one version.
+struct Target<'a> {
+    scope: &'a str,
+    version: Option<i32>,
+}
+
+impl<'a> Target<'a> {
+    fn of(change: &'a Change) -> Target<'a> {
+        match change {
+            Change::Register(registration) => {
+                Target { scope: &registration.subject, version: None }
+            }
+            Change::DeleteVersion { place: (subject, number), .. } => {
+                Target { scope: subject, version: Some(*number) }
+            }
             Change::DeleteSubject { subject: scope, .. }
             | Change::Configure { scope, .. }
-            | Change::SetMode { scope, .. } => (scope, None),
+            | Change::SetMode { scope, .. } => Target { scope, version: None },
+        }
+    }
+
+    fn already_soft_deleted(&self) -> Error {
+        let code = match self.version {
+            Some(_) => code::VERSION_SOFT_DELETED,
+            None => code::SUBJECT_SOFT_DELETED,
         };
-        let what = match version {
-            Some(version) => format!("Subject '{scope}' Version {version}"),
-            None => format!("Subject '{scope}'"),
+        Error::new(
+            code,
+            format!("{self} was soft deleted. Set permanent=true to delete permanently"),
+        )
+    }
+
+    fn not_soft_deleted(&self) -> Error {
+        let code = match self.version {
+            Some(_) => code::VERSION_NOT_SOFT_DELETED,
+            None => code::SUBJECT_NOT_SOFT_DELETED,
         };
-        let of_deletion = |of_subject: u32| of_subject + 2 * u32::from(version.is_some());
-        let (code, message) = match refusal {
-            Refusal::NoSubject => return Error::no_subject(scope),
-            Refusal::NoVersion => return Error::no_version(version),
-            Refusal::Dangling(place) => return Error::dangling(&place),
-            Refusal::NotNext(next) => {
-                return Error::invalid(format!(
-                    "the next version is {next}; another one needs the mode IMPORT"
-                ));
-            }
-            Refusal::Stale | Refusal::NotLeader => {
-                return Error::unavailable(ErrorCode::NotLeaderOrFollower);
-            }
-            Refusal::Deleted => (
-                of_deletion(40404),
-                format!("{what} was soft deleted. Set permanent=true to delete permanently"),
-            ),
-            Refusal::NotDeleted => (
-                of_deletion(40405),
-                format!("{what} was not deleted first before being permanently deleted"),
-            ),
-            Refusal::Referenced((subject, version)) => (
-                42206,
-                format!(
-                    "{what} cannot be deleted: version {version} of '{subject}' has a reference to it"
-                ),
-            ),
-            Refusal::Mode(Mode::ReadWrite) => (
-                42205,
-                format!("{what} is not in import mode, so a registration cannot have an id"),
-            ),
-            Refusal::Mode(Mode::Import) => {
-                (42205, format!("{what} is in import mode, so a registration needs an id"))
-            }
-            Refusal::Mode(mode) => (
-                42205,
-                format!(
-                    "{what} is in read-only mode ({}); PUT /mode changes that",
-                    mode_name(mode)
-                ),
-            ),
-            Refusal::NotEmpty => (
-                42205,
-                "Cannot import since found existing subjects; delete them, or set force=true"
-                    .to_owned(),
-            ),
-            Refusal::IdTaken(id) => (
-                42205,
-                format!(
-                    "Overwrite new schema with id {id} is not permitted: another schema has it"
-                ),
-            ),
-            Refusal::VersionTaken(number) => {
-                (42205, format!("{what} has another schema as version {number}"))
-            }
-            Refusal::Exhausted => (42205, format!("{what} has no id or version left below 2^31")),
-        };
-        Error::new(code, message)
+        Error::new(code, format!("{self} was not deleted first before being permanently deleted"))
+    }
+}
+
+impl Display for Target<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.version {
+            Some(version) => write!(f, "Subject '{}' Version {version}", self.scope),
+            None => write!(f, "Subject '{}'", self.scope),
+        }
     }
 }

@@ -1,4 +1,7 @@
-//! The metadata and the rules of a new version. The registry stores them, and clients use them.
+//! Works out the metadata and the rules of a new version, which Confluent calls a data contract.
+//!
+//! The registry stores both, and clients apply them. It acts on only one property itself: the reserved
+//! names of fields.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,46 +10,52 @@ use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Registry, Schema};
 use serde_json::Value as Json;
 
-use super::Answer;
-use crate::codec::canonical;
-use crate::identity::with_guid;
+use super::error::Error;
+use super::settings::is_enabled;
+use super::versions::latest_live;
+use crate::guid::with_guid;
+use crate::json::{canonical, parse_stored};
 
-/// The settings' defaults, then its own or else those of the latest version, then the settings' overrides.
-pub(super) fn completed(registry: &Registry, subject: &str, schema: &Arc<Schema>) -> Arc<Schema> {
-    let (settings, latest) = (registry.settings(subject), registry.live_versions(subject).last());
-    let merged = |name: &str, of: fn(&Schema) -> &Option<String>| {
-        let own = of(schema).as_ref().or_else(|| of(&latest?.1.schema).as_ref());
-        let layers = [
-            settings.get(&format!("default{name}")),
-            own,
-            settings.get(&format!("override{name}")),
-        ];
-        canonical(
-            layers
-                .into_iter()
-                .flatten()
-                .filter_map(|it| serde_json::from_str(it).ok())
-                .reduce(merge)?,
-        )
-    };
-    let (metadata, rules) =
-        (merged("Metadata", |it| &it.metadata), merged("RuleSet", |it| &it.rules));
-    match (&metadata, &rules) == (&schema.metadata, &schema.rules) {
-        true => schema.clone(),
-        false => with_guid(Schema { metadata, rules, ..Schema::clone(schema) }),
+/// Merges three layers, of which the later ones win: the defaults in the settings, what the schema has
+/// or else the latest version, and the overrides in the settings.
+pub(super) fn with_inherited_metadata(
+    registry: &Registry,
+    subject: &str,
+    schema: &Arc<Schema>,
+) -> Arc<Schema> {
+    let settings = registry.settings(subject);
+    let previous = latest_live(registry, subject).map_or(schema, |latest| &latest.version.schema);
+    let metadata = merge_layers([
+        settings.get("defaultMetadata"),
+        schema.metadata.as_ref().or(previous.metadata.as_ref()),
+        settings.get("overrideMetadata"),
+    ]);
+    let rules = merge_layers([
+        settings.get("defaultRuleSet"),
+        schema.rules.as_ref().or(previous.rules.as_ref()),
+        settings.get("overrideRuleSet"),
+    ]);
+    if metadata == schema.metadata && rules == schema.rules {
+        return Arc::clone(schema);
     }
+    with_guid(Schema { metadata, rules, ..Schema::clone(schema) })
+}
+
+fn merge_layers(layers: [Option<&String>; 3]) -> Option<String> {
+    let parsed = layers.into_iter().flatten().filter_map(|text| serde_json::from_str(text).ok());
+    canonical(parsed.reduce(merge)?)
 }
 
 /// Properties and tags are replaced by their keys, and rules by their names.
 fn merge(mut lower: Json, upper: Json) -> Json {
-    let (Some(all), Json::Object(members)) = (lower.as_object_mut(), upper) else { return lower };
-    for (name, new) in members {
-        match (all.entry(name).or_insert(Json::Null), new) {
+    let (Json::Object(merged), Json::Object(upper)) = (&mut lower, upper) else { return lower };
+    for (name, new) in upper {
+        match (merged.entry(name).or_insert(Json::Null), new) {
             (Json::Object(old), Json::Object(new)) => old.extend(new),
             (Json::Array(old), Json::Array(new)) => {
-                let name = |it: &Json| it.get("name").unwrap_or(it).to_string();
-                let replaced = BTreeSet::from_iter(new.iter().map(name));
-                old.retain(|it| !replaced.contains(&name(it)));
+                let mut replaced = BTreeSet::new();
+                replaced.extend(new.iter().map(identity_in_list));
+                old.retain(|entry| !replaced.contains(&identity_in_list(entry)));
                 old.extend(new);
             }
             (old, new) => *old = new,
@@ -55,38 +64,45 @@ fn merge(mut lower: Json, upper: Json) -> Json {
     lower
 }
 
-/// With `validateFields`, a name in the property `confluent:reserved` is no field, and stays reserved.
-pub(super) fn reserved_problems(
+/// A rule is known by its name, and any other entry by its whole text.
+fn identity_in_list(entry: &Json) -> String {
+    entry.get("name").unwrap_or(entry).to_string()
+}
+
+/// With the setting `validateFields`, no field may have a reserved name, and a name stays reserved.
+pub(super) fn reserved_field_problems(
     registry: &Registry,
     subject: &str,
-    new: &Schema,
+    schema: &Schema,
     parsed: &Parsed,
-) -> Answer<Vec<String>> {
-    if registry.settings(subject).get("validateFields").is_none_or(|it| it != "true") {
-        return Ok(Vec::new());
-    }
-    let reserved = |schema: &Schema| {
-        let metadata: Json = schema
-            .metadata
-            .as_ref()
-            .and_then(|it| serde_json::from_str(it).ok())
-            .unwrap_or_default();
-        let names =
-            metadata["properties"]["confluent:reserved"].as_str().unwrap_or_default().split(',');
-        BTreeSet::from_iter(names.map(|it| it.trim().to_owned()).filter(|it| !it.is_empty()))
-    };
-    let (now, before) = (
-        reserved(new),
-        registry.live_versions(subject).last().map(|it| reserved(&it.1.schema)).unwrap_or_default(),
-    );
+) -> Result<Vec<String>, Error> {
     let mut problems = Vec::new();
-    for name in &now {
+    if !is_enabled(registry, subject, "validateFields") {
+        return Ok(problems);
+    }
+    let reserved = reserved_names(schema);
+    for name in &reserved {
         if parsed.has_field(name)? {
             problems.push(format!("a field conflicts with the reserved field {name}"));
         }
     }
-    for name in before.difference(&now) {
-        problems.push(format!("the metadata has the reserved field {name} removed"));
+    if let Some(latest) = latest_live(registry, subject) {
+        for name in reserved_names(&latest.version.schema).difference(&reserved) {
+            problems.push(format!("the metadata has the reserved field {name} removed"));
+        }
     }
     Ok(problems)
+}
+
+/// The property `confluent:reserved` lists them, with commas between them.
+fn reserved_names(schema: &Schema) -> BTreeSet<String> {
+    let metadata = parse_stored(&schema.metadata).unwrap_or_default();
+    let list = metadata["properties"]["confluent:reserved"].as_str().unwrap_or_default();
+    let mut names = BTreeSet::new();
+    for name in list.split(',').map(str::trim) {
+        if !name.is_empty() {
+            names.insert(name.to_owned());
+        }
+    }
+    names
 }

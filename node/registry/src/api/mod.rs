@@ -1,5 +1,25 @@
-//! The REST API as a function of the registry's state. docs/schemas.md lists the routes.
+//! The REST API as a function: from the registry's state and a request to a [`Plan`]. It neither waits
+//! for a broker nor changes anything, so tests need no cluster. docs/schemas.md lists the routes.
+//!
+//! ```text
+//!   request ──▶ Call (its Endpoint, its query) ──▶ dispatch ─┬─ reads          subjects, versions, schemas
+//!                                                            ├─ registration   register, look up, check
+//!                                                            ├─ deletion       subjects, versions
+//!                                                            └─ settings       /config, /mode
+//! ```
+//!
+//! Read `endpoint` first. A registration reads its `body` as a `proposal`, completes its `metadata`, and
+//! is compared with the subject's `versions`. The [`Parser`] has schemas parsed by workers, together
+//! with their `imports`. Every failure is an [`Error`] with one of Confluent's codes.
+//!
+//! A *subject* is a name under which schemas have versions. A *context* is a namespace of subjects with
+//! ids of its own. A *scope* is what settings apply to: a subject, or a whole context.
 
+mod body;
+mod call;
+pub(crate) mod code;
+mod deletion;
+mod endpoint;
 mod error;
 mod imports;
 mod metadata;
@@ -11,34 +31,53 @@ mod route;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod versions;
 
 use kraft_base::registry::{ApiRequest, ApiResponse};
 use kraft_model::Shipped;
 use kraft_model::schemas::{Change, Outcome, Registry};
 use serde_json::{Value as Json, json};
 
+pub use call::Call;
+use endpoint::Endpoint;
 pub use error::Error;
 pub use parser::Parser;
-pub use route::{Call, Route};
+pub use route::Route;
 
-/// What a request needs after it was read.
+/// What the leader must do to answer a request.
 pub enum Plan {
-    /// Later changes do not make this response wrong for its client, so a deposed leader may give it.
+    /// No later change makes this response wrong for its client, so even a deposed leader may give it.
     Lasting(ApiResponse),
-    /// R6
+    /// This response is right only if the state was current, so the leader must first confirm that it
+    /// still leads (R6).
     Current(ApiResponse),
+    /// The leader must commit this change. The function then makes the body of the response.
     Change(Change, Box<dyn FnOnce(Outcome) -> Json + Send>),
 }
 
-type Answer<T = Json> = Result<T, Error>;
+impl Plan {
+    fn current(json: Json) -> Plan {
+        Plan::Current(ok(&json))
+    }
+}
 
+/// All that a handler works with.
+#[derive(Clone, Copy)]
+struct Request<'a> {
+    registry: &'a Registry,
+    call: &'a Call,
+    body: &'a [u8],
+    parser: &'a Parser,
+}
+
+/// A response with the status 200.
 pub fn ok(json: &Json) -> ApiResponse {
     ApiResponse { status: 200, body: json.to_string().into() }
 }
 
-/// The response to a request that needs no state.
+/// Responds to a request that needs no state, and so no leader. Returns `None` for all others.
 pub fn constant(route: &Route, cluster: &str) -> Option<ApiResponse> {
-    Some(ok(&match route {
+    let body = match route {
         Route::Root => json!({}),
         Route::Types => json!(["JSON", "PROTOBUF", "AVRO"]),
         Route::ClusterId => json!({"id": "", "scope": {
@@ -46,71 +85,66 @@ pub fn constant(route: &Route, cluster: &str) -> Option<ApiResponse> {
         }}),
         Route::ServerVersion => json!({"version": env!("CARGO_PKG_VERSION"), "commitId": "kraft"}),
         _ => return None,
-    }))
+    };
+    Some(ok(&body))
 }
 
 /// A default [`Parser`], with the schemas that it has parsed for [`plan`].
 #[derive(Default)]
-pub struct Forms(Parser);
-
-pub fn plan(registry: &Registry, request: &ApiRequest, forms: &Forms) -> Plan {
-    plan_with(registry, request, &forms.0)
+pub struct Forms {
+    parser: Parser,
 }
 
+/// This is [`plan_with`] a default parser.
+pub fn plan(registry: &Registry, request: &ApiRequest, forms: &Forms) -> Plan {
+    plan_with(registry, request, &forms.parser)
+}
+
+/// Plans a request. This blocks while a worker parses or compares schemas.
 pub fn plan_with(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
-    let plan = Call::of(request).and_then(|call| dispatch(registry, &call, &request.body, parser));
+    let plan = Call::of(request)
+        .and_then(|call| dispatch(Request { registry, call: &call, body: &request.body, parser }));
+    // An error such as "not found" may come from an old state too.
     plan.unwrap_or_else(|error| Plan::Current(error.into()))
 }
 
-fn dispatch(registry: &Registry, call: &Call, body: &[u8], parser: &Parser) -> Answer<Plan> {
-    let current = |json: Json| Plan::Current(ok(&json));
-    let is_permanent = call.flag("permanent");
-    Ok(match &call.route {
-        Route::Schema(id, part) => reads::by_id(registry, call, *id, *part, parser)?,
-        Route::Schemas => current(reads::schemas(registry, call)),
-        Route::Contexts => current(reads::contexts(registry, call)),
-        Route::Subjects => current(reads::subjects(registry, call)),
-        Route::Versions(subject) => current(reads::versions(registry, call, subject)?),
-        Route::Version(subject, which, part) => {
-            Plan::Current(reads::version(registry, call, subject, *which, *part, parser)?)
+fn dispatch(request: Request<'_>) -> Result<Plan, Error> {
+    match &request.call.endpoint {
+        Endpoint::ListContexts => Ok(reads::list_contexts(request)),
+        Endpoint::ListSchemas => Ok(reads::list_schemas(request)),
+        Endpoint::ListSubjects => Ok(reads::list_subjects(request)),
+        Endpoint::ListVersions { subject } => reads::list_versions(request, subject),
+        Endpoint::SchemaById { id, part } => reads::schema_by_id(request, *id, *part),
+        Endpoint::SubjectVersion { subject, version, part } => {
+            reads::subject_version(request, subject, *version, *part)
         }
-        Route::Register(subject) => registration::register(registry, call, subject, body, parser)?,
-        Route::LookUp(subject) => {
-            current(registration::look_up(registry, call, subject, body, parser)?)
+        Endpoint::Register { subject } => registration::register(request, subject),
+        Endpoint::LookUp { subject } => registration::look_up(request, subject),
+        Endpoint::CheckCompatibility { subject, against } => {
+            registration::check_compatibility(request, subject, *against)
         }
-        Route::Check(subject, which) => {
-            current(registration::check(registry, call, subject, *which, body, parser)?)
+        Endpoint::DeleteSubject { subject } => deletion::delete_subject(request, subject),
+        Endpoint::DeleteVersion { subject, version } => {
+            deletion::delete_version(request, subject, *version)
         }
-        Route::DeleteSubject(subject) => {
-            let change = Change::DeleteSubject { subject: subject.clone(), is_permanent };
-            changing(registry, change, |it| {
-                if let Outcome::Deleted(all) = it { json!(all) } else { Json::Null }
-            })?
+        Endpoint::Config { scope, verb } => settings::config(request, scope, *verb),
+        Endpoint::Mode { scope, verb } => settings::mode(request, scope, *verb),
+        // The router answers these by `constant`.
+        Endpoint::Root | Endpoint::SchemaTypes | Endpoint::ClusterId | Endpoint::ServerVersion => {
+            Err(Error::no_route())
         }
-        Route::DeleteVersion(subject, which) => {
-            let number = match which {
-                Some(number) => *number,
-                None => reads::find(registry, subject, None, is_permanent)?.0,
-            };
-            let change = Change::DeleteVersion { place: (subject.clone(), number), is_permanent };
-            changing(registry, change, move |_| json!(number))?
-        }
-        Route::Config(scope, verb) => settings::config(registry, call, scope, *verb, body)?,
-        Route::Mode(scope, verb) => settings::mode(registry, call, scope, *verb, body)?,
-        Route::Root | Route::Types | Route::ClusterId | Route::ServerVersion => {
-            return Err(Error::no_route());
-        }
-    })
+    }
 }
 
-/// A change that is refused, or needs no records, is answered like a read.
-fn changing(
+/// Tries a change on the state as it is. One that is refused, or needs no records, is answered like a
+/// read, without the leader's lock.
+fn plan_change(
     registry: &Registry,
     change: Change,
     respond: impl FnOnce(Outcome) -> Json + Send + 'static,
-) -> Answer<Plan> {
+) -> Result<Plan, Error> {
     match registry.decide(&change, Shipped) {
-        Ok(it) if it.records.is_empty() => Ok(Plan::Current(ok(&respond(it.outcome)))),
+        Ok(decision) if decision.records.is_empty() => Ok(Plan::current(respond(decision.outcome))),
         Ok(_) => Ok(Plan::Change(change, Box::new(respond))),
         Err(refusal) => Err(Error::refused(&change, refusal)),
     }

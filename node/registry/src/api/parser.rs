@@ -1,33 +1,59 @@
-//! The way from a request to the workers that parse its schemas.
+//! Has the schemas of a request parsed by the workers of `kraft-isolation`.
+//!
+//! It keeps two failures apart: a schema with a mistake, and a worker that has given no result. A stored
+//! schema with a mistake must not close its subject, while a missing result must not pass for a verdict.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use kraft_isolation::{Error as WorkError, Schema as Parsed, Source, Workers};
 use kraft_model::schemas::{Registry, Schema};
+use kraft_schemas::Format;
 
-use super::Answer;
+use super::code;
 use super::error::Error;
-use super::imports::{format_of, imports};
+use super::imports::imports_of;
 
 /// Beyond these bytes the kept texts are forgotten.
 const KEPT_BYTES: usize = 64 << 20;
 
+/// Its clones share the workers and the kept texts.
 #[derive(Clone, Default)]
 pub struct Parser {
     workers: Arc<Workers>,
-    forms: Arc<Mutex<Forms>>,
+    inlined: Arc<Mutex<InlinedTexts>>,
     /// The request holds the other end while somebody waits for it.
     request: Option<Weak<()>>,
 }
 
-/// The printed texts of stored schemas. Another registry may have stored a text in any form, and a look-up compares with
-/// all versions of its subject.
+/// The verdict on a schema's text.
+pub(super) enum Parsing {
+    Valid(Parsed),
+    /// The schema has a mistake, or a reference that leads nowhere.
+    Invalid(Error),
+}
+
+impl Parsing {
+    pub(super) fn into_result(self) -> Result<Parsed, Error> {
+        match self {
+            Parsing::Valid(parsed) => Ok(parsed),
+            Parsing::Invalid(mistake) => Err(mistake),
+        }
+    }
+}
+
+/// The texts that workers have printed for stored schemas. Another registry may have stored a text in
+/// any form, and each look-up compares with all versions of its subject.
 #[derive(Default)]
-struct Forms {
-    /// By the address of the schema, which the entry keeps from being used again. Empty if it cannot be parsed.
-    texts: HashMap<usize, (Arc<Schema>, Arc<str>)>,
+struct InlinedTexts {
+    by_address: HashMap<usize, InlinedText>,
     bytes: usize,
+}
+
+struct InlinedText {
+    /// While the entry holds the schema, no other one can get its address.
+    _schema: Arc<Schema>,
+    text: Arc<str>,
 }
 
 impl Parser {
@@ -39,88 +65,117 @@ impl Parser {
         &self.workers
     }
 
-    /// One that begins no further schema after `request` is dropped. A subject can have thousands of versions.
+    /// Returns a parser that begins no further schema once `request` is dropped. A subject can have
+    /// thousands of versions.
     pub(crate) fn while_alive(&self, request: &Arc<()>) -> Parser {
         Parser { request: Some(Arc::downgrade(request)), ..self.clone() }
     }
 
-    /// The schema in a request.
+    /// Parses the schema in a request.
     pub(super) fn proposed(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Schema,
-    ) -> Answer<Parsed> {
-        self.parse(source(registry, subject, schema)?)?
+    ) -> Result<Parsed, Error> {
+        self.parse(source_of(registry, subject, schema)?)?.into_result()
     }
 
-    /// The inner error is a mistake in the schema. With the outer one nobody knows whether it has any.
+    /// Parses a schema that the registry has. With an error nobody knows whether it is valid.
     pub(super) fn stored(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Schema,
-    ) -> Answer<Answer<Parsed>> {
-        match source(registry, subject, schema) {
+    ) -> Result<Parsing, Error> {
+        match source_of(registry, subject, schema) {
             Ok(source) => self.parse(Source { is_stored: true, ..source }),
-            Err(mistake) => Ok(Err(mistake)),
+            Err(mistake) => Ok(Parsing::Invalid(mistake)),
         }
     }
 
-    fn parse(&self, source: Source) -> Answer<Answer<Parsed>> {
+    fn parse(&self, source: Source) -> Result<Parsing, Error> {
         if self.request.as_ref().is_some_and(|request| request.strong_count() == 0) {
-            return Err(Error::new(500, "Nobody waits for this response any more"));
+            let message = "Nobody waits for this response any more";
+            return Err(Error::new(code::INTERNAL_SERVER_ERROR, message));
         }
         let format = source.format.name();
         match Parsed::parse(&self.workers, source) {
-            Err(WorkError::Invalid(why)) => Ok(Err(Error::invalid(format!("as {format}: {why}")))),
-            parsed => Ok(Ok(parsed?)),
+            Ok(parsed) => Ok(Parsing::Valid(parsed)),
+            Err(WorkError::Invalid(why)) => {
+                Ok(Parsing::Invalid(Error::invalid_schema(format!("as {format}: {why}"))))
+            }
+            Err(failure) => Err(failure.into()),
         }
     }
 
-    /// A text of a stored schema. `None` if the schema is at fault: one bad version must not close its subject.
-    pub(super) fn text(
+    /// Prints a stored schema. Returns `None` if the schema is at fault, because one bad version must
+    /// not close its subject.
+    pub(super) fn print_stored(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Schema,
         print: fn(&Parsed) -> Result<String, WorkError>,
-    ) -> Answer<Option<String>> {
-        match self.stored(registry, subject, schema).and_then(|parsed| Ok(print(&parsed?)?)) {
+    ) -> Result<Option<String>, Error> {
+        let parsed = self.stored(registry, subject, schema).and_then(Parsing::into_result);
+        match parsed.and_then(|parsed| print(&parsed).map_err(Error::from)) {
+            Ok(text) => Ok(Some(text)),
             Err(error) if error.is_of_server() => Err(error),
-            text => Ok(text.ok()),
+            Err(_) => Ok(None),
         }
     }
 
-    /// With its references inlined, if it is Avro. Otherwise the text does not depend on them.
+    /// Prints a stored schema, for Avro with its references inlined. The text of a schema that cannot
+    /// be parsed is empty, and so equals no other.
     pub(super) fn inlined(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Arc<Schema>,
-    ) -> Answer<Arc<str>> {
-        let key = Arc::as_ptr(schema).addr();
-        let forms = || self.forms.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, text)) = forms().texts.get(&key) {
-            return Ok(text.clone());
+    ) -> Result<Arc<str>, Error> {
+        if let Some(text) = self.inlined_texts().get(schema) {
+            return Ok(text);
         }
-        let text: Arc<str> =
-            self.text(registry, subject, schema, Parsed::inlined)?.unwrap_or_default().into();
-        let mut forms = forms();
-        if forms.bytes > KEPT_BYTES {
-            *forms = Forms::default();
-        }
-        forms.bytes += text.len() + schema.text.len();
-        forms.texts.insert(key, (schema.clone(), text.clone()));
+        let printed = self.print_stored(registry, subject, schema, Parsed::inlined)?;
+        let text: Arc<str> = printed.unwrap_or_default().into();
+        self.inlined_texts().insert(schema, Arc::clone(&text));
         Ok(text)
+    }
+
+    fn inlined_texts(&self) -> MutexGuard<'_, InlinedTexts> {
+        self.inlined.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn source(registry: &Registry, subject: &str, schema: &Schema) -> Answer<Source> {
+impl InlinedTexts {
+    fn get(&self, schema: &Arc<Schema>) -> Option<Arc<str>> {
+        let kept = self.by_address.get(&Arc::as_ptr(schema).addr())?;
+        Some(Arc::clone(&kept.text))
+    }
+
+    fn insert(&mut self, schema: &Arc<Schema>, text: Arc<str>) {
+        if self.bytes > KEPT_BYTES {
+            *self = InlinedTexts::default();
+        }
+        self.bytes += text.len() + schema.text.len();
+        let kept = InlinedText { _schema: Arc::clone(schema), text };
+        self.by_address.insert(Arc::as_ptr(schema).addr(), kept);
+    }
+}
+
+fn source_of(registry: &Registry, subject: &str, schema: &Schema) -> Result<Source, Error> {
     Ok(Source {
-        format: format_of(&schema.format)?,
-        imports: imports(registry, subject, schema)?,
+        format: parse_format(&schema.format)?,
+        imports: imports_of(registry, subject, schema)?,
         text: schema.text.clone(),
         is_stored: false,
+    })
+}
+
+fn parse_format(schema_type: &str) -> Result<Format, Error> {
+    serde_json::from_value(schema_type.into()).map_err(|_| {
+        let why = format!("its schemaType is '{schema_type}', and not AVRO, PROTOBUF or JSON");
+        Error::invalid_schema(why)
     })
 }

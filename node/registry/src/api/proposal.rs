@@ -1,142 +1,99 @@
-//! The schema in a request's body.
+//! Turns the schema in a request's body into the form in which it would be stored: parsed, printed
+//! again, and with its GUID. Two spellings of one schema then have the same text.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_base::limits::REGISTRY_BODY_VALUES;
 use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Reference, Registry, Schema};
 use kraft_schemas::Format;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::json;
 
-use super::Answer;
+use super::Request;
+use super::body::SchemaBody;
 use super::error::Error;
-use super::parser::Parser;
-use super::route::Call;
-use crate::codec::canonical;
-use crate::identity::{parse_guid, with_guid};
+use super::settings::is_enabled;
+use super::versions::latest_live;
+use crate::guid::with_given_guid;
+use crate::json::{DEFAULT_SCHEMA_TYPE, canonical};
 
-/// Clients send nulls, and members of newer registries.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Body {
-    pub schema: Option<String>,
-    schema_type: Option<String>,
-    references: Option<Vec<Reference>>,
-    metadata: Option<Metadata>,
-
-    rule_set: Option<RuleSet>,
-    id: Option<i32>,
-    guid: Option<String>,
-    version: Option<i32>,
-}
-
-/// Typed clients could not read other forms.
-#[derive(Serialize, Deserialize)]
-struct Metadata {
-    tags: Option<BTreeMap<String, Vec<String>>>,
-    properties: Option<Map<String, Json>>,
-    sensitive: Option<Vec<String>>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct RuleSet {
-    migration_rules: Option<Vec<Map<String, Json>>>,
-    domain_rules: Option<Vec<Map<String, Json>>>,
-    encoding_rules: Option<Vec<Map<String, Json>>>,
-    #[serde(flatten)]
-    others: Map<String, Json>,
-}
-
-pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {
-    if count_values(body) > REGISTRY_BODY_VALUES {
-        let why = format!("more than {REGISTRY_BODY_VALUES} values of JSON, which is the limit");
-        return Err(Error::new(422, format!("The request's body has {why}")));
-    }
-    let json: Map<String, Json> = serde_json::from_slice(body).map_err(|why| match body {
-        [] => Error::new(422, "The request needs a body: an object of JSON"),
-        _ => Error::new(400, format!("The request's body is no object of JSON: {why}")),
-    })?;
-    T::deserialize(Json::Object(json))
-        .map_err(|why| Error::new(422, format!("The request's body is not valid: {why}")))
-}
-
-/// Counts about as many values as a parser would build. Each begins a list or an object, or follows a comma.
-fn count_values(json: &[u8]) -> usize {
-    let (mut count, mut is_in_text, mut bytes) = (0, false, json.iter());
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => is_in_text = !is_in_text,
-            b'\\' => _ = bytes.next(),
-            b'[' | b'{' | b',' if !is_in_text => count += 1,
-            _ => {}
-        }
-    }
-    count
-}
+/// A reference with this version means the latest one.
+const LATEST: i32 = -1;
 
 pub(super) struct Proposal {
-    /// As it would be stored.
+    /// The schema as it would be stored, but only with the metadata that the client has sent.
     pub schema: Arc<Schema>,
     pub parsed: Parsed,
-    /// Python's client keeps the text of a response, and later takes it for the descriptor that it has sent.
+    /// The Base64 that the client has sent, if it was a descriptor of Protobuf. Python's client keeps
+    /// the text of a response, and later takes it for the descriptor that it has sent.
     pub descriptor: Option<String>,
     pub is_normalized: bool,
+    /// The id that the client demands. Only an import may have one.
     pub id: Option<i32>,
+    /// The number that the client demands for the version.
     pub version: Option<i32>,
 }
 
 impl Proposal {
     pub(super) fn of(
-        registry: &Registry,
-        call: &Call,
+        Request { registry, call, parser, .. }: Request<'_>,
         subject: &str,
-        body: Body,
-        parser: &Parser,
-    ) -> Answer<Proposal> {
+        body: SchemaBody,
+    ) -> Result<Proposal, Error> {
+        let Some(text) = body.schema.filter(|text| !text.trim().is_empty()) else {
+            return Err(Error::invalid_schema("it is empty"));
+        };
+        let schema_type = body.schema_type.filter(|name| !name.is_empty());
         let mut schema = Schema {
             guid: 0,
-            format: body
-                .schema_type
-                .filter(|it| !it.is_empty())
-                .unwrap_or_else(|| "AVRO".to_owned()),
-            text: body
-                .schema
-                .filter(|it| !it.trim().is_empty())
-                .ok_or_else(|| Error::invalid("it is empty"))?,
+            format: schema_type.unwrap_or_else(|| DEFAULT_SCHEMA_TYPE.to_owned()),
+            text,
             references: body.references.unwrap_or_default(),
             metadata: canonical(json!(body.metadata)),
             rules: canonical(json!(body.rule_set)),
         };
-        for reference in schema.references.iter_mut().filter(|it| it.version == -1) {
-            let latest = registry.live_versions(&reference.place(subject).0).last();
-            reference.version = latest.map_or(-1, |it| it.0);
+        for reference in &mut schema.references {
+            pin_latest(registry, subject, reference);
         }
         let mut parsed = parser.proposed(registry, subject, &schema)?;
-        let descriptor = (parsed.format() == Format::Protobuf
-            && !schema.text.contains([';', '{', ' ']))
-        .then(|| schema.text.clone());
-        // Clients send 0 or -1 for none. An import is not normalised.
-        let (id, version) = (body.id.filter(|it| *it > 0), body.version.filter(|it| *it > 0));
-        let is_set = registry.settings(subject).get("normalize").is_some_and(|it| it == "true");
-        let is_normalized = (call.flag("normalize") || is_set) && id.is_none();
+        let is_protobuf = parsed.format() == Format::Protobuf;
+        let is_descriptor = is_protobuf && !schema.text.contains([';', '{', ' ']);
+        let descriptor = is_descriptor.then(|| schema.text.clone());
+
+        // Clients send 0 or -1 for none.
+        let id = body.id.filter(|id| *id > 0);
+        let version = body.version.filter(|number| *number > 0);
+        let is_import = id.is_some();
+        let wants_normalized = call.flag("normalize") || is_enabled(registry, subject, "normalize");
+        let is_normalized = wants_normalized && !is_import;
         if is_normalized {
             schema.references.sort();
             schema.references.dedup();
+            schema.text = parsed.normalized()?;
+        } else {
+            schema.text = parsed.printed()?;
         }
-        schema.text = if is_normalized { parsed.normalized()? } else { parsed.printed()? };
-        // A descriptor can say what no text can. The text is what readers get.
-        if parsed.format() == Format::Protobuf {
+        // A descriptor can say what no text can. Readers get the text, so that is what must be judged.
+        if is_protobuf {
             parsed = parser.proposed(registry, subject, &schema)?;
         }
-        // Headers of records may have the GUID of another registry's text.
-        let schema = match body.guid.filter(|_| id.is_some()).as_deref().and_then(parse_guid) {
-            Some(guid) => Arc::new(Schema { guid, ..schema }),
-            None => with_guid(schema),
-        };
+        let given_guid = if is_import { body.guid.as_deref() } else { None };
+        let schema = with_given_guid(schema, given_guid);
         Ok(Proposal { schema, parsed, descriptor, is_normalized, id, version })
+    }
+
+    /// An import copies a version from another registry, so it is neither normalised nor compared.
+    pub(super) fn is_import(&self) -> bool {
+        self.id.is_some()
+    }
+}
+
+/// Gives a reference to the latest version its number, so that the schema's meaning cannot change.
+fn pin_latest(registry: &Registry, referrer: &str, reference: &mut Reference) {
+    if reference.version != LATEST {
+        return;
+    }
+    let (subject, _) = reference.place(referrer);
+    if let Some(latest) = latest_live(registry, &subject) {
+        reference.version = latest.number;
     }
 }

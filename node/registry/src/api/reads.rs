@@ -1,208 +1,256 @@
-//! Subjects, versions and schemas.
+//! Answers the requests that read contexts, subjects, versions and schemas.
 
 use std::collections::BTreeSet;
 
 use kraft_base::registry::ApiResponse;
-use kraft_model::schemas::{DEFAULT_CONTEXT, Place, Registry, Schema, Version, split_context};
+use kraft_model::schemas::{DEFAULT_CONTEXT, Registry, Schema, Version, split_context};
 use kraft_schemas::wire::SchemaId;
 use serde_json::{Map, Value as Json, json};
 
+use super::call::Call;
+use super::endpoint::{Part, WhichVersion};
 use super::error::Error;
-use super::imports::imports;
-use super::parser::Parser;
-use super::route::{Call, Part};
-use super::{Answer, Plan, ok};
-use crate::codec;
+use super::imports::imports_of;
+use super::versions::{self, Numbered, Visible};
+use super::{Plan, Request, ok};
+use crate::json::{schema_members, version_members};
 
-/// As the beginning of a prefix.
+/// A `subjectPrefix` that begins with this searches all contexts.
 const ALL_CONTEXTS: &str = ":*:";
 
-/// The versions that `deleted` and `deletedOnly` choose.
-fn is_shown(call: &Call, version: &Version) -> bool {
-    if call.flag("deletedOnly") {
-        version.is_deleted
-    } else {
-        !version.is_deleted || call.flag("deleted")
+pub(super) fn list_contexts(Request { registry, call, .. }: Request<'_>) -> Plan {
+    let mut contexts = BTreeSet::new();
+    contexts.insert(DEFAULT_CONTEXT);
+    contexts.extend(registry.contexts());
+    Plan::current(call.page(contexts))
+}
+
+/// Without a prefix this lists the subjects of all contexts. A subject counts as deleted if all its
+/// versions are.
+pub(super) fn list_subjects(Request { registry, call, .. }: Request<'_>) -> Plan {
+    let prefix = SubjectPrefix::of(call, ALL_CONTEXTS);
+    let visible = Visible::of_list(call);
+    let is_deleted = |subject| registry.live_versions(subject).next().is_none();
+    let subjects = registry
+        .subjects()
+        .filter(|subject| prefix.matches(subject) && visible.includes(is_deleted(*subject)));
+    Plan::current(call.page(subjects))
+}
+
+/// Without a prefix this lists the versions in one context.
+pub(super) fn list_schemas(Request { registry, call, .. }: Request<'_>) -> Plan {
+    let prefix = SubjectPrefix::of(call, "");
+    let visible = Visible::of_list(call);
+    let is_latest_only = call.flag("latestOnly");
+    let entries_of = |subject| {
+        let listed = Vec::from_iter(versions::of_subject(registry, subject, visible));
+        let skipped = if is_latest_only { listed.len().saturating_sub(1) } else { 0 };
+        let listed = listed.into_iter().skip(skipped);
+        listed.map(move |Numbered { number, version }| version_members(subject, number, version))
+    };
+    // The entries are made lazily, so those behind the page cost nothing.
+    let subjects = registry.subjects().filter(|subject| prefix.matches(subject));
+    Plan::current(call.page(subjects.flat_map(entries_of)))
+}
+
+pub(super) fn list_versions(
+    Request { registry, call, .. }: Request<'_>,
+    subject: &str,
+) -> Result<Plan, Error> {
+    let visible = Visible::of_list(call);
+    // A subject without deleted versions has an empty list of them, and is not unknown.
+    let making_it_known = match visible {
+        Visible::Live => Visible::Live,
+        Visible::Deleted | Visible::All => Visible::All,
+    };
+    versions::require_subject(registry, subject, making_it_known)?;
+    let numbers = versions::of_subject(registry, subject, visible).map(|listed| listed.number);
+    Ok(Plan::current(call.page(numbers)))
+}
+
+/// The subjects that the parameter `subjectPrefix` chooses.
+enum SubjectPrefix {
+    InAllContexts { start: String },
+    InContext { context: String, start: String },
+}
+
+impl SubjectPrefix {
+    fn of(call: &Call, default: &str) -> SubjectPrefix {
+        let given = call.parameter("subjectPrefix").unwrap_or(default);
+        if call.context.is_none()
+            && let Some(start) = given.strip_prefix(ALL_CONTEXTS)
+        {
+            return SubjectPrefix::InAllContexts { start: start.to_owned() };
+        }
+        // A context in the path wins over the wildcard.
+        let qualified = call.subject_parameter("subjectPrefix").replace(ALL_CONTEXTS, "");
+        let (context, start) = split_context(&qualified);
+        SubjectPrefix::InContext { context: context.to_owned(), start: start.to_owned() }
+    }
+
+    fn matches(&self, subject: &str) -> bool {
+        let (own_context, name) = split_context(subject);
+        match self {
+            SubjectPrefix::InAllContexts { start } => name.starts_with(start),
+            SubjectPrefix::InContext { context, start } => {
+                own_context == context && name.starts_with(start)
+            }
+        }
     }
 }
 
-pub(super) fn find<'a>(
-    registry: &'a Registry,
+pub(super) fn subject_version(
+    request: Request<'_>,
     subject: &str,
-    which: Option<i32>,
-    with_deleted: bool,
-) -> Answer<(i32, &'a Version)> {
-    let mut all =
-        registry.versions(subject).filter(|it| with_deleted || !it.1.is_deleted).peekable();
-    all.peek().ok_or_else(|| Error::no_subject(subject))?;
-    let found = match which {
-        Some(number) => all.find(|it| it.0 == number),
-        None => all.last(),
+    which: WhichVersion,
+    part: Part,
+) -> Result<Plan, Error> {
+    let Request { registry, call, .. } = request;
+    let found = versions::find(registry, subject, which, Visible::of(call))?;
+    if part == Part::Referrers {
+        let mut ids = BTreeSet::new();
+        for referrer in registry.referrers(&(subject.to_owned(), found.number)) {
+            ids.extend(registry.version(referrer).map(|version| version.id));
+        }
+        return Ok(Plan::current(call.page(ids)));
+    }
+    Ok(Plan::Current(whole_or_text(&version_json(request, subject, found)?, part)))
+}
+
+/// A version as a response has it, in the `format` that is asked for.
+pub(super) fn version_json(
+    request: Request<'_>,
+    subject: &str,
+    Numbered { number, version }: Numbered<'_>,
+) -> Result<Json, Error> {
+    let mut members = version_members(subject, number, version);
+    if version.is_deleted {
+        members.insert("deleted".to_owned(), true.into());
+    }
+    apply_format(request, subject, &version.schema, &mut members)?;
+    Ok(members.into())
+}
+
+/// A version that has the schema with some id.
+struct Usage<'a> {
+    subject: &'a str,
+    number: i32,
+    version: &'a Version,
+}
+
+impl Usage<'_> {
+    fn context(&self) -> &str {
+        let (context, _) = split_context(self.subject);
+        context
+    }
+}
+
+pub(super) fn schema_by_id(request: Request<'_>, id: SchemaId, part: Part) -> Result<Plan, Error> {
+    let Request { registry, call, .. } = request;
+    let usages = usages_of(registry, id, &call.subject_parameter("subject"));
+    let Some(first) = usages.first() else { return Err(Error::no_schema(id)) };
+    let visible = Visible::of_list(call);
+    let listed = usages.iter().filter(|usage| visible.includes(usage.version.is_deleted));
+    let list = match part {
+        Part::Subjects => {
+            let mut subjects = BTreeSet::new();
+            subjects.extend(listed.map(|usage| usage.subject));
+            call.page(subjects)
+        }
+        Part::Versions => call
+            .page(listed.map(|usage| json!({"subject": usage.subject, "version": usage.number}))),
+        Part::Ids => {
+            let mut ids = BTreeSet::new();
+            ids.extend(usages.iter().map(|usage| (usage.context(), usage.version.id)));
+            call.page(ids.into_iter().map(|(context, id)| json!({"context": context, "id": id})))
+        }
+        Part::Whole | Part::Text | Part::Referrers => {
+            // An id never gets another schema.
+            return Ok(Plan::Lasting(whole_or_text(&schema_json(request, id, first)?, part)));
+        }
     };
-    found.ok_or_else(|| Error::no_version(which))
+    Ok(Plan::current(list))
 }
 
-pub(super) fn entry(
-    registry: &Registry,
-    call: &Call,
-    subject: &str,
-    (number, version): (i32, &Version),
-    parser: &Parser,
-) -> Answer {
-    let mut entry = codec::entry(subject, number, version);
-    entry.extend(version.is_deleted.then(|| ("deleted".to_owned(), true.into())));
-    formatted(registry, call, subject, &version.schema, entry, parser)
+/// Finds the versions with an id. `subject` chooses the context. If that is the default one and lacks
+/// the id, a subject with the same name in another context counts.
+fn usages_of<'a>(registry: &'a Registry, id: SchemaId, subject: &str) -> Vec<Usage<'a>> {
+    let (context, name) = split_context(subject);
+    let mut places = Vec::new();
+    match id {
+        SchemaId::Guid(guid) => places.extend(registry.with_guid(guid)),
+        SchemaId::Number(id)
+            if context != DEFAULT_CONTEXT || registry.schema(context, id).is_some() =>
+        {
+            places.extend(registry.with_id(context, id));
+        }
+        SchemaId::Number(id) => {
+            for other_context in registry.contexts() {
+                places.extend(registry.with_id(other_context, id));
+            }
+            places.retain(|(other_subject, _)| {
+                let (_, other_name) = split_context(other_subject);
+                other_name == name
+            });
+        }
+    }
+    let mut usages = Vec::with_capacity(places.len());
+    for place @ (subject, number) in places {
+        if let Some(version) = registry.version(place) {
+            usages.push(Usage { subject, number: *number, version });
+        }
+    }
+    usages
 }
 
-/// With the text in the `format` that is asked for.
-fn formatted(
-    registry: &Registry,
-    call: &Call,
+fn schema_json(request: Request<'_>, id: SchemaId, usage: &Usage<'_>) -> Result<Json, Error> {
+    // In the topic of another registry, versions with one id can have different schemas. The id
+    // keeps the one that the registry has for it.
+    let of_id = match id {
+        SchemaId::Number(_) => request.registry.schema(usage.context(), usage.version.id),
+        SchemaId::Guid(_) => None,
+    };
+    let schema = of_id.unwrap_or(&usage.version.schema);
+    let mut members = schema_members(schema);
+    if request.call.flag("fetchMaxId") {
+        members.insert("maxId".to_owned(), request.registry.highest_id(usage.context()).into());
+    }
+    apply_format(request, usage.subject, schema, &mut members)?;
+    Ok(members.into())
+}
+
+/// Changes the members of a schema as the parameter `format` asks. An unknown format is ignored.
+fn apply_format(
+    Request { registry, call, parser, .. }: Request<'_>,
     subject: &str,
     schema: &Schema,
-    mut json: Map<String, Json>,
-    parser: &Parser,
-) -> Answer {
-    let text = match (call.parameter("format"), &*schema.format) {
+    members: &mut Map<String, Json>,
+) -> Result<(), Error> {
+    match (call.parameter("format"), schema.format.as_str()) {
         (Some("serialized"), "PROTOBUF") => {
-            parser.stored(registry, subject, schema)??.serialized()?
+            let parsed = parser.stored(registry, subject, schema)?.into_result()?;
+            members.insert("schema".to_owned(), parsed.serialized()?.into());
         }
-        (Some("resolved"), "AVRO") => parser.stored(registry, subject, schema)??.inlined()?,
-        // For a broker that validates records.
+        (Some("resolved"), "AVRO") => {
+            let parsed = parser.stored(registry, subject, schema)?.into_result()?;
+            members.insert("schema".to_owned(), parsed.inlined()?.into());
+        }
+        // This format is kraft's own. A broker that validates records gets all texts at once.
         (Some("imports"), _) => {
-            json.insert(
-                "imports".to_owned(),
-                imports(registry, subject, schema)?
-                    .into_iter()
-                    .map(|it| json!([it.name, it.text]))
-                    .collect(),
-            );
-            return Ok(json.into());
+            let imports = imports_of(registry, subject, schema)?;
+            let pairs = imports.into_iter().map(|import| json!([import.name, import.text]));
+            members.insert("imports".to_owned(), pairs.collect());
         }
-        _ => return Ok(json.into()),
-    };
-    json.insert("schema".to_owned(), text.into());
-    Ok(json.into())
+        _ => {}
+    }
+    Ok(())
 }
 
 fn whole_or_text(json: &Json, part: Part) -> ApiResponse {
-    match json["schema"].as_str().filter(|_| part == Part::Text) {
-        Some(text) => ApiResponse { status: 200, body: text.to_owned().into() },
-        None => ok(json),
-    }
-}
-
-/// The versions with an id. `subject` chooses the context. If that lacks the id, the same name in another one counts.
-fn users<'a>(registry: &'a Registry, id: SchemaId, subject: &str) -> Vec<&'a Place> {
-    let (number, (context, name)) = match id {
-        SchemaId::Number(number) => (number, split_context(subject)),
-        SchemaId::Guid(guid) => return registry.with_guid(guid).collect(),
-    };
-    if context != DEFAULT_CONTEXT || registry.schema(context, number).is_some() {
-        return registry.with_id(context, number).collect();
-    }
-    let others = registry.contexts().flat_map(|it| registry.with_id(it, number));
-    others.filter(|it| split_context(&it.0).1 == name).collect()
-}
-
-pub(super) fn by_id(
-    registry: &Registry,
-    call: &Call,
-    id: SchemaId,
-    part: Part,
-    parser: &Parser,
-) -> Answer<Plan> {
-    let users = users(registry, id, &call.subject("subject"));
-    let first = users.first().and_then(|place| {
-        let (context, version) = (split_context(&place.0).0, registry.version(place)?);
-        let of_id =
-            registry.schema(context, version.id).filter(|_| matches!(id, SchemaId::Number(_)));
-        Some((&place.0, of_id.unwrap_or(&version.schema)))
-    });
-    let (subject, schema) =
-        first.ok_or_else(|| Error::new(40403, format!("Schema {id} not found")))?;
-    let shown = users.iter().filter(|it| registry.version(it).is_some_and(|it| is_shown(call, it)));
-    let list = match part {
-        Part::Subjects => call.page(BTreeSet::from_iter(shown.map(|it| &*it.0))),
-        Part::Versions => call.page(shown.map(|it| json!({"subject": it.0, "version": it.1}))),
-        Part::Ids => {
-            let ids = BTreeSet::from_iter(
-                users
-                    .iter()
-                    .filter_map(|it| Some((split_context(&it.0).0, registry.version(it)?.id))),
-            );
-            call.page(ids.into_iter().map(|it| json!({"context": it.0, "id": it.1})))
+    match json["schema"].as_str() {
+        Some(text) if part == Part::Text => {
+            ApiResponse { status: 200, body: text.to_owned().into() }
         }
-        _ => {
-            let mut json = codec::described(schema);
-            if call.flag("fetchMaxId") {
-                json.insert(
-                    "maxId".to_owned(),
-                    registry.highest_id(split_context(subject).0).into(),
-                );
-            }
-            return Ok(Plan::Lasting(whole_or_text(
-                &formatted(registry, call, subject, schema, json, parser)?,
-                part,
-            )));
-        }
-    };
-    Ok(Plan::Current(ok(&list)))
-}
-
-/// Those that begin with `subjectPrefix`.
-fn chosen<'a>(registry: &'a Registry, call: &Call, default: &str) -> impl Iterator<Item = &'a str> {
-    let given = call.parameter("subjectPrefix").unwrap_or(default);
-    let anywhere =
-        given.strip_prefix(ALL_CONTEXTS).filter(|_| call.context.is_none()).map(str::to_owned);
-    let prefix = call.subject("subjectPrefix").replace(ALL_CONTEXTS, "");
-    registry.subjects().filter(move |subject| {
-        let ((context, name), (wanted, start)) = (split_context(subject), split_context(&prefix));
-        anywhere
-            .as_ref()
-            .map_or(context == wanted && name.starts_with(start), |it| name.starts_with(it))
-    })
-}
-
-pub(super) fn subjects(registry: &Registry, call: &Call) -> Json {
-    call.page(chosen(registry, call, ALL_CONTEXTS).filter(|subject| {
-        let is_live = registry.live_versions(subject).next().is_some();
-        if call.flag("deletedOnly") { !is_live } else { is_live || call.flag("deleted") }
-    }))
-}
-
-pub(super) fn schemas(registry: &Registry, call: &Call) -> Json {
-    call.page(chosen(registry, call, "").flat_map(|subject| {
-        let mut shown =
-            Vec::from_iter(registry.versions(subject).filter(|it| is_shown(call, it.1)));
-        let first = if call.flag("latestOnly") { shown.len().saturating_sub(1) } else { 0 };
-        shown.split_off(first).into_iter().map(move |it| codec::entry(subject, it.0, it.1))
-    }))
-}
-
-pub(super) fn contexts(registry: &Registry, call: &Call) -> Json {
-    call.page(BTreeSet::from_iter(registry.contexts().chain([DEFAULT_CONTEXT])))
-}
-
-pub(super) fn versions(registry: &Registry, call: &Call, subject: &str) -> Answer {
-    find(registry, subject, None, call.flag("deleted") || call.flag("deletedOnly"))?;
-    Ok(call.page(registry.versions(subject).filter(|it| is_shown(call, it.1)).map(|it| it.0)))
-}
-
-pub(super) fn version(
-    registry: &Registry,
-    call: &Call,
-    subject: &str,
-    which: Option<i32>,
-    part: Part,
-    parser: &Parser,
-) -> Answer<ApiResponse> {
-    let found = find(registry, subject, which, call.flag("deleted"))?;
-    if part != Part::Referrers {
-        return Ok(whole_or_text(&entry(registry, call, subject, found, parser)?, part));
+        _ => ok(json),
     }
-    let referrers = registry.referrers(&(subject.to_owned(), found.0));
-    Ok(ok(
-        &call.page(BTreeSet::from_iter(referrers.filter_map(|it| Some(registry.version(it)?.id))))
-    ))
 }

@@ -1,217 +1,278 @@
-//! Registering a schema, looking it up, and testing its compatibility.
+//! Answers the three requests that bring a schema: registering it, looking it up, and checking its
+//! compatibility.
+//!
+//! The verdict on compatibility is made here, because the model knows no formats. A registration tells
+//! the model on which *basis* it was judged, and is planned again if that has changed (R4).
 
 use kraft_isolation::Schema as Parsed;
-use kraft_model::schemas::{Change, Outcome, Registration, Registry, Schema, Version};
+use kraft_model::schemas::{Change, Outcome, Registration, Schema, Version};
 use kraft_schemas::{Format, Level};
 use serde_json::{Value as Json, json};
 
+use super::body::{self, SchemaBody};
+use super::endpoint::{Against, WhichVersion};
 use super::error::Error;
-use super::metadata::{completed, reserved_problems};
-use super::parser::Parser;
-use super::proposal::{Body, Proposal, read};
-use super::reads::{entry, find};
-use super::route::Call;
-use super::settings::level;
-use super::{Answer, Plan, changing, ok};
-use crate::codec;
+use super::metadata::{reserved_field_problems, with_inherited_metadata};
+use super::parser::Parsing;
+use super::proposal::Proposal;
+use super::reads::version_json;
+use super::settings::compatibility_level;
+use super::versions::{self, Numbered, Visible};
+use super::{Plan, Request, code, plan_change};
+use crate::json::version_members;
 
-/// A response names so many reasons.
-const MESSAGES: usize = 100;
+/// A response names at most so many reasons why a schema is incompatible.
+const MAX_PROBLEMS: usize = 100;
 
-pub(super) fn register(
-    registry: &Registry,
-    call: &Call,
-    subject: &str,
-    body: &[u8],
-    parser: &Parser,
-) -> Answer<Plan> {
-    let proposal = Proposal::of(registry, call, subject, read(body)?, parser)?;
-    let Proposal { id, version, .. } = proposal;
-    let schema = completed(registry, subject, &proposal.schema);
-    let candidates = Vec::from_iter(registry.live_versions(subject).filter(|(number, stored)| {
-        [&proposal.schema, &schema].iter().any(|own| has_same_metadata(own, &stored.schema))
-            && id.is_none_or(|id| id == stored.id)
-            && version.is_none_or(|version| version == *number)
-    }));
-    if let Some(known) = find_same(registry, subject, &proposal, &candidates, parser)? {
-        return Ok(Plan::Current(ok(&as_sent(
-            entry(registry, call, subject, known, parser)?,
-            proposal.descriptor.as_deref(),
-        ))));
-    }
-    let reserved = reserved_problems(registry, subject, &schema, &proposal.parsed)?;
-    let (basis, name) = (registry.basis(subject, &schema), subject.to_owned());
-    let descriptor = proposal.descriptor.clone();
-    let change = Registration { subject: name.clone(), schema: schema.clone(), id, version, basis };
-    let plan = changing(registry, Change::Register(change), move |outcome| match outcome {
-        Outcome::Registered { id, version } => as_sent(
-            codec::entry(&name, version, &Version { id, schema, is_deleted: false }).into(),
-            descriptor.as_deref(),
-        ),
-        _ => Json::Null,
-    })?;
-    let level = level(registry, subject);
-    let live = Vec::from_iter(registry.live_versions(subject).filter(|_| id.is_none()));
-    let problems = problems(registry, subject, &proposal, level, level.relevant(&live), parser)?;
-    match &[reserved, problems].concat()[..] {
-        [] => Ok(plan),
-        all => Err(Error::new(
-            409,
-            format!(
-                "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", whose level is {}: {}",
-                level.name(),
-                all.join("; ")
-            ),
-        )),
-    }
-}
+/// A schema that the subject has already gets its existing version, so a registration may be repeated.
+pub(super) fn register(request: Request<'_>, subject: &str) -> Result<Plan, Error> {
+    let registry = request.registry;
+    let proposal = Proposal::of(request, subject, body::parse(request.body)?)?;
+    let schema = with_inherited_metadata(registry, subject, &proposal.schema);
+    let live = Vec::from_iter(versions::of_subject(registry, subject, Visible::Live));
 
-pub(super) fn look_up(
-    registry: &Registry,
-    call: &Call,
-    subject: &str,
-    body: &[u8],
-    parser: &Parser,
-) -> Answer {
-    let (body, with_deleted) = (read::<Body>(body)?, call.flag("deleted"));
-    find(registry, subject, None, with_deleted)?;
-    let unknown = || Error::new(40403, "Schema not found");
-    body.schema.as_ref().filter(|it| !it.is_empty()).ok_or_else(unknown)?;
-    let proposal = Proposal::of(registry, call, subject, body, parser)?;
-    let (own, merged) = (&proposal.schema, completed(registry, subject, &proposal.schema));
-    let is_plain = own.metadata.is_none() && own.rules.is_none();
-    let candidates = registry.versions(subject).filter(|(_, it)| {
-        (with_deleted || !it.is_deleted)
-            && (is_plain || [own, &merged].iter().any(|own| has_same_metadata(own, &it.schema)))
+    let mut candidates = live.clone();
+    candidates.retain(|Numbered { number, version }| {
+        has_metadata_of_either(&version.schema, &proposal.schema, &schema)
+            && proposal.id.is_none_or(|wanted| wanted == version.id)
+            && proposal.version.is_none_or(|wanted| wanted == *number)
     });
-    let mut candidates = Vec::from_iter(candidates);
-    candidates.sort_by_key(|it| (!it.1.is_deleted, has_same_metadata(own, &it.1.schema)));
-    let found = match find_same(registry, subject, &proposal, &candidates, parser)? {
-        None => find_alike(registry, subject, &proposal, &candidates, parser)?,
-        found => found,
-    };
-    Ok(as_sent(
-        entry(registry, call, subject, found.ok_or_else(unknown)?, parser)?,
-        proposal.descriptor.as_deref(),
-    ))
+    if let Some(existing) = find_same(request, subject, &proposal, &candidates)? {
+        return respond_with_existing(request, subject, &proposal, existing);
+    }
+
+    let mut problems = reserved_field_problems(registry, subject, &schema, &proposal.parsed)?;
+    // The model's refusals, such as that of a read-only mode, come before an incompatibility.
+    let plan = plan_new_version(
+        request,
+        &proposal,
+        Registration {
+            subject: subject.to_owned(),
+            basis: registry.basis(subject, &schema),
+            schema,
+            id: proposal.id,
+            version: proposal.version,
+        },
+    )?;
+    let level = compatibility_level(registry, subject);
+    if !proposal.is_import() {
+        problems.extend(incompatibilities(
+            request,
+            subject,
+            &proposal,
+            level,
+            level.relevant(&live),
+        )?);
+    }
+    if problems.is_empty() {
+        return Ok(plan);
+    }
+    let message = format!(
+        "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", whose level is {}: {}",
+        level.name(),
+        problems.join("; ")
+    );
+    Err(Error::new(code::INCOMPATIBLE_SCHEMA, message))
 }
 
-fn as_sent(mut entry: Json, descriptor: Option<&str>) -> Json {
-    descriptor.into_iter().for_each(|it| entry["schema"] = it.into());
-    entry
+fn plan_new_version(
+    request: Request<'_>,
+    proposal: &Proposal,
+    registration: Registration,
+) -> Result<Plan, Error> {
+    let subject = registration.subject.clone();
+    let schema = registration.schema.clone();
+    let descriptor = proposal.descriptor.clone();
+    plan_change(request.registry, Change::Register(registration), move |outcome| {
+        let Outcome::Registered { id, version: number } = outcome else { return Json::Null };
+        let version = Version { id, schema, is_deleted: false };
+        with_descriptor(version_members(&subject, number, &version).into(), descriptor.as_deref())
+    })
 }
 
-pub(super) fn check(
-    registry: &Registry,
-    call: &Call,
-    subject: &str,
-    which: Option<Option<i32>>,
-    body: &[u8],
-    parser: &Parser,
-) -> Answer {
-    let (body, level) = (read(body)?, level(registry, subject));
-    let live = Vec::from_iter(registry.live_versions(subject));
-    let others = match which {
-        None => level.relevant(&live),
-        Some(None) => &live[live.len().saturating_sub(1)..],
-        Some(number) => {
-            let at = live
-                .iter()
-                .position(|it| Some(it.0) == number)
-                .ok_or_else(|| Error::no_version(number))?;
-            &live[at..=at]
+/// Finds the version of a subject that has the schema in the body.
+pub(super) fn look_up(request: Request<'_>, subject: &str) -> Result<Plan, Error> {
+    let registry = request.registry;
+    let not_found = || Error::new(code::SCHEMA_NOT_FOUND, "Schema not found");
+    let body: SchemaBody = body::parse(request.body)?;
+    let visible = Visible::of(request.call);
+    versions::require_subject(registry, subject, visible)?;
+    if body.schema.as_ref().is_none_or(String::is_empty) {
+        return Err(not_found());
+    }
+    let proposal = Proposal::of(request, subject, body)?;
+    let as_sent = &proposal.schema;
+
+    let mut candidates = Vec::from_iter(versions::of_subject(registry, subject, visible));
+    // A client that sends neither metadata nor rules finds a version with any.
+    if as_sent.metadata.is_some() || as_sent.rules.is_some() {
+        let as_registered = with_inherited_metadata(registry, subject, as_sent);
+        candidates.retain(|candidate| {
+            has_metadata_of_either(&candidate.version.schema, as_sent, &as_registered)
+        });
+    }
+    // The last match wins: a live version before a deleted one, and then one with the same metadata.
+    candidates.sort_by_key(|Numbered { version, .. }| {
+        (!version.is_deleted, has_same_metadata(as_sent, &version.schema))
+    });
+    let found = match find_same(request, subject, &proposal, &candidates)? {
+        Some(same) => same,
+        None => {
+            find_same_normalized(request, subject, &proposal, &candidates)?.ok_or_else(not_found)?
         }
     };
-    let proposal = Proposal::of(registry, call, subject, body, parser)?;
-    let problems = problems(registry, subject, &proposal, level, others, parser)?;
-    let mut verdict = json!({"is_compatible": problems.is_empty()});
-    if call.flag("verbose") {
-        verdict["messages"] = problems.into();
-    }
-    Ok(verdict)
+    respond_with_existing(request, subject, &proposal, found)
 }
 
-/// The latest version first. A comparison that exceeds a limit is an error, and no incompatibility.
-fn problems(
-    registry: &Registry,
+pub(super) fn check_compatibility(
+    request: Request<'_>,
     subject: &str,
-    new: &Proposal,
+    against: Against,
+) -> Result<Plan, Error> {
+    let body = body::parse(request.body)?;
+    let level = compatibility_level(request.registry, subject);
+    let live = Vec::from_iter(versions::of_subject(request.registry, subject, Visible::Live));
+    // A subject without versions is compatible with everything, unless a number is named.
+    let earlier = match against {
+        Against::VersionsOfLevel => level.relevant(&live),
+        Against::Version(WhichVersion::Latest) => &live[live.len().saturating_sub(1)..],
+        Against::Version(which @ WhichVersion::Number(number)) => {
+            let found = live.iter().find(|numbered| numbered.number == number);
+            std::slice::from_ref(found.ok_or_else(|| Error::no_version(which))?)
+        }
+    };
+    let proposal = Proposal::of(request, subject, body)?;
+    let problems = incompatibilities(request, subject, &proposal, level, earlier)?;
+    let mut verdict = json!({"is_compatible": problems.is_empty()});
+    if request.call.flag("verbose") {
+        verdict["messages"] = problems.into();
+    }
+    Ok(Plan::current(verdict))
+}
+
+/// Says in sentences why a proposal may not follow these versions, the latest one first. A comparison
+/// that exceeds a limit is an error, and no incompatibility.
+fn incompatibilities(
+    request: Request<'_>,
+    subject: &str,
+    proposal: &Proposal,
     level: Level,
-    others: &[(i32, &Version)],
-    parser: &Parser,
-) -> Answer<Vec<String>> {
+    earlier: &[Numbered<'_>],
+) -> Result<Vec<String>, Error> {
     let mut problems = Vec::new();
-    for (number, old) in others.iter().rev().filter(|_| level.name() != "NONE") {
+    if level.allows_every_change() {
+        return Ok(problems);
+    }
+    let compare = |old: &Schema, name: &str| -> Result<Vec<String>, Error> {
+        match request.parser.stored(request.registry, subject, old)? {
+            Parsing::Valid(old) => Ok(proposal.parsed.problems(level, &old, name)?),
+            Parsing::Invalid(why) => {
+                Ok(vec![format!("{name} cannot be compared: {}", why.message)])
+            }
+        }
+    };
+    for Numbered { number, version } in earlier.iter().rev() {
         let name = format!("version {number}");
-        let compared = parser.stored(registry, subject, &old.schema).and_then(|old| match old {
-            Ok(old) => Ok(new.parsed.problems(level, &old, &name)?),
-            Err(why) => Ok(vec![format!("{name} cannot be compared: {}", why.message)]),
-        });
-        problems.extend(compared.map_err(|Error { code, message }| {
-            Error::new(code, format!("The schema cannot be compared with {name}. {message}"))
-        })?);
-        if problems.len() >= MESSAGES {
+        match compare(&version.schema, &name) {
+            Ok(found) => problems.extend(found),
+            Err(Error { code, message }) => {
+                let message = format!("The schema cannot be compared with {name}. {message}");
+                return Err(Error::new(code, message));
+            }
+        }
+        if problems.len() >= MAX_PROBLEMS {
             break;
         }
     }
-    problems.truncate(MESSAGES);
+    problems.truncate(MAX_PROBLEMS);
     Ok(problems)
 }
 
-fn has_same_metadata(one: &Schema, other: &Schema) -> bool {
-    (&one.metadata, &one.rules) == (&other.metadata, &other.rules)
-}
-
-fn has_same_references(one: &Schema, other: &Schema) -> bool {
-    one.references.len() == other.references.len()
-        && one.references.iter().all(|it| other.references.contains(it))
-}
-
-/// The last candidate that is the proposed schema. Without references that may have them inlined.
+/// Finds the last candidate that is the proposed schema. Another registry may have stored it in another
+/// spelling, and an Avro proposal without references may have a candidate's references inlined.
 fn find_same<'a>(
-    registry: &Registry,
+    Request { registry, parser, .. }: Request<'_>,
     subject: &str,
-    new: &Proposal,
-    candidates: &[(i32, &'a Version)],
-    parser: &Parser,
-) -> Answer<Option<(i32, &'a Version)>> {
-    let (own, mut inlined) = (&new.schema, None);
-    let is_inlined = own.references.is_empty() && new.parsed.format() == Format::Avro;
-    for &(number, version) in candidates.iter().rev() {
-        let old = &version.schema;
-        if old.format != own.format {
+    proposal: &Proposal,
+    candidates: &[Numbered<'a>],
+) -> Result<Option<Numbered<'a>>, Error> {
+    let new = &proposal.schema;
+    let may_have_inlined = new.references.is_empty() && proposal.parsed.format() == Format::Avro;
+    // A worker prints this, so it is asked only when a candidate needs it.
+    let mut new_inlined = None;
+    for candidate in candidates.iter().rev() {
+        let old = &candidate.version.schema;
+        if old.format != new.format {
             continue;
-        } else if old.references == own.references && old.text == own.text {
-            return Ok(Some((number, version)));
-        } else if (old.references == own.references || is_inlined) && !new.is_normalized {
-            let own_text = inlined.get_or_insert_with(|| new.parsed.inlined());
-            let own_text = own_text.as_deref().map_err(Clone::clone)?;
-            if *parser.inlined(registry, subject, old)? == *own_text {
-                return Ok(Some((number, version)));
+        }
+        let has_same_references = old.references == new.references;
+        if has_same_references && old.text == new.text {
+            return Ok(Some(*candidate));
+        }
+        if (has_same_references || may_have_inlined) && !proposal.is_normalized {
+            if new_inlined.is_none() {
+                new_inlined = Some(proposal.parsed.inlined()?);
+            }
+            let old_inlined = parser.inlined(registry, subject, old)?;
+            if new_inlined.as_deref() == Some(&*old_inlined) {
+                return Ok(Some(*candidate));
             }
         }
     }
     Ok(None)
 }
 
-/// A file of Protobuf and its descriptor differ until they are normalised, and Karapace stores JSON sorted.
-fn find_alike<'a>(
-    registry: &Registry,
+/// Finds the last candidate with the same normalised text. A file of Protobuf and its descriptor differ
+/// until they are normalised, and Karapace stores JSON sorted. Avro is compared so only on request.
+fn find_same_normalized<'a>(
+    Request { registry, parser, .. }: Request<'_>,
     subject: &str,
-    new: &Proposal,
-    candidates: &[(i32, &'a Version)],
-    parser: &Parser,
-) -> Answer<Option<(i32, &'a Version)>> {
-    if !new.is_normalized && new.parsed.format() == Format::Avro {
+    proposal: &Proposal,
+    candidates: &[Numbered<'a>],
+) -> Result<Option<Numbered<'a>>, Error> {
+    if proposal.parsed.format() == Format::Avro && !proposal.is_normalized {
         return Ok(None);
     }
-    let normalized = Some(new.parsed.normalized()?);
-    for &(number, version) in candidates.iter().rev() {
-        if has_same_references(&new.schema, &version.schema)
-            && parser.text(registry, subject, &version.schema, Parsed::normalized)? == normalized
+    let normalized = proposal.parsed.normalized()?;
+    for candidate in candidates.iter().rev() {
+        let old = &candidate.version.schema;
+        if has_same_references_in_any_order(&proposal.schema, old)
+            && let Some(text) = parser.print_stored(registry, subject, old, Parsed::normalized)?
+            && text == normalized
         {
-            return Ok(Some((number, version)));
+            return Ok(Some(*candidate));
         }
     }
     Ok(None)
+}
+
+fn respond_with_existing(
+    request: Request<'_>,
+    subject: &str,
+    proposal: &Proposal,
+    existing: Numbered<'_>,
+) -> Result<Plan, Error> {
+    let json = version_json(request, subject, existing)?;
+    Ok(Plan::current(with_descriptor(json, proposal.descriptor.as_deref())))
+}
+
+/// A client that has sent a [descriptor](Proposal::descriptor) gets it back as the text.
+fn with_descriptor(mut version: Json, descriptor: Option<&str>) -> Json {
+    if let Some(descriptor) = descriptor {
+        version["schema"] = descriptor.into();
+    }
+    version
+}
+
+fn has_same_metadata(one: &Schema, other: &Schema) -> bool {
+    one.metadata == other.metadata && one.rules == other.rules
+}
+
+fn has_metadata_of_either(stored: &Schema, as_sent: &Schema, as_registered: &Schema) -> bool {
+    has_same_metadata(stored, as_sent) || has_same_metadata(stored, as_registered)
+}
+
+fn has_same_references_in_any_order(one: &Schema, other: &Schema) -> bool {
+    one.references.len() == other.references.len()
+        && one.references.iter().all(|reference| other.references.contains(reference))
 }

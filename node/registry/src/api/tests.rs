@@ -1,4 +1,4 @@
-//! Stories of requests. Their records pass through the codec, as they do on their way to the next leader.
+//! Tests the API with stories of requests. Their records pass through the codec, as they do on their way to the next leader.
 
 use bytes::Bytes;
 use kraft_model::coordinator::Fold;
@@ -12,7 +12,13 @@ const ADDRESS: &str = r#"{"type": "record", "name": "Address", "namespace": "sho
 struct Story {
     registry: Registry,
     parser: Parser,
-    log: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    log: Vec<Logged>,
+}
+
+/// A record as `_schemas` has it.
+struct Logged {
+    key: Vec<u8>,
+    value: Option<Vec<u8>>,
 }
 
 impl Story {
@@ -22,7 +28,7 @@ impl Story {
             Ok(record) => _ = Fold::replay(&mut self.registry, offset, &record),
             Err(_) => self.registry.skip_to(offset.plus(1)),
         }
-        self.log.push((key.to_vec(), value.map(<[u8]>::to_vec)));
+        self.log.push(Logged { key: key.to_vec(), value: value.map(<[u8]>::to_vec) });
     }
 
     fn call(&mut self, request: &str, body: Json) -> Json {
@@ -33,16 +39,14 @@ impl Story {
             body: Bytes::from(body.to_string()),
         };
         match plan_with(&self.registry, &request, &self.parser) {
-            Plan::Lasting(it) | Plan::Current(it) => {
-                serde_json::from_slice(&it.body).expect("JSON")
+            Plan::Lasting(response) | Plan::Current(response) => {
+                serde_json::from_slice(&response.body).expect("JSON")
             }
             Plan::Change(change, respond) => {
                 let decision = self.registry.decide(&change, Shipped).expect("it was tried");
-                decision
-                    .records
-                    .iter()
-                    .map(codec::encode)
-                    .for_each(|it| self.store(&it.0, it.1.as_deref()));
+                for (key, value) in decision.records.iter().map(codec::encode) {
+                    self.store(&key, value.as_deref());
+                }
                 respond(decision.outcome)
             }
         }
@@ -52,7 +56,7 @@ impl Story {
         self.call(request, Json::Null)
     }
 
-    /// The id and the version, or the error's code.
+    /// Returns the id and the version, or the error's code.
     fn register(&mut self, subject: &str, body: Json) -> Result<(i64, i64), i64> {
         let entry = self.call(&format!("POST /subjects/{subject}"), body);
         entry["id"]
@@ -67,8 +71,8 @@ impl Story {
 
     fn compacted(&self) -> Story {
         let mut next = Story::default();
-        for (at, (key, value)) in self.log.iter().enumerate() {
-            if value.is_some() && self.log[at + 1..].iter().all(|later| later.0 != *key) {
+        for (offset, Logged { key, value }) in self.log.iter().enumerate() {
+            if value.is_some() && self.log[offset + 1..].iter().all(|later| later.key != *key) {
                 next.store(key, value.as_deref());
             }
         }
@@ -80,7 +84,7 @@ impl Story {
 fn a_deleted_schema_comes_back_with_its_id_and_a_dropped_id_never_does() {
     let mut story = Story::default();
     assert_eq!(
-        [r#""int""#, r#"{"type": "int"}"#, r#""long""#].map(|it| story.avro("a", it)),
+        [r#""int""#, r#"{"type": "int"}"#, r#""long""#].map(|text| story.avro("a", text)),
         [Ok((1, 1)), Ok((1, 1)), Ok((2, 2))]
     );
     assert_eq!(story.avro("a", r#""string""#), Err(409));
@@ -116,7 +120,7 @@ fn a_context_has_its_own_ids_and_settings() {
     story.avro("a", r#""int""#).expect("it is new");
     story.call("PUT /contexts/.test/config", json!({"compatibility": "none"}));
     assert_eq!(
-        [r#""string""#, r#""int""#].map(|it| story.avro(":.test:a", it)),
+        [r#""string""#, r#""int""#].map(|text| story.avro(":.test:a", text)),
         [Ok((1, 1)), Ok((2, 2))]
     );
     assert_eq!(story.avro(":.:a", r#""string""#), Err(409));
@@ -167,7 +171,10 @@ fn normalising_gives_one_id_to_all_spellings() {
     let avro =
         [r#""name": "a.F", "x": 1, "y": 2"#, r#""name": "F", "namespace": "a", "y": 2, "x": 1"#];
     assert_eq!(
-        avro.map(|it| id("AVRO", &format!(r#"{{"type": "fixed", "size": 1, {it}}}"#))),
+        avro.map(|attributes| id(
+            "AVRO",
+            &format!(r#"{{"type": "fixed", "size": 1, {attributes}}}"#)
+        )),
         [Ok((2, 1)); 2]
     );
     assert_eq!(
@@ -216,7 +223,7 @@ fn metadata_is_inherited_and_reserves_fields() {
         .expect("it is new");
     let with = |name: &str| json!({"schemaType": "JSON", "schema": json!({"properties": {name: {}}}).to_string()});
     assert_eq!(
-        ["older", "new"].map(|it| story.register("a/versions", with(it))),
+        ["older", "new"].map(|field| story.register("a/versions", with(field))),
         [Err(409), Ok((2, 2))]
     );
     assert_eq!(
@@ -268,7 +275,7 @@ fn the_records_of_other_registries_are_read_and_deleted_for_good() {
         [json!(["a"]), json!(["b"])]
     );
     assert_eq!(story.ask("GET /schemas/ids/5")["schema"], r#"{ "type": "int" }"#);
-    assert_eq!([r#""int""#, r#""long""#].map(|it| story.avro("a", it)), [Ok((5, 1)), Err(409)]);
+    assert_eq!([r#""int""#, r#""long""#].map(|text| story.avro("a", text)), [Ok((5, 1)), Err(409)]);
     story.store(br#"{"keytype":"CONFIG","magic":0}"#, Some(b""));
     assert_eq!(story.ask("GET /config")["compatibilityLevel"], "BACKWARD");
     story.ask("DELETE /subjects/a");

@@ -1,0 +1,83 @@
+//! The schemas that a broker has fetched from the registry, to validate records with.
+//!
+//! An id never gets another schema, so no entry has to be refreshed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kraft_isolation::{Error, Schema, Source, Workers};
+use kraft_model::TopicId;
+use kraft_schemas::wire::SchemaId;
+use kraft_schemas::{Format, Import};
+use serde::Deserialize;
+
+/// Beyond this number of schemas, or these bytes of their texts, all of them are forgotten.
+const KEPT_SCHEMAS: usize = 1_000;
+const KEPT_BYTES: usize = 64 << 20;
+
+/// A schema that the registry has.
+#[derive(Clone)]
+pub(super) enum Registered {
+    Parsed(Schema),
+    /// It cannot be parsed, for this reason. Another registry may have stored it.
+    Unparsable(String),
+}
+
+/// The registry's response to `?format=imports`.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct WithImports {
+    schema_type: Format,
+    schema: String,
+    /// Each import is a pair of its name and its text.
+    imports: Vec<(String, String)>,
+}
+
+impl Registered {
+    /// Parses the schema in a response of the registry.
+    ///
+    /// # Errors
+    /// No worker is available. That says nothing about the schema, and so must not be cached.
+    pub(super) fn parse(workers: &Arc<Workers>, body: &[u8]) -> Result<Registered, Error> {
+        let WithImports { schema_type, schema, imports } = match serde_json::from_slice(body) {
+            Ok(response) => response,
+            Err(why) => return Ok(Registered::Unparsable(why.to_string())),
+        };
+        let imports = imports.into_iter().map(|(name, text)| Import { name, text }).collect();
+        let source = Source { format: schema_type, text: schema, imports, is_stored: true };
+        match Schema::parse(workers, source) {
+            Ok(schema) => Ok(Registered::Parsed(schema)),
+            Err(error @ Error::Unavailable(_)) => Err(error),
+            Err(why) => Ok(Registered::Unparsable(why.to_string())),
+        }
+    }
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CacheKey {
+    /// If `_schemas` is created again, its ids begin again.
+    pub schemas_topic: Option<TopicId>,
+    /// The subject chooses the context in which the id counts.
+    pub subject: String,
+    pub id: SchemaId,
+}
+
+#[derive(Default)]
+pub(super) struct Cache {
+    schemas: BTreeMap<CacheKey, Registered>,
+    bytes: usize,
+}
+
+impl Cache {
+    pub(super) fn get(&self, key: &CacheKey) -> Option<Registered> {
+        self.schemas.get(key).cloned()
+    }
+
+    pub(super) fn insert(&mut self, key: CacheKey, schema: Registered, bytes: usize) {
+        if self.schemas.len() >= KEPT_SCHEMAS || self.bytes >= KEPT_BYTES {
+            *self = Cache::default();
+        }
+        self.bytes += bytes;
+        self.schemas.insert(key, schema);
+    }
+}
