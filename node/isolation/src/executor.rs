@@ -32,7 +32,9 @@ impl Executor {
             let parse = if is_stored { Schema::parse_stored } else { Schema::parse };
             self.schemas.insert(digest, parse(format, &text, &imports));
         }
-        let (began, mut reply, mut bytes) = (Instant::now(), Reply::new(), 0);
+        let began = Instant::now();
+        let mut reply = Reply::new();
+        let mut bytes = 0;
         let mut random = Rng::with_seed(0);
         for task in tasks {
             begin_step();
@@ -82,7 +84,9 @@ impl Executor {
                 encode(&ByteBuf::from(bytes))
             }
             Operation::Generate { seed, message } => {
-                seed.into_iter().for_each(|seed| random.seed(seed));
+                if let Some(seed) = seed {
+                    random.seed(seed);
+                }
                 let bytes = schema.generate(random, message.as_deref())?.into();
                 encode(&Generated { bytes, seed: random.get_seed() })
             }

@@ -52,7 +52,7 @@ impl Source {
 pub(crate) struct Request<S, T> {
     /// The worker first drops all schemas that it has parsed.
     pub forgets: bool,
-    /// Those of the tasks that the worker does not have.
+    /// These are the schemas that the tasks name, and that the worker does not have yet.
     pub sources: Vec<(Digest, S)>,
     pub tasks: T,
 }

@@ -20,20 +20,26 @@ pub type Results<L, T> = Vec<(L, Result<T, Error>)>;
 
 /// Each payload waits for a result `T`, and has a label `L` by which the caller recognises it.
 pub struct Payloads<L, T> {
-    /// They have the same workers.
+    /// These are the schemas that the tasks name. All of them have the same workers.
     schemas: Vec<Schema>,
     tasks: Vec<Task>,
     labels: Vec<L>,
     bytes: usize,
-    /// One of those that wait has made a worker fail.
+    /// One of the payloads that wait has made a worker fail.
     has_suspect: bool,
     result: PhantomData<T>,
 }
 
 impl<L, T> Default for Payloads<L, T> {
     fn default() -> Payloads<L, T> {
-        let (schemas, tasks, labels) = Default::default();
-        Payloads { schemas, tasks, labels, bytes: 0, has_suspect: false, result: PhantomData }
+        Payloads {
+            schemas: Vec::new(),
+            tasks: Vec::new(),
+            labels: Vec::new(),
+            bytes: 0,
+            has_suspect: false,
+            result: PhantomData,
+        }
     }
 }
 

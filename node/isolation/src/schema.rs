@@ -24,7 +24,8 @@ impl Schema {
     pub fn parse(workers: &Arc<Workers>, source: Source) -> Result<Schema, Error> {
         let named = Arc::new(Named { digest: source.digest(), source });
         let schema = Schema { workers: Arc::clone(workers), named };
-        schema.result(Operation::Parse).map(|()| schema)
+        schema.result::<()>(Operation::Parse)?;
+        Ok(schema)
     }
 
     fn result<T: DeserializeOwned>(&self, operation: Operation) -> Result<T, Error> {
@@ -55,10 +56,13 @@ impl Schema {
         self.result(Operation::HasField(name.to_owned()))
     }
 
-    /// Why it may not follow `old`, as sentences. `name` is that of `old`, such as "version 3".
+    /// Says in sentences why it may not follow `old`. They call `old` by `name`, such as "version 3".
     pub fn problems(&self, level: Level, old: &Schema, name: &str) -> Result<Vec<String>, Error> {
-        let (level, name) = (level.name().to_owned(), name.to_owned());
-        let operation = Operation::Problems { level, old: old.named.digest, name };
+        let operation = Operation::Problems {
+            level: level.name().to_owned(),
+            old: old.named.digest,
+            name: name.to_owned(),
+        };
         self.workers.result(&[&self.named, &old.named], Task::On(self.named.digest, operation))
     }
 
@@ -67,8 +71,8 @@ impl Schema {
         self.result(Operation::Decode(Payload::of(framed)))
     }
 
-    /// `bytes`, of which `framed` was made, with other values in its JSON. Fields of Protobuf that the schema lacks are
-    /// dropped, because `replace` cannot see them.
+    /// Returns `bytes`, of which `framed` was made, with the values that `replace` gives. Fields of
+    /// Protobuf that the schema lacks are dropped, because `replace` cannot see them.
     pub fn rewrite(
         &self,
         bytes: &[u8],
@@ -77,8 +81,9 @@ impl Schema {
     ) -> Result<Vec<u8>, Error> {
         let text: String = self.result(Operation::Editable(Payload::of(framed)))?;
         let json = match replaced_leaves(&text, replace)? {
-            None if self.format() != Format::Protobuf => return Ok(bytes.to_vec()),
-            json => json.unwrap_or(text),
+            Some(replaced) => replaced,
+            None if self.format() == Format::Protobuf => text,
+            None => return Ok(bytes.to_vec()),
         };
         match self.result::<ByteBuf>(Operation::Edited { old: Payload::of(framed), json }) {
             Ok(payload) => Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat()),
@@ -97,9 +102,13 @@ impl Schema {
         random: &mut Rng,
     ) -> Result<Vec<Result<Vec<u8>, Error>>, Error> {
         let Some((first, _)) = wanted.first() else { return Ok(Vec::new()) };
-        let (mut seed, mut sources, mut tasks) = (Some(random.get_seed()), Vec::new(), Vec::new());
+        // Only the first task has a seed. The others continue its numbers.
+        let mut first_seed = Some(random.get_seed());
+        let mut sources = Vec::new();
+        let mut tasks = Vec::new();
         for (schema, message) in wanted {
-            let (seed, message) = (seed.take(), message.map(str::to_owned));
+            let seed = first_seed.take();
+            let message = message.map(str::to_owned);
             sources.push(&*schema.named);
             tasks.push(Task::On(schema.named.digest, Operation::Generate { seed, message }));
         }

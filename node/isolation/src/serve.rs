@@ -93,7 +93,8 @@ fn prepare_to_fail() {
 
 fn converse(limits: &Limits, watchdog: &Watchdog) -> io::Result<()> {
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-    let (mut requests, mut executor) = (BufReader::new(&socket), Executor::default());
+    let mut requests = BufReader::new(&socket);
+    let mut executor = Executor::default();
     let is_sabotaged = sabotage::is_allowed();
     write_frame(&socket, GREETING)?;
     loop {

@@ -50,7 +50,9 @@ impl Watchdog {
 
     /// The time of a step counts from the first look at it, so that short steps need no clock.
     pub(crate) fn watch(&self, limits: &Limits) -> ! {
-        let (parent, mut watched, mut began) = (getppid(), 0, Duration::ZERO);
+        let parent = getppid();
+        let mut watched_step = 0;
+        let mut step_began = Duration::ZERO;
         loop {
             thread::sleep(INTERVAL);
             let State { is_busy, steps } = *self.state();
@@ -59,21 +61,22 @@ impl Watchdog {
                 thread::park();
                 continue;
             }
-            if steps != watched {
-                (watched, began) = (steps, processor_time());
+            if steps != watched_step {
+                watched_step = steps;
+                step_began = processor_time();
             }
             if getppid() != parent {
                 process::exit(0);
             } else if peak_bytes().is_ok_and(|bytes| bytes > limits.memory_bytes) {
                 process::exit(exit::OUT_OF_MEMORY);
-            } else if processor_time().saturating_sub(began) > limits.time {
+            } else if processor_time().saturating_sub(step_began) > limits.time {
                 process::exit(exit::OUT_OF_TIME);
             }
         }
     }
 }
 
-/// That of the other threads. The watchdog's own grows while a step waits.
+/// The processor time of the other threads. The watchdog's own grows while a step waits.
 fn processor_time() -> Duration {
     let [own, all] = [ClockId::ThreadCPUTime, ClockId::ProcessCPUTime].map(|clock| {
         let time = clock_gettime(clock);

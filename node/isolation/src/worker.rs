@@ -13,7 +13,7 @@ use rustix::process::Signal;
 
 use crate::error::Error;
 use crate::executor::Executor;
-use crate::limits::Limits;
+use crate::limits::{Limits, Names};
 use crate::message::{
     COMMAND, Digest, GREETING, Reply, Request, Source, Task, decode, encode, exit, read_frame,
     write_frame,
@@ -59,9 +59,10 @@ pub(crate) struct End {
 
 impl Worker {
     pub(crate) fn start(limits: &Limits) -> Result<Worker, Error> {
-        let place = match has_command() {
-            true => Place::Apart(Process::start(limits)?),
-            false => Place::InThisProcess(Executor::default()),
+        let place = if has_command() {
+            Place::Apart(Process::start(limits)?)
+        } else {
+            Place::InThisProcess(Executor::default())
         };
         Ok(Worker { place, known: BTreeSet::new(), known_bytes: 0 })
     }
@@ -70,7 +71,7 @@ impl Worker {
         self.known.contains(&named.digest)
     }
 
-    /// `sources` are those that the tasks name. After an error the worker is of no use.
+    /// `sources` are the schemas that the tasks name. After an error the worker is of no use.
     pub(crate) fn ask(
         &mut self,
         limits: &Limits,
@@ -80,7 +81,8 @@ impl Worker {
         let is_full = self.known.len() >= KEPT_SCHEMAS || self.known_bytes >= KEPT_BYTES;
         let forgets = is_full && !sources.iter().all(|named| self.knows(named));
         if forgets {
-            (self.known, self.known_bytes) = (BTreeSet::new(), 0);
+            self.known.clear();
+            self.known_bytes = 0;
         }
         let mut request = Request { forgets, sources: Vec::new(), tasks };
         for Named { digest, source } in sources {
@@ -105,14 +107,17 @@ impl Process {
     fn start(limits: &Limits) -> Result<Process, Error> {
         let mut process = Process::spawn(limits)
             .map_err(|error| Error::Unavailable(format!("cannot be started: {error}")))?;
-        match read_frame(&mut process.socket, GREETING.len() as u64) {
-            Ok(greeting) if greeting == GREETING => Ok(process),
-            greeting => Err(Error::Unavailable(match process.last_words() {
-                words if !words.is_empty() => format!("cannot be started: {words}"),
-                _ if greeting.is_err() => "cannot be started: it has not answered".to_owned(),
-                _ => "is another version of kraft: start this one again".to_owned(),
-            })),
+        let symptom = match read_frame(&mut process.socket, GREETING.len() as u64) {
+            Ok(greeting) if greeting == GREETING => return Ok(process),
+            Ok(_) => "is another version of kraft: start this one again",
+            Err(_) => "cannot be started: it has not answered",
+        };
+        // What the process says itself is more exact.
+        let words = process.last_words();
+        if words.is_empty() {
+            return Err(Error::Unavailable(symptom.to_owned()));
         }
+        Err(Error::Unavailable(format!("cannot be started: {words}")))
     }
 
     fn spawn(limits: &Limits) -> io::Result<Process> {
@@ -158,7 +163,7 @@ impl Process {
             Err(error) => return lasting(Error::Unavailable(format!("is lost: {error}"))),
         };
         let has_crashed = CRASHES.iter().any(|signal| status.signal() == Some(signal.as_raw()));
-        let (time, memory) = (limits.names.time, limits.names.memory);
+        let Names { time, memory } = limits.names;
         match status.code() {
             Some(exit::OUT_OF_TIME) => lasting(Error::Aborted(format!(
                 "the work on it takes more than {} ms of processor time, which is the limit ({time})",

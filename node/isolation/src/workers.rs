@@ -27,80 +27,100 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn digest_of(task: &Task) -> Digest {
+    Sha256::digest(encode(task)).into()
+}
+
 impl Workers {
     /// This starts no process yet.
     pub fn new(limits: Limits) -> Arc<Workers> {
         Arc::new(Workers { limits, ..Workers::default() })
     }
 
-    /// Those that all parts of a command share.
+    /// Returns the workers that all parts of a command share.
     pub fn of_command() -> Result<Arc<Workers>, Error> {
         static OWN: LazyLock<Result<Arc<Workers>, Error>> =
             LazyLock::new(|| Limits::of_command().map(Workers::new));
         OWN.clone()
     }
 
-    /// The names of the imports that a text needs itself.
+    /// The names of the imports that a text refers to directly.
     pub fn needs(&self, format: Format, text: &str) -> Result<Vec<String>, Error> {
         self.result(&[], Task::Needs { format, text: text.to_owned() })
     }
 
-    /// `sources` are those that the task names.
+    /// Has one task done. `sources` are the schemas that it names.
     pub(crate) fn result<T: DeserializeOwned>(
         &self,
         sources: &[&Named],
         task: Task,
     ) -> Result<T, Error> {
-        let digest = || -> Digest { Sha256::digest(encode(&task)).into() };
-        let has_aborts = !locked(&self.aborted).is_empty();
-        if let Some(digest) = has_aborts.then(digest)
-            && let Some(error) = locked(&self.aborted).get(&digest)
-        {
-            return Err(error.clone());
+        if let Some(error) = self.earlier_abort(&task) {
+            return Err(error);
         }
         let results = self.results(sources, std::slice::from_ref(&task));
         if let Err(error @ Error::Aborted(_)) = &results {
-            let (digest, mut aborted) = (digest(), locked(&self.aborted));
-            if aborted.len() >= KEPT_ABORTS {
-                aborted.clear();
-            }
-            aborted.insert(digest, error.clone());
+            self.remember_abort(&task, error.clone());
         }
         results?.pop().expect("a reply has at least one result")
     }
 
-    /// The results of the first tasks, and of at least one. The outer error belongs to any of the tasks.
+    fn earlier_abort(&self, task: &Task) -> Option<Error> {
+        // Usually there is none, and the task need not be hashed.
+        if locked(&self.aborted).is_empty() {
+            return None;
+        }
+        let digest = digest_of(task);
+        locked(&self.aborted).get(&digest).cloned()
+    }
+
+    fn remember_abort(&self, task: &Task, error: Error) {
+        let digest = digest_of(task);
+        let mut aborted = locked(&self.aborted);
+        if aborted.len() >= KEPT_ABORTS {
+            aborted.clear();
+        }
+        aborted.insert(digest, error);
+    }
+
+    /// Returns the results of the first tasks, and of at least one. The outer error may be due to any
+    /// of the tasks.
     pub(crate) fn results<T: DeserializeOwned>(
         &self,
         sources: &[&Named],
         tasks: &[Task],
     ) -> Result<Vec<Result<T, Error>>, Error> {
-        let unknown = |error| Error::Unavailable(format!("is not understood: {error}"));
+        let not_understood = |error| Error::Unavailable(format!("is not understood: {error}"));
         let reply = self.reply(sources, tasks)?;
-        Ok(reply.into_iter().map(|result| decode(&result?).map_err(unknown)).collect())
+        Ok(reply.into_iter().map(|result| decode(&result?).map_err(not_understood)).collect())
     }
 
     fn reply(&self, sources: &[&Named], tasks: &[Task]) -> Result<Reply, Error> {
-        let ask = |mut worker: Worker| {
-            let reply = worker.ask(&self.limits, sources, tasks)?;
-            locked(&self.idle).push(worker);
-            Ok::<Reply, End>(reply)
-        };
-        match self.borrow_idle(sources).map(ask) {
-            // Only a new worker shows whether these tasks are the cause.
-            None | Some(Err(End { may_be_of_the_past: true, .. })) => {
-                ask(Worker::start(&self.limits)?)
+        if let Some(worker) = self.borrow_idle(sources) {
+            match self.ask(worker, sources, tasks) {
+                Ok(reply) => return Ok(reply),
+                // Only a new worker shows whether these tasks are the cause.
+                Err(end) if end.may_be_of_the_past => {}
+                Err(end) => return Err(end.error),
             }
-            Some(reply) => reply,
         }
-        .map_err(|end| end.error)
+        let worker = Worker::start(&self.limits)?;
+        self.ask(worker, sources, tasks).map_err(|end| end.error)
+    }
+
+    /// A worker that replies becomes idle again, and one that does not is dropped.
+    fn ask(&self, mut worker: Worker, sources: &[&Named], tasks: &[Task]) -> Result<Reply, End> {
+        let reply = worker.ask(&self.limits, sources, tasks)?;
+        locked(&self.idle).push(worker);
+        Ok(reply)
     }
 
     /// It prefers the worker that has parsed most of these sources.
     fn borrow_idle(&self, sources: &[&Named]) -> Option<Worker> {
         let mut idle = locked(&self.idle);
-        let known = |at: &usize| sources.iter().filter(|named| idle[*at].knows(named)).count();
-        let best = (0..idle.len()).max_by_key(known)?;
+        let known_sources =
+            |index: &usize| sources.iter().filter(|named| idle[*index].knows(named)).count();
+        let best = (0..idle.len()).max_by_key(known_sources)?;
         Some(idle.remove(best))
     }
 }
