@@ -21,6 +21,8 @@ pub mod balance;
 pub mod broker;
 pub mod cleaner;
 mod codec;
+#[doc(hidden)]
+pub mod collect;
 pub mod coordinator;
 mod digest;
 pub mod epochs;

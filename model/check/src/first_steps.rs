@@ -10,6 +10,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::Checked;
 use super::fingerprints::Fingerprints;
+use kraft_model::collect::CollectByInsert;
 
 /// The last step is the one that reaches this number of states.
 const STATES: usize = 20_000;
@@ -69,7 +70,7 @@ pub fn first_difference<S: AsRef<str>>(before: &[S], now: &[String]) -> Option<S
     let mut steps = (1..).zip(before.iter().map(AsRef::as_ref).zip(now));
     let (step, (before, now)) = steps.find(|(_, (before, now))| before != now)?;
     let (before, now) = (counts(before), counts(now));
-    let kinds: BTreeSet<&str> = before.keys().chain(now.keys()).copied().collect();
+    let kinds: BTreeSet<&str> = before.keys().chain(now.keys()).copied().collect_by_insert();
     let differences = kinds.into_iter().filter_map(|kind| {
         let of = |counts: &BTreeMap<&str, Count>| counts.get(kind).copied().unwrap_or_default();
         let ((old_times, old_after), (times, after)) = (of(&before), of(&now));
@@ -89,7 +90,9 @@ fn counts(line: &str) -> BTreeMap<&str, Count> {
         Some((words.next()?.len(), (times, after)))
     };
     let entries = line.split(", ");
-    entries.filter_map(|entry| read(entry).map(|(end, count)| (&entry[..end], count))).collect()
+    entries
+        .filter_map(|entry| read(entry).map(|(end, count)| (&entry[..end], count)))
+        .collect_by_insert()
 }
 
 #[cfg(test)]

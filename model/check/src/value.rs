@@ -1,5 +1,6 @@
 //! Values of a TLA+ specification.
 
+use kraft_model::collect::CollectByInsert;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -23,7 +24,7 @@ impl Value {
     }
 
     pub fn set(members: impl IntoIterator<Item = Value>) -> Value {
-        Value::Set(members.into_iter().collect())
+        Value::Set(members.into_iter().collect_by_insert())
     }
 
     pub fn sequence(items: impl IntoIterator<Item = Value>) -> Value {
@@ -32,7 +33,7 @@ impl Value {
 
     /// A function with these keys and values.
     pub fn function(entries: impl IntoIterator<Item = (i64, Value)>) -> Value {
-        Value::Function(entries.into_iter().collect())
+        Value::Function(entries.into_iter().collect_by_insert())
     }
 
     /// A record with only the field `kind`.

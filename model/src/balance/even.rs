@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::planner::{Planner, Reason, scattered};
 use super::shares::Shares;
+use crate::collect::CollectByInsert;
 
 /// A broker's bytes may differ from its share by this part of it, and by [`NEGLIGIBLE_BYTES`].
 const TOLERANCE: f64 = 0.1;
@@ -161,6 +162,6 @@ impl Planner<'_> {
         let keyed = |&partition: &usize| {
             (self.drafts[partition].bytes, scattered(partition + from), partition)
         };
-        Candidates(self.loads[from].visitors.iter().filter(may_move).map(keyed).collect())
+        Candidates(self.loads[from].visitors.iter().filter(may_move).map(keyed).collect_by_insert())
     }
 }

@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::collect::CollectByInsert;
 use crate::shared_map::SharedMap;
 
 /// Whether something enters a count or leaves it. One function does both, so they cannot differ.
@@ -100,6 +101,6 @@ impl Index<Arc<str>, Arc<str>> {
     pub(super) fn names(&self) -> BTreeMap<&str, &str> {
         self.iter()
             .flat_map(|(key, values)| values.keys().map(|value| (&**key, &**value)))
-            .collect()
+            .collect_by_insert()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectByInsert;
 use crate::time::is_future;
 use crate::{ErrorCode, Rules, TopicId};
 
@@ -88,7 +89,8 @@ fn offset_tombstones(
     });
     let all = committed.chain(state.transactions().offsets(group));
     let meant = all.filter(|(topic, _, stored)| is_meant(topic, stored));
-    let keys: BTreeSet<_> = meant.map(|(topic, partition, _)| (topic, partition)).collect();
+    let keys: BTreeSet<_> =
+        meant.map(|(topic, partition, _)| (topic, partition)).collect_by_insert();
     keys.into_iter().map(|(topic, partition)| tombstone(group, topic, partition)).collect()
 }
 

@@ -1,5 +1,6 @@
 //! Calls the operation for each request, timer and notice.
 
+use crate::collect::CollectByInsert;
 use crate::coordinator::{RequestId, Service, Unfinished};
 use crate::{Epoch, ErrorCode, Rules, variants};
 
@@ -207,7 +208,7 @@ impl Service for GroupService {
             }
             Notice::TopicsDeleted(topics) => {
                 delete::topics_deleted(active, &topics, step);
-                share::forget_topics(&topics.values().copied().collect(), step);
+                share::forget_topics(&topics.values().copied().collect_by_insert(), step);
                 self.shared_topics_changed(step);
                 let names = topics.keys().map(String::as_str);
                 self.topics_changed(|group| group.may_read(names.clone()), step);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::coordinator::RequestId;
 use crate::limits::MAX_GROUP_BYTES;
 use crate::{Bug, ErrorCode, Rules};
@@ -92,14 +93,14 @@ impl ClassicGroup {
         step: &mut Step<'_, R>,
     ) {
         let assigned = assignments.into_iter().map(|it| (it.member, it.assignment));
-        let mut assigned: BTreeMap<String, Vec<u8>> = assigned.collect();
+        let mut assigned: BTreeMap<String, Vec<u8>> = assigned.collect_by_insert();
         // Members that the leader has omitted get an empty assignment.
         let members = self.members.keys();
         let members = members.filter_map(|id| {
             let assignment = assigned.remove(id).unwrap_or_default();
             Some((id.clone(), self.stored_member(id, assignment)?))
         });
-        let record = self.record(members.collect(), service.now);
+        let record = self.record(members.collect_by_insert(), service.now);
         if record.size() > MAX_GROUP_BYTES {
             for (member, parked) in self.release(ParkedKind::Sync, step) {
                 parked.refuse(ErrorCode::UnknownServerError, &member, step);

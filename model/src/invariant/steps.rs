@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::TopicId;
+use crate::collect::CollectByInsert;
 use crate::metadata::{Image, Record, ResourceKind, Touched, touched};
 
 /// The sequence of images. If an operation needs several batches (K1), each is checked by itself,
@@ -48,7 +49,8 @@ fn changed(before: Image, records: &[Record], after: &Image) -> (Image, Image) {
     }
     // Include all topics that have or had the same name.
     let named = |id: &TopicId| [&before, after].into_iter().find_map(|it| it.topic(*id));
-    let names: BTreeSet<_> = topics.iter().filter_map(named).map(|it| it.name.clone()).collect();
+    let names: BTreeSet<_> =
+        topics.iter().filter_map(named).map(|it| it.name.clone()).collect_by_insert();
     let known =
         |it: &Image| names.iter().filter_map(|name| it.topic_ids.get(name).copied()).collect();
     topics.extend::<Vec<TopicId>>(known(&before));

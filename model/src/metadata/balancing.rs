@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
 use crate::{NodeId, TopicPartition};
 
@@ -52,7 +53,7 @@ impl AutoMove {
 
     /// Reads the value of [`BALANCER_MOVES`]: `TOPIC_ID:PARTITION:4.5.6:dead:3,...`. Other entries are left out.
     pub fn read_all(value: &str) -> AutoMoves {
-        value.split(',').filter_map(AutoMove::read).collect()
+        value.split(',').filter_map(AutoMove::read).collect_by_insert()
     }
 
     fn read(entry: &str) -> Option<(TopicPartition, AutoMove)> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::collect::CollectByInsert;
 use crate::{NodeId, TopicId, TopicPartition};
 
 use super::{Image, Partition, Partitions, ResourceKind};
@@ -29,10 +30,10 @@ impl Image {
             .changes(&self.brokers)
             .filter(|(_, was, now)| !is_same(*was, *now))
             .map(|(&id, ..)| id)
-            .collect();
+            .collect_by_insert();
         let (configured, defaults) = self.configured_since(before, me);
         let mut topics: BTreeSet<TopicId> =
-            before.topics.changes(&self.topics).map(|(&id, ..)| id).collect();
+            before.topics.changes(&self.topics).map(|(&id, ..)| id).collect_by_insert();
         topics.extend(&configured);
         if defaults || !brokers.is_empty() {
             topics.extend(self.topics.keys());
@@ -73,7 +74,7 @@ impl Changes {
         me: NodeId,
     ) {
         let mut numbers: BTreeSet<i32> =
-            before.changes(after).map(|(&number, ..)| number).collect();
+            before.changes(after).map(|(&number, ..)| number).collect_by_insert();
         if is_configured || !self.brokers.is_empty() {
             numbers.extend(after.keys());
         }

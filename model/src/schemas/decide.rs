@@ -4,6 +4,7 @@ use super::change::{Basis, Change, Decision, Outcome, Refusal, Registration};
 use super::names::split_context;
 use super::record::{Key, Mode, Place, Record, Schema, Settings, Value, Version};
 use super::registry::Registry;
+use crate::collect::CollectByInsert;
 use crate::{Bug, Rules};
 
 type Decided = Result<Decision, Refusal>;
@@ -185,7 +186,7 @@ impl Registry {
         let records = match members {
             Some(members) => {
                 let all = own.into_iter().chain([members]).flat_map(Settings::clone);
-                vec![Record::new(key, Value::Settings(all.collect()))]
+                vec![Record::new(key, Value::Settings(all.collect_by_insert()))]
             }
             None => own.map(|_| self.tombstones(key, rules)).unwrap_or_default(),
         };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::names::{GLOBAL_SCOPE, is_within, scopes_of, split_context};
 use super::record::{Key, Mode, Place, Record, Schema, Settings, Value, Version};
 use crate::Offset;
+use crate::collect::CollectByInsert;
 use crate::coordinator::Fold;
 use crate::shared_map::SharedMap;
 
@@ -101,7 +102,7 @@ impl Registry {
     /// Each member from the nearest scope that has it.
     pub fn settings(&self, scope: &str) -> Settings {
         let all = scopes_of(scope).map(|it| self.settings.get(&it));
-        all.into_iter().rev().flatten().flat_map(Settings::clone).collect()
+        all.into_iter().rev().flatten().flat_map(Settings::clone).collect_by_insert()
     }
 
     pub fn own_mode(&self, scope: &str) -> Option<Mode> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::group::{KnownTopic, Notice, OwnTimes};
 use crate::metadata::config::{CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT};
 use crate::metadata::{Image, ResourceKind};
@@ -25,7 +26,7 @@ pub fn config_notice(before: &Image, after: &Image) -> Option<Notice> {
         };
         (group.clone(), times)
     });
-    let times: BTreeMap<_, _> = times.collect();
+    let times: BTreeMap<_, _> = times.collect_by_insert();
     (!times.is_empty()).then_some(Notice::Configured(times))
 }
 

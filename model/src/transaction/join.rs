@@ -1,5 +1,6 @@
 //! AddPartitionsToTxn: partitions become part of a transaction.
 
+use crate::collect::CollectByInsert;
 use crate::coordinator::{RequestId, fit};
 use crate::producer::Producer;
 use crate::{ErrorCode, Rules};
@@ -57,7 +58,7 @@ pub(super) fn verify(state: &TransactionState, asked: &Add) -> Result<Partitions
     let transaction = find(state, &asked.id, asked.producer)?;
     match transaction.phase {
         Phase::Prepare(_) => Err(ErrorCode::ConcurrentTransactions),
-        _ => Ok(asked.partitions.difference(&transaction.partitions).cloned().collect()),
+        _ => Ok(asked.partitions.difference(&transaction.partitions).cloned().collect_by_insert()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! How partitions join a transaction before they get its first batch (T9, T20).
 
+use crate::collect::CollectByInsert;
 use crate::metadata::Image;
 use crate::producer::{Producer, ProducerStanding, TransactionVersion};
 use crate::replica::Origin;
@@ -127,7 +128,7 @@ impl Joining {
     /// The request to the coordinator of this transactional id. `None` if there is nothing to ask.
     pub fn request(&self, id: &str) -> Option<Request> {
         let producer = self.producer.filter(|_| !self.waiting.is_empty())?;
-        let partitions = self.waiting.iter().map(|it| it.partition.clone()).collect();
+        let partitions = self.waiting.iter().map(|it| it.partition.clone()).collect_by_insert();
         Some(question(Add { id: id.to_owned(), producer, partitions }, self.version))
     }
 

@@ -37,7 +37,6 @@ pub mod wire;
 
 pub use compatibility::Level;
 pub use import::Import;
-use kraft_varint as varint;
 pub use leaves::{Leaf, Replace, replace_leaves, replaced_leaves};
 pub use limits::SCHEMA_BYTES;
 pub use problem::Problem;

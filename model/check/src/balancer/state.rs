@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     BrokerHeartbeat, BrokerRegistration, Brokers, Controller, ControllerDefaults, Effect, Endpoint,
@@ -49,7 +50,7 @@ impl State {
         let mut state = State {
             controller: controller(model),
             is_on: true,
-            capacities: (0..).map(NodeId).zip(model.capacities.iter().copied()).collect(),
+            capacities: (0..).map(NodeId).zip(model.capacities.iter().copied()).collect_by_insert(),
             happened: 0,
             late: Vec::new(),
             dead: BTreeMap::new(),

@@ -3,6 +3,7 @@
 use kraft_model::cleaner::{
     PurgePoint, PurgedLog, Purging, ReportedEnd, Reports, is_cleanable, reportable_end,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Partition;
 use kraft_model::{
     BrokerEpoch, NodeId, Offset, PartitionEpoch, ProducerId, TopicId, TopicPartition,
@@ -127,7 +128,7 @@ impl State {
             Action::Clean { replica, batches, keys, interrupted } => {
                 let CleanerModel { rules, policy, .. } = *model;
                 let (now, everywhere) = (self.now, self.everywhere(model, replica));
-                let producers = self.known_producers().collect();
+                let producers = self.known_producers().collect_by_insert();
                 let is_older = model.has_older_leader && replica == 0;
                 let order = Order {
                     rules,

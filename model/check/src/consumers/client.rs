@@ -1,6 +1,7 @@
 //! Clients that behave like Kafka's.
 
 use super::state::{Bits, Client, GROUP, HeartbeatAnswer, IDS, Sent};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Beat, ConsumerHeartbeat, Partitions};
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
 
@@ -40,7 +41,7 @@ impl Client {
 
 pub(crate) fn partitions(bits: Bits) -> Partitions {
     let all = (0..Bits::BITS as i32).filter(|partition| bits >> partition & 1 == 1);
-    all.map(|partition| TopicPartition { topic: TOPIC, partition }).collect()
+    all.map(|partition| TopicPartition { topic: TOPIC, partition }).collect_by_insert()
 }
 
 pub(crate) fn bits<'a>(partitions: impl IntoIterator<Item = &'a TopicPartition>) -> Bits {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Endpoint, Image, Record, ResourceKind, Topic, Touched, touched};
 use kraft_model::{NodeId, TopicPartition};
 
@@ -26,7 +27,8 @@ pub(super) fn missed_changes(before: &Image, after: &Image) -> Vec<(NodeId, Topi
         let changes = after.changes_since(before, me);
         (me, BTreeSet::from_iter(changes.present), BTreeSet::from_iter(changes.gone))
     });
-    let ids: BTreeSet<_> = before.partitions().chain(after.partitions()).map(|it| it.0).collect();
+    let ids: BTreeSet<_> =
+        before.partitions().chain(after.partitions()).map(|it| it.0).collect_by_insert();
     let mut missed = Vec::new();
     for id in ids {
         let views = [before, after].map(|image| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_model::Offset;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::share::ShareRequest;
 use kraft_model::group::streams::{StreamsHeartbeat, Subtopology, TaskIds, Tasks};
 use kraft_model::group::{Caller, CommitOffsets, GroupPhase, OffsetToCommit, Request, Response};
@@ -120,7 +121,7 @@ fn settles(_: &StreamsModel, state: &State) -> bool {
         && running(&state, active).count() == 2 * usize::from(is_ready)
         && running(&state, standby).count() == 2 * usize::from(has_standbys)
         && state.threads.values().all(is_even)
-        && BTreeSet::from_iter(hosted) == running(&state, active).collect()
+        && BTreeSet::from_iter(hosted) == running(&state, active).collect_by_insert()
         && (beat.obstacle.is_none(), beat.stopped_by.is_some()) == (is_ready, state.is_stopped)
         && group.phase == if is_ready { GroupPhase::Stable } else { GroupPhase::NotReady }
         && group

@@ -1,6 +1,7 @@
 //! The effects of an action on the producers, the partitions and the coordinator.
 
 use crate::shared::Shared;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::replica::{Origin, ProducerStanding};
 use kraft_model::transaction::{
@@ -151,7 +152,7 @@ impl Turn<'_> {
     fn add(&mut self, client: u8) -> Option<()> {
         let client = &self.state.clients[usize::from(client)];
         let Phase::Adds(transaction) = client.phase else { return None };
-        let partitions = (0..PARTITIONS).map(name).collect();
+        let partitions = (0..PARTITIONS).map(name).collect_by_insert();
         let add = Add { id: ID.to_owned(), producer: producer(client.epoch), partitions };
         self.ask(Waiting::Join { transaction: transaction.into() }, Request::Add(add))
     }

@@ -5,6 +5,7 @@ use super::group::ConsumerGroup;
 use super::record::Partitions;
 use super::topics::Topics;
 use super::{range, uniform};
+use crate::collect::CollectByInsert;
 
 /// Returns the partitions of each member. Every partition of a topic goes to one that subscribes to
 /// it.
@@ -39,7 +40,7 @@ pub(crate) fn assign(group: &ConsumerGroup, topics: &Topics) -> Vec<(String, Par
         Candidate {
             id,
             instance: member.subscriber.instance.as_deref(),
-            topics: known.map(|topic| (topic.id, topic.partitions)).collect(),
+            topics: known.map(|topic| (topic.id, topic.partitions)).collect_by_insert(),
             before: member.target,
         }
     });

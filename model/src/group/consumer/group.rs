@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::collect::CollectByInsert;
 use crate::group::counts::Sign;
 use crate::group::description::GroupKind;
 use crate::group::streams::{Application, Process, Task};
@@ -172,14 +173,14 @@ impl ConsumerGroup {
 
     /// The patterns by which members subscribe.
     pub fn used_patterns(&self) -> BTreeSet<&str> {
-        self.tally.patterns.keys().map(|pattern| &**pattern).collect()
+        self.tally.patterns.keys().map(|pattern| &**pattern).collect_by_insert()
     }
 
     /// The topics that the member names, and those that match its pattern.
     pub fn topics_of<'a>(&'a self, member: &'a Subscriber) -> BTreeSet<&'a str> {
         let pattern = member.pattern.as_deref().and_then(|pattern| self.pattern(pattern));
         let matching = pattern.into_iter().flat_map(|resolved| &resolved.topics);
-        member.topics.iter().chain(matching).map(String::as_str).collect()
+        member.topics.iter().chain(matching).map(String::as_str).collect_by_insert()
     }
 
     /// The topics of all members.
@@ -187,7 +188,7 @@ impl ConsumerGroup {
         let named = self.tally.topics.keys().map(|topic| &**topic);
         let used = self.used_patterns().into_iter().filter_map(|pattern| self.pattern(pattern));
         let matching = used.flat_map(|resolved| &resolved.topics);
-        named.chain(matching.map(String::as_str)).collect()
+        named.chain(matching.map(String::as_str)).collect_by_insert()
     }
 
     /// Whether a member subscribes to one of these topics. If there are many of them, all groups may.
@@ -223,20 +224,20 @@ impl ConsumerGroup {
         let is_taken =
             |it| is_assigned(it) || (is_revoked(it) && !rules.injects(Bug::PendingIsFree));
         let Some(process) = self.member(for_member).and_then(|member| member.process) else {
-            return partitions.filter(|&it| !is_taken(it)).collect();
+            return partitions.filter(|&it| !is_taken(it)).collect_by_insert();
         };
         // S34: a task can have many standbys. The threads of a process share its directory for the task's state.
         let threads = self.members().filter(|(id, it)| {
             *id != for_member && it.process.is_some_and(|it| it.id == process.id)
         });
         let beside: BTreeSet<Task> =
-            threads.flat_map(|(_, it)| it.current.partitions()).map(Task::of).collect();
+            threads.flat_map(|(_, it)| it.current.partitions()).map(Task::of).collect_by_insert();
         let unowned = partitions.filter(|&it| Task::is_standby(*it) || !is_taken(it));
         unowned
             .filter(|&&it| {
                 !beside.contains(&Task::of(it)) || rules.injects(Bug::StandbyBesideActive)
             })
-            .collect()
+            .collect_by_insert()
     }
 
     /// Whether all records of the group are deleted.

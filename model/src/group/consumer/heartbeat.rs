@@ -1,6 +1,7 @@
 //! ConsumerGroupHeartbeat: the only request by which clients become members, get partitions, and
 //! leave.
 
+use crate::collect::CollectByInsert;
 use crate::limits::MAX_BATCH_BYTES;
 use crate::{Bug, ErrorCode, Rules};
 
@@ -111,7 +112,7 @@ impl GroupService {
             }
             _ => {
                 let [assigned, revoking] = [&before.assigned, &before.revoking]
-                    .map(|partitions| partitions.keys().copied().collect());
+                    .map(|partitions| partitions.keys().copied().collect_by_insert());
                 held.receive(heartbeat.accepted, owned, &assigned, &revoking)
             }
         };
@@ -121,7 +122,7 @@ impl GroupService {
             next.into_iter().for_each(|next| draft.set_current(id, next));
         }
         let Some(member) = draft.group.member(id) else { return Beat::gone(heartbeat.clone()) };
-        let assigned: Partitions = member.current.assigned.keys().copied().collect();
+        let assigned: Partitions = member.current.assigned.keys().copied().collect_by_insert();
         let has_changed = !assigned.iter().eq(before.assigned.keys());
         let assignment = (is_first || has_changed || has_missed_response || heartbeat.is_full())
             .then_some(assigned);

@@ -2,6 +2,7 @@
 
 use super::record::Partitions;
 use crate::Rules;
+use crate::collect::CollectByInsert;
 use crate::group::late_joins::refuse_once;
 
 /// N13: what the client has reported, and what it was sent since.
@@ -90,7 +91,7 @@ impl Held {
     pub fn send(&mut self, assigned: &Partitions) {
         let is_new = |it: &_| !self.sent.contains(it) && !self.reported.contains(it);
         let unreported = assigned.iter().filter(|it| is_new(it) || self.unreported.contains(it));
-        self.unreported = unreported.copied().collect();
+        self.unreported = unreported.copied().collect_by_insert();
         self.sent.clone_from(assigned);
     }
 

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::{Bug, Rules, TopicPartition};
 
 use super::group::ConsumerGroup;
@@ -84,7 +85,7 @@ impl ConsumerGroup {
         let epoch = self.assignment_epoch();
         let missing = target.iter().filter(|&partition| !assigned.contains_key(partition));
         let free = match rules.injects(Bug::GrantUnreleased) {
-            true => missing.clone().collect(),
+            true => missing.clone().collect_by_insert(),
             false => self.free(missing.clone(), id, rules),
         };
         let has_all = free.len() == missing.count();

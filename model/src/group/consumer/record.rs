@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::TopicPartition;
+use crate::collect::CollectByInsert;
 use crate::group::embedded::Protocol;
 use crate::group::streams::{Application, Process};
 
@@ -184,6 +185,6 @@ impl Current {
 
     /// Everything that it may be reading.
     pub fn partitions(&self) -> Partitions {
-        self.assigned.keys().chain(self.revoking.keys()).copied().collect()
+        self.assigned.keys().chain(self.revoking.keys()).copied().collect_by_insert()
     }
 }

@@ -5,6 +5,7 @@ use super::record::{ClassicMember, ConsumerRecord, Current, Subscriber};
 use super::request::{ConsumerHeartbeat, JOIN};
 use super::topics::Topics;
 use crate::ErrorCode;
+use crate::collect::CollectByInsert;
 use crate::limits::MAX_SUBSCRIPTIONS;
 
 impl ConsumerHeartbeat {
@@ -28,7 +29,7 @@ impl ConsumerHeartbeat {
         member.client_host.clone_from(&self.client_host);
         member.rebalance_timeout = self.rebalance_timeout.unwrap_or(member.rebalance_timeout);
         if let Some(topics) = &self.topics {
-            member.topics = topics.iter().cloned().collect();
+            member.topics = topics.iter().cloned().collect_by_insert();
         }
         if let Some(pattern) = &self.pattern {
             member.pattern = Some(pattern.clone()).filter(|pattern| !pattern.is_empty());

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::limits::BALANCING_ROUNDS;
 use crate::{TopicId, TopicPartition};
 
@@ -41,7 +42,7 @@ pub(super) fn level(group: &ConsumerGroup) -> Vec<(String, Partitions)> {
         ids.keys().skip(skipped).take(affected).map(|id| &*id.0)
     });
     let last: BTreeMap<&str, &Partitions> =
-        ids.filter_map(|id| group.member(id).map(|member| (id, member.target))).collect();
+        ids.filter_map(|id| group.member(id).map(|member| (id, member.target))).collect_by_insert();
     let mut shares = Shares::new(last.values().map(|target| target.len()).sum(), last.len());
     let mut free = Partitions::new();
     for target in last.values() {
@@ -55,7 +56,7 @@ fn all(topics: &BTreeMap<TopicId, i32>) -> Partitions {
     let partitions = topics.iter().flat_map(|(&topic, &partitions)| {
         (0..partitions).map(move |partition| TopicPartition { topic, partition })
     });
-    partitions.collect()
+    partitions.collect_by_insert()
 }
 
 /// Everybody can have every partition.
@@ -90,7 +91,7 @@ impl Shares {
         if own.len() > quota && self.more > 0 {
             (quota, self.more) = (quota + 1, self.more - 1);
         }
-        self.targets.push(own.iter().take(quota).copied().collect());
+        self.targets.push(own.iter().take(quota).copied().collect_by_insert());
         &self.targets[self.targets.len() - 1]
     }
 

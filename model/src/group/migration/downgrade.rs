@@ -1,6 +1,7 @@
 //! From the consumer protocol to the classic protocol.
 
 use crate::Rules;
+use crate::collect::CollectByInsert;
 use crate::coordinator::fit;
 use crate::group::active::Active;
 use crate::group::classic::{ClassicGroup, Phase};
@@ -66,7 +67,7 @@ impl GroupService {
             let assignment = assignment(it.subscriber, partitions, &self.topics);
             Some((id.to_owned(), classic.stored_member(id, assignment)?))
         });
-        let record = classic.record(stored.collect(), self.now);
+        let record = classic.record(stored.collect_by_insert(), self.now);
         classic.members.keys().for_each(|id| draft.erase(id));
         draft.group.tombstones().into_iter().for_each(|record| draft.write(record));
         let mut records = draft.into_records();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::TopicPartition;
+use crate::collect::CollectByInsert;
 use crate::group::consumer::{Partitions, Subscriber, Topics};
 use crate::group::embedded::{ConsumerMetadata, NamedPartitions, write_assignment};
 
@@ -13,7 +14,7 @@ pub(super) fn with_ids(named: &NamedPartitions, topics: &Topics) -> Partitions {
         let existing = own.iter().filter(|it| (0..topic.partitions).contains(it));
         existing.map(|&partition| TopicPartition { topic: topic.id, partition })
     });
-    all.collect()
+    all.collect_by_insert()
 }
 
 /// The assignment of a classic member, in the version that it understands.
@@ -25,7 +26,7 @@ pub(super) fn assignment<'a>(
     let protocol = member.classic.iter().flat_map(|classic| &classic.protocols).next();
     let metadata = protocol.and_then(|own| ConsumerMetadata::read(&own.metadata).ok());
     let known = member.topics.iter().filter_map(|name| topics.get(name));
-    let names: BTreeMap<_, _> = known.map(|topic| (topic.id, &topic.name)).collect();
+    let names: BTreeMap<_, _> = known.map(|topic| (topic.id, &topic.name)).collect_by_insert();
     let mut named: BTreeMap<&String, Vec<i32>> = BTreeMap::new();
     for TopicPartition { topic, partition } in partitions {
         if let Some(&name) = names.get(topic) {

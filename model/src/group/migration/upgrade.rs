@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::group::classic::{ClassicGroup, Phase};
 use crate::group::consumer::{
     AssignmentEpoch, ClassicMember, ConsumerGroup, ConsumerHeartbeat, ConsumerRecord, Current,
@@ -55,7 +56,7 @@ impl GroupService {
             }
             let converted = self.convert(member, assignment, epoch);
             let (subscriber, current) = converted.ok_or(ErrorCode::GroupIdNotFound)?;
-            let partitions = Some(current.assigned.keys().copied().collect());
+            let partitions = Some(current.assigned.keys().copied().collect_by_insert());
             draft.set_current(id, current);
             draft.write(ConsumerRecord::Target { member: id.clone(), partitions });
             draft.set_subscriber(id, subscriber);
@@ -88,7 +89,7 @@ impl GroupService {
         };
         let revoking = &with_ids(&metadata.owned, &self.topics) - &assigned;
         let since = |all: Partitions| -> BTreeMap<TopicPartition, i32> {
-            all.into_iter().map(|partition| (partition, epoch)).collect()
+            all.into_iter().map(|partition| (partition, epoch)).collect_by_insert()
         };
         let phase = match revoking.is_empty() {
             true => MemberPhase::Stable,
@@ -106,7 +107,7 @@ impl GroupService {
             rack: metadata.rack,
             client_id: member.client_id.clone(),
             client_host: member.client_host.clone(),
-            topics: metadata.topics.into_iter().collect(),
+            topics: metadata.topics.into_iter().collect_by_insert(),
             rebalance_timeout: member.rebalance_timeout,
             classic: Some(ClassicMember {
                 session_timeout: member.session_timeout,

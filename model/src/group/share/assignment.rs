@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::group::ShareGroup;
 use crate::TopicPartition;
+use crate::collect::CollectByInsert;
 use crate::coordinator::partition_of;
 use crate::group::consumer::{Partitions, Topics};
 
@@ -29,6 +30,6 @@ impl<'a> Assignment<'a> {
             let dealt = (turn.checked_rem(topic.partitions)?..topic.partitions).step_by(members);
             Some(dealt.map(|partition| TopicPartition { topic: topic.id, partition }))
         });
-        own.flatten().collect()
+        own.flatten().collect_by_insert()
     }
 }

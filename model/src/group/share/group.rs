@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectByInsert;
 use crate::group::consumer::GroupEpoch;
 use crate::group::description::GroupPhase;
 use crate::share::Store;
@@ -93,7 +94,11 @@ impl ShareGroup {
 
     /// The topics of all members.
     pub(super) fn subscribed(&self) -> BTreeSet<&str> {
-        self.members.values().flat_map(|member| &member.topics).map(String::as_str).collect()
+        self.members
+            .values()
+            .flat_map(|member| &member.topics)
+            .map(String::as_str)
+            .collect_by_insert()
     }
 
     pub(in crate::group) fn replay(&mut self, record: &ShareRecord) {

@@ -3,6 +3,7 @@
 use super::group::Granted;
 use super::progress::{self, existing};
 use super::request::{ShareOffset, ShareRequest, ShareResponse};
+use crate::collect::CollectByInsert;
 use crate::group::active::Active;
 use crate::group::service::{GroupService, Step};
 use crate::{ErrorCode, Rules, variants};
@@ -26,7 +27,9 @@ impl GroupService {
             )),
             ShareRequest::Offsets => {
                 let partitions = existing(step.latest(), name)?.partitions();
-                Ok(ShareResponse::Offsets(partitions.map(|(at, it)| (at, it.offset())).collect()))
+                Ok(ShareResponse::Offsets(
+                    partitions.map(|(at, it)| (at, it.offset())).collect_by_insert(),
+                ))
             }
             ShareRequest::Reset(starts) => progress::reset(active, name, starts, step).map(done),
             ShareRequest::Forget(topics) => {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::group::{Granted, ShareGroup, ShareRecord};
+use crate::collect::CollectByInsert;
 use crate::coordinator::Fold;
 use crate::group::active::Active;
 use crate::group::consumer::Topics;
@@ -114,7 +115,7 @@ pub(super) fn forget<R: Rules>(
     step: &mut Step<'_, R>,
 ) -> Result<BTreeSet<TopicId>, ErrorCode> {
     let records = tombstones_of(empty(existing(step.latest(), name)?)?, topics);
-    let known = records.iter().filter_map(ShareRecord::topic).collect();
+    let known = records.iter().filter_map(ShareRecord::topic).collect_by_insert();
     append(name, records, step);
     Ok(known)
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::topology::{InternalTopic, Subtopology, Topology};
+use crate::collect::CollectByInsert;
 use crate::group::consumer::Topics;
 
 /// Why a group has no tasks.
@@ -110,7 +111,7 @@ impl<'a> Layout<'a> {
     /// The topics whose numbers are given must agree, and the others follow them.
     fn equalize(&mut self, of: &Subtopology, set: &'a BTreeSet<String>) -> Result<(), Obstacle> {
         let mut given: BTreeMap<&str, i32> =
-            set.iter().map(|it| (it.as_str(), self.of(it))).collect();
+            set.iter().map(|it| (it.as_str(), self.of(it))).collect_by_insert();
         let most = given.values().max().copied();
         for free in of.repartition_sources.iter().filter(|it| it.partitions <= 0) {
             given.remove(free.name.as_str());

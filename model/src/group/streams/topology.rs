@@ -1,5 +1,6 @@
 //! What a streams group stores besides the records of the consumer protocol.
 
+use crate::collect::CollectByInsert;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -81,7 +82,7 @@ impl Subtopology {
 
 impl Topology {
     pub fn topics(&self) -> BTreeSet<&String> {
-        self.subtopologies.iter().flat_map(Subtopology::topics).collect()
+        self.subtopologies.iter().flat_map(Subtopology::topics).collect_by_insert()
     }
 
     /// At least its bytes in the log.

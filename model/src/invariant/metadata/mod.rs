@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::collect::CollectByInsert;
 use crate::metadata::partition::{Brokers, Policy};
 use crate::metadata::{Image, Partition, effective_min_isr};
 use crate::{BrokerEpoch, NodeId, TopicPartition};
@@ -126,7 +127,7 @@ pub fn no_elr_above_min_isr(image: &Image) -> bool {
 }
 
 pub fn broker_epochs_unique(image: &Image) -> bool {
-    let epochs: BTreeSet<_> = image.brokers.values().map(|broker| broker.epoch).collect();
+    let epochs: BTreeSet<_> = image.brokers.values().map(|broker| broker.epoch).collect_by_insert();
     epochs.len() == image.brokers.len() && epochs.iter().all(|epoch| epoch.0 < image.end.0)
 }
 

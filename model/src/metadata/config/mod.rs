@@ -25,6 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use crate::ErrorCode;
+use crate::collect::CollectByInsert;
 use crate::limits::MAX_CONFIG_VALUE;
 
 use super::{Refusal, ResourceKind};
@@ -132,7 +133,7 @@ pub fn node_keys() -> impl Iterator<Item = NodeKey> {
 pub fn node_key(name: &str) -> Option<NodeKey> {
     // Each process of a local cluster looks up several hundred keys before it starts.
     static BY_NAME: LazyLock<BTreeMap<&str, NodeKey>> =
-        LazyLock::new(|| node_keys().map(|key| (key.name, key)).collect());
+        LazyLock::new(|| node_keys().map(|key| (key.name, key)).collect_by_insert());
     BY_NAME.get(name).copied()
 }
 

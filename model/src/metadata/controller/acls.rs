@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::access::{Acl, AclFilter, CLUSTER, ResourceType};
+use crate::collect::CollectByInsert;
 use crate::limits::{MAX_ACLS_BYTES, MAX_RECORDS_PER_BATCH};
 use crate::metadata::{Image, Record, Refusal, Response};
 use crate::{ErrorCode, Rules};
@@ -41,7 +42,7 @@ impl<R: Rules> DecisionContext<R> {
             image.acls.iter().filter(|acl| filter.selects(acl)).collect()
         };
         let selected: Vec<Vec<Acl>> = filters.iter().map(select).collect();
-        let deleted: BTreeSet<&Acl> = selected.iter().flatten().collect();
+        let deleted: BTreeSet<&Acl> = selected.iter().flatten().collect_by_insert();
         if deleted.len() > MAX_RECORDS_PER_BATCH {
             let message = format!(
                 "The filters select {} ACLs, and one request can delete {MAX_RECORDS_PER_BATCH}.",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::collect::CollectByInsert;
 use crate::metadata::{Fenced, Response, ShrinkReason, Timer};
 use crate::{Bug, NodeId, Offset, Rules};
 
@@ -47,7 +48,7 @@ impl Active {
             Session { shutdown_offset, ..Session::default() }
         };
         let sessions: BTreeMap<_, _> =
-            unfenced.map(|it| (it.id, session(it.in_controlled_shutdown))).collect();
+            unfenced.map(|it| (it.id, session(it.in_controlled_shutdown))).collect_by_insert();
         sessions.keys().for_each(|&broker| step.set_timer(Timer::Session(broker)));
         if defaults.auto_leader_rebalance {
             step.set_timer(Timer::Balance);

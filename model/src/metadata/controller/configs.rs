@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectByInsert;
 use crate::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
 use crate::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use crate::metadata::partition::{Cause, Election};
@@ -69,7 +70,8 @@ impl<R: Rules> DecisionContext<R> {
         let records: Vec<Record> = match lowered.iter().all(|it| it.kind == ResourceKind::Topic) {
             true => {
                 let topics = lowered.iter().filter_map(|it| after.topic_named(&it.resource));
-                let topics: BTreeMap<_, _> = topics.map(|topic| (topic.id, topic)).collect();
+                let topics: BTreeMap<_, _> =
+                    topics.map(|topic| (topic.id, topic)).collect_by_insert();
                 let change = |topic| self.change_topic(&after, topic, &after, &has_elr, elect);
                 topics.into_values().flat_map(change).collect()
             }
@@ -241,10 +243,10 @@ fn edit_list(
     let now = before.get(name).map_or(default, String::as_str);
     let mut list: Vec<&str> = config::elements(now).collect();
     if append {
-        let mut known: BTreeSet<&str> = list.iter().copied().collect();
+        let mut known: BTreeSet<&str> = list.iter().copied().collect_by_insert();
         list.extend(config::elements(items).filter(|item| known.insert(item)));
     } else {
-        let removed: BTreeSet<&str> = config::elements(items).collect();
+        let removed: BTreeSet<&str> = config::elements(items).collect_by_insert();
         list.retain(|item| !removed.contains(item));
     }
     Ok(list.join(","))

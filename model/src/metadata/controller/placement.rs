@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::NodeId;
+use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
 use crate::metadata::{Image, Refusal};
 use crate::{ErrorCode, limits::MAX_REPLICAS};
@@ -34,7 +35,8 @@ impl<'a> Placer<'a> {
         };
         let (active, inactive) = (ring(true), ring(false));
         let position = (entropy % (active.len().max(1) as u64)) as usize;
-        let racks: BTreeSet<_> = image.brokers.values().map(|it| it.rack.as_deref()).collect();
+        let racks: BTreeSet<_> =
+            image.brokers.values().map(|it| it.rack.as_deref()).collect_by_insert();
         Placer { active, inactive, racks: racks.len(), position }
     }
 

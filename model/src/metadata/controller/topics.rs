@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
 use crate::limits::{
     MAX_PARTITIONS_PER_TOPIC, MAX_RECORDS_PER_BATCH, MAX_REPLICAS, MAX_TOPIC_NAME,
@@ -269,7 +270,7 @@ fn refuse<T>(code: ErrorCode, message: impl Into<String>) -> Result<T, Refusal> 
 /// The values of a new topic as they are stored. Of a repeated key the last one counts.
 fn checked_configs(image: &Image, topic: &NewTopic) -> Result<Vec<(String, String)>, Refusal> {
     let last: BTreeMap<&str, &str> =
-        topic.configs.iter().map(|(name, it)| (&**name, &**it)).collect();
+        topic.configs.iter().map(|(name, it)| (&**name, &**it)).collect_by_insert();
     let checked = last.iter().map(|(&name, value)| {
         Ok((name.to_owned(), config::checked(ResourceKind::Topic, name, value)?))
     });
@@ -282,7 +283,7 @@ fn checked_configs(image: &Image, topic: &NewTopic) -> Result<Vec<(String, Strin
 /// The items that occur more than once.
 pub(super) fn repeated<T: Ord + Copy>(all: impl Iterator<Item = T>) -> BTreeSet<T> {
     let mut once = BTreeSet::new();
-    all.filter(|&item| !once.insert(item)).collect()
+    all.filter(|&item| !once.insert(item)).collect_by_insert()
 }
 
 /// Checks whether the batch has room for `more` records (K1). This comes before any other work for

@@ -2,12 +2,13 @@
 //!
 //! The encoding has no tags, so the decoder walks the writer's schema and takes the bytes in order.
 
+use kraft_varint as varint;
+
 use super::logical::Logical;
 use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type};
 use crate::json::{BRANCH_PREFIX, Json, Member};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
-use crate::varint;
 
 const TOO_SHORT: &str = "the bytes end too early";
 /// The most bytes that the names of fields and symbols may take in one value. They take no bytes of

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_varint as varint;
+
 use super::logical::Logical;
 use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type, simple_name};
 use crate::json::{BRANCH_PREFIX, Json, Member};
 use crate::limits::Budget;
 use crate::problem::Problem;
-use crate::varint;
 
 struct Encoder<'a> {
     avro: &'a Avro,

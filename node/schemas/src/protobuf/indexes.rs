@@ -3,10 +3,10 @@
 //! They are varints: a count, and then the position of each message from the file inwards. `2 1 0` is
 //! the first message within the second one. The first message of the file is just `0`.
 
+use kraft_varint as varint;
 use prost_reflect::MessageDescriptor;
 
 use super::parse::Protobuf;
-use crate::varint;
 
 impl Protobuf {
     /// The messages that indexes count within a message, or within the file if there is no `parent`.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::Fold;
 use kraft_model::group::{
     ClassicGroup, ConsumerGroup, Effect, Event, GroupCoordinator, GroupState, KnownTopic, OwnTimes,
@@ -156,7 +157,7 @@ impl Broker {
             let topic = it.id;
             (0..it.partitions).map(move |partition| TopicPartition { topic, partition })
         };
-        topics.flat_map(of).collect()
+        topics.flat_map(of).collect_by_insert()
     }
 
     /// N1: the group epoch cannot grow, so no further targets are computed.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     Beat, ConsumerHeartbeat, ConsumerRecord, Record, Request, Response, Unresolved,
 };
@@ -171,6 +172,7 @@ impl Turn<'_> {
 
 /// What the client's broker sends when it has found the topics.
 fn resolution(Unresolved { pattern, among }: Unresolved) -> Request {
-    let topics = among.names().filter(|name| matches(&pattern, name)).map(str::to_owned).collect();
+    let topics =
+        among.names().filter(|name| matches(&pattern, name)).map(str::to_owned).collect_by_insert();
     Request::ResolvePattern { group: GROUP.to_owned(), pattern, topics, version: among.version() }
 }

@@ -1,6 +1,7 @@
 //! The bytes in which classic clients name their topics and partitions.
 
 use kraft_model::TopicPartition;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Partitions, read_assignment, write_assignment};
 
 use super::broker::Broker;
@@ -67,5 +68,5 @@ pub(super) fn assigned(assignment: &[u8], broker: &Broker) -> Partitions {
         let mut own = named.iter().filter(|(name, _)| broker.name_of(it.topic) == Some(name));
         own.any(|(_, numbers)| numbers.contains(&it.partition))
     };
-    broker.partitions(|_| true).into_iter().filter(is_named).collect()
+    broker.partitions(|_| true).into_iter().filter(is_named).collect_by_insert()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     ConsumerHeartbeat, Event, GroupCoordinator, GroupMetadata, KnownTopic, Notice, OwnTimes,
     Record, Request,
@@ -37,7 +38,7 @@ impl ChangeModel {
             machine: Shared::new(GroupCoordinator::with_rules(self.config(), HOUR, self.rules)),
             timers: Shared::new(Default::default()),
             log: Shared::new(log),
-            topics: Shared::new(topics.collect()),
+            topics: Shared::new(topics.collect_by_insert()),
             times: OwnTimes::default(),
             now: HOUR,
         };

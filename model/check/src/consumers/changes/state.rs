@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Caller, JoinedMember, Partitions, Request, member_suffix};
 use kraft_model::{Offset, TopicId};
 
@@ -122,7 +123,7 @@ impl Process {
     /// The partitions that it reads, or will read without a further response.
     pub(super) fn reads(&self) -> Partitions {
         let later = [&self.member.adopts, &self.member.follows].into_iter().flatten();
-        later.chain([&self.member.owns]).flatten().copied().collect()
+        later.chain([&self.member.owns]).flatten().copied().collect_by_insert()
     }
 
     pub(super) fn caller(&self, role: &Role, generation: i32) -> Caller {

@@ -1,5 +1,6 @@
 //! The actions of the model: which of them are possible in a state, and where they lead.
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::codec;
 
 use crate::shared::Shared;
@@ -43,7 +44,7 @@ impl Contract {
         let state = State {
             machine: self.coordinator(self.max_sizes.0),
             spec: Spec::load(stored.clone(), START, self.max_sizes.0),
-            log: Shared::new(keyed.collect()),
+            log: Shared::new(keyed.collect_by_insert()),
             committed: Shared::new(stored),
             tail: Vec::new(),
             owed: Vec::new(),

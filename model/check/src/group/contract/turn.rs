@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::{Fold, RequestId};
 use kraft_model::group::{
     Effect, Event, GroupConfig, GroupCoordinator, Record, Request, Response, codec,
@@ -51,7 +52,7 @@ impl Contract {
 impl<'a> Turn<'a> {
     pub(super) fn new(model: &'a Contract, state: State) -> Turn<'a> {
         let end = BASE.plus(state.tail.iter().map(Batch::length).sum());
-        let timers = state.spec.timers().into_keys().map(|timer| (timer, None)).collect();
+        let timers = state.spec.timers().into_keys().map(|timer| (timer, None)).collect_by_insert();
         Turn { model, state, committed: BASE, end, appended: Vec::new(), timers }
     }
 
@@ -180,7 +181,7 @@ impl<'a> Turn<'a> {
     fn check_timers(&mut self, begins: impl Fn(Timer) -> bool) {
         let expected = self.state.spec.timers().into_iter();
         let expected = expected.map(|(timer, ms)| (timer, begins(timer).then_some(ms as u32)));
-        let expected: BTreeMap<_, _> = expected.collect();
+        let expected: BTreeMap<_, _> = expected.collect_by_insert();
         let running = std::mem::take(&mut self.timers);
         self.expect(TIMERS, "the timers, with the lengths of new ones", &expected, &running);
         self.timers = running;

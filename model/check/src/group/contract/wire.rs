@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::RequestId;
 use kraft_model::group::{
     self, Assignment, Caller, CommitOffsets, Committed, Event, FetchOffsets, Join, KnownTopic,
@@ -256,7 +257,7 @@ impl Input {
             Input::Housekeeping(time) => return vec![time.event(), Timer::Expiry.event()],
             Input::TopicsDeleted(topics) => {
                 let topics = topics.iter().map(|topic| (topic.name.to_owned(), topic.id()));
-                return vec![Event::Notice(Notice::TopicsDeleted(topics.collect()))];
+                return vec![Event::Notice(Notice::TopicsDeleted(topics.collect_by_insert()))];
             }
             Input::News(group) => return news(group),
         };

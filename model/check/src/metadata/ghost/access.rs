@@ -8,6 +8,7 @@ use kraft_model::ErrorCode::{
 };
 use kraft_model::access::Operation::{Alter, AlterConfigs, Create, Delete};
 use kraft_model::access::{Acl, AclFilter, CLUSTER, Operation, Permission, ResourceType};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::limits::{
     MAX_ACLS_BYTES, MAX_QUOTA_ENTITIES, MAX_RECORDS_PER_BATCH, MAX_SALT, MAX_USER_NAME,
 };
@@ -99,7 +100,7 @@ impl Decision<'_> {
         self.gate?;
         let acls = self.before.acls.iter();
         let left = acls.clone().filter(|acl| !filters.iter().any(|it| it.selects(acl)));
-        let left: BTreeSet<Acl> = left.cloned().collect();
+        let left: BTreeSet<Acl> = left.cloned().collect_by_insert();
         unless(acls.len() - left.len() > MAX_RECORDS_PER_BATCH, InvalidRequest)?;
         self.told.acls = left;
         let selected =

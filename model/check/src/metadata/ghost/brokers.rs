@@ -6,6 +6,7 @@ use kraft_model::ErrorCode::{
     BrokerIdNotRegistered, DuplicateBrokerRegistration, InconsistentClusterId, InvalidRegistration,
     StaleBrokerEpoch, UnknownServerError, UnsupportedVersion,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_model::limits::PRODUCER_ID_BLOCK;
 use kraft_model::metadata::{
     Broker, BrokerHeartbeat, BrokerRegistration, Fenced, FormatLevel, HeartbeatReply, Inventory,
@@ -86,7 +87,7 @@ impl Decision<'_> {
     ) -> Answer {
         let id = old.id;
         let has_same_disks =
-            BTreeSet::from_iter(&old.directories) == new.directories.iter().collect();
+            BTreeSet::from_iter(&old.directories) == new.directories.iter().collect_by_insert();
         let may_run = !has_same_disks || self.peers.links.get(&id) == Some(&old.incarnation);
         unless(may_run && self.watch.sessions.contains_key(&id), DuplicateBrokerRegistration)?;
         let (is_intact, is_damaged) =

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use kraft_model::ErrorCode::{
     BrokerIdNotRegistered, InvalidConfig, InvalidRequest, PolicyViolation, UnknownTopicOrPartition,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES};
 use kraft_model::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
@@ -80,7 +81,7 @@ impl Decision<'_> {
         if *kind == ResourceKind::Topic {
             self.check_lags(&is)?;
         }
-        let keys: BTreeSet<&String> = was.keys().chain(is.keys()).collect();
+        let keys: BTreeSet<&String> = was.keys().chain(is.keys()).collect_by_insert();
         let changes = keys.into_iter().filter(|&key| was.get(key) != is.get(key)).count();
         // One more change may be needed for the ELRs.
         self.check_room(changes + 1)?;

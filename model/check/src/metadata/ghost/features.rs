@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_model::ErrorCode::InvalidUpdateVersion;
 use kraft_model::NodeId;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{
@@ -75,7 +76,13 @@ impl Decision<'_> {
     /// The nodes that replay the metadata.
     fn members(&self) -> BTreeSet<NodeId> {
         let linked = self.peers.releases.keys().filter(|&&it| self.peers.is_linked(it));
-        self.told.brokers.keys().chain(&self.peers.voters).chain(linked).copied().collect()
+        self.told
+            .brokers
+            .keys()
+            .chain(&self.peers.voters)
+            .chain(linked)
+            .copied()
+            .collect_by_insert()
     }
 
     fn has_node_below(&self, level: FormatLevel) -> bool {

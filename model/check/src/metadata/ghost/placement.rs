@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_model::NodeId;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 
 use super::{Told, has_repeats};
@@ -42,7 +43,7 @@ fn shares_leaders(partitions: &[Nodes], active: &[NodeId]) -> bool {
 
 /// Within one rack, the partitions of a broker that fails do not all move to the same other one.
 fn varies_followers(told: &Told, partitions: &[Nodes], active: &[NodeId]) -> bool {
-    let racks: BTreeSet<_> = active.iter().map(|it| &told.brokers[it].rack).collect();
+    let racks: BTreeSet<_> = active.iter().map(|it| &told.brokers[it].rack).collect_by_insert();
     let varies = |leader: &NodeId| {
         let led = partitions.iter().filter(|it| it[0] == *leader);
         let followers: Vec<NodeId> = led.filter_map(|it| it.get(1).copied()).collect();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::access::Acl;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, broker_name};
 use kraft_model::metadata::partition::Policy;
 use kraft_model::metadata::{
@@ -45,14 +46,30 @@ impl Told {
             partitions: it.partitions.values().copied().map(sorted).collect(),
         };
         Told {
-            brokers: image.brokers.iter().map(|(&id, it)| (id, broker(it))).collect(),
-            topics: image.topics.iter().map(|(&id, it)| (id, topic(it))).collect(),
-            configs: image.configs.iter().map(|(of, it)| (of.clone(), (**it).clone())).collect(),
-            acls: image.acls.iter().collect(),
-            users: image.users.iter().map(|(of, it)| (of.clone(), (**it).clone())).collect(),
+            brokers: image.brokers.iter().map(|(&id, it)| (id, broker(it))).collect_by_insert(),
+            topics: image.topics.iter().map(|(&id, it)| (id, topic(it))).collect_by_insert(),
+            configs: image
+                .configs
+                .iter()
+                .map(|(of, it)| (of.clone(), (**it).clone()))
+                .collect_by_insert(),
+            acls: image.acls.iter().collect_by_insert(),
+            users: image
+                .users
+                .iter()
+                .map(|(of, it)| (of.clone(), (**it).clone()))
+                .collect_by_insert(),
             salt_secret: image.salt_secret.clone(),
-            quotas: image.quotas.iter().map(|(of, it)| (of.clone(), it.clone())).collect(),
-            features: image.features.iter().map(|(name, &level)| (name.clone(), level)).collect(),
+            quotas: image
+                .quotas
+                .iter()
+                .map(|(of, it)| (of.clone(), it.clone()))
+                .collect_by_insert(),
+            features: image
+                .features
+                .iter()
+                .map(|(name, &level)| (name.clone(), level))
+                .collect_by_insert(),
             next_producer_id: image.next_producer_id,
         }
     }

@@ -8,6 +8,7 @@ use kraft_model::ErrorCode::{
     InvalidTopic, PolicyViolation, TopicAlreadyExists, TopicDeletionDisabled, UnknownServerError,
     UnknownTopicId, UnknownTopicOrPartition,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::{MAX_PARTITIONS_PER_TOPIC, MAX_RECORDS_PER_BATCH, MAX_REPLICAS};
 use kraft_model::metadata::{
@@ -48,7 +49,7 @@ impl Decision<'_> {
         let collides = |other: &Topic| other.name.replace('.', "_") == name.replace('.', "_");
         unless(!is_legal(&name) || self.told.topics.values().any(collides), InvalidTopic)?;
         self.check_room(1 + asked.configs.len() + count)?;
-        let mut configs: Configs = asked.configs.iter().cloned().collect();
+        let mut configs: Configs = asked.configs.iter().cloned().collect_by_insert();
         for (key, value) in &mut configs {
             *value = stored(ResourceKind::Topic, key, value)?;
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::share::{ShareRequest, ShareResponse};
 use kraft_model::group::streams::StreamsHeartbeat;
 use kraft_model::group::{
@@ -57,7 +58,7 @@ fn is_covered(_: &MembersModel, before: &State) -> bool {
     });
     is_described
         && has_its_part
-        && wanted == state.members.values().flat_map(|it| it.assigned.clone()).collect()
+        && wanted == state.members.values().flat_map(|it| it.assigned.clone()).collect_by_insert()
 }
 
 fn refuses(state: &State) -> bool {

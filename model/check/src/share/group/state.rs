@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::share::{ShareHeartbeat, ShareRequest, ShareResponse};
 use kraft_model::group::{Beat, GroupConfig, Partitions, Request, Response};
 use kraft_model::{ErrorCode, LeaderEpoch, Offset, TopicId, TopicPartition};
@@ -64,7 +65,8 @@ pub(super) fn heartbeat(
     epoch: i32,
     topics: Option<usize>,
 ) -> Result<Beat, ErrorCode> {
-    let topics = topics.map(|count| TOPICS[..count].iter().map(|&it| it.to_owned()).collect());
+    let topics =
+        topics.map(|count| TOPICS[..count].iter().map(|&it| it.to_owned()).collect_by_insert());
     let heartbeat =
         ShareHeartbeat { member: member.to_owned(), epoch, topics, ..Default::default() };
     match ask(coordinator, ShareRequest::Heartbeat(heartbeat))? {

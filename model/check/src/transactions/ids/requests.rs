@@ -1,5 +1,6 @@
 //! The requests of the clients. Transactional ids and partitions are numbers.
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::transaction::{Add, End, Init, Outcome, Producer, Request, TransactionVersion};
 
 use super::super::bounds::name;
@@ -10,7 +11,7 @@ pub(super) fn init(id: usize, timeout_ms: i32, expected: Option<Producer>) -> Re
 }
 
 pub(super) fn add(id: usize, producer: Producer, partitions: std::ops::Range<usize>) -> Add {
-    Add { id: IDS[id].to_owned(), producer, partitions: partitions.map(name).collect() }
+    Add { id: IDS[id].to_owned(), producer, partitions: partitions.map(name).collect_by_insert() }
 }
 
 pub(super) fn end(

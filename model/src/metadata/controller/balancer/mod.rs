@@ -7,6 +7,7 @@ mod round;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectByInsert;
 use crate::metadata::balancing::write_ids;
 use crate::metadata::config::{BALANCER_BROKERS, BALANCER_MOVES};
 use crate::metadata::{
@@ -55,7 +56,7 @@ impl Balancer {
             return ControllerResult::none(Response::ReportSpace(Err(ErrorCode::StaleBrokerEpoch)));
         }
         if report.metadata_offset >= self.reports_from || rules.injects(Bug::BalanceOnOldReport) {
-            let logs = report.logs.iter().map(|log| (log.id, *log)).collect();
+            let logs = report.logs.iter().map(|log| (log.id, *log)).collect_by_insert();
             self.disks.insert(report.broker, Disk { room: report.room, logs });
         }
         ControllerResult::none(Response::ReportSpace(Ok(())))
@@ -124,7 +125,8 @@ impl Balancer {
     fn count_check(&mut self, image: &Image, hosts: &BTreeSet<NodeId>, settings: BalancerSettings) {
         let next = |checks: u32| checks.min(settings.patience).saturating_add(1);
         let down = hosts.iter().filter(|id| !image.is_active(**id));
-        self.down = down.map(|id| (*id, next(self.down.get(id).copied().unwrap_or(0)))).collect();
+        self.down =
+            down.map(|id| (*id, next(self.down.get(id).copied().unwrap_or(0)))).collect_by_insert();
         self.since_operator =
             self.since_operator.map(next).filter(|checks| *checks <= settings.patience);
         self.disks.retain(|id, _| settings.is_on && image.is_active(*id));

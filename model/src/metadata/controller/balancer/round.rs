@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::balance::{Host, Placed, Planner, Standing};
+use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
 use crate::limits::MAX_AUTO_MOVES;
 use crate::metadata::controller::scope::DecisionContext;
@@ -58,7 +59,7 @@ impl<R: Rules> Round<'_, R> {
             round: self,
             partitions: &partitions,
             planner: Planner::new(&self.hosts(&[]), &placed),
-            room: self.disks.iter().map(|(id, disk)| (*id, disk.room.into())).collect(),
+            room: self.disks.iter().map(|(id, disk)| (*id, disk.room.into())).collect_by_insert(),
             emptied: known.iter().copied().filter(|id| !has_replicas(id)).collect(),
             moves,
             records: Vec::new(),

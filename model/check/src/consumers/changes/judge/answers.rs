@@ -1,6 +1,7 @@
 //! The responses to heartbeats of clients that follow the protocol.
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     Beat, ClassicMember, ConsumerGroup, ConsumerHeartbeat, GroupPhase, Partitions, Subscriber,
     Topics,
@@ -136,7 +137,7 @@ impl Exchange<'_> {
             rack: wish.rack.map(str::to_owned).or_else(|| rack?.clone()),
             client_id: self.role.name.to_owned(),
             client_host: HOST.to_owned(),
-            topics: wish.topics().into_iter().collect(),
+            topics: wish.topics().into_iter().collect_by_insert(),
             pattern: Some(wish.pattern.to_owned()).filter(|it| !it.is_empty()),
             rebalance_timeout: wish.timeout,
             assignor: wish.assignor.map(str::to_owned).or_else(|| assignor?.clone()),

@@ -1,6 +1,7 @@
 //! N22: the responses to classic clients in a group of the consumer protocol.
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     ClassicMember, ConsumerGroup, Join, Joined, MigrationPolicy, Partitions, Request, Response,
     Synced,
@@ -88,7 +89,7 @@ impl Exchange<'_> {
         }
         let broker = self.step.after;
         let subscribed = broker.partitions(|topic| member.subscriber.topics.contains(topic));
-        let own: Partitions = member.current.assigned.keys().copied().collect();
+        let own: Partitions = member.current.assigned.keys().copied().collect_by_insert();
         let mut protocols = member.subscriber.classic.iter().flat_map(|it| &it.protocols);
         let version = protocols.next().map_or(0, |it| Metadata::read(&it.metadata, broker).version);
         let expected = Synced {

@@ -1,5 +1,6 @@
 //! When a group changes its protocol, and what its members keep.
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{ClassicGroup, ConsumerGroup, Partitions, Phase};
 
 use super::super::bounds::{ChangeModel, PROTOCOL, PROTOCOL_TYPE};
@@ -64,7 +65,7 @@ impl Step<'_> {
                     == Some((is.session_timeout, &is.protocols))
                 && !is.is_new;
             require!(CONVERTED, is_same, "{id} was {it:?}, and is {is:?}");
-            let had: Partitions = was.current.assigned.keys().copied().collect();
+            let had: Partitions = was.current.assigned.keys().copied().collect_by_insert();
             let had = &had & &self.after.partitions(|topic| it.topics.contains(topic));
             let has = stored.map(|it| assigned(&it.members[id].assignment, self.after));
             require!(CONVERTED, has.as_ref() == Some(&had), "{id} had {had:?}, and has {has:?}");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{ConsumerGroup, MemberPhase, Partitions};
 
 use super::super::bounds::PAUSE;
@@ -18,7 +19,7 @@ impl Step<'_> {
         let is_new = |id: &str| classic.is_some_and(|group| group.members[id].is_new);
         let stays = |id: &&str| self.cause.removed.as_deref() != Some(id) && !is_new(id);
         let earlier = self.before.members().map(|(id, _)| id).filter(stays);
-        let expected: BTreeSet<_> = earlier.chain(self.cause.sender.as_deref()).collect();
+        let expected: BTreeSet<_> = earlier.chain(self.cause.sender.as_deref()).collect_by_insert();
         let members: Vec<_> = self.after.members().map(|(id, _)| id).collect();
         let is_right = members.iter().eq(&expected);
         require!(MEMBERS, is_right, "the members are {members:?}, not {expected:?}");
@@ -68,7 +69,7 @@ impl Step<'_> {
             let is_due = kept.is_some() || member.target.contains(partition);
             require!(STEPS, is_due, "it gets {partition:?}, which is not in its target");
         }
-        let assigned: Partitions = was.assigned.keys().copied().collect();
+        let assigned: Partitions = was.assigned.keys().copied().collect_by_insert();
         let keeps = (&assigned & member.target).iter().all(|it| is.assigned.contains_key(it));
         require!(STEPS, keeps, "it loses partitions of its target: {member:?}");
         let is_fenced = was.partitions().is_subset(&is.partitions()) || is.epoch > was.epoch;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{ConsumerGroup, Partitions, Subscriber};
 
 use super::super::broker::Broker;
@@ -118,8 +119,8 @@ fn judge_range(broker: &Broker, mut shares: Vec<Share<'_>>) -> Verdict {
 /// different ones none moves if the last targets are still complete and even.
 fn judge_uniform(shares: &[Share<'_>]) -> Verdict {
     require!(FAIR, is_even(shares, |it| it.target), "the targets are uneven");
-    let before: Partitions = shares.iter().flat_map(|it| &it.before).copied().collect();
-    let all: Partitions = shares.iter().flat_map(|it| &it.wanted).copied().collect();
+    let before: Partitions = shares.iter().flat_map(|it| &it.before).copied().collect_by_insert();
+    let all: Partitions = shares.iter().flat_map(|it| &it.wanted).copied().collect_by_insert();
     if before.len() < shares.iter().map(|it| it.before.len()).sum() {
         // A failover has cut off some of the last targets.
         return Ok(());

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Phase, Timer, TimerKey};
 
 use super::super::broker::{NEIGHBOUR, quiet, revocation, session};
@@ -87,8 +88,8 @@ impl State {
     /// N21: the coordinator has forgotten no request of a client that waits.
     pub(crate) fn judge_waiting(&self) -> Verdict {
         let waiting = (0..).zip(&self.processes).filter(|(_, it)| it.classic.waits);
-        let waiting: BTreeSet<u64> = waiting.map(|(at, _)| at).collect();
-        let kept: BTreeSet<u64> = self.broker.machine.unanswered().into_iter().collect();
+        let waiting: BTreeSet<u64> = waiting.map(|(at, _)| at).collect_by_insert();
+        let kept: BTreeSet<u64> = self.broker.machine.unanswered().into_iter().collect_by_insert();
         require!(ANSWERS, waiting == kept, "the processes {waiting:?} wait, and it knows {kept:?}");
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use kraft_model::ErrorCode::{GroupIdNotFound, GroupMaxSizeReached, InvalidRequest};
 use kraft_model::TopicId;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     Assignment, Caller, ConsumerHeartbeat, Event, Join, KnownTopic, Notice, Request, Response,
     Timer, write_assignment,
@@ -100,7 +101,7 @@ impl Broker {
         let most = MAX_SUBSCRIPTIONS / MEMBERS;
         for (members, count, kept) in [(1, HALF / 9, 0), (MEMBERS, most + 1, 0), (0, most, most)] {
             (0..members).try_for_each(|number| self.accepts(join(number)).map(drop))?;
-            let topics = (0..count).map(|number| format!("{number:05}")).collect();
+            let topics = (0..count).map(|number| format!("{number:05}")).collect_by_insert();
             let (group, pattern, version) = (GROUP.to_owned(), "all".to_owned(), count as i64);
             self.accepts(Request::ResolvePattern { group, pattern, topics, version })?;
             let stored = self.group().and_then(|it| it.pattern("all")).map(|it| it.topics.len());

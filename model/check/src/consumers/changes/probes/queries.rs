@@ -1,5 +1,6 @@
 //! What clients and administrators are told of offsets and of the group.
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     Caller, CommitInTransaction, CommitOffsets, ConsumerGroupDescription, DescribedConsumer,
     GroupKind, Request, Response,
@@ -119,7 +120,7 @@ impl Turn<'_> {
             let mut subscriber = it.subscriber.clone();
             subscriber.classic.iter_mut().for_each(|classic| classic.protocols.clear());
             let assigned = it.current.assigned.keys().chain(it.current.revoking.keys());
-            let (member, assigned) = (id.to_owned(), assigned.copied().collect());
+            let (member, assigned) = (id.to_owned(), assigned.copied().collect_by_insert());
             let (epoch, target) = (it.current.epoch, it.target.clone());
             DescribedConsumer { member, epoch, subscriber, assigned, target }
         });

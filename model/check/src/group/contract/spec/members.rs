@@ -1,6 +1,7 @@
 //! The other requests of members, and their removal.
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Response, Synced};
 use kraft_model::limits::MAX_GROUP_BYTES;
 
@@ -44,7 +45,7 @@ impl Decision<'_> {
         let members = self.group.members.iter().map(|(&id, member)| {
             (id, (member.profile.with_only(terms.protocol), plan.share(from, id)))
         });
-        let assigned = Generation { terms, since, members: members.collect() };
+        let assigned = Generation { terms, since, members: members.collect_by_insert() };
         if assigned.fits() {
             self.spec.stored.generations.insert(self.name, assigned);
             self.group.phase = Phase::Stable;

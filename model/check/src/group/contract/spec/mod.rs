@@ -12,6 +12,7 @@ mod views;
 use std::collections::BTreeMap;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::RequestId;
 use kraft_model::group::{Response, StoredOffset};
 
@@ -139,9 +140,12 @@ impl Spec {
             let members = last.members.iter().map(|(&id, &(profile, _))| (id, Member::of(profile)));
             let phase = if last.members.len() > max_size { Phase::Joining } else { Phase::Stable };
             let promised = BTreeMap::new();
-            (name, Group { phase, terms: last.terms, members: members.collect(), promised })
+            (
+                name,
+                Group { phase, terms: last.terms, members: members.collect_by_insert(), promised },
+            )
         });
-        Spec { groups: groups.collect(), stored, time, max_size }
+        Spec { groups: groups.collect_by_insert(), stored, time, max_size }
     }
 
     pub(super) fn apply(&mut self, input: Input, around: &Circumstances) -> Expected {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{Response, StoredOffset};
 use kraft_model::time::TOLERANCE_MS;
 use kraft_model::{ErrorCode, TopicId};
@@ -126,11 +127,11 @@ impl Spec {
         self.correct_times();
         let offsets = self.stored.offsets.iter();
         let expired = offsets.filter(|((group, topic, _), it)| self.has_expired(group, topic, it));
-        let expired: BTreeSet<_> = expired.map(|(&key, _)| key).collect();
+        let expired: BTreeSet<_> = expired.map(|(&key, _)| key).collect_by_insert();
         self.stored.offsets.retain(|key, _| !expired.contains(key));
         let with_members = self.groups.keys().copied().filter(|group| self.has_members(group));
         let in_use = with_members.chain(self.stored.offsets.keys().map(|key| key.0));
-        let in_use: BTreeSet<Name> = in_use.collect();
+        let in_use: BTreeSet<Name> = in_use.collect_by_insert();
         self.stored.generations.retain(|group, _| in_use.contains(group));
     }
 

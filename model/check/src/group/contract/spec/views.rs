@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     DescribedMember, FetchedOffset, FetchedTopic, GroupConfig, GroupDescription, GroupKind,
     GroupMetadata, GroupPhase, ListedGroup, Record, Response, StoredMember,
@@ -103,7 +104,7 @@ impl Spec {
     pub(super) fn list(&self) -> Response {
         let stored =
             self.stored.generations.keys().chain(self.stored.offsets.keys().map(|it| &it.0));
-        let names: BTreeSet<&Name> = self.groups.keys().chain(stored).collect();
+        let names: BTreeSet<&Name> = self.groups.keys().chain(stored).collect_by_insert();
         let listed = names.into_iter().filter_map(|&name| {
             let (phase, terms) = self.summary(name)?;
             let (group, protocol_type) = (name.to_owned(), terms.protocol_type.to_owned());
@@ -163,7 +164,7 @@ impl Generation {
             protocol: leader.map(|_| protocol.to_owned()),
             leader: leader.map(Id::text),
             since: self.since,
-            members: members.collect(),
+            members: members.collect_by_insert(),
         }
     }
 }
