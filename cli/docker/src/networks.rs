@@ -1,147 +1,131 @@
-//! The networks: which stand-ins know each other, and which need a relay for real containers.
+//! Docker's networks, which decide whether two containers know each other by name.
+//!
+//! A stand-in has no address of its own, so a network is nothing but names: each stand-in has links
+//! to the directories of its neighbours, and its processes follow these when they dial a host.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
-use kraft_admin::output::notice;
 use serde_json::{Value, json};
-use tokio::sync::Mutex;
 
 use crate::container::Container;
-use crate::http::{entries, text, texts};
-use crate::real::RealEngine;
-use crate::relay::Relay;
+use crate::json::{entries, text, texts};
 
-/// Containers have no names in these.
+/// The networks that every engine has. Containers have no names in these.
 const PREDEFINED: [&str; 3] = ["bridge", "host", "none"];
+
+#[derive(Clone, PartialEq)]
+pub(crate) struct Network {
+    pub id: String,
+    pub name: String,
+    pub labels: Value,
+}
+
+impl Network {
+    /// `request` is the body of `POST /networks/create`.
+    pub(crate) fn new(id: &str, request: &Value) -> Network {
+        let name = text(&request["Name"]).to_owned();
+        Network { id: id.to_owned(), name, labels: request["Labels"].clone() }
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct Networks {
-    /// The descriptions of those that the tests have created.
-    pub created: RefCell<Vec<Value>>,
-    /// The names of those with a real container.
-    pub mixed: RefCell<BTreeSet<String>>,
-    /// By container and network.
-    relays: Mutex<BTreeMap<(String, String), Relay>>,
-    /// Why relays do not work, and the way round.
-    pub unreachable: RefCell<Option<String>>,
-}
-
-pub(crate) fn description(id: &str, name: &str, labels: &Value) -> Value {
-    let addresses = json!({ "Config": [{ "Gateway": "127.0.0.1", "Subnet": "127.0.0.0/8" }] });
-    json!({ "Id": id, "Name": name, "Driver": "bridge", "Scope": "local", "Labels": labels, "IPAM": addresses, "Containers": {} })
+    /// The networks that the tests have created, here or in the real engine.
+    pub created: RefCell<Vec<Network>>,
+    /// The names of the networks that a real container has joined.
+    with_real_containers: RefCell<BTreeSet<String>>,
 }
 
 impl Networks {
-    /// By its name or id.
-    pub(crate) fn find(&self, wanted: &str) -> Option<Value> {
-        let created = self
-            .created
-            .borrow()
-            .iter()
-            .find(|it| it["Id"] == wanted || it["Name"] == wanted)
-            .cloned();
-        created.or_else(|| {
-            PREDEFINED.contains(&wanted).then(|| description(wanted, wanted, &json!({})))
-        })
-    }
-
-    pub(crate) fn name(&self, wanted: &str) -> String {
-        match wanted {
-            "" | "default" => "bridge".to_owned(),
-            _ => self.find(wanted).map_or(wanted.to_owned(), |it| text(&it["Name"]).to_owned()),
-        }
-    }
-
-    /// The networks in the request for a container, with its aliases there.
-    pub(crate) fn requested(&self, request: &Value) -> BTreeMap<String, Vec<String>> {
-        let endpoints = entries(&request["NetworkingConfig"]["EndpointsConfig"]);
-        let mut all = BTreeMap::from_iter(
-            endpoints.map(|(network, endpoint)| (self.name(network), aliases(endpoint))),
-        );
-        let mode = self.name(text(&request["HostConfig"]["NetworkMode"]));
-        if all.is_empty() || mode != "bridge" {
-            all.entry(mode).or_default();
-        }
-        all
-    }
-
-    /// Gives a relay to each running stand-in whose network has a real container, and ends those that have lost their stand-in.
-    pub(crate) async fn update_relays(
-        &self,
-        engine: &RealEngine,
-        containers: &RefCell<Vec<Rc<Container>>>,
-    ) {
-        let mut relays = self.relays.lock().await;
-        // One that was there before the tests may have any containers.
-        let is_mixed = |name: &&String| {
-            !PREDEFINED.contains(&name.as_str())
-                && (self.mixed.borrow().contains(*name) || self.find(name).is_none())
-        };
-        let mut wanted = BTreeMap::new();
-        for container in containers.borrow().iter() {
-            let networks = container.networks.borrow();
-            wanted.extend(
-                networks
-                    .keys()
-                    .filter(is_mixed)
-                    .map(|name| ((container.id.clone(), name.clone()), Rc::clone(container))),
-            );
-        }
-        for (key, relay) in std::mem::take(&mut *relays) {
-            match wanted.remove(&key) {
-                Some(_) => _ = relays.insert(key, relay),
-                None => relay.end(engine).await,
+    pub(crate) fn find(&self, name_or_id: &str) -> Option<Network> {
+        for network in self.created.borrow().iter() {
+            if network.id == name_or_id || network.name == name_or_id {
+                return Some(network.clone());
             }
         }
-        for (key, container) in
-            wanted.into_iter().filter(|it| it.1.is_running() && self.unreachable.borrow().is_none())
-        {
-            match Relay::start(engine, &container, &key.1).await {
-                Ok(relay) => _ = relays.insert(key, relay),
-                Err(error) => {
-                    let image = text(&container.request["Image"]);
-                    let why = format!(
-                        "real containers cannot reach kraft's stand-in for {image}, which needs an engine on this Linux machine \
-                         ({error}). If they must, use the image kraft-kafka without --docker-api, or add --real-image {image}"
-                    );
-                    notice(&format!("warning: {why}"));
-                    self.unreachable.replace(Some(why));
-                }
-            }
+        if !PREDEFINED.contains(&name_or_id) {
+            return None;
         }
+        Some(Network { id: name_or_id.to_owned(), name: name_or_id.to_owned(), labels: json!({}) })
+    }
+
+    /// The name of the network that a request means. An unknown one keeps the given text.
+    pub(crate) fn name_of(&self, name_or_id: &str) -> String {
+        if matches!(name_or_id, "" | "default") {
+            return "bridge".to_owned();
+        }
+        match self.find(name_or_id) {
+            Some(network) => network.name,
+            None => name_or_id.to_owned(),
+        }
+    }
+
+    /// The networks that the request for a container names, each with the container's aliases there.
+    pub(crate) fn requested_by(&self, request: &Value) -> BTreeMap<String, Vec<String>> {
+        let mut networks = BTreeMap::new();
+        for (network, endpoint) in entries(&request["NetworkingConfig"]["EndpointsConfig"]) {
+            networks.insert(self.name_of(network), aliases(endpoint));
+        }
+        // `bridge` is only the default, which any named network replaces.
+        let mode = self.name_of(text(&request["HostConfig"]["NetworkMode"]));
+        if networks.is_empty() || mode != "bridge" {
+            networks.entry(mode).or_default();
+        }
+        networks
+    }
+
+    pub(crate) fn note_real_container_in(&self, name: String) {
+        self.with_real_containers.borrow_mut().insert(name);
+    }
+
+    /// Whether a real container may look for a stand-in by its name in this network.
+    pub(crate) fn may_have_real_containers(&self, name: &str) -> bool {
+        if PREDEFINED.contains(&name) {
+            return false;
+        }
+        // A network that was there before the tests may have any containers.
+        self.with_real_containers.borrow().contains(name) || self.find(name).is_none()
     }
 }
 
+/// The aliases in the settings of a container's endpoint in a network.
 pub(crate) fn aliases(endpoint: &Value) -> Vec<String> {
     texts(&endpoint["Aliases"]).into_iter().map(str::to_owned).collect()
 }
 
 /// Lets a stand-in and the others in its networks know each other's names.
 pub(crate) fn introduce(new: &Container, all: &[Rc<Container>]) -> io::Result<()> {
-    // Its own names come last: another one may have the same alias.
-    for (known, knowing) in
-        all.iter().flat_map(|other| [(&**other, new), (new, other)]).chain([(new, new)])
-    {
-        for name in known.names_for(knowing) {
-            if known.id == knowing.id || !knowing.names_for(knowing).contains(&name) {
-                knowing.dir.set_host(&name, Some(&known.dir))?;
-            }
+    for other in all {
+        make_known(other, new)?;
+        make_known(new, other)?;
+    }
+    // Its own names come last, because another container may have the same alias.
+    make_known(new, new)
+}
+
+/// Lets `observer` know the names of `container`, except for those that it has itself.
+fn make_known(container: &Container, observer: &Container) -> io::Result<()> {
+    let is_itself = container.id == observer.id;
+    let own_names = observer.names_seen_by(observer);
+    for name in container.names_seen_by(observer) {
+        if is_itself || !own_names.contains(&name) {
+            observer.stand_in.set_host(&name, Some(&container.stand_in))?;
         }
     }
     Ok(())
 }
 
-/// The reverse, for one that is removed.
-pub(crate) fn withdraw(old: &Container, all: &[Rc<Container>]) -> io::Result<()> {
-    for other in all {
-        let mut names = old
-            .names_for(other)
-            .into_iter()
-            .filter(|name| other.dir.host(name).as_ref() == Some(&old.dir));
-        names.try_for_each(|name| other.dir.set_host(&name, None))?;
+/// Lets the others forget a stand-in that is removed. A name that now leads elsewhere stays.
+pub(crate) fn withdraw(removed: &Container, others: &[Rc<Container>]) -> io::Result<()> {
+    for other in others {
+        for name in removed.names_seen_by(other) {
+            if other.stand_in.host(&name).as_ref() == Some(&removed.stand_in) {
+                other.stand_in.set_host(&name, None)?;
+            }
+        }
     }
     Ok(())
 }

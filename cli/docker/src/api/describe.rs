@@ -1,37 +1,59 @@
-//! Images and containers in Docker's words.
+//! The JSON in which Docker describes images, containers, networks and commands.
+//!
+//! It has the fields that clients read. Every address is `127.0.0.1`, because a stand-in has none of
+//! its own.
 
 use kraft_base::date;
 use serde_json::{Map, Value, json};
 
-use crate::container::Container;
+use crate::container::image::Image;
+use crate::container::{Container, health};
 use crate::engine::Exec;
-use crate::image::Image;
-use crate::networks::Networks;
+use crate::networks::{Network, Networks};
 
 pub(super) const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
 
+/// `GET /images/NAME/json`
 pub(super) fn image(name: &str, image: Image) -> Value {
-    let ports = Map::from_iter(image.ports().iter().map(|port| (format!("{port}/tcp"), json!({}))));
-    let config = json!({ "Env": [], "ExposedPorts": ports });
+    let mut exposed_ports = Map::new();
+    for port in image.exposed_ports() {
+        exposed_ports.insert(format!("{port}/tcp"), json!({}));
+    }
+    let config = json!({ "Env": [], "ExposedPorts": exposed_ports });
     json!({
-        // Clients also ask by the id.
-        "Id": name, "RepoTags": [name], "Os": "linux", "Architecture": ARCHITECTURE, "Created": time(Some(0)),
-        "Config": config, "ContainerConfig": config, "Size": 0,
+        // Clients also ask for an image by its id, so the id must lead to the same image.
+        "Id": name,
+        "RepoTags": [name],
+        "Os": "linux",
+        "Architecture": ARCHITECTURE,
+        "Created": time(0),
+        "Config": config,
+        "ContainerConfig": config,
+        "Size": 0,
     })
 }
 
 pub(super) fn status(container: &Container) -> &'static str {
-    match container.is_running() {
-        true if container.is_paused.get() => "paused",
-        true => "running",
-        false if container.life().started_ms.is_some() => "exited",
-        false => "created",
+    if container.is_running() {
+        if container.is_paused.get() { "paused" } else { "running" }
+    } else if container.run_state().started_ms.is_some() {
+        "exited"
+    } else {
+        "created"
     }
 }
 
-/// In `GET /containers/json`.
+/// An entry of `GET /containers/json`.
 pub(super) fn summary(container: &Container, networks: &Networks) -> Value {
-    let port = |(inner, outer): &(u16, u16)| json!({ "IP": "127.0.0.1", "PrivatePort": inner, "PublicPort": outer, "Type": "tcp" });
+    let mut ports = Vec::new();
+    for mapping in &container.ports {
+        ports.push(json!({
+            "IP": "127.0.0.1",
+            "PrivatePort": mapping.container_port,
+            "PublicPort": mapping.host_port,
+            "Type": "tcp",
+        }));
+    }
     json!({
         "Id": container.id,
         "Names": [format!("/{}", container.name)],
@@ -40,90 +62,145 @@ pub(super) fn summary(container: &Container, networks: &Networks) -> Value {
         "Created": container.created_ms / 1000,
         "State": status(container),
         "Status": status(container),
-        "Labels": or_empty(&container.request["Labels"]),
-        "Ports": Vec::from_iter(container.ports.iter().map(port)),
+        "Labels": object_or_empty(&container.request["Labels"]),
+        "Ports": ports,
         "HostConfig": { "NetworkMode": container.networks.borrow().keys().next() },
         "NetworkSettings": network_settings(container, networks),
     })
 }
 
-/// `GET /containers/ID/json`
+/// `GET /containers/ID/json`. Most of it repeats the request, with the defaults that clients expect.
 pub(super) fn container(container: &Container, networks: &Networks) -> Value {
     let mut config = container.request.clone();
-    let mut host = or_empty(&config["HostConfig"].take());
-    host["PortBindings"] = or_empty(&host["PortBindings"]);
-    if !host["NetworkMode"].is_string() {
-        host["NetworkMode"] = "default".into();
+    let mut host_config = object_or_empty(&config["HostConfig"].take());
+    host_config["PortBindings"] = object_or_empty(&host_config["PortBindings"]);
+    if !host_config["NetworkMode"].is_string() {
+        host_config["NetworkMode"] = "default".into();
     }
     // Docker's client for Python returns the output of `run` only with this driver.
-    host["LogConfig"] = json!({ "Type": "json-file", "Config": {} });
+    host_config["LogConfig"] = json!({ "Type": "json-file", "Config": {} });
     config["Hostname"] = container.host_name.clone().into();
     config["Tty"] = (config["Tty"] == true).into();
-    config["Labels"] = or_empty(&config["Labels"]);
+    config["Labels"] = object_or_empty(&config["Labels"]);
     json!({
         "Id": container.id,
         "Name": format!("/{}", container.name),
-        "Created": time(Some(container.created_ms)),
+        "Created": time(container.created_ms),
         "Image": config["Image"],
         "State": state(container),
         "Config": config,
-        "HostConfig": host,
+        "HostConfig": host_config,
         "Mounts": [],
         "NetworkSettings": network_settings(container, networks),
     })
 }
 
 fn state(container: &Container) -> Value {
-    let (status, life) = (status(container), container.life());
+    let status = status(container);
+    let run_state = container.run_state();
     let mut state = json!({
-        "Status": status, "Running": life.is_running, "Paused": status == "paused", "Restarting": false, "OOMKilled": false,
-        "Dead": false, "Error": "", "ExitCode": life.exit_code,
-        "StartedAt": time(life.started_ms), "FinishedAt": time(life.finished_ms),
+        "Status": status,
+        "Running": run_state.is_running,
+        "Paused": status == "paused",
+        "Restarting": false,
+        "OOMKilled": false,
+        "Dead": false,
+        "Error": "",
+        "ExitCode": run_state.exit_code,
+        "StartedAt": time_or_never(run_state.started_ms),
+        "FinishedAt": time_or_never(run_state.finished_ms),
     });
-    if let Some(health) = &*container.health.borrow() {
-        let log = Vec::from_iter(health.results.iter().map(|it| {
-            let [start, end] = [it.started_ms, it.finished_ms].map(Some).map(time);
-            json!({ "Start": start, "End": end, "ExitCode": it.exit_code, "Output": it.output })
-        }));
-        state["Health"] = json!({ "Status": container.health_status(), "FailingStreak": health.failures, "Log": log });
+    if let Some(checks) = &*container.health.borrow() {
+        let mut log = Vec::new();
+        for result in &checks.results {
+            log.push(json!({
+                "Start": time(result.started_ms),
+                "End": time(result.finished_ms),
+                "ExitCode": result.exit_code,
+                "Output": result.output,
+            }));
+        }
+        state["Health"] = json!({
+            "Status": health::status(container),
+            "FailingStreak": checks.failing_streak,
+            "Log": log,
+        });
     }
     state
 }
 
 fn network_settings(container: &Container, networks: &Networks) -> Value {
-    let bindings = |port: u16| {
-        let outer = container.ports.iter().filter(|it| it.0 == port);
-        (
-            format!("{port}/tcp"),
-            outer
-                .map(|it| json!({ "HostIp": "127.0.0.1", "HostPort": it.1.to_string() }))
-                .collect(),
-        )
-    };
-    let endpoint = |(name, aliases): (&String, &Vec<String>)| {
-        let id = networks.find(name).map_or(json!(name), |mut it| it["Id"].take());
-        (
-            name.clone(),
-            json!({ "NetworkID": id, "Aliases": aliases, "IPAddress": "127.0.0.1", "Gateway": "127.0.0.1" }),
-        )
-    };
+    let mut ports = Map::new();
+    for mapping in &container.ports {
+        let port = mapping.container_port;
+        ports.insert(format!("{port}/tcp"), bindings(container, port));
+    }
+    let mut endpoints = Map::new();
+    for (name, aliases) in container.networks.borrow().iter() {
+        let id = match networks.find(name) {
+            Some(network) => network.id,
+            None => name.clone(),
+        };
+        let endpoint = json!({
+            "NetworkID": id,
+            "Aliases": aliases,
+            "IPAddress": "127.0.0.1",
+            "Gateway": "127.0.0.1",
+        });
+        endpoints.insert(name.clone(), endpoint);
+    }
+    json!({ "IPAddress": "127.0.0.1", "Ports": ports, "Networks": endpoints })
+}
+
+/// All ports of this machine that lead to one port of the container.
+fn bindings(container: &Container, container_port: u16) -> Value {
+    let mut bindings = Vec::new();
+    for mapping in &container.ports {
+        if mapping.container_port == container_port {
+            let host_port = mapping.host_port.to_string();
+            bindings.push(json!({ "HostIp": "127.0.0.1", "HostPort": host_port }));
+        }
+    }
+    bindings.into()
+}
+
+/// `GET /networks/ID`
+pub(super) fn network(network: &Network) -> Value {
     json!({
-        "IPAddress": "127.0.0.1",
-        "Ports": Map::from_iter(container.ports.iter().map(|it| bindings(it.0))),
-        "Networks": Map::from_iter(container.networks.borrow().iter().map(endpoint)),
+        "Id": network.id,
+        "Name": network.name,
+        "Driver": "bridge",
+        "Scope": "local",
+        "Labels": network.labels,
+        "IPAM": { "Config": [{ "Gateway": "127.0.0.1", "Subnet": "127.0.0.0/8" }] },
+        "Containers": {},
     })
 }
 
+/// `GET /exec/ID/json`
 pub(super) fn exec(id: &str, exec: &Exec) -> Value {
-    let life = exec.output.borrow().life;
-    let code = life.finished_ms.map(|_| life.exit_code);
-    json!({ "ID": id, "ContainerID": exec.container.id, "Running": life.is_running, "ExitCode": code })
+    let state = exec.output.borrow().state;
+    let exit_code = if state.finished_ms.is_some() { Some(state.exit_code) } else { None };
+    json!({
+        "ID": id,
+        "ContainerID": exec.container.id,
+        "Running": state.is_running,
+        "ExitCode": exit_code,
+    })
 }
 
-pub(super) fn time(ms: Option<u64>) -> String {
-    ms.map_or("0001-01-01T00:00:00Z".to_owned(), |ms| date::iso(ms.cast_signed()))
+pub(super) fn time(ms: u64) -> String {
+    date::iso(ms.cast_signed())
 }
 
-fn or_empty(map: &Value) -> Value {
-    if map.is_object() { map.clone() } else { json!({}) }
+/// Docker writes Go's zero time for what has not happened.
+fn time_or_never(ms: Option<u64>) -> String {
+    match ms {
+        Some(ms) => time(ms),
+        None => "0001-01-01T00:00:00Z".to_owned(),
+    }
+}
+
+fn object_or_empty(value: &Value) -> Value {
+    if value.is_object() { value.clone() } else { json!({}) }
 }

@@ -1,4 +1,6 @@
-//! Responses that last as long as a process: logs, `exec` and `wait`.
+//! The responses that last as long as a process: those for logs, `exec` and `wait`.
+//!
+//! Each follows the [`Output`] of its process, and sends the lines in Docker's frames.
 
 use std::io;
 use std::pin::pin;
@@ -8,6 +10,7 @@ use futures_util::stream::{once, unfold};
 use futures_util::{Stream, StreamExt};
 use hyper::body::Bytes;
 use hyper::header::HeaderValue;
+use hyper::upgrade::OnUpgrade;
 use serde_json::json;
 use tokio::io::AsyncWriteExt;
 use tokio::net::unix::pipe;
@@ -15,49 +18,49 @@ use tokio::sync::watch;
 
 use super::describe::time;
 use crate::container::Container;
+use crate::container::process::{Line, Output, OutputStream};
 use crate::engine::Exec;
-use crate::http::{Answer, Query, Request, Response, empty, response, streamed, value, whole};
-use crate::ports::{Task, detach};
-use crate::process::{Line, Output};
+use crate::http::{
+    Answer, Query, Request, Response, empty, no_body, peek_json, response, streamed,
+};
 use crate::real::upgraded;
+use crate::task::{Task, detach};
 
 /// Which lines a client gets, and in which form.
 #[derive(Clone, Copy)]
-struct Reading {
-    first: usize,
-    /// The standard output, and the errors.
-    streams: [bool; 2],
+struct LogOptions {
+    has_stdout: bool,
+    has_stderr: bool,
+    /// Whether the response waits for more lines while the process runs.
     follows: bool,
-    has_times: bool,
+    has_timestamps: bool,
+    /// A terminal gets the plain text of both streams, without frames.
     is_terminal: bool,
 }
 
-impl Reading {
-    fn of(self, output: &watch::Sender<Output>) -> impl Stream<Item = Bytes> + Send + use<> {
-        unfold((output.subscribe(), self.first), move |(mut output, next)| async move {
-            let seen = output
-                .wait_for(|it| it.lines.len() > next || !it.life.is_running || !self.follows)
-                .await
-                .ok()?;
-            let frame = self.frame(seen.lines.get(next)?);
-            drop(seen);
-            Some((frame, (output, next + 1)))
-        })
-    }
-
-    /// Without a terminal: the stream's number, three zeros, the length, the text.
+impl LogOptions {
     fn frame(self, line: &Line) -> Bytes {
-        let time = if self.has_times { time(Some(line.at_ms)) + " " } else { String::new() };
-        let text = [time.as_bytes(), &line.text].concat();
-        match (self.is_terminal, self.streams[usize::from(line.stream) - 1]) {
-            (true, _) => text.into(),
-            (false, true) => {
-                [&[line.stream, 0, 0, 0], &(text.len() as u32).to_be_bytes(), &text[..]]
-                    .concat()
-                    .into()
-            }
-            (false, false) => Bytes::new(),
+        let mut text = Vec::new();
+        if self.has_timestamps {
+            text.extend(time(line.at_ms).as_bytes());
+            text.push(b' ');
         }
+        text.extend_from_slice(&line.text);
+        if self.is_terminal {
+            return text.into();
+        }
+        let is_wanted = match line.stream {
+            OutputStream::Stdout => self.has_stdout,
+            OutputStream::Stderr => self.has_stderr,
+        };
+        if !is_wanted {
+            return Bytes::new();
+        }
+        // A frame has the number of the stream, three zeros, the length and the text.
+        let mut frame = vec![line.stream as u8, 0, 0, 0];
+        frame.extend((text.len() as u32).to_be_bytes());
+        frame.extend(text);
+        frame.into()
     }
 
     fn content_type(self) -> &'static str {
@@ -69,72 +72,115 @@ impl Reading {
     }
 }
 
+/// One client's position in the output of a process.
+struct LogReader {
+    output: watch::Receiver<Output>,
+    next_line: usize,
+    options: LogOptions,
+}
+
+impl LogReader {
+    /// Returns `None` at the end of the response.
+    async fn next_frame(&mut self) -> Option<Bytes> {
+        let LogReader { next_line, options, .. } = *self;
+        let need_not_wait = |output: &Output| {
+            output.lines.len() > next_line || !output.state.is_running || !options.follows
+        };
+        let output = self.output.wait_for(need_not_wait).await.ok()?;
+        let line = output.lines.get(next_line)?;
+        self.next_line += 1;
+        Some(options.frame(line))
+    }
+
+    fn into_frames(self) -> impl Stream<Item = Bytes> + Send {
+        unfold(self, |mut reader| async move {
+            let frame = reader.next_frame().await?;
+            Some((frame, reader))
+        })
+    }
+}
+
+/// `GET /containers/ID/logs`
 pub(super) fn logs(container: &Container, query: &Query) -> Response {
-    let since_ms = (query.get("since").parse().unwrap_or(0.0) * 1000.0) as u64;
-    let first = {
-        let lines = &container.output.borrow().lines;
-        let tail = lines.len().saturating_sub(query.get("tail").parse().unwrap_or(usize::MAX));
-        tail.max(lines.partition_point(|it| it.at_ms < since_ms))
-    };
-    let [output, errors, follows, has_times] =
-        ["stdout", "stderr", "follow", "timestamps"].map(|it| query.is_set(it));
-    let reading = Reading {
-        first,
-        streams: [output, errors],
-        follows,
-        has_times,
+    let options = LogOptions {
+        has_stdout: query.is_set("stdout"),
+        has_stderr: query.is_set("stderr"),
+        follows: query.is_set("follow"),
+        has_timestamps: query.is_set("timestamps"),
         is_terminal: container.request["Tty"] == true,
     };
-    response(200, reading.content_type(), streamed(reading.of(&container.output)))
+    let next_line = first_wanted_line(&container.output.borrow().lines, query);
+    let reader = LogReader { output: container.output.subscribe(), next_line, options };
+    response(200, options.content_type(), streamed(reader.into_frames()))
 }
 
-/// Clients start the container only when they have the head of this response.
+/// The index of the first line that both `since`, a time in seconds, and `tail` include.
+fn first_wanted_line(lines: &[Line], query: &Query) -> usize {
+    let since_ms = (query.get("since").parse().unwrap_or(0.0) * 1000.0) as u64;
+    let first_since = lines.partition_point(|line| line.at_ms < since_ms);
+    let tail = query.get("tail").parse().unwrap_or(usize::MAX);
+    first_since.max(lines.len().saturating_sub(tail))
+}
+
+/// `POST /containers/ID/wait`. The head of the response is sent at once and its body at the
+/// container's end, because clients start the container only when they have the head.
 pub(super) fn wait(container: &Container) -> Response {
-    let mut output = container.output.subscribe();
-    let code = async move {
-        let ended =
-            output.wait_for(|it| !it.life.is_running && it.life.finished_ms.is_some()).await;
-        json!({ "StatusCode": ended.map_or(0, |it| it.life.exit_code) }).to_string().into()
+    let mut changes = container.output.subscribe();
+    let body = async move {
+        let has_ended =
+            |output: &Output| !output.state.is_running && output.state.finished_ms.is_some();
+        let exit_code = match changes.wait_for(has_ended).await {
+            Ok(output) => output.state.exit_code,
+            // The container was removed without having run.
+            Err(_) => 0,
+        };
+        json!({ "StatusCode": exit_code }).to_string().into()
     };
-    response(200, "application/json", streamed(once(code)))
+    response(200, "application/json", streamed(once(body)))
 }
 
-pub(super) async fn exec(exec: &Exec, mut request: Request) -> Answer {
-    let is_detached = value(request.body_mut()).await["Detach"] == true;
-    let [has_input, output, errors, is_terminal] =
-        ["AttachStdin", "AttachStdout", "AttachStderr", "Tty"].map(|it| exec.request[it] == true);
-    let reading = Reading {
-        first: 0,
-        streams: [output, errors],
+/// `POST /exec/ID/start` runs the command. Its output is the body of the response, unless the client
+/// asks for an upgrade of the connection, which then also carries the input.
+pub(super) async fn start_exec(exec: &Exec, mut request: Request) -> Answer {
+    let is_detached = peek_json(request.body_mut()).await["Detach"] == true;
+    let options = LogOptions {
+        has_stdout: exec.request["AttachStdout"] == true,
+        has_stderr: exec.request["AttachStderr"] == true,
         follows: true,
-        has_times: false,
-        is_terminal,
+        has_timestamps: false,
+        is_terminal: exec.request["Tty"] == true,
     };
-    let (input, feed) = io::pipe()?;
-    exec.container.pass_gate().await;
-    exec.container.exec(
-        &exec.request,
-        if has_input { input.into() } else { Stdio::null() },
-        &exec.output,
-    )?;
-    let frames = reading.of(&exec.output);
+    let (input_reader, input_writer) = io::pipe()?;
+    exec.container.wait_at_gate().await;
+    let has_input = exec.request["AttachStdin"] == true;
+    let input = if has_input { input_reader.into() } else { Stdio::null() };
+    exec.container.exec(&exec.request, input, &exec.output)?;
     if is_detached {
         return empty(200);
-    } else if !request.headers().contains_key("upgrade") {
-        return Ok(response(200, reading.content_type(), streamed(frames)));
     }
-    let (client, mut feed) =
-        (upgraded(hyper::upgrade::on(request)), pipe::Sender::from_owned_fd(feed.into())?);
-    detach(Box::pin(async move {
-        let Ok((mut from, mut to)) = client.await.map(tokio::io::split) else { return };
-        let _input = Task::spawn(async move { drop(tokio::io::copy(&mut from, &mut feed).await) });
-        let mut frames = pin!(frames);
-        while let Some(frame) = frames.next().await
-            && to.write_all(&frame).await.is_ok()
-        {}
-    }));
-    let mut response = response(101, reading.content_type(), whole(""));
+    let reader = LogReader { output: exec.output.subscribe(), next_line: 0, options };
+    if !request.headers().contains_key("upgrade") {
+        return Ok(response(200, options.content_type(), streamed(reader.into_frames())));
+    }
+    let input_writer = pipe::Sender::from_owned_fd(input_writer.into())?;
+    detach(Box::pin(attach(hyper::upgrade::on(request), input_writer, reader)));
+    let mut response = response(101, options.content_type(), no_body());
     response.headers_mut().insert("connection", HeaderValue::from_static("Upgrade"));
     response.headers_mut().insert("upgrade", HeaderValue::from_static("tcp"));
     Ok(response)
+}
+
+/// Joins a client's upgraded connection to the input and the output of a command, until that ends.
+async fn attach(client: OnUpgrade, mut input: pipe::Sender, output: LogReader) {
+    let Ok(client) = upgraded(client).await else { return };
+    let (mut from_client, mut to_client) = tokio::io::split(client);
+    let _copying_input = Task::spawn(async move {
+        let _ = tokio::io::copy(&mut from_client, &mut input).await;
+    });
+    let mut frames = pin!(output.into_frames());
+    while let Some(frame) = frames.next().await {
+        if to_client.write_all(&frame).await.is_err() {
+            break;
+        }
+    }
 }

@@ -1,41 +1,58 @@
-//! The short options and the operands of a utility.
+//! Splits the arguments of a utility into short options and operands, as `getopt` does.
 
 #[derive(Default)]
 pub(super) struct Arguments<'a> {
-    options: Vec<(char, &'a str)>,
+    options: Vec<ShortOption<'a>>,
     pub operands: Vec<&'a str>,
 }
 
+struct ShortOption<'a> {
+    letter: char,
+    /// This is empty for a flag.
+    value: &'a str,
+}
+
 impl<'a> Arguments<'a> {
-    /// The letters of the known options: `flags` have no value, and `valued` ones have one.
+    /// `flags` are the letters of the options without a value, and `valued` those of the options with
+    /// one. Returns `None` for any other option, and for a missing value.
     pub(super) fn parse(words: &[&'a str], flags: &str, valued: &str) -> Option<Arguments<'a>> {
-        let (mut parsed, mut words) = (Arguments::default(), words.iter());
+        let mut parsed = Arguments::default();
+        let mut words = words.iter();
         while let Some(word) = words.next() {
             let Some(letters) = word.strip_prefix('-') else {
                 parsed.operands.push(word);
                 continue;
             };
-            let rest = letters.trim_start_matches(|it| flags.contains(it));
-            parsed.options.extend(letters.strip_suffix(rest)?.chars().map(|it| (it, "")));
-            match rest.chars().next() {
-                None if !letters.is_empty() => {}
-                Some('0'..='9') if valued == "n" => parsed.options.push(('n', rest)),
-                Some(letter) if valued.contains(letter) => {
-                    let value = if rest.len() > 1 { &rest[1..] } else { words.next()? };
-                    parsed.options.push((letter, value));
-                }
-                _ => return None,
+            if letters.is_empty() {
+                return None;
+            }
+            // One word may have several flags, and then one option with a value: `-qim1`.
+            let rest = letters.trim_start_matches(|letter| flags.contains(letter));
+            for letter in letters.strip_suffix(rest)?.chars() {
+                parsed.options.push(ShortOption { letter, value: "" });
+            }
+            let Some(letter) = rest.chars().next() else { continue };
+            if letter.is_ascii_digit() && valued == "n" {
+                // `head -2` means `head -n 2`.
+                parsed.options.push(ShortOption { letter: 'n', value: rest });
+            } else if valued.contains(letter) {
+                let value = if rest.len() > 1 { &rest[1..] } else { words.next()? };
+                parsed.options.push(ShortOption { letter, value });
+            } else {
+                return None;
             }
         }
         Some(parsed)
     }
 
+    /// The first value of an option.
     pub(super) fn value(&self, letter: char) -> Option<&'a str> {
         self.values(letter).next()
     }
 
+    /// The values of an option that may be repeated.
     pub(super) fn values(&self, letter: char) -> impl Iterator<Item = &'a str> {
-        self.options.iter().filter(move |it| it.0 == letter).map(|it| it.1)
+        self.options.iter().filter(move |option| option.letter == letter).map(|option| option.value)
     }
 
     pub(super) fn has(&self, letter: char) -> bool {

@@ -1,11 +1,14 @@
-//! What a command gets from its shell: variables, streams, and the container's files.
+//! What a command gets from its shell: variables, streams, and the container's files and network.
+//!
+//! Commands are functions in one process, so each has a [`Context`] in place of a process's state.
+//! They find files and hosts only through it, which keeps them inside the container.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::net::TcpStream;
 use std::os::fd::OwnedFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,24 +17,35 @@ use kraft_local::program;
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::files::make_room;
+use crate::container::files::{dir_of, prepare_write};
 
-/// An exit code. The shell prints an error, and makes it 1, or 127 for [`unsupported`].
+/// The exit code of a command. For an error the shell prints a message, and the exit code is 1, or
+/// 127 if the error is [`unsupported`].
 pub(super) type Status = io::Result<i32>;
+
+/// The indexes of [`Context::streams`].
+pub(super) const STDIN: usize = 0;
+pub(super) const STDOUT: usize = 1;
+pub(super) const STDERR: usize = 2;
+
+/// How often a program with a deadline is checked for its end.
+const CHILD_POLL: Duration = Duration::from_millis(10);
 
 #[derive(Clone)]
 pub(super) struct Context {
     pub container: StandIn,
-    /// All count as exported.
+    /// All variables count as exported. `PWD` is the working directory.
     pub variables: BTreeMap<String, String>,
     pub streams: [Arc<File>; 3],
-    /// Whether kraft has a tool of this name.
+    /// Whether kraft has one of Kafka's tools under a name.
     pub is_tool: fn(&str) -> bool,
-    /// That of `timeout`.
+    /// The time at which `timeout` ends the command. A thread cannot be killed, so whatever waits
+    /// must look at this.
     pub deadline: Option<Instant>,
 }
 
 impl Context {
+    /// The value of a variable, which is empty if it is not set.
     pub(super) fn variable(&self, name: &str) -> &str {
         self.variables.get(name).map_or("", String::as_str)
     }
@@ -40,109 +54,153 @@ impl Context {
         self.variables.insert(name.to_owned(), value.to_owned());
     }
 
+    pub(super) fn stdin(&self) -> &File {
+        &self.streams[STDIN]
+    }
+
+    pub(super) fn stdout(&self) -> &File {
+        &self.streams[STDOUT]
+    }
+
+    fn stderr(&self) -> &File {
+        &self.streams[STDERR]
+    }
+
+    /// Writes to the standard output, and returns the exit code 0.
     pub(super) fn print(&self, text: &str) -> Status {
-        (&*self.streams[1]).write_all(text.as_bytes()).map(|()| 0)
+        self.stdout().write_all(text.as_bytes())?;
+        Ok(0)
     }
 
-    pub(super) fn complain(&self, text: &str) {
-        // There is no other place for it.
-        let _ = (&*self.streams[2]).write_all(format!("{text}\n").as_bytes());
+    pub(super) fn print_line(&self, line: &str) -> Status {
+        self.print(&format!("{line}\n"))
     }
 
+    pub(super) fn print_error(&self, line: &str) {
+        // There is no other place to report a failure of this.
+        let _ = self.stderr().write_all(format!("{line}\n").as_bytes());
+    }
+
+    /// The absolute name of a file, inside the container.
     pub(super) fn absolute(&self, name: &str) -> PathBuf {
-        ["/", self.variable("PWD"), name].iter().collect()
+        Path::new("/").join(self.variable("PWD")).join(name)
     }
 
-    /// Where a file is on this machine.
+    /// Where a file of the container is on this machine.
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.container.file(self.absolute(name))
     }
 
-    /// The names in a directory, in order.
-    pub(super) fn list(&self, dir: &str) -> io::Result<BTreeSet<String>> {
-        fs::read_dir(self.path(dir))?
-            .map(|it| Ok(it?.file_name().to_string_lossy().into_owned()))
-            .collect()
+    /// The path of one of kraft's own files in the container's directory, which scripts do not see.
+    pub(super) fn private_path(&self, name: &str) -> PathBuf {
+        dir_of(&self.container).join(name)
     }
 
+    /// The names in a directory, in order.
+    pub(super) fn list(&self, dir: &str) -> io::Result<BTreeSet<String>> {
+        let mut names = BTreeSet::new();
+        for entry in fs::read_dir(self.path(dir))? {
+            names.insert(entry?.file_name().to_string_lossy().into_owned());
+        }
+        Ok(names)
+    }
+
+    /// The time until the deadline, if there is one.
     pub(super) fn time_left(&self) -> Option<Duration> {
-        self.deadline.map(|it| it.saturating_duration_since(Instant::now()))
+        self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
     }
 
     pub(super) fn is_overdue(&self) -> bool {
         self.time_left() == Some(Duration::ZERO)
     }
 
-    /// Fails at the deadline.
+    /// Sleeps, but fails at the deadline.
     pub(super) fn sleep(&self, time: Duration) -> Status {
-        std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
+        std::thread::sleep(time.min(self.time_left().unwrap_or(Duration::MAX)));
         if self.is_overdue() { Err(ErrorKind::TimedOut.into()) } else { Ok(0) }
     }
 
-    /// `operator` is that of a redirection.
+    /// Opens a file as a redirection does: `operator` is `<` to read, `>>` to append, and any other
+    /// to replace it. The names under `/dev` are those that bash knows.
     pub(super) fn open(&self, name: &str, operator: &str) -> io::Result<Arc<File>> {
-        if let Some(stream) =
-            ["/dev/stdin", "/dev/stdout", "/dev/stderr"].iter().position(|it| *it == name)
-        {
-            return Ok(Arc::clone(&self.streams[stream]));
-        }
-        let (path, mut options) = (self.path(name), OpenOptions::new());
-        let opened = match name.strip_prefix("/dev/tcp/").and_then(|it| it.split_once('/')) {
-            Some((host, port)) => self.dial(host, port).map(stream),
-            None if name == "/dev/null" => options.read(true).write(true).open(name).map(stream),
-            None if operator == "<" => File::open(path).map(stream),
-            None => {
-                options
-                    .create(true)
-                    .write(true)
-                    .append(operator == ">>")
-                    .truncate(operator != ">>");
-                make_room(&self.container, &path).and_then(|()| options.open(path)).map(stream)
-            }
+        let opened = match name {
+            "/dev/stdin" => Ok(Arc::clone(&self.streams[STDIN])),
+            "/dev/stdout" => Ok(Arc::clone(&self.streams[STDOUT])),
+            "/dev/stderr" => Ok(Arc::clone(&self.streams[STDERR])),
+            "/dev/null" => OpenOptions::new().read(true).write(true).open(name).map(stream),
+            _ => self.open_file_or_connection(name, operator),
         };
-        opened.map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))
+        opened.map_err(|error| about_file(name, &error))
     }
 
+    fn open_file_or_connection(&self, name: &str, operator: &str) -> io::Result<Arc<File>> {
+        if let Some(address) = name.strip_prefix("/dev/tcp/")
+            && let Some((host, port)) = address.split_once('/')
+        {
+            return self.dial(host, port).map(stream);
+        }
+        let path = self.path(name);
+        if operator == "<" {
+            return File::open(path).map(stream);
+        }
+        prepare_write(&self.container, &path)?;
+        let appends = operator == ">>";
+        let mut options = OpenOptions::new();
+        options.create(true).write(true).append(appends).truncate(!appends);
+        options.open(path).map(stream)
+    }
+
+    /// Connects to this container, another stand-in or this machine. Other hosts are unsupported.
     pub(super) fn dial(&self, host: &str, port: &str) -> io::Result<TcpStream> {
-        let address = self.container.route(host, port.parse().map_err(io::Error::other)?);
-        let server = TcpStream::connect(
-            address.ok_or_else(|| unsupported(&format!("a connection to {host}")))??,
-        )?;
-        server.set_read_timeout(self.time_left()).map(|()| server)
+        let port = port.parse().map_err(io::Error::other)?;
+        let Some(address) = self.container.route(host, port) else {
+            return Err(unsupported(&format!("a connection to {host}")));
+        };
+        let server = TcpStream::connect(address?)?;
+        server.set_read_timeout(self.time_left())?;
+        Ok(server)
     }
 
-    /// For this program, which is the only one that a container runs.
-    pub(super) fn command(&self, arguments: &[&str]) -> io::Result<Command> {
-        let dir = self.path(".");
-        fs::create_dir_all(&dir)?;
+    /// The command `kraft ARGUMENTS` in this container. No other program ever runs here.
+    pub(super) fn kraft_command(&self, arguments: &[&str]) -> io::Result<Command> {
+        let working_dir = self.path(".");
+        fs::create_dir_all(&working_dir)?;
         let mut command = Command::new(program::path()?);
-        command.args(arguments).current_dir(dir).env_clear().envs(&self.variables);
-        command.env(StandIn::VARIABLE, &self.container.0);
+        command.args(arguments).current_dir(working_dir).env_clear().envs(&self.variables);
+        command.env(StandIn::VARIABLE, dir_of(&self.container));
         Ok(command)
     }
 
-    pub(super) fn kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
-        let [input, output, errors] = &self.streams;
+    /// Runs `kraft ARGUMENTS` with these streams. At the deadline it gets SIGTERM.
+    pub(super) fn run_kraft(&self, arguments: &[&str]) -> io::Result<ExitStatus> {
         let mut child = self
-            .command(arguments)?
-            .stdin(input.try_clone()?)
-            .stdout(output.try_clone()?)
-            .stderr(errors.try_clone()?)
+            .kraft_command(arguments)?
+            .stdin(self.stdin().try_clone()?)
+            .stdout(self.stdout().try_clone()?)
+            .stderr(self.stderr().try_clone()?)
             .spawn()?;
         while self.deadline.is_some() && child.try_wait()?.is_none() {
-            if let Err(overdue) = self.sleep(Duration::from_millis(10)) {
+            if let Err(overdue) = self.sleep(CHILD_POLL) {
                 kill_process(Pid::from_child(&child), Signal::TERM)?;
-                return child.wait().and(Err(overdue));
+                child.wait()?;
+                return Err(overdue);
             }
         }
         child.wait()
     }
 }
 
+/// Makes a file, a pipe or a socket a stream that several commands can share.
 pub(super) fn stream(descriptor: impl Into<OwnedFd>) -> Arc<File> {
     Arc::new(File::from(descriptor.into()))
 }
 
+/// The same error with the name of its file in front.
+pub(super) fn about_file(name: &str, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{name}: {error}"))
+}
+
+/// The error for all that this shell lacks, with the way round.
 pub(super) fn unsupported(what: &str) -> io::Error {
     let text = format!(
         "kraft stands in for this container, and does not support {what}. \

@@ -1,14 +1,39 @@
-//! The shell of the containers: `kraft container-shell COMMAND...` is each one's first process, and runs each `exec`.
+//! The shell of the containers: `kraft container-shell COMMAND...` is each one's first process, and
+//! runs each `exec` and health check.
 //!
-//! Tests write their commands for a container that is thrown away. This machine's shell would run `rm -r /var/lib/kafka`
-//! or `pkill java` for real. So this one has its own few utilities, which see only the container's directory, and the only
-//! program that it starts is kraft.
+//! Tests write their commands for a container that is thrown away. This machine's shell would run
+//! `rm -r /var/lib/kafka` or `pkill java` for real. So this shell has its own few utilities, which see
+//! only the container's directory, and the only program that it starts is kraft.
+//!
+//! ```text
+//!   script ──▶ parser ──▶ syntax ──▶ interpreter ──┬─▶ services: Kafka's servers and tools, as kraft
+//!                                                  ├─▶ utilities: echo, test, sleep, ...; files: cp, rm, ...
+//!                                                  ├─▶ filters: grep, sed, head, ...
+//!                                                  └─▶ probes: curl, nc, cub
+//! ```
+//!
+//! Each program is a function that gets a `Context`: the variables, the streams and the container.
+//! `services` uses `preparation` and `zookeeper` before it starts a broker, and `node` to keep it running.
+//!
+//! # The list of utilities is frozen
+//!
+//! The shell has what the modules of Testcontainers and common compose files use, and
+//! `docs/testcontainers.md` lists that. Mend a utility that gives a wrong result, but add no utility,
+//! option or syntax. A shell has no natural end: the next script always needs one more program, and
+//! each is code that imitates another project and must not reach outside of the container.
+//!
+//! Nobody is stuck without it. Whatever the shell does not know fails with exit code 127 and a
+//! message that names `--real-image`, which leaves that image to Docker. For the same reason a
+//! utility returns `None` for arguments that it does not support, instead of guessing.
 
 mod arguments;
 mod context;
+mod files;
 mod filters;
 mod interpreter;
 mod node;
+mod parser;
+mod pattern;
 mod preparation;
 mod probes;
 mod services;
@@ -21,6 +46,7 @@ mod zookeeper;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsFd;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_admin::block_on;
@@ -32,35 +58,26 @@ use tokio::signal::unix::{SignalKind, signal};
 use self::context::{Context, stream};
 use self::interpreter::Shell;
 
-/// Runs a command in this process's container. `engine` is the pid of the process that has started it.
-pub fn run(engine: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result<(), Failure> {
-    let container = StandIn::of_this_process().cloned();
-    let container = container
-        .ok_or_else(|| Failure::usage("only 'kraft run --docker-api' starts this command"))?;
-    let is_first = getpgrp() == getpid();
-    if is_first {
-        // A paused container gets SIGHUP when its engine is killed, and its node survives that. The handler stays for good.
-        block_on(async {
-            signal(SignalKind::hangup()).map(drop).doing(|| "cannot handle signals".to_owned())
-        })?;
-        std::thread::spawn(move || end_container_with(engine));
-    }
-    let streams = || {
-        // The first one's own input is the lifeline of the directory.
-        let input = if is_first {
-            File::open("/dev/null")?.into()
-        } else {
-            io::stdin().as_fd().try_clone_to_owned()?
-        };
-        io::Result::Ok([
-            input,
-            io::stdout().as_fd().try_clone_to_owned()?,
-            io::stderr().as_fd().try_clone_to_owned()?,
-        ])
+/// How often the first process looks whether its engine still runs.
+const ENGINE_POLL: Duration = Duration::from_millis(100);
+
+/// Runs a command in this process's container.
+///
+/// `engine_pid` is the process that has started this one. `is_tool` says whether kraft has one of
+/// Kafka's tools under a name.
+pub fn run(engine_pid: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result<(), Failure> {
+    let Some(container) = StandIn::of_this_process() else {
+        return Err(Failure::usage("only 'kraft run --docker-api' starts this command"));
     };
-    let streams = streams().doing(|| "cannot start the container's shell".to_owned())?.map(stream);
+    let is_first_process = getpgrp() == getpid();
+    if is_first_process {
+        survive_hangup()?;
+        std::thread::spawn(move || end_container_with(engine_pid));
+    }
+    let streams =
+        own_streams(is_first_process).doing(|| "cannot start the container's shell".to_owned())?;
     let context = Context {
-        container,
+        container: container.clone(),
         variables: std::env::vars().collect(),
         streams,
         is_tool,
@@ -72,11 +89,33 @@ pub fn run(engine: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result
     }
 }
 
-/// All processes of a container are in the group of its first one.
-fn end_container_with(engine: i32) {
-    while getppid().is_some_and(|parent| parent.as_raw_nonzero().get() == engine) {
-        std::thread::sleep(Duration::from_millis(100));
+/// A paused container gets SIGHUP when its engine is killed. Its node survives that, so this process
+/// must too, in order to kill it.
+fn survive_hangup() -> Result<(), Failure> {
+    block_on(async {
+        // The handler stays after its stream is dropped.
+        signal(SignalKind::hangup()).doing(|| "cannot handle signals".to_owned())?;
+        Ok(())
+    })
+}
+
+/// Kills the container when the engine has ended, which gives this process another parent.
+fn end_container_with(engine_pid: i32) {
+    while getppid().is_some_and(|parent| parent.as_raw_nonzero().get() == engine_pid) {
+        std::thread::sleep(ENGINE_POLL);
     }
-    // A process may always signal itself.
+    // All processes of a container are in the group of its first one, which may always signal itself.
     let _ = kill_current_process_group(Signal::KILL);
+}
+
+fn own_streams(is_first_process: bool) -> io::Result<[Arc<File>; 3]> {
+    // The input of the first process is the lifeline of the directory, which is not for scripts.
+    let input = if is_first_process {
+        stream(File::open("/dev/null")?)
+    } else {
+        stream(io::stdin().as_fd().try_clone_to_owned()?)
+    };
+    let output = stream(io::stdout().as_fd().try_clone_to_owned()?);
+    let errors = stream(io::stderr().as_fd().try_clone_to_owned()?);
+    Ok([input, output, errors])
 }

@@ -1,24 +1,28 @@
-//! Keeps the node of a container running.
+//! Starts the node of a container, and starts it again after the faults of `--chaos`.
 
 use std::os::unix::process::ExitStatusExt;
+use std::sync::Arc;
 
 use kraft_local::cluster::Signal;
 
-use super::context::{Context, Status};
-use crate::process::exit_code;
+use super::context::{Context, STDERR, STDOUT, Status};
+use crate::container::process::exit_code;
 
 /// Runs `kraft ARGUMENTS`, which becomes a node, until it fails.
 ///
-/// Stopping a container ends its shell, too. So a node that is killed or stopped alone has met a fault of `--chaos`.
-pub(super) fn serve(mut context: Context, arguments: &[&str]) -> Status {
-    let data = context.container.0.join("data").display().to_string();
-    context.set("KRAFT_LOG_DIRS", &data);
-    context.set("KRAFT_METADATA_LOG_DIR", &data);
-    // Kafka logs to its standard output.
-    context.streams[2] = context.streams[1].clone();
+/// Stopping a container ends its shell, too. So if this shell sees its node killed or stopped, that
+/// was a fault of `--chaos`, and the container must go on.
+pub(super) fn keep_running(mut context: Context, arguments: &[&str]) -> Status {
+    // The data stays in the container's directory, whatever the test's settings name.
+    let data_dir = context.private_path("data").display().to_string();
+    context.set("KRAFT_LOG_DIRS", &data_dir);
+    context.set("KRAFT_METADATA_LOG_DIR", &data_dir);
+    // Kafka logs to its standard output, and tests wait for a line there.
+    context.streams[STDERR] = Arc::clone(&context.streams[STDOUT]);
     loop {
-        let status = context.kraft(arguments)?;
-        if !status.success() && status.signal() != Some(Signal::KILL.as_raw()) {
+        let status = context.run_kraft(arguments)?;
+        let was_killed = status.signal() == Some(Signal::KILL.as_raw());
+        if !status.success() && !was_killed {
             return Ok(exit_code(status));
         }
     }

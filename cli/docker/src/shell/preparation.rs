@@ -1,21 +1,34 @@
-//! What Bitnami's and wurstmeister's images do before they start Kafka. In kraft's image, `/usr/lib/kraft/start` does it.
+//! Does what Bitnami's and wurstmeister's images do before they start Kafka.
+//!
+//! They compute variables by commands, read secrets from files, take over mounted settings, and run
+//! the user's scripts. In kraft's own image, `/usr/lib/kraft/start` does the same.
 
+use std::fs::File;
 use std::io;
 
 use super::context::{Context, Status};
-use super::utilities::copy;
+use super::files::copy;
 
-/// Variables, each with the one whose command prints its value.
-const COMPUTED: [(&str, &str); 7] = [
-    ("KAFKA_BROKER_ID", "BROKER_ID_COMMAND"),
-    ("KAFKA_BROKER_ID", "KAFKA_BROKER_ID_COMMAND"),
-    ("KAFKA_NODE_ID", "KAFKA_NODE_ID_COMMAND"),
-    ("KAFKA_CONTROLLER_QUORUM_VOTERS", "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND"),
-    ("KAFKA_BROKER_RACK", "RACK_COMMAND"),
-    ("HOSTNAME_VALUE", "HOSTNAME_COMMAND"),
-    ("PORT_VALUE", "PORT_COMMAND"),
+/// A variable whose value a command may print.
+struct Computed {
+    variable: &'static str,
+    /// The name of the variable that has the command.
+    command: &'static str,
+}
+
+const COMPUTED: [Computed; 7] = [
+    Computed { variable: "KAFKA_BROKER_ID", command: "BROKER_ID_COMMAND" },
+    Computed { variable: "KAFKA_BROKER_ID", command: "KAFKA_BROKER_ID_COMMAND" },
+    Computed { variable: "KAFKA_NODE_ID", command: "KAFKA_NODE_ID_COMMAND" },
+    Computed {
+        variable: "KAFKA_CONTROLLER_QUORUM_VOTERS",
+        command: "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND",
+    },
+    Computed { variable: "KAFKA_BROKER_RACK", command: "RACK_COMMAND" },
+    Computed { variable: "HOSTNAME_VALUE", command: "HOSTNAME_COMMAND" },
+    Computed { variable: "PORT_VALUE", command: "PORT_COMMAND" },
 ];
-/// For each of these, `NAME_FILE` may name a file with the value.
+/// For each of these variables, `NAME_FILE` may name a file with the value.
 const SECRETS: [&str; 6] = [
     "KAFKA_CERTIFICATE_PASSWORD",
     "KAFKA_CLIENT_PASSWORDS",
@@ -24,58 +37,87 @@ const SECRETS: [&str; 6] = [
     "KAFKA_INTER_BROKER_USER",
     "KAFKA_KRAFT_CLUSTER_ID",
 ];
-const MOUNTED: &str = "/bitnami/kafka/config";
-const FIRST_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
+/// The directory in which users of Bitnami's image mount their settings.
+const MOUNTED_CONFIG: &str = "/bitnami/kafka/config";
+/// The scripts in this directory run at the first start of a container.
+const INIT_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
 
-/// Runs a script, and keeps the variables that it sets.
+/// A function that runs a script, and keeps the variables that it sets. The interpreter passes it
+/// in, so that the programs need not import the interpreter that calls them.
 pub(super) type Evaluate = fn(&mut Context, &str) -> Status;
 
 pub(super) fn prepare(context: &mut Context, evaluate: Evaluate) -> io::Result<()> {
     compute_variables(context, evaluate)?;
-    for name in SECRETS {
-        if let Some(file) =
-            context.variables.remove(&format!("{name}_FILE")).filter(|it| !it.is_empty())
-        {
-            context
-                .set(name, io::read_to_string(context.open(&file, "<")?)?.trim_end_matches('\n'));
-        }
-    }
-    if context.path(MOUNTED).is_dir() {
-        copy(context, MOUNTED, "/opt/bitnami/kafka/config")?;
-    }
-    if context.path(MOUNTED).join("server.properties").exists() {
-        context.variables.retain(|name, _| !name.starts_with("KAFKA_CFG_"));
-    }
-    if std::fs::File::create_new(context.container.0.join("initialized")).is_ok() {
-        let names = context.list(FIRST_SCRIPTS).unwrap_or_default();
-        for name in names.iter().filter(|it| it.ends_with(".sh")) {
-            evaluate(context, &format!(". '{FIRST_SCRIPTS}/{name}'"))?;
-        }
-    }
-    let script = context.variable("CUSTOM_INIT_SCRIPT").to_owned();
-    evaluate(context, &script).map(drop)
+    advertise_computed_host(context);
+    read_secrets(context)?;
+    take_mounted_config(context)?;
+    run_init_scripts(context, evaluate)
 }
 
 fn compute_variables(context: &mut Context, evaluate: Evaluate) -> io::Result<()> {
-    for (name, command) in COMPUTED {
-        if context.variable(command).is_empty() || !context.variable(name).is_empty() {
+    for Computed { variable, command } in COMPUTED {
+        if context.variable(command).is_empty() || !context.variable(variable).is_empty() {
             continue;
         }
-        let status = evaluate(context, &format!("{name}=$(sh -c \"${command}\")"))?;
-        let value = context.variable(name).to_owned();
+        let status = evaluate(context, &format!("{variable}=$(sh -c \"${command}\")"))?;
+        let value = context.variable(variable).to_owned();
         if status != 0 || value.is_empty() {
             let why =
                 format!("{command} has failed, or has printed nothing. Replace it by its result");
             return Err(io::Error::other(why));
         }
+        // Any other variable may refer to the result, as in `PLAINTEXT://_{HOSTNAME_COMMAND}:9092`.
+        let placeholder = format!("_{{{command}}}");
         for text in context.variables.values_mut() {
-            *text = text.replace(&format!("_{{{command}}}"), &value);
+            *text = text.replace(&placeholder, &value);
         }
     }
+    Ok(())
+}
+
+/// A broker without any address in its variables advertises the result of `HOSTNAME_COMMAND`.
+fn advertise_computed_host(context: &mut Context) {
     let host = context.variable("HOSTNAME_VALUE").to_owned();
     let addresses = ["KAFKA_LISTENERS", "KAFKA_ADVERTISED_LISTENERS", "KAFKA_ADVERTISED_HOST_NAME"];
-    if !host.is_empty() && addresses.iter().all(|it| context.variable(it).is_empty()) {
+    if !host.is_empty() && addresses.iter().all(|name| context.variable(name).is_empty()) {
         context.set("KAFKA_ADVERTISED_HOST_NAME", &host);
     }
+}
+
+fn read_secrets(context: &mut Context) -> io::Result<()> {
+    for name in SECRETS {
+        if let Some(file) = context.variables.remove(&format!("{name}_FILE"))
+            && !file.is_empty()
+        {
+            let secret = io::read_to_string(context.open(&file, "<")?)?;
+            context.set(name, secret.trim_end_matches('\n'));
+        }
+    }
+    Ok(())
+}
+
+fn take_mounted_config(context: &mut Context) -> io::Result<()> {
+    if context.path(MOUNTED_CONFIG).is_dir() {
+        copy(context, MOUNTED_CONFIG, "/opt/bitnami/kafka/config")?;
+    }
+    // A mounted file replaces all of Bitnami's variables for settings.
+    if context.path(MOUNTED_CONFIG).join("server.properties").exists() {
+        context.variables.retain(|name, _| !name.starts_with("KAFKA_CFG_"));
+    }
+    Ok(())
+}
+
+fn run_init_scripts(context: &mut Context, evaluate: Evaluate) -> io::Result<()> {
+    let is_first_start = File::create_new(context.private_path("initialized")).is_ok();
+    if is_first_start {
+        for name in context.list(INIT_SCRIPTS).unwrap_or_default() {
+            if name.ends_with(".sh") {
+                evaluate(context, &format!(". '{INIT_SCRIPTS}/{name}'"))?;
+            }
+        }
+    }
+    // wurstmeister's image runs this at every start.
+    let script = context.variable("CUSTOM_INIT_SCRIPT").to_owned();
+    evaluate(context, &script)?;
     Ok(())
 }

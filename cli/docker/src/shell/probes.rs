@@ -1,4 +1,7 @@
-//! The programs with which health checks and init containers ask a server. Each returns `None` for arguments that it does not support.
+//! The programs with which health checks and init containers ask a server: `nc`, `curl`, and
+//! Confluent's `cub`, `dub` and `ub`.
+//!
+//! Each returns `None` for arguments that it does not support.
 
 use std::io::{self, Write};
 use std::net::Shutdown;
@@ -10,88 +13,100 @@ use base64::engine::general_purpose::STANDARD;
 use super::arguments::Arguments;
 use super::context::{Context, Status};
 
+/// How often a probe that waits asks its server.
 const POLL: Duration = Duration::from_millis(100);
-/// Long options, and their letters for curl.
-const LONG: [(&str, &str); 12] = [
-    ("--fail", "-f"),
-    ("--silent", "-s"),
-    ("--show-error", "-S"),
-    ("--location", "-L"),
-    ("--user", "-u"),
-    ("--write-out", "-w"),
-    ("--head", "-I"),
-    ("--output", "-o"),
-    ("--request", "-X"),
-    ("--header", "-H"),
-    ("--data", "-d"),
-    ("--max-time", "-m"),
-];
 
 pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<Status> {
     match (name, arguments) {
         ("nc", _) => {
             let arguments = Arguments::parse(arguments, "zvn4", "wq")?;
             let [host, port] = arguments.operands[..] else { return None };
-            Some(netcat(context, host, port, arguments.has('z')))
+            if arguments.has('z') {
+                return Some(context.dial(host, port).map(|_connection| 0));
+            }
+            Some(netcat(context, host, port))
         }
         ("curl", _) => {
-            let short = arguments
-                .iter()
-                .map(|word| LONG.iter().find(|it| it.0 == *word).map_or(*word, |it| it.1));
-            curl(context, &Arguments::parse(&Vec::from_iter(short), "fsSIL", "oXHdmuw")?)
+            let words = Vec::from_iter(arguments.iter().copied().map(short_curl_option));
+            curl(context, &Arguments::parse(&words, "fsSIL", "oXHdmuw")?)
         }
         ("cub" | "ub", ["kafka-ready", rest @ ..]) => {
-            let arguments = Arguments::parse(rest, "", "bc")?;
-            let [brokers, seconds] = arguments.operands[..] else { return None };
-            let brokers = brokers.parse().ok()?;
-            let mut words = vec![
-                "kafka-broker-api-versions",
-                "--bootstrap-server",
-                arguments.value('b')?,
-                "--timeout-ms",
-                "3000",
-            ];
-            words.extend(
-                arguments.value('c').into_iter().flat_map(|file| ["--command-config", file]),
-            );
-            repeat(context, seconds, &|| {
-                context.command(&words).and_then(|mut it| it.output()).is_ok_and(|it| {
-                    String::from_utf8_lossy(&it.stdout).matches("(id: ").count() >= brokers
-                })
-            })
+            wait_for_brokers(context, &Arguments::parse(rest, "", "bc")?)
         }
         ("cub", ["zk-ready", address, seconds]) => {
             let (host, port) = address.split_once(':')?;
-            repeat(context, seconds, &|| context.dial(host, port).is_ok())
+            wait_until_ready(context, seconds, &|| context.dial(host, port).is_ok())
         }
         ("cub" | "dub" | "ub", ["sr-ready" | "wait", host, port, seconds]) => {
-            repeat(context, seconds, &|| context.dial(host, port).is_ok())
+            wait_until_ready(context, seconds, &|| context.dial(host, port).is_ok())
         }
         _ => None,
     }
 }
 
-fn repeat(context: &Context, seconds: &str, succeeds: &dyn Fn() -> bool) -> Option<Status> {
-    let (began, limit) = (Instant::now(), Duration::from_secs(seconds.parse().ok()?));
-    while !succeeds() {
+/// `cub kafka-ready -b SERVER [-c FILE] BROKERS SECONDS` waits until the cluster has so many brokers.
+fn wait_for_brokers(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
+    let [expected, seconds] = arguments.operands[..] else { return None };
+    let expected: usize = expected.parse().ok()?;
+    let server = arguments.value('b')?;
+    let mut tool =
+        vec!["kafka-broker-api-versions", "--bootstrap-server", server, "--timeout-ms", "3000"];
+    if let Some(file) = arguments.value('c') {
+        tool.extend(["--command-config", file]);
+    }
+    let is_ready = || count_brokers(context, &tool).is_ok_and(|brokers| brokers >= expected);
+    wait_until_ready(context, seconds, &is_ready)
+}
+
+/// Runs `kafka-broker-api-versions`, which prints each broker as `host:9092 (id: 1 rack: ...`.
+fn count_brokers(context: &Context, tool: &[&str]) -> io::Result<usize> {
+    let output = context.kraft_command(tool)?.output()?;
+    Ok(String::from_utf8_lossy(&output.stdout).matches("(id: ").count())
+}
+
+fn wait_until_ready(
+    context: &Context,
+    seconds: &str,
+    is_ready: &dyn Fn() -> bool,
+) -> Option<Status> {
+    let limit = Duration::from_secs(seconds.parse().ok()?);
+    let began = Instant::now();
+    while !is_ready() {
         if began.elapsed() >= limit || context.sleep(POLL).is_err() {
-            return Some(Err(io::Error::other(format!(
-                "the server is not ready after {seconds} s"
-            ))));
+            let why = format!("the server is not ready after {seconds} s");
+            return Some(Err(io::Error::other(why)));
         }
     }
     Some(Ok(0))
 }
 
-fn netcat(context: &Context, host: &str, port: &str, only_connects: bool) -> Status {
+/// Sends the whole input, and then prints the answer. That is enough for `echo ruok | nc`.
+fn netcat(context: &Context, host: &str, port: &str) -> Status {
     let mut connection = context.dial(host, port)?;
-    if !only_connects {
-        io::copy(&mut &*context.streams[0], &mut connection)?;
-        // The server may have answered and closed already.
-        let _ = connection.shutdown(Shutdown::Write);
-        io::copy(&mut connection, &mut &*context.streams[1])?;
-    }
+    io::copy(&mut context.stdin(), &mut connection)?;
+    // The server may have answered and closed already.
+    let _ = connection.shutdown(Shutdown::Write);
+    io::copy(&mut connection, &mut context.stdout())?;
     Ok(0)
+}
+
+/// The short form of a long option of curl. Any other word stays as it is.
+fn short_curl_option(word: &str) -> &str {
+    match word {
+        "--fail" => "-f",
+        "--silent" => "-s",
+        "--show-error" => "-S",
+        "--location" => "-L",
+        "--user" => "-u",
+        "--write-out" => "-w",
+        "--head" => "-I",
+        "--output" => "-o",
+        "--request" => "-X",
+        "--header" => "-H",
+        "--data" => "-d",
+        "--max-time" => "-m",
+        other => other,
+    }
 }
 
 /// One request by plain HTTP. No stand-in redirects, so `-L` has nothing to do.

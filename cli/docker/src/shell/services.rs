@@ -1,69 +1,85 @@
-//! The programs of the images: servers, and Kafka's tools.
+//! The programs of the real images: their servers, and Kafka's tools.
+//!
+//! Each becomes a command of kraft. `kafka-server-start` is the end of every start script for Kafka.
 
 use std::fs;
 use std::io::Write;
 
 use super::context::{Context, Status};
-use super::node::serve;
+use super::node::keep_running;
 use super::preparation::{Evaluate, prepare};
 use super::zookeeper;
-use crate::process::exit_code;
+use crate::container::process::exit_code;
 
-/// The arguments of `kafka-storage format --add-scram`, one in each line.
-const FIRST_USERS: &str = "/etc/kafka/scram-users";
+/// This file keeps the values of `kafka-storage format --add-scram` for the node, one in each line.
+const SCRAM_USERS_FILE: &str = "/etc/kafka/scram-users";
 
+/// Returns `None` if `name` is no such program.
 pub(super) fn run(
     context: &Context,
     name: &str,
     arguments: &[&str],
     evaluate: Evaluate,
 ) -> Option<Status> {
-    let words = [&[name], arguments].concat();
-    let asks_for_help = arguments.iter().any(|it| ["-h", "--help"].contains(it));
-    Some(match (name, arguments) {
-        ("kafka-server-start" | "start-kafka", _) => broker(context.clone(), arguments, evaluate),
-        ("kafka-storage", ["format", ..]) => note_users(context, arguments),
+    // kraft has each tool as a command of the same name.
+    let as_tool = [&[name], arguments].concat();
+    let asks_for_help = arguments.contains(&"-h") || arguments.contains(&"--help");
+    let status = match (name, arguments) {
+        ("kafka-server-start" | "start-kafka", _) => {
+            start_kafka(context.clone(), arguments, evaluate)
+        }
+        ("kafka-storage", ["format", ..]) => note_scram_users(context, arguments),
         ("zookeeper-server-start", _) => zookeeper::run(context),
         ("rpk", _) if !asks_for_help && starts_redpanda(arguments) => {
-            serve(context.clone(), &words)
+            keep_running(context.clone(), &as_tool)
         }
-        ("kraft", ["node", ..]) if !asks_for_help => serve(context.clone(), arguments),
-        ("kraft", _) => context.kraft(arguments).map(exit_code),
-        _ if (context.is_tool)(name) => context.kraft(&words).map(exit_code),
+        ("kraft", ["node", ..]) if !asks_for_help => keep_running(context.clone(), arguments),
+        ("kraft", _) => context.run_kraft(arguments).map(exit_code),
+        _ if (context.is_tool)(name) => context.run_kraft(&as_tool).map(exit_code),
         _ => return None,
-    })
+    };
+    Some(status)
 }
 
+/// Whether these arguments of `rpk` start a server. One argument may contain several words.
 fn starts_redpanda(arguments: &[&str]) -> bool {
-    let words = Vec::from_iter(arguments.iter().flat_map(|it| it.split_whitespace()));
+    let words = Vec::from_iter(arguments.iter().flat_map(|argument| argument.split_whitespace()));
     matches!(words[..], [] | ["start", ..] | ["redpanda", "start", ..])
 }
 
 /// `kafka-server-start [FILE] [--override KEY=VALUE]...`
-fn broker(mut context: Context, arguments: &[&str], evaluate: Evaluate) -> Status {
-    let mut words = vec!["node", "--from-environment"];
-    for argument in arguments.iter().filter(|it| **it != "--override") {
-        let argument = argument.trim_start_matches("--override=");
-        words.extend([if argument.contains('=') { "--set" } else { "--config" }, argument]);
+fn start_kafka(mut context: Context, arguments: &[&str], evaluate: Evaluate) -> Status {
+    let mut node_arguments = vec!["node", "--from-environment"];
+    for &argument in arguments {
+        if argument == "--override" {
+            continue;
+        }
+        let value = argument.trim_start_matches("--override=");
+        let option = if value.contains('=') { "--set" } else { "--config" };
+        node_arguments.extend([option, value]);
     }
-    if let Ok(users) = fs::read_to_string(context.path(FIRST_USERS)) {
+    if let Ok(users) = fs::read_to_string(context.path(SCRAM_USERS_FILE)) {
         context.set("KAFKA_ADD_SCRAM", &users);
     }
     prepare(&mut context, evaluate)?;
     zookeeper::join(&mut context)?;
-    serve(context, &words)
+    keep_running(context, &node_arguments)
 }
 
-/// The node formats its directories itself.
-fn note_users(context: &Context, arguments: &[&str]) -> Status {
-    let apart = arguments
-        .windows(2)
-        .filter(|pair| ["--add-scram", "-S"].contains(&pair[0]))
-        .map(|pair| pair[1]);
-    let joined = arguments.iter().filter_map(|it| it.strip_prefix("--add-scram="));
-    let users = Vec::from_iter(apart.chain(joined)).join("\n");
+/// `kafka-storage format` only notes the first users, because the node formats its directories itself.
+fn note_scram_users(context: &Context, arguments: &[&str]) -> Status {
+    let mut users = Vec::new();
+    for pair in arguments.windows(2) {
+        if let ["--add-scram" | "-S", user] = *pair {
+            users.push(user);
+        }
+    }
+    for argument in arguments {
+        users.extend(argument.strip_prefix("--add-scram="));
+    }
+    let users = users.join("\n");
     if !users.is_empty() {
-        context.open(FIRST_USERS, ">")?.write_all(users.as_bytes())?;
+        context.open(SCRAM_USERS_FILE, ">")?.write_all(users.as_bytes())?;
     }
     Ok(0)
 }

@@ -1,3 +1,5 @@
+//! Runs scripts in the shell, without an engine. bash says what their results must be.
+
 use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
@@ -7,18 +9,24 @@ use kraft_platform::stand_in::StandIn;
 use super::context::{Context, stream};
 use super::interpreter::Shell;
 
-/// The exit code, the output and the errors of a script in the container `dir/c`.
-fn run(dir: &Path, script: &str) -> (i32, String, String) {
+struct Finished {
+    exit_code: i32,
+    output: String,
+    errors: String,
+}
+
+/// Runs a script in the container `dir/c`.
+fn run(dir: &Path, script: &str) -> Finished {
     let container = StandIn(dir.join("c"));
     container.create("broker", false).expect("it is ours");
     let [output, errors] = ["output", "errors"].map(|name| dir.join(name));
     let streams = [File::open("/dev/null"), File::create(&output), File::create(&errors)]
-        .map(|it| stream(it.expect("it opens")));
+        .map(|file| stream(file.expect("it opens")));
     let context =
         Context { container, variables: [].into(), streams, is_tool: |_| false, deadline: None };
-    let code = Shell::new(context, &[]).execute(&["sh", "-c", script].map(str::to_owned));
-    let [output, errors] = [output, errors].map(|it| fs::read_to_string(it).expect("text"));
-    (code, output, errors)
+    let exit_code = Shell::new(context, &[]).execute(&["sh", "-c", script].map(str::to_owned));
+    let [output, errors] = [output, errors].map(|file| fs::read_to_string(file).expect("text"));
+    Finished { exit_code, output, errors }
 }
 
 #[test]
@@ -36,6 +44,7 @@ fn scripts_do_what_they_do_in_bash() {
         "A=1\ncat <<END > f\n\"$A\"\nEND\ncat <<'END' >> f\n$A\nEND\ncat f; cat <<< $A",
         r"printf '%s=%d\n' a 1 b 2 > f; sed -i '/^a/d' f; sed 's/[0-9]/x/g' f; echo -e 'a\tb' | awk '{print $2}'",
         r#"echo '{"b":1,"b":2}' | grep -o '"b"' | wc -l; seq 12 | grep -c '1\|2'; seq 12 | grep -vxE '[0-9]' | tail -n 2"#,
+        r"printf 'a\nb' | wc -l; printf a | wc -l",
         "while :; do echo y; done | head -2; echo a.c | grep -qF . && echo abc | grep -F .",
         "{ echo a; echo b >&2; } > f 2>&1; cat f; mkdir -p d/e; cd d; test -d e && rm -rf e absent; test -e e",
         r#"printf 'a  1 x\nb\nc' | while read -r name rest; do echo "$name/$rest"; done"#,
@@ -47,9 +56,9 @@ fn scripts_do_what_they_do_in_bash() {
         let dir = tempfile::tempdir().expect("a directory");
         let bash =
             Command::new("bash").args(["-c", script]).current_dir(&dir).output().expect("bash");
-        let (code, output, errors) = run(dir.path(), script);
+        let Finished { exit_code, output, errors } = run(dir.path(), script);
         let expected = (bash.status.code(), String::from_utf8_lossy(&bash.stdout));
-        assert_eq!((Some(code), output.into()), expected, "{script}: {errors}");
+        assert_eq!((Some(exit_code), output.into()), expected, "{script}: {errors}");
     }
 }
 
@@ -66,9 +75,9 @@ fn what_is_not_supported_fails_with_the_way_round() {
         "a |",
     ] {
         let dir = tempfile::tempdir().expect("a directory");
-        let (code, _, errors) = run(dir.path(), script);
+        let Finished { exit_code, errors, .. } = run(dir.path(), script);
         assert!(
-            code == 127 && errors.contains(script) && errors.contains("--real-image"),
+            exit_code == 127 && errors.contains(script) && errors.contains("--real-image"),
             "{script}: {errors}"
         );
     }
@@ -80,7 +89,7 @@ fn a_script_changes_no_file_of_the_machine_not_even_a_mounted_one() {
     let (mine, root) = (dir.path().join("mine"), dir.path().join("c/root"));
     fs::write(&mine, "kept").and_then(|()| fs::create_dir_all(&root)).expect("it is ours");
     std::os::unix::fs::symlink(dir.path(), root.join("mnt")).expect("it is ours");
-    assert_eq!(run(dir.path(), "cat /mnt/mine").1, "kept");
+    assert_eq!(run(dir.path(), "cat /mnt/mine").output, "kept");
     for name in [&mine.display().to_string(), "../../mine", "/mnt/mine", "/mnt"] {
         run(dir.path(), &format!("echo lost > {name}; sed -i s/k/l/ {name}; rm -rf {name}"));
         assert_eq!(fs::read_to_string(&mine).expect("it is there"), "kept", "{name}");
@@ -93,7 +102,7 @@ fn localhost_is_the_container_and_not_the_machine() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("it is bound").port();
     let probe = |host: &str| {
-        run(dir.path(), &format!("nc -vz -w 1 {host} {port} && </dev/tcp/{host}/{port}")).0
+        run(dir.path(), &format!("nc -vz -w 1 {host} {port} && </dev/tcp/{host}/{port}")).exit_code
     };
     assert_eq!((probe("localhost"), probe("host.docker.internal")), (1, 0));
     let _inside = StandIn(dir.path().join("c")).bind(port).expect("each container has all ports");

@@ -1,0 +1,71 @@
+//! The parameter `filters` of a list, such as `{"label": ["app=shop"], "status": ["running"]}`.
+//!
+//! An entry must pass every filter. It needs all values of `label`, and one value of any other filter.
+
+use kraft_admin::pattern::Pattern;
+use serde_json::Value;
+
+use crate::http::Query;
+use crate::json::{entries, texts};
+
+pub(super) struct Filters {
+    by_name: Value,
+}
+
+/// A value of a filter that an entry passes, such as `running` for `status`.
+#[derive(PartialEq)]
+pub(super) struct Property<'a> {
+    pub filter: &'a str,
+    pub value: &'a str,
+}
+
+impl Filters {
+    pub(super) fn of(query: &Query) -> Filters {
+        Filters { by_name: serde_json::from_str(query.get("filters")).unwrap_or_default() }
+    }
+
+    /// Whether the list includes a container or a network.
+    pub(super) fn select(
+        &self,
+        id: &str,
+        name: &str,
+        labels: &Value,
+        properties: &[Property<'_>],
+    ) -> bool {
+        for (filter, values) in entries(&self.by_name) {
+            let mut values = values_of(values).into_iter();
+            let passes = match filter {
+                "label" => values.all(|label| has_label(labels, label)),
+                "id" => values.any(|prefix| id.starts_with(prefix)),
+                "name" => values.any(|pattern| name_matches(name, pattern)),
+                _ => values.any(|value| properties.contains(&Property { filter, value })),
+            };
+            if !passes {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+/// Clients send the values of a filter as a list, or as the keys of an object.
+fn values_of(filter: &Value) -> Vec<&str> {
+    match filter {
+        Value::Object(values) => values.keys().map(String::as_str).collect(),
+        _ => texts(filter),
+    }
+}
+
+/// `wanted` is `key=value`, or only a key.
+fn has_label(labels: &Value, wanted: &str) -> bool {
+    match wanted.split_once('=') {
+        Some((key, value)) => labels[key] == value,
+        None => labels[wanted].is_string(),
+    }
+}
+
+/// Whether a regular expression matches a part of a name, with or without Docker's leading slash.
+fn name_matches(name: &str, pattern: &str) -> bool {
+    let Ok(pattern) = Pattern::new(&format!(".*{pattern}.*")) else { return false };
+    pattern.matches(name) || pattern.matches(&format!("/{name}"))
+}

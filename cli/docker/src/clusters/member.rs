@@ -1,0 +1,167 @@
+//! What the engine knows of one node, and the directory that the nodes of one cluster share.
+
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::mpsc;
+use std::{fs, io};
+
+use kraft_admin::report::{Context, Failure};
+use kraft_local::cluster::{
+    Cluster, Node, NodeState, Ports, ProcessId, SupervisorLock, SupervisorState,
+};
+use tokio::sync::watch;
+
+use super::messages::Arrival;
+use crate::container::{Caller, Container};
+use crate::ports::{PortMapping, take_free_port};
+use crate::task::Task;
+
+/// A cluster whose first node is about to start.
+pub struct NewCluster {
+    /// Its directory, for all commands that take the directory of a local cluster.
+    pub dir: PathBuf,
+    /// How many brokers a new topic needs: `default.replication.factor`.
+    pub replicas: usize,
+    /// Clients wait until this is dropped.
+    pub gate: watch::Sender<()>,
+    /// Nothing is sent here. The channel is disconnected when the last container is removed.
+    pub life: mpsc::Receiver<()>,
+}
+
+/// The node of one container. It stays a member while it is stopped, until its container is removed.
+pub(super) struct Member {
+    container: Rc<Container>,
+    pub cluster: Rc<ClusterDir>,
+    controller_hosts: Vec<String>,
+    pub node: Node,
+    pub state: NodeState,
+    /// The ports of the listener for kraft's own commands.
+    pub listener: Option<PortMapping>,
+    /// These tasks publish that listener.
+    _listener_tasks: Vec<Task>,
+}
+
+impl Member {
+    pub(super) fn new(
+        container: &Rc<Container>,
+        cluster: Rc<ClusterDir>,
+        arrival: &Arrival,
+        free_ports: &mut Ports,
+    ) -> io::Result<Member> {
+        let mut listener = None;
+        let mut listener_tasks = Vec::new();
+        if arrival.is_broker {
+            let ports = PortMapping {
+                container_port: take_free_port(free_ports)?,
+                host_port: take_free_port(free_ports)?,
+            };
+            listener_tasks = container.publish(ports, Caller::KraftRun)?;
+            listener = Some(ports);
+        }
+        let node = Node {
+            id: arrival.node_id,
+            directory_id: String::new(),
+            controller_port: None,
+            broker_port: listener.map(|ports| ports.host_port),
+            host_port: None,
+            login_port: None,
+        };
+        fs::create_dir_all(node.dir(&cluster.path))?;
+        if arrival.is_broker {
+            container.gate.replace(cluster.gate.clone());
+        }
+        Ok(Member {
+            container: Rc::clone(container),
+            cluster,
+            controller_hosts: arrival.controller_hosts.clone(),
+            state: NodeState::new(&node),
+            node,
+            listener,
+            _listener_tasks: listener_tasks,
+        })
+    }
+
+    pub(super) fn is_in(&self, container: &Container) -> bool {
+        self.container.id == container.id
+    }
+
+    /// Whether the node in `other`, with these controllers, belongs to the same cluster: the two are
+    /// in one network, and have a controller in common. Cluster ids do not tell, because most tests
+    /// use the same one for all their clusters.
+    pub(super) fn is_peer_of(&self, other: &Container, other_controllers: &[String]) -> bool {
+        let own_names = self.container.names_seen_by(other);
+        let other_names = other.names_seen_by(&self.container);
+        // Two containers with the same alias play the same part in different clusters.
+        if own_names.is_empty() || !own_names.is_disjoint(&other_names) {
+            return false;
+        }
+        let own_controllers = &self.controller_hosts;
+        let controls_other = other_controllers.iter().any(|host| own_names.contains(host));
+        let is_controlled_by_other = own_controllers.iter().any(|host| other_names.contains(host));
+        let share_a_controller =
+            other_controllers.iter().any(|host| own_controllers.contains(host));
+        controls_other || is_controlled_by_other || share_a_controller
+    }
+}
+
+/// The directory of a local cluster whose supervisor is the engine. Its last member drops it.
+pub(super) struct ClusterDir {
+    pub path: PathBuf,
+    cluster_id: String,
+    /// The gate of all its brokers, which [`NewCluster::gate`] holds closed.
+    gate: watch::Receiver<()>,
+    /// The other end of [`NewCluster::life`].
+    _life: mpsc::Sender<()>,
+    /// This lock shows other commands that the cluster has a supervisor.
+    _lock: SupervisorLock,
+}
+
+impl ClusterDir {
+    pub(super) fn create(
+        path: &Path,
+        first_node: &Arrival,
+    ) -> Result<(ClusterDir, NewCluster), Failure> {
+        fs::create_dir(path).doing(cannot_make_cluster)?;
+        let (gate_sender, gate_receiver) = watch::channel(());
+        let (life_sender, life_receiver) = mpsc::channel();
+        let dir = ClusterDir {
+            path: path.to_owned(),
+            cluster_id: first_node.cluster_id.clone(),
+            gate: gate_receiver,
+            _life: life_sender,
+            _lock: SupervisorLock::take(path)?,
+        };
+        let cluster = NewCluster {
+            dir: path.to_owned(),
+            replicas: first_node.default_replication_factor,
+            gate: gate_sender,
+            life: life_receiver,
+        };
+        Ok((dir, cluster))
+    }
+
+    /// Writes the layout and the state of this cluster. `all_members` includes those of other clusters.
+    pub(super) fn save(&self, all_members: &[Member]) -> Result<(), Failure> {
+        let mut nodes = Vec::new();
+        let mut states = Vec::new();
+        for member in all_members {
+            if member.cluster.path == self.path {
+                nodes.push(member.node.clone());
+                states.push(member.state.clone());
+            }
+        }
+        let state = SupervisorState {
+            supervisor: Some(ProcessId::of(std::process::id())),
+            page: None,
+            // In a container, the listeners for clients also serve the schema registry.
+            registry: nodes.iter().find_map(|node| node.broker_port),
+            nodes: states,
+        };
+        state.save(&self.path)?;
+        Cluster::new(self.cluster_id.clone(), nodes).save(&self.path)
+    }
+}
+
+pub(super) fn cannot_make_cluster() -> String {
+    "cannot make a cluster of the containers".to_owned()
+}

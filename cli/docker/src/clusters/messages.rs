@@ -1,0 +1,35 @@
+//! The two messages between a node and the engine. Each is one line of JSON.
+//!
+//! Both sides are the same program, so the messages need no version.
+
+use std::path::PathBuf;
+
+use kraft_local::cluster::ProcessId;
+use serde::{Deserialize, Serialize};
+
+use crate::ports::PortMapping;
+
+/// The socket at which nodes report. It is beside the directories of the containers.
+pub(crate) const SOCKET: &str = "nodes.sock";
+
+/// A node says who it is, before it starts.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Arrival {
+    pub container_dir: PathBuf,
+    pub process: ProcessId,
+    pub node_id: i32,
+    pub cluster_id: String,
+    pub is_broker: bool,
+    pub default_replication_factor: usize,
+    /// The hosts of its controllers, without those that mean its own container.
+    pub controller_hosts: Vec<String>,
+}
+
+/// The engine answers with what the node must add to its configuration.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Welcome {
+    /// The directory through which its cluster gets faults and taps.
+    pub faults_dir: PathBuf,
+    /// The ports of the listener for kraft's own commands. Only a broker gets one.
+    pub listener: Option<PortMapping>,
+}

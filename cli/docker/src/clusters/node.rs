@@ -1,0 +1,95 @@
+//! The node's side: it adapts its configuration to its stand-in, and reports to the engine.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+use kraft_admin::report::{Context, Failure};
+use kraft_config::NodeConfig;
+use kraft_local::cluster::ProcessId;
+use kraft_model::NodeId;
+use kraft_model::access::Principal;
+use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_platform::stand_in::{StandIn, is_own_address};
+
+use super::messages::{Arrival, SOCKET, Welcome};
+use crate::container::files::dir_of;
+use crate::container::node::{advertise_offered_ports, note_process};
+use crate::ports::PortMapping;
+
+/// The name of the listener for kraft's own commands.
+const LISTENER: &str = "KRAFT_RUN";
+
+/// Prepares the configuration of a node that is about to start. Outside of a stand-in it does nothing.
+///
+/// If it returns a connection, the node keeps that open: its end tells the engine that the node has
+/// ended.
+pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
+    let Some(container) = StandIn::of_this_process() else { return Ok(None) };
+    let unusable = || "cannot use the container's directory".to_owned();
+    note_process(container).doing(unusable)?;
+    advertise_offered_ports(container, config).doing(unusable)?;
+
+    let socket = dir_of(container).with_file_name(SOCKET);
+    if !socket.exists() {
+        return Ok(None);
+    }
+    let arrival = arrival(container, config)?;
+    let (connection, welcome) =
+        report(&socket, &arrival).doing(|| "cannot tell 'kraft run' of this node".to_owned())?;
+    config.faults = Some(welcome.faults_dir);
+    if let Some(ports) = welcome.listener {
+        add_listener(config, ports);
+    }
+    Ok(Some(connection))
+}
+
+fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure> {
+    let mut controller_hosts = Vec::new();
+    for voter in &config.voters {
+        controller_hosts.push(voter.host.clone());
+    }
+    for (host, _port) in &config.bootstrap_servers {
+        controller_hosts.push(host.clone());
+    }
+    controller_hosts.retain(|host| !is_own_address(host));
+    let formatted = kraft_local::storage::read(&config.metadata_log_dir)?;
+    let NodeId(node_id) = config.node_id;
+    Ok(Arrival {
+        container_dir: dir_of(container).to_owned(),
+        process: ProcessId::of(std::process::id()),
+        node_id,
+        cluster_id: formatted.map(|meta| meta.cluster_id).unwrap_or_default(),
+        is_broker: config.roles.broker,
+        default_replication_factor: config.default_replication_factor.unsigned_abs().into(),
+        controller_hosts,
+    })
+}
+
+fn report(socket: &Path, arrival: &Arrival) -> io::Result<(UnixStream, Welcome)> {
+    let mut connection = UnixStream::connect(socket)?;
+    writeln!(connection, "{}", serde_json::to_string(arrival)?)?;
+    let mut line = String::new();
+    BufReader::new(&connection).read_line(&mut line)?;
+    Ok((connection, serde_json::from_str(&line)?))
+}
+
+/// Adds a listener without TLS or a login, because `kraft run` lacks the test's credentials.
+fn add_listener(config: &mut NodeConfig, ports: PortMapping) {
+    let all_clients_log_in = config.listeners.iter().all(|endpoint| {
+        let name = &endpoint.listener;
+        config.sasl.contains_key(name) || config.controller_listeners.contains(name)
+    });
+    // With another anonymous listener, the test's own clients would get these permissions, too.
+    if all_clients_log_in && let Some(access) = &mut config.access {
+        access.super_users.push(Principal::user("ANONYMOUS"));
+    }
+    let endpoint = |port| Endpoint {
+        listener: LISTENER.to_owned(),
+        host: "127.0.0.1".to_owned(),
+        port,
+        protocol: SecurityProtocol::Plaintext,
+    };
+    config.listeners.push(endpoint(ports.container_port));
+    config.advertised_listeners.push(endpoint(ports.host_port));
+}

@@ -1,0 +1,91 @@
+//! The files of a container, which are ordinary files in its directory.
+//!
+//! A mount is a symbolic link to the user's file or directory. Nothing here writes through such a
+//! link, so a container cannot change the user's files.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read};
+use std::path::Path;
+
+use flate2::read::GzDecoder;
+use kraft_platform::stand_in::StandIn;
+
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// The directory of a container on this machine. The files that its processes see are in a folder
+/// below it, so kraft can keep its own notes here.
+pub(crate) fn dir_of(container: &StandIn) -> &Path {
+    let StandIn(dir) = container;
+    dir
+}
+
+/// Comes before every change of a file: refuses a path in a mount, and creates the directories
+/// above it. `path` is a path on this machine.
+pub(crate) fn prepare_write(container: &StandIn, path: &Path) -> io::Result<()> {
+    let mut inside = path.ancestors().take_while(|ancestor| *ancestor != dir_of(container));
+    if inside.any(Path::is_symlink) {
+        let why = "kraft's containers only read their mounts";
+        return Err(io::Error::new(ErrorKind::ReadOnlyFilesystem, why));
+    }
+    match path.parent() {
+        Some(parent) => fs::create_dir_all(parent),
+        None => Ok(()),
+    }
+}
+
+/// Creates a directory and those above it, unless it is in a mount. `path` is on this machine.
+pub(crate) fn create_dir(container: &StandIn, path: &Path) -> io::Result<()> {
+    prepare_write(container, &path.join("file"))
+}
+
+/// Writes a file of the container. It appears whole, because a script may be waiting for it.
+pub(super) fn write(container: &StandIn, name: &Path, content: &mut dyn Read) -> io::Result<()> {
+    let path = container.file(name);
+    prepare_write(container, &path)?;
+    let unfinished = dir_of(container).join("new-file");
+    io::copy(content, &mut File::create(&unfinished)?)?;
+    fs::rename(unfinished, path)
+}
+
+/// Lets the container read `source` of this machine under the name `target`.
+pub(super) fn mount(container: &StandIn, source: &str, target: &str) -> io::Result<()> {
+    let path = container.file(target);
+    prepare_write(container, &path)?;
+    // The mount hides what is there, if anything is.
+    if fs::remove_file(&path).is_err() {
+        let _ = fs::remove_dir_all(&path);
+    }
+    std::os::unix::fs::symlink(source, path)
+}
+
+/// Unpacks a tar archive, which may be in gzip, into a directory of the container. It leaves out
+/// links, which could lead out of the container.
+pub(crate) fn unpack(container: &StandIn, dir: &str, archive: &[u8]) -> io::Result<()> {
+    let archive: Box<dyn Read> = if archive.starts_with(&GZIP_MAGIC) {
+        Box::new(GzDecoder::new(archive))
+    } else {
+        Box::new(archive)
+    };
+    for entry in tar::Archive::new(archive).entries()? {
+        let mut entry = entry?;
+        let name = format!("{dir}/{}", entry.path()?.display());
+        match entry.header().entry_type() {
+            tar::EntryType::Regular => write(container, name.as_ref(), &mut entry)?,
+            tar::EntryType::Directory => create_dir(container, &container.file(name))?,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Makes a tar archive of a file or a directory of this machine.
+pub(crate) fn pack(path: &Path) -> io::Result<Vec<u8>> {
+    let mut archive = tar::Builder::new(Vec::new());
+    let name = path.file_name().unwrap_or_default();
+    if path.is_dir() {
+        archive.append_dir_all(name, path)?;
+    } else {
+        archive.append_path_with_name(path, name)?;
+    }
+    archive.into_inner()
+}

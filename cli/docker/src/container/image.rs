@@ -1,0 +1,136 @@
+//! The images that kraft stands in for.
+//!
+//! Nothing is pulled. An image is only a few scripts for kraft's shell, at the paths that tests and
+//! the modules of Testcontainers run in the real images.
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Image {
+    Kafka,
+    Redpanda,
+    ZooKeeper,
+    SchemaRegistry,
+}
+
+/// A file of an image.
+pub(super) struct Script {
+    pub path: &'static str,
+    pub text: &'static str,
+}
+
+/// The command of a container without one of its own. It has this name in Confluent's images.
+pub(super) const DEFAULT_COMMAND: &str = "/etc/confluent/docker/run";
+/// The names of that command in the images of Apache, Bitnami and kraft.
+const OTHER_DEFAULT_COMMANDS: [&str; 5] = [
+    "/etc/kafka/docker/run",
+    "/etc/kafka/docker/launch",
+    "/opt/bitnami/scripts/kafka/run.sh",
+    "/run.sh",
+    "/usr/lib/kraft/start",
+];
+/// The text of an entry point that only runs its arguments.
+const RUN_ARGUMENTS: &str = r#""$@""#;
+
+impl Image {
+    /// Knows an image by the last part of its name, without the tag. So mirrors count, such as
+    /// `mirror.example/apache/kafka:4.1.0`.
+    pub(crate) fn named(name: &str) -> Option<Image> {
+        let last_part = name.rsplit('/').next()?;
+        match last_part.split([':', '@']).next()? {
+            "kafka" | "kafka-native" | "cp-kafka" | "cp-server" | "confluent-local"
+            | "kraft-kafka" => Some(Image::Kafka),
+            "redpanda" => Some(Image::Redpanda),
+            "zookeeper" | "cp-zookeeper" => Some(Image::ZooKeeper),
+            "cp-schema-registry" => Some(Image::SchemaRegistry),
+            _ => None,
+        }
+    }
+
+    pub(super) fn entry_point(self) -> Option<&'static str> {
+        match self {
+            Image::Redpanda => Some("/entrypoint.sh"),
+            Image::Kafka | Image::ZooKeeper | Image::SchemaRegistry => None,
+        }
+    }
+
+    /// The ports that `docker run --publish-all` publishes.
+    pub(crate) fn exposed_ports(self) -> &'static [u16] {
+        match self {
+            Image::Kafka => &[9092],
+            Image::Redpanda => &[8081, 8082, 9092, 9644],
+            Image::ZooKeeper => &[2181],
+            Image::SchemaRegistry => &[8081],
+        }
+    }
+
+    /// The files that a new container has. They end in a server that `shell::services` starts.
+    pub(super) fn scripts(self) -> Vec<Script> {
+        let script = |path, text| Script { path, text };
+        let server = match self {
+            Image::Redpanda => return vec![script("/entrypoint.sh", r#"rpk "$@""#)],
+            Image::Kafka => "kafka-server-start",
+            Image::ZooKeeper => "zookeeper-server-start",
+            Image::SchemaRegistry => "schema-registry-start",
+        };
+        let mut scripts = vec![
+            script(
+                DEFAULT_COMMAND,
+                "/etc/confluent/docker/configure && /etc/confluent/docker/ensure && /etc/confluent/docker/launch",
+            ),
+            script("/etc/confluent/docker/bash-config", "set -e\n"),
+            // Start scripts add lines to these two.
+            script("/etc/confluent/docker/configure", ""),
+            script("/etc/confluent/docker/ensure", ""),
+            script("/etc/confluent/docker/launch", server),
+            script("/opt/bitnami/scripts/kafka/setup.sh", ""),
+            script("/entrypoint.sh", RUN_ARGUMENTS),
+            script("/__cacert_entrypoint.sh", RUN_ARGUMENTS),
+            script("/opt/bitnami/scripts/kafka/entrypoint.sh", RUN_ARGUMENTS),
+        ];
+        for path in OTHER_DEFAULT_COMMANDS {
+            scripts.push(script(path, DEFAULT_COMMAND));
+        }
+        scripts
+    }
+}
+
+/// Whether a value of `--real-image` means the image `name`: it is the whole name or its last parts,
+/// with or without the tag.
+pub(crate) fn is_named_by(name: &str, real_image: &str) -> bool {
+    // With a separator at both ends, only whole parts match.
+    let delimited = |text: &str| format!("/{text}:").replace('@', ":");
+    delimited(name).contains(&delimited(real_image))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_image_is_known_by_the_last_part_of_its_name() {
+        for name in [
+            "apache/kafka:4.1.0",
+            "mirror.example:5000/confluentinc/cp-kafka",
+            "kraft-kafka@sha256:0",
+        ] {
+            assert_eq!(Image::named(name), Some(Image::Kafka), "{name}");
+        }
+        for name in [
+            "postgres:16",
+            "confluentinc/cp-kafka-connect",
+            "kafka/postgres",
+            "redpandadata/console",
+            "",
+        ] {
+            assert_eq!(Image::named(name), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_real_image_is_named_by_whole_parts() {
+        let given = ["cp-kafka", "confluentinc/cp-kafka:7.6.1", "kafka", "cp-kafka:7"];
+        assert_eq!(
+            given.map(|real_image| is_named_by("confluentinc/cp-kafka:7.6.1", real_image)),
+            [true, true, false, false]
+        );
+    }
+}

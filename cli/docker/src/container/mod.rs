@@ -1,0 +1,361 @@
+//! One stand-in: a directory, a group of processes, and published ports.
+//!
+//! The first process of a container is kraft's shell. It leads a process group, which the node and
+//! every `exec` join. So one signal to that group stops, pauses or kills the whole container.
+//!
+//! | file | job |
+//! |---|---|
+//! | `image` | which images kraft stands in for, and their start scripts |
+//! | `request` | the ports and mounts that the request for a container asks for |
+//! | `files` | writes, mounts, packs and unpacks its files |
+//! | `process` | starts a process, and collects its output and its exit code |
+//! | `health` | repeats its health check |
+//! | `node` | what it and its node tell each other |
+
+pub(crate) mod files;
+pub(crate) mod health;
+pub(crate) mod image;
+pub(crate) mod node;
+pub(crate) mod process;
+mod request;
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::fd::OwnedFd;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::rc::Rc;
+use std::time::Duration;
+use std::{fs, io};
+
+use kraft_admin::moment::now_ms;
+use kraft_local::cluster::{Ports, ProcessId, Stat};
+use kraft_platform::stand_in::StandIn;
+use rustix::process::{Pid, Signal, kill_process_group};
+use serde_json::Value;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use self::health::Health;
+use self::image::{DEFAULT_COMMAND, Image};
+use self::process::{Output, Role, RunState, wait_for_exit};
+use crate::json::{text, texts};
+use crate::ports::{self, Dial, PortMapping, Stream, take_free_port};
+use crate::task::Task;
+
+/// What all containers need to start a process.
+pub(crate) struct Launcher {
+    /// The path of this program, which is also the containers' shell.
+    pub program: PathBuf,
+    /// The temporary directory stays as long as a process has this descriptor. Each container holds
+    /// it, so that its directory is not deleted while it still writes there.
+    pub lifeline: OwnedFd,
+    /// The names and values of the variables that stand for the options `--set`.
+    pub variables: Vec<(String, String)>,
+}
+
+/// Who connects to a port of a container.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Caller {
+    /// A client of the tests, which waits at the container's gate.
+    Client,
+    /// `kraft run` itself, which creates the topics while the gate is closed.
+    KraftRun,
+}
+
+pub(crate) struct Container {
+    pub id: String,
+    pub name: String,
+    pub host_name: String,
+    pub created_ms: u64,
+    /// The body of the request that has created it.
+    pub request: Value,
+    /// Its directory, through which its processes see files, ports and other hosts.
+    pub stand_in: StandIn,
+    /// Its published ports, which stay the same after a restart.
+    pub ports: Vec<PortMapping>,
+    /// The names of its networks, each with its aliases there.
+    pub networks: RefCell<BTreeMap<String, Vec<String>>>,
+    /// The log and the state of its first process.
+    pub output: watch::Sender<Output>,
+    pub is_paused: Cell<bool>,
+    /// This is `None` until it starts with a health check.
+    pub health: RefCell<Option<Health>>,
+    /// The gate holds back clients, health checks and `exec` while the cluster gets its topics. It is
+    /// closed as long as the sender of this channel exists.
+    pub gate: RefCell<watch::Receiver<()>>,
+    image: Image,
+    launcher: Rc<Launcher>,
+    /// The process group of its last start.
+    group: Cell<Option<Pid>>,
+    /// The tasks that end when it stops: those of its ports and of its health check.
+    tasks: RefCell<Vec<Task>>,
+}
+
+/// A random id of 64 hexadecimal digits, as Docker's ids are.
+pub(crate) fn new_id() -> String {
+    uuid::Uuid::new_v4().simple().to_string().repeat(2)
+}
+
+/// The part of an id that `docker ps` shows.
+pub(crate) fn short_id(id: &str) -> &str {
+    &id[..12]
+}
+
+impl Container {
+    /// Makes the container's directory in `engine_dir`, and chooses its ports. It starts nothing.
+    pub(crate) fn create(
+        launcher: &Rc<Launcher>,
+        engine_dir: &Path,
+        free_ports: &mut Ports,
+        image: Image,
+        name: &str,
+        request: Value,
+    ) -> io::Result<Container> {
+        let id = new_id();
+        let or_short_id =
+            |given: &str| if given.is_empty() { short_id(&id) } else { given }.to_owned();
+        let name = or_short_id(name);
+        let host_name = or_short_id(text(&request["Hostname"]));
+        let has_host_network = request["HostConfig"]["NetworkMode"] == "host";
+
+        let stand_in = StandIn(engine_dir.join(short_id(&id)));
+        stand_in.create(&host_name, has_host_network)?;
+        for script in image.scripts() {
+            files::write(&stand_in, script.path.as_ref(), &mut script.text.as_bytes())?;
+        }
+        for mount in request::mounts(&request) {
+            files::mount(&stand_in, mount.source, mount.target)?;
+        }
+
+        let wanted_ports = request::wanted_ports(image, &request)?;
+        let mut ports = Vec::new();
+        // In the host's network, processes bind the ports of this machine themselves.
+        if !has_host_network {
+            for wanted in wanted_ports {
+                let host_port = match wanted.host_port {
+                    Some(fixed) => fixed,
+                    None => take_free_port(free_ports)?,
+                };
+                ports.push(PortMapping { container_port: wanted.container_port, host_port });
+            }
+        }
+        let (_, open_gate) = watch::channel(());
+        Ok(Container {
+            id,
+            name,
+            host_name,
+            created_ms: now_ms(),
+            request,
+            stand_in,
+            ports,
+            networks: RefCell::default(),
+            output: watch::Sender::default(),
+            is_paused: Cell::new(false),
+            health: RefCell::default(),
+            gate: RefCell::new(open_gate),
+            image,
+            launcher: Rc::clone(launcher),
+            group: Cell::new(None),
+            tasks: RefCell::default(),
+        })
+    }
+
+    /// Its directory on this machine.
+    pub(crate) fn dir(&self) -> &Path {
+        files::dir_of(&self.stand_in)
+    }
+
+    /// The name of its image, as the test has written it.
+    pub(crate) fn image_name(&self) -> &str {
+        text(&self.request["Image"])
+    }
+
+    pub(crate) fn run_state(&self) -> RunState {
+        self.output.borrow().state
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.run_state().is_running
+    }
+
+    /// The names by which the containers of a network know it. It has none in a foreign network.
+    pub(crate) fn names_in(&self, network: &str) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        if let Some(aliases) = self.networks.borrow().get(network) {
+            names.extend(aliases.iter().cloned());
+            names.extend([&self.name, &self.host_name, short_id(&self.id)].map(str::to_owned));
+        }
+        names
+    }
+
+    /// Its names in all networks that it shares with `observer`.
+    pub(crate) fn names_seen_by(&self, observer: &Container) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        for network in observer.networks.borrow().keys() {
+            names.extend(self.names_in(network));
+        }
+        names
+    }
+
+    /// The words that its first process runs: the entry point, and then the command.
+    pub(crate) fn command(&self) -> Vec<&str> {
+        let mut words = texts(&self.request["Entrypoint"]);
+        if words.is_empty() {
+            words.extend(self.image.entry_point());
+        }
+        // An entry point of `[""]` only removes that of the image.
+        words.retain(|word| !word.is_empty());
+        words.extend(texts(&self.request["Cmd"]));
+        if words.is_empty() { vec![DEFAULT_COMMAND] } else { words }
+    }
+
+    /// Listens at its published ports, and starts its first process.
+    pub(crate) fn start(self: &Rc<Self>) -> io::Result<()> {
+        let mut tasks = Vec::new();
+        for &mapping in &self.ports {
+            tasks.extend(self.publish(mapping, Caller::Client)?);
+        }
+        // In another network, containers may need the addresses that the node's settings name.
+        let is_in_default_network = self.networks.borrow().keys().all(|name| name == "bridge");
+        node::offer_ports(&self.stand_in, if is_in_default_network { &self.ports } else { &[] })?;
+        let mut shell = self.shell(&self.command(), None);
+        // The group 0 is a new one, which the shell leads.
+        shell.process_group(0).stdin(self.launcher.lifeline.try_clone()?);
+        self.group.set(Some(process::spawn(shell, &self.output, Role::First)?));
+        self.tasks.replace(tasks);
+        Ok(())
+    }
+
+    /// Lets a port of this machine lead to one of the container, as long as the tasks are kept.
+    pub(crate) fn publish(
+        self: &Rc<Self>,
+        mapping: PortMapping,
+        caller: Caller,
+    ) -> io::Result<Vec<Task>> {
+        let port = mapping.host_port;
+        let dial = self.dial(mapping.container_port, caller);
+        let tasks = ports::publish(port, &dial).map_err(|error| {
+            let why = format!("cannot publish port {port}: port is already allocated ({error})");
+            io::Error::other(why)
+        })?;
+        // With this file, stand-ins may also dial the port at `localhost`.
+        fs::write(self.stand_in.published().join(port.to_string()), "")?;
+        Ok(tasks)
+    }
+
+    /// A function that connects to whichever process has bound `port` in the container by then.
+    pub(crate) fn dial(self: &Rc<Self>, port: u16, caller: Caller) -> Dial {
+        let container = Rc::clone(self);
+        Rc::new(move || Box::pin(Rc::clone(&container).connect(port, caller)))
+    }
+
+    async fn connect(self: Rc<Self>, port: u16, caller: Caller) -> io::Result<Stream> {
+        if caller == Caller::Client {
+            self.wait_at_gate().await;
+        }
+        let address = self.stand_in.address(port)?;
+        Ok(Box::new(kraft_platform::connect(address).await?))
+    }
+
+    /// Returns when the gate is open.
+    pub(crate) async fn wait_at_gate(&self) {
+        let mut gate = self.gate.borrow().clone();
+        while gate.changed().await.is_ok() {}
+    }
+
+    /// The command that runs `words` in kraft's shell, with only the container's variables. The
+    /// variables and the directory in the request for an `exec` replace those of the container.
+    fn shell(&self, words: &[&str], exec_request: Option<&Value>) -> Command {
+        let mut shell = Command::new(&self.launcher.program);
+        shell.args(["container-shell", &std::process::id().to_string(), "--"]).args(words);
+        shell.env_clear();
+        shell.env("HOSTNAME", &self.host_name);
+        shell.env("KAFKA_HOME", "/opt/kafka");
+        shell.env("KRAFT_BOOTSTRAP_SERVER", "localhost:9092");
+        set_variables(&mut shell, &self.request);
+        if let Some(request) = exec_request {
+            set_variables(&mut shell, request);
+        }
+        shell.envs(self.launcher.variables.iter().cloned());
+        shell.env(StandIn::VARIABLE, self.dir());
+        shell
+    }
+
+    /// Starts the `Cmd` of `request` in the running container.
+    pub(crate) fn exec(
+        &self,
+        request: &Value,
+        input: Stdio,
+        output: &watch::Sender<Output>,
+    ) -> io::Result<ProcessId> {
+        let Some(group) = self.running_group() else {
+            return Err(io::Error::other(format!("container {} is not running", self.id)));
+        };
+        let mut shell = self.shell(&texts(&request["Cmd"]), Some(request));
+        shell.process_group(group.as_raw_nonzero().get()).stdin(input);
+        let pid = process::spawn(shell, output, Role::Exec)?;
+        Ok(ProcessId::of(pid.as_raw_nonzero().get().cast_unsigned()))
+    }
+
+    /// After the container has ended, the id of its group may belong to other processes.
+    fn running_group(&self) -> Option<Pid> {
+        if self.is_running() { self.group.get() } else { None }
+    }
+
+    /// Pauses all its processes, and returns when its node answers no more. That takes a moment: all
+    /// threads of the node go on until one of them has taken the signal.
+    pub(crate) async fn pause(&self) {
+        self.signal(Signal::STOP);
+        let Some(node) = node::last_process(&self.stand_in) else { return };
+        while self.is_paused.get() && node.stat() == Some(Stat::Running) {
+            sleep(Duration::from_millis(1)).await;
+            // `--chaos` may have resumed the node.
+            if self.is_paused.get() {
+                self.signal(Signal::STOP);
+            }
+        }
+    }
+
+    pub(crate) fn resume(&self) {
+        self.signal(Signal::CONT);
+    }
+
+    fn signal(&self, signal: Signal) {
+        if let Some(group) = self.running_group() {
+            // Its last process may just have ended.
+            let _ = kill_process_group(group, signal);
+            self.is_paused.set(signal == Signal::STOP);
+        }
+    }
+
+    /// Ends its processes and frees its ports. SIGKILL follows SIGTERM after `grace_period`.
+    pub(crate) async fn stop(&self, grace_period: Duration) {
+        if !grace_period.is_zero() {
+            self.signal(Signal::TERM);
+            // A paused process would not handle the signal.
+            self.resume();
+            let _ = timeout(grace_period, wait_for_exit(&self.output)).await;
+        }
+        self.signal(Signal::KILL);
+        wait_for_exit(&self.output).await;
+        self.stand_in.forget_ports();
+        for task in self.tasks.take() {
+            task.end().await;
+        }
+    }
+}
+
+/// Applies `Env` and `WorkingDir` of a request. kraft's shell has its working directory in `PWD`.
+fn set_variables(shell: &mut Command, request: &Value) {
+    for assignment in texts(&request["Env"]) {
+        if let Some((name, value)) = assignment.split_once('=') {
+            shell.env(name, value);
+        }
+    }
+    let working_dir = text(&request["WorkingDir"]);
+    if !working_dir.is_empty() {
+        shell.env("PWD", working_dir);
+    }
+}

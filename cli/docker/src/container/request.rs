@@ -1,0 +1,101 @@
+//! Reads the ports and the mounts in the body of `POST /containers/create`.
+//!
+//! Docker's API has several ways to ask for each, and the clients use all of them.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::{Ipv4Addr, TcpListener};
+
+use serde_json::Value;
+
+use super::image::Image;
+use crate::json::{elements, entries, text, texts};
+
+/// A port to publish.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WantedPort {
+    pub container_port: u16,
+    /// `None` means that any port of this machine will do.
+    pub host_port: Option<u16>,
+}
+
+/// A file or a directory of this machine, and its place in the container.
+pub(super) struct Mount<'a> {
+    pub source: &'a str,
+    pub target: &'a str,
+}
+
+pub(super) fn wanted_ports(image: Image, request: &Value) -> io::Result<BTreeSet<WantedPort>> {
+    let host_config = &request["HostConfig"];
+    let mut wanted = BTreeSet::new();
+    for (name, bindings) in entries(&host_config["PortBindings"]) {
+        for binding in elements(bindings) {
+            let host_port = fixed_port(text(&binding["HostPort"]))?;
+            if let Some(container_port) = tcp_port(name)
+                && host_port.is_some()
+            {
+                wanted.insert(WantedPort { container_port, host_port });
+            }
+        }
+    }
+    // Each other port that the request names gets any free one.
+    let mut named = Vec::new();
+    for (name, _) in entries(&host_config["PortBindings"]).chain(entries(&request["ExposedPorts"]))
+    {
+        named.extend(tcp_port(name));
+    }
+    if host_config["PublishAllPorts"] == true {
+        named.extend(image.exposed_ports());
+    }
+    for container_port in named {
+        if !wanted.iter().any(|port| port.container_port == container_port) {
+            wanted.insert(WantedPort { container_port, host_port: None });
+        }
+    }
+    Ok(wanted)
+}
+
+/// The number in `9092/tcp` or `9092`.
+fn tcp_port(name: &str) -> Option<u16> {
+    match name.trim_end_matches("/tcp").parse() {
+        Ok(0) | Err(_) => None,
+        Ok(port) => Some(port),
+    }
+}
+
+/// The port in a `HostPort`, or the first free one in its range. `None` means any.
+fn fixed_port(given: &str) -> io::Result<Option<u16>> {
+    if matches!(given, "" | "0") {
+        return Ok(None);
+    }
+    let (first, last) = given.split_once('-').unwrap_or((given, given));
+    if let (Ok(first @ 1..), Ok(last)) = (first.parse::<u16>(), last.parse::<u16>())
+        && first <= last
+    {
+        // The last port is not tried. If it is taken too, the start of the container says so.
+        let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
+        return Ok(Some((first..last).find(is_free).unwrap_or(last)));
+    }
+    let why = format!(
+        "invalid host port '{given}': expected a number up to 65535, or a range such as 9092-9099"
+    );
+    Err(io::Error::new(io::ErrorKind::InvalidInput, why))
+}
+
+/// The mounted files and directories. Volumes, whose source is a name, have no effect.
+pub(super) fn mounts(request: &Value) -> Vec<Mount<'_>> {
+    let host_config = &request["HostConfig"];
+    let mut mounts = Vec::new();
+    // A bind is `source:target`, and may have options behind another colon.
+    for bind in texts(&host_config["Binds"]) {
+        let mut parts = bind.split(':');
+        if let (Some(source), Some(target)) = (parts.next(), parts.next()) {
+            mounts.push(Mount { source, target });
+        }
+    }
+    for mount in elements(&host_config["Mounts"]) {
+        mounts.push(Mount { source: text(&mount["Source"]), target: text(&mount["Target"]) });
+    }
+    mounts.retain(|mount| mount.source.starts_with('/'));
+    mounts
+}

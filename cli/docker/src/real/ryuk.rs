@@ -1,0 +1,70 @@
+//! Decides what Testcontainers' own cleaner, Ryuk, would have removed from the real engine.
+//!
+//! kraft switches Ryuk off, and removes that itself. In doubt a container stays, because removing
+//! it would also delete its anonymous volumes.
+//!
+//! Ryuk removes what has the label of a session. The libraries leave that label out where a test asks
+//! for reuse or for no cleaning up. The library for .NET uses another label, which is the same for
+//! all containers while Ryuk is off. So its containers stay.
+
+use std::ffi::OsString;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use kraft_config::{parse_properties, read_properties};
+use serde_json::Value;
+
+use super::discovery::variable;
+use crate::json::text;
+
+/// The variable that switches Ryuk off.
+pub(crate) const DISABLED: &str = "TESTCONTAINERS_RYUK_DISABLED";
+
+/// The labels of containers that are kept for reuse, and of Ryuk itself.
+const LASTING_LABELS: [&str; 3] =
+    ["org.testcontainers.hash", "org.testcontainers.container-hash", "org.testcontainers.ryuk"];
+
+pub(crate) struct Ryuk {
+    /// Whether it would run without kraft, because the user has not switched it off.
+    is_wanted: bool,
+}
+
+impl Ryuk {
+    /// Reads the user's settings. `command` is that of the tests.
+    pub(crate) fn of_user(command: &[OsString]) -> Ryuk {
+        let by_variable = variable(DISABLED).is_some_and(|value| may_be_true(&value));
+        // The command may set the variable, as in `env NAME=true pytest`.
+        let by_command = command.iter().any(|word| word.to_string_lossy().contains(DISABLED));
+        let by_file = std::env::home_dir()
+            .is_some_and(|home| may_disable_ryuk(&home.join(".testcontainers.properties")));
+        Ryuk { is_wanted: !(by_variable || by_command || by_file) }
+    }
+
+    /// Whether it would remove a container or a network with these labels.
+    pub(crate) fn would_remove(&self, labels: &Value) -> bool {
+        let session_label = match text(&labels["org.testcontainers.lang"]) {
+            "java" | "go" => "org.testcontainers.sessionId",
+            "node" | "python" => "org.testcontainers.session-id",
+            _ => return false,
+        };
+        self.is_wanted
+            && labels["org.testcontainers"] == "true"
+            && !text(&labels[session_label]).is_empty()
+            && LASTING_LABELS.iter().all(|label| labels[label].is_null())
+    }
+}
+
+/// The libraries differ in what they take for true, so all that is not clearly false counts.
+fn may_be_true(value: &str) -> bool {
+    !matches!(value.trim().to_lowercase().as_str(), "" | "false" | "0")
+}
+
+/// Whether a file of properties switches Ryuk off, or might because it cannot be read.
+fn may_disable_ryuk(file: &Path) -> bool {
+    let text = match read_properties(file) {
+        Ok(text) => text,
+        Err(error) => return error.kind() != ErrorKind::NotFound,
+    };
+    let Ok(properties) = parse_properties(&text) else { return true };
+    properties.iter().any(|(key, value)| key == "ryuk.disabled" && may_be_true(value))
+}

@@ -1,0 +1,105 @@
+//! The programs that work on files: `ls`, `mkdir`, `touch`, `rm`, `cat` and `cp`.
+//!
+//! They see only the container's files, and change nothing in a mount. Each returns `None` for
+//! arguments that it does not support.
+
+use std::{fs, io};
+
+use super::arguments::Arguments;
+use super::context::{Context, Status, about_file};
+use crate::container::files::{create_dir, prepare_write};
+
+pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<Status> {
+    let operands = Vec::from_iter(arguments.iter().copied().filter(|word| !word.starts_with('-')));
+    let has_options = operands.len() < arguments.len();
+    let status = match (name, arguments) {
+        // Files have no modes or owners.
+        ("chmod" | "chown", _) => Ok(0),
+        ("ls", [file]) if context.path(file).is_file() => context.print_line(file),
+        ("ls", []) => list(context, "."),
+        ("ls", [dir]) if !has_options => list(context, dir),
+        ("mkdir", _) => {
+            let dirs = Arguments::parse(arguments, "pv", "m")?.operands;
+            for_each(&dirs, &|dir| create_dir(&context.container, &context.path(dir)))
+        }
+        ("touch", _) => for_each(&operands, &|file| context.open(file, ">>").map(drop)),
+        // Any option counts as `-f`, and a directory needs no `-r`.
+        ("rm", _) if has_options => {
+            for_each(&operands, &|file| remove(context, file, Missing::IsFine))
+        }
+        ("rm", _) => for_each(&operands, &|file| remove(context, file, Missing::IsError)),
+        ("cat", []) => copy_content(context, "/dev/stdin", "/dev/stdout").map(|()| 0),
+        ("cat", files) if !has_options => {
+            for_each(files, &|file| copy_content(context, file, "/dev/stdout"))
+        }
+        ("cp", _) => match Arguments::parse(arguments, "afprRL", "")?.operands.as_slice() {
+            [sources @ .., dir] if context.path(dir).is_dir() => {
+                for_each(sources, &|source| copy_into(context, source, dir))
+            }
+            [source, target] => copy(context, source, target).map(|()| 0),
+            _ => return None,
+        },
+        _ => return None,
+    };
+    Some(status)
+}
+
+/// Does the same to each file, and stops at the first error.
+fn for_each(files: &[&str], action: &dyn Fn(&str) -> io::Result<()>) -> Status {
+    for file in files {
+        action(file)?;
+    }
+    Ok(0)
+}
+
+fn list(context: &Context, dir: &str) -> Status {
+    for name in context.list(dir).map_err(|error| about_file(dir, &error))? {
+        if !name.starts_with('.') {
+            context.print_line(&name)?;
+        }
+    }
+    Ok(0)
+}
+
+/// What `rm` thinks of a file that does not exist.
+#[derive(PartialEq)]
+enum Missing {
+    IsFine,
+    IsError,
+}
+
+fn remove(context: &Context, file: &str, missing: Missing) -> io::Result<()> {
+    let path = context.path(file);
+    prepare_write(&context.container, &path)?;
+    if missing == Missing::IsFine && !path.exists() {
+        return Ok(());
+    }
+    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    removed.map_err(|error| about_file(file, &error))
+}
+
+/// Copies a file or a directory into `dir`, under its own name.
+fn copy_into(context: &Context, source: &str, dir: &str) -> io::Result<()> {
+    let name = source.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    copy(context, source, &format!("{dir}/{name}"))
+}
+
+/// Copies a file, or a directory with all that is in it.
+pub(super) fn copy(context: &Context, source: &str, target: &str) -> io::Result<()> {
+    if context.path(target).starts_with(context.path(source)) {
+        return Err(io::Error::other(format!("cannot copy {source} into itself")));
+    }
+    let Ok(names) = context.list(source) else { return copy_content(context, source, target) };
+    create_dir(&context.container, &context.path(target))?;
+    for name in names {
+        copy(context, &format!("{source}/{name}"), &format!("{target}/{name}"))?;
+    }
+    Ok(())
+}
+
+fn copy_content(context: &Context, source: &str, target: &str) -> io::Result<()> {
+    let source = context.open(source, "<")?;
+    let target = context.open(target, ">")?;
+    io::copy(&mut &*source, &mut &*target)?;
+    Ok(())
+}

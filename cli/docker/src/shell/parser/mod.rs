@@ -1,0 +1,175 @@
+//! Parses a script into the tree of `syntax`, by recursive descent.
+//!
+//! ```text
+//!   sequence = chain, with `;`, `&` or a line break between
+//!   chain    = pipeline, with `&&` or `||` between
+//!   pipeline = command, with `|` between
+//!   command  = words, or `while`, `until`, `for`, `if`, `{ }` or `( )`; with redirections
+//! ```
+//!
+//! There are no tokens, because the meaning of a character depends on the quotes around it. `cursor`
+//! moves through the text, this file reads commands, and `words` reads words and redirections.
+
+mod cursor;
+mod words;
+
+use super::syntax::{Command, Outcome, is_name_character};
+
+/// The words that end a sequence.
+const CLOSING_WORDS: [&str; 7] = ["do", "done", "then", "elif", "else", "fi", "}"];
+/// The characters that end a word, outside of quotes.
+const SEPARATORS: &str = " \t\n;&|()<>";
+
+/// The script is wrong, or has syntax that this shell lacks.
+pub(super) struct SyntaxError {
+    /// The text of the line at which the parser has given up.
+    pub line: String,
+}
+
+type Parsed<T> = Result<T, SyntaxError>;
+
+pub(super) fn parse(script: &str) -> Result<Command, SyntaxError> {
+    let mut parser = Parser::new(script.to_owned());
+    let command = parser.sequence()?;
+    if !parser.rest().is_empty() {
+        return Err(parser.error());
+    }
+    Ok(command)
+}
+
+struct Parser {
+    /// The parser owns the script, because it cuts here-documents out of it.
+    text: String,
+    /// The index of the next byte to read.
+    position: usize,
+}
+
+impl Parser {
+    fn new(text: String) -> Parser {
+        Parser { text, position: 0 }
+    }
+
+    /// Reads commands up to the end, a closing word or `)`.
+    fn sequence(&mut self) -> Parsed<Command> {
+        let mut commands = Vec::new();
+        loop {
+            self.skip_blanks_and("\n;");
+            if self.rest().is_empty()
+                || self.rest().starts_with(')')
+                || CLOSING_WORDS.contains(&self.next_word())
+            {
+                return Ok(Command::Sequence(commands));
+            }
+            let command = self.chain()?;
+            if self.eat("&") {
+                commands.push(Command::Background(Box::new(command)));
+            } else {
+                commands.push(command);
+            }
+        }
+    }
+
+    /// Reads a sequence, and the word that must close it.
+    fn sequence_until(&mut self, closing: &str) -> Parsed<Box<Command>> {
+        let commands = self.sequence()?;
+        self.expect(closing)?;
+        Ok(Box::new(commands))
+    }
+
+    fn chain(&mut self) -> Parsed<Command> {
+        let mut chain = self.pipeline()?;
+        loop {
+            let continues_on = if self.eat("&&") {
+                Outcome::Success
+            } else if self.eat("||") {
+                Outcome::Failure
+            } else {
+                return Ok(chain);
+            };
+            let second = Box::new(self.pipeline()?);
+            chain = Command::Chain { first: Box::new(chain), continues_on, second };
+        }
+    }
+
+    fn pipeline(&mut self) -> Parsed<Command> {
+        // A line may end behind `|`, `&&` or `||`.
+        self.skip_blanks_and("\n");
+        if self.eat_keyword("!") {
+            return Ok(Command::Not(Box::new(self.pipeline()?)));
+        }
+        let command = self.command()?;
+        if self.rest().starts_with("||") || !self.eat("|") {
+            return Ok(command);
+        }
+        Ok(Command::Pipe { writer: Box::new(command), reader: Box::new(self.pipeline()?) })
+    }
+
+    fn command(&mut self) -> Parsed<Command> {
+        let compound = self.compound_command()?;
+        let (words, redirects) = self.words_and_redirects()?;
+        // A parenthesis here begins a function or an array.
+        if self.rest().starts_with('(') {
+            return Err(self.error());
+        }
+        let command = match compound {
+            Some(compound) if words.is_empty() => compound,
+            None if !words.is_empty() || !redirects.is_empty() => Command::Simple(words),
+            _ => return Err(self.error()),
+        };
+        Ok(Command::Redirected { command: Box::new(command), redirects })
+    }
+
+    /// Reads a command that contains others. Returns `None` if a simple command comes next.
+    fn compound_command(&mut self) -> Parsed<Option<Command>> {
+        let command = if self.eat_keyword("while") {
+            self.rest_of_loop(Outcome::Success)?
+        } else if self.eat_keyword("until") {
+            self.rest_of_loop(Outcome::Failure)?
+        } else if self.eat_keyword("for") {
+            self.rest_of_for()?
+        } else if self.eat_keyword("if") {
+            self.rest_of_if()?
+        } else if self.eat_keyword("{") {
+            *self.sequence_until("}")?
+        } else if self.eat("(") {
+            Command::Subshell(self.sequence_until(")")?)
+        } else if matches!(self.next_word(), "case" | "function") {
+            return Err(self.error());
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(command))
+    }
+
+    fn rest_of_loop(&mut self, continues_on: Outcome) -> Parsed<Command> {
+        let condition = self.sequence_until("do")?;
+        let body = self.sequence_until("done")?;
+        Ok(Command::Loop { condition, continues_on, body })
+    }
+
+    fn rest_of_for(&mut self) -> Parsed<Command> {
+        self.skip_blanks();
+        let variable = self.take_while(&is_name_character);
+        self.skip_blanks();
+        self.expect("in")?;
+        let (values, _) = self.words_and_redirects()?;
+        // This sequence is only the `;` or the line break before `do`.
+        self.sequence_until("do")?;
+        let body = self.sequence_until("done")?;
+        Ok(Command::For { variable, values, body })
+    }
+
+    /// Reads what follows `if` or `elif`, up to and including `fi`.
+    fn rest_of_if(&mut self) -> Parsed<Command> {
+        let condition = self.sequence_until("then")?;
+        let then = Box::new(self.sequence()?);
+        let otherwise = if self.eat_keyword("elif") {
+            Box::new(self.rest_of_if()?)
+        } else {
+            // Without `else`, the sequence is empty.
+            self.eat_keyword("else");
+            self.sequence_until("fi")?
+        };
+        Ok(Command::If { condition, then, otherwise })
+    }
+}

@@ -1,0 +1,90 @@
+//! The regular expressions of `grep` and `sed`.
+//!
+//! Each of their three syntaxes is translated into the extended one, which `regex_automata` reads.
+
+use std::ops::Range;
+
+use regex_automata::nfa::thompson::{self, pikevm::PikeVM};
+use regex_automata::util::syntax;
+
+use super::arguments::Arguments;
+
+/// The characters that are operators in the extended syntax.
+const OPERATORS: &str = r"+?(){}|.*^$[]\";
+/// In the basic syntax these are operators only behind a backslash, which is the other way round.
+const REVERSED_IN_BASIC: &str = "+?(){}|";
+
+/// Translates a pattern into the extended syntax, from the one that the options choose.
+pub(super) fn to_extended(pattern: &str, arguments: &Arguments<'_>) -> String {
+    if arguments.has('E') || arguments.has('r') {
+        pattern.to_owned()
+    } else if arguments.has('F') {
+        from_fixed(pattern)
+    } else {
+        from_basic(pattern)
+    }
+}
+
+fn from_fixed(text: &str) -> String {
+    let mut extended = String::new();
+    for letter in text.chars() {
+        if OPERATORS.contains(letter) {
+            extended.push('\\');
+        }
+        extended.push(letter);
+    }
+    extended
+}
+
+fn from_basic(pattern: &str) -> String {
+    let mut extended = String::new();
+    let mut letters = pattern.chars();
+    while let Some(letter) = letters.next() {
+        if letter == '\\'
+            && let Some(escaped) = letters.next()
+        {
+            if !REVERSED_IN_BASIC.contains(escaped) {
+                extended.push('\\');
+            }
+            extended.push(escaped);
+        } else {
+            if REVERSED_IN_BASIC.contains(letter) {
+                extended.push('\\');
+            }
+            extended.push(letter);
+        }
+    }
+    extended
+}
+
+pub(super) struct Regex {
+    matcher: PikeVM,
+}
+
+impl Regex {
+    /// Compiles a pattern of the extended syntax. It matches bytes, as in the locale `C`.
+    pub(super) fn new(pattern: &str) -> Option<Regex> {
+        let matcher = PikeVM::builder()
+            .syntax(syntax::Config::new().unicode(false).utf8(false))
+            .thompson(thompson::Config::new().utf8(false))
+            .build(pattern)
+            .ok()?;
+        Some(Regex { matcher })
+    }
+
+    /// The places of all matches in a line, without those that would split a character.
+    pub(super) fn matches(&self, line: &str) -> Vec<Range<usize>> {
+        let mut cache = self.matcher.create_cache();
+        let mut places = Vec::new();
+        for found in self.matcher.find_iter(&mut cache, line) {
+            if line.get(found.range()).is_some() {
+                places.push(found.range());
+            }
+        }
+        places
+    }
+
+    pub(super) fn is_match(&self, line: &str) -> bool {
+        !self.matches(line).is_empty()
+    }
+}
