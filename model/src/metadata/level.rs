@@ -39,7 +39,7 @@ impl FormatLevel {
     /// Mirror topics, into which fixtures are loaded.
     pub const MIRRORS: FormatLevel = FormatLevel(8);
     /// Nodes log in at listeners that ask for a login or a certificate, and get no link there otherwise. Also the
-    /// purge points and imprints of compacted logs, and requests to the schema registry on another broker.
+    /// purge points and compaction markers of compacted logs, and requests to the schema registry on another broker.
     pub const PEER_LOGINS: FormatLevel = FormatLevel(9);
     /// Nodes store their commit points and tell them to their peers. Also the checksums of `meta.properties` and of the small
     /// files beside the metadata log.

@@ -139,7 +139,7 @@ pub fn causes<'a>(
 
 /// Advice for the operator, if the cause is a full disk.
 pub fn advice(error: &(dyn Error + 'static)) -> Option<&'static str> {
-    let is_full = causes(error).any(|it| it.downcast_ref().is_some_and(is_disk_full));
+    let is_full = causes(error).any(|cause| cause.downcast_ref().is_some_and(is_disk_full));
     is_full.then_some("free some space on that disk, and start the node again")
 }
 

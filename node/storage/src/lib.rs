@@ -11,91 +11,71 @@
 //! Read on: [`PartitionLog`] and [`MetadataLog`] are the logs of the machines, [`LogDirectory`] is
 //! the directory that contains them, [`scan_segment`] finds the valid part of a segment after a
 //! crash, and [`DataView`] and [`MetadataView`] read the logs of another process.
+//!
+//! A module uses only those below it in this table.
+//!
+//! | module | job |
+//! |---|---|
+//! | `manager` | all log directories of a broker: opens, creates and deletes logs, and writes checkpoints |
+//! | `directory` | one log directory: its format, its lock, and how its last process ended |
+//! | `view` | reads the logs of another process |
+//! | `partition`, `metadata_log` | the logs of the two machines |
+//! | `quorum` | the quorum's files: its state, its snapshots and its voters |
+//! | `recovery` | opens a log, and finds what a crash has left |
+//! | `repair` | finds damaged records, and puts those of another replica in their place |
+//! | `cleaner` | compaction |
+//! | `log` | a log of segments: append, read, flush, truncate, retention; producers and transactions |
+//! | `segment` | one segment and its indexes |
+//! | `read` | reads the batches in a file, and checks them |
+//! | `state_files` | checkpoints and other small files |
+//! | `disk` | the paths of logs, their open files, and free space |
+//! | `error` | [`StorageError`], with advice for the operator |
+//! | [`fs`] | the file system, real or simulated |
+//! | [`descriptors`], [`clock`], `limits`, `sysctl` | what the process has of its machine |
+//!
+//! Operators filter the node's log by the targets of messages. So a message that names its `target` keeps the one that
+//! releases have, wherever its file is.
 
 #![warn(unreachable_pub)]
 
-mod aborted;
-mod aborted_checksums;
-mod aborted_rebuild;
-mod aging;
-mod appended;
-mod checkpoint;
-mod checksummed;
 mod cleaner;
 pub mod clock;
-mod control;
 pub mod descriptors;
-mod dir_suffix;
 mod directory;
-mod durable;
+mod disk;
 mod error;
-mod file_range;
-mod files;
-mod flush_limit;
-mod free_space;
 pub mod fs;
-mod hole;
-mod imprint;
-mod index;
-mod jobs;
-mod lease;
-mod level;
 mod limits;
 mod log;
-mod log_path;
 mod manager;
 mod metadata_log;
-mod offset_note;
 mod partition;
-mod producer_source;
-mod producers;
-mod quorum_state;
+mod quorum;
 mod read;
-mod read_plan;
-mod reading;
-mod recent;
 mod recovery;
 mod repair;
-mod resume_point;
-mod retention;
-mod room;
-mod scan;
 mod segment;
-mod session;
-mod snapshot;
-mod survey;
+mod state_files;
 mod sysctl;
-mod timestamp;
-mod topic_file;
-mod truncate;
-mod truncation_notes;
-mod valid;
-mod verified;
-mod verify;
 mod view;
-mod voters;
-mod window;
 
-pub use aborted::AbortedTransaction;
-pub use checkpoint::{Checkpoint, PartitionOffsets};
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
-pub use dir_suffix::{DirSuffix, count_strays, was_partition};
 pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
-    name_cluster, read_cluster_name, read_meta, restore_meta, write_empty_checkpoints,
+    name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
+    write_empty_checkpoints,
 };
-pub use durable::{read_if_there, replace_file, sync_parent};
+pub use disk::dir_suffix::{DirSuffix, count_strays, was_partition};
+pub use disk::free_space::{ensure_free_space, file_system_size, keep_ballast};
+pub use disk::log_path::LogPath;
+pub use disk::open_files::OpenFiles;
 pub use error::{StorageError, advice, causes, explain, is_disk_full};
-pub use file_range::FileRange;
-pub use files::OpenFiles;
-pub use free_space::{ensure_free_space, file_system_size, keep_ballast};
-pub use hole::Hole;
-pub use jobs::{DeleteJob, FlushJob, Flushed};
 pub use kraft_records::{BatchError, RecordBatch, Records};
-pub use level::{raise_level, read_level};
 pub use limits::SEGMENTS_AT_ONCE;
+pub use log::jobs::{DeleteJob, FlushJob, Flushed};
+pub use log::producers::aborted::AbortedTransaction;
+pub use log::timestamp::{TimestampHit, TimestampPlan};
 pub use log::{LogConfig, SegmentedLog};
-pub use log_path::LogPath;
 pub use manager::{
     Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray,
     read_high_watermarks, sync_names,
@@ -105,14 +85,18 @@ pub use metadata_log::{
     read_commit_point,
 };
 pub use partition::PartitionLog;
-pub use quorum_state::{read_quorum_state, set_quorum_epoch, write_quorum_state};
-pub use read_plan::ReadPlan;
+pub use quorum::snapshot::{SNAPSHOT_CHUNK, SnapshotReader, SnapshotWriter, Snapshots};
+pub use quorum::state::{read_quorum_state, write_quorum_state};
+pub use quorum::voters::{VoterEndpoint, VoterNode, decode as decode_voters};
+pub use read::file_range::FileRange;
+pub use read::plan::ReadPlan;
+pub use read::scan::{Scan, Verdict, former_end, scan_segment};
 pub use recovery::{Damage, OpenState, Recovery, mark_as_reported};
 pub use repair::{CheckJob, Checked, Findings, Flaw, RepairJob, Repaired};
-pub use scan::{Scan, Verdict, former_end, scan_segment};
-pub use snapshot::{SNAPSHOT_CHUNK, SnapshotReader, SnapshotWriter, Snapshots};
-pub use timestamp::{TimestampHit, TimestampPlan};
-pub use topic_file::read_topic;
-pub use truncation_notes::DeleteTruncationNotes;
+pub use segment::hole::Hole;
+pub use state_files::checkpoint::{Checkpoint, PartitionOffsets};
+pub use state_files::durable::{read_if_there, replace_file, sync_parent};
+pub use state_files::level::{raise_level, read_level};
+pub use state_files::topic_file::read_topic;
+pub use state_files::truncation_notes::DeleteTruncationNotes;
 pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};
-pub use voters::{VoterEndpoint, VoterNode, decode as decode_voters};

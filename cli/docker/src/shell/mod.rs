@@ -94,7 +94,7 @@ pub fn run(engine_pid: i32, command: &[String], is_tool: fn(&str) -> bool) -> Re
 fn survive_hangup() -> Result<(), Failure> {
     block_on(async {
         // The handler stays after its stream is dropped.
-        signal(SignalKind::hangup()).doing(|| "cannot handle signals".to_owned())?;
+        let _hangups = signal(SignalKind::hangup()).doing(|| "cannot handle signals".to_owned())?;
         Ok(())
     })
 }

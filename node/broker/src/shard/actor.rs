@@ -162,7 +162,7 @@ impl Parts {
             Command::Replicas(command) => core.handle(command),
             Command::Metadata(command) => self.metadata.handle(core, command),
             Command::Append(part) => {
-                self.produces.append(core, part, |id| self.repairs.is_likely(id))
+                self.produces.append(core, part, |id| self.repairs.repair_expected(id))
             }
             Command::Fetch(part) => self.fetches.fetch(core, part),
             Command::CompleteNow(number) => self.fetches.complete_now(core, number),

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use kraft_model::Offset;
 
-use crate::files::FileKind;
-use crate::lease::Lease;
+use crate::disk::log_path::LogPath;
+use crate::disk::open_files::FileKind;
 use crate::limits::CLEANER_READ;
-use crate::log_path::LogPath;
+use crate::log::lease::Lease;
+use crate::read::expected::{HOLE, not_a_batch};
+use crate::read::valid_batch::ValidBatch;
 use crate::segment::{LogFiles, Segment};
-use crate::valid::ValidBatch;
-use crate::verify::{HOLE, not_a_batch};
 
 /// The maximum delay until a job notices that it should stop.
 const NOTICE: Duration = Duration::from_millis(100);

@@ -15,15 +15,15 @@ use super::keys::KeyMap;
 use super::output::Output;
 use super::points;
 use super::staging::{Staging, Swap};
-use crate::aborted::AbortedRanges;
-use crate::aborted_checksums::Checksum;
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
-use crate::lease::Lease;
-use crate::producer_source::SnapshotSource;
-use crate::producers::last_batches;
+use crate::log::lease::Lease;
+use crate::log::producers::aborted::AbortedRanges;
+use crate::log::producers::aborted_checksums::Checksum;
+use crate::log::producers::snapshots::last_batches;
+use crate::log::producers::source::ProducerHeaders;
+use crate::read::valid_batch::ValidBatch;
 use crate::segment::{LogFiles, Segment};
-use crate::valid::ValidBatch;
 use kraft_records::{RecordBatch, Retained};
 
 /// The parameters of a cleaning: the records that it may remove, and the resources that it may use.
@@ -66,7 +66,7 @@ pub struct CleanJob {
     pub(super) order: CleaningOrder,
     pub(super) points: CleanPoints,
     pub(super) inputs: VecDeque<Segment>,
-    pub(super) producers: SnapshotSource,
+    pub(super) producers: ProducerHeaders,
     pub(super) segment_bytes: u64,
     pub(super) interval_bytes: u32,
     pub(super) pace: Pace,
@@ -74,8 +74,8 @@ pub struct CleanJob {
     pub(super) plan: Option<Plan>,
     /// The segments with abort markers.
     pub(super) with_aborted: Vec<(Offset, Checksum)>,
-    /// C15: the number for the imprints of new segments.
-    pub(super) imprint: Option<u64>,
+    /// C15: the number for the compaction markers of new segments.
+    pub(super) compaction_marker: Option<u64>,
 }
 
 /// The result of reading the dirty part of the log.
@@ -191,7 +191,7 @@ impl CleanJob {
         if !is_changed {
             return Ok(None);
         }
-        let (segment, aborted) = output.finish(modified, self.imprint)?;
+        let (segment, aborted) = output.finish(modified, self.compaction_marker)?;
         let swap = staging.complete(&self.lease, last.end)?;
         Ok(Some(Group { swap, segment, aborted }))
     }

@@ -6,7 +6,7 @@ use std::io;
 
 use kraft_model::Offset;
 
-use crate::read::not_a_batch;
+use crate::read::headers::not_a_batch;
 use kraft_records::{MAX_INFLATED, RecordBatch, RecordError, RecordReader};
 
 /// The size of an entry in the map.

@@ -11,12 +11,12 @@
 //! ```
 //!
 //! C10: a start deletes what is `.cleaned`, and puts in place what is `.swap`. A log that changes its
-//! segments itself, by a truncation or by retention, first revokes the job's [`Lease`](crate::lease::Lease).
+//! segments itself, by a truncation or by retention, first revokes the job's [`Lease`](crate::log::lease::Lease).
 
 mod batches;
-mod imprints;
 mod job;
 mod keys;
+mod markers;
 mod output;
 mod points;
 mod staging;

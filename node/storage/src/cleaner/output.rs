@@ -6,16 +6,16 @@ use std::time::SystemTime;
 
 use kraft_model::{LeaderEpoch, Offset};
 
-use crate::aborted::Aborted;
-use crate::aborted_checksums::Checksum;
-use crate::files::FileKind;
+use crate::disk::open_files::FileKind;
 use crate::fs::{self, File};
-use crate::imprint::Imprint;
-use crate::index::Entry;
 use crate::limits::{CLEANER_LEAVES, CLEANER_READ};
-use crate::read::not_a_batch;
+use crate::log::producers::aborted::Aborted;
+use crate::log::producers::aborted_checksums::Checksum;
+use crate::read::headers::not_a_batch;
+use crate::read::valid_batch::ValidBatch;
+use crate::segment::compaction_marker::CompactionMarker;
+use crate::segment::index::Entry;
 use crate::segment::{ActiveSegment, LogFiles, Segment};
-use crate::valid::ValidBatch;
 use kraft_records::RecordBatch;
 
 /// Removed batches for which no gap was written yet.
@@ -112,7 +112,7 @@ impl Output {
 
     /// Flushes the segment and its indexes. Its files get the modification time `modified`, which
     /// retention uses for records without timestamps. Returns the checksum of its aborted transactions, if it has any.
-    /// With a `number` it gets an imprint.
+    /// With a `number` it gets a compaction marker.
     pub(crate) fn finish(
         mut self,
         modified: SystemTime,
@@ -138,7 +138,7 @@ impl Output {
         }
         if let Some(number) = number {
             let Segment { base, end, size, .. } = segment;
-            let name = Imprint { number, base, end, size }.name();
+            let name = CompactionMarker { number, base, end, size }.name();
             self.home.place.within(|dir| fs::create(dir.join(&name)))?;
         }
         self.home.place.sync()?;

@@ -5,9 +5,10 @@ use std::io;
 use kraft_model::Offset;
 use kraft_model::cleaner::CleanPoints;
 
-use crate::lease::{Done, Lease};
-use crate::log_path::LogPath;
-use crate::{checksummed, fs};
+use crate::disk::log_path::LogPath;
+use crate::fs;
+use crate::log::lease::{Done, Lease};
+use crate::state_files::checksummed;
 
 const NAME: &str = "clean-points";
 

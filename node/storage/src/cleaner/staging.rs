@@ -5,9 +5,9 @@ use std::path::Path;
 
 use kraft_model::Offset;
 
+use crate::disk::log_path::LogPath;
 use crate::fs;
-use crate::lease::{Done, Lease};
-use crate::log_path::LogPath;
+use crate::log::lease::{Done, Lease};
 use crate::segment::LogFiles;
 
 /// The suffix of a segment that is being written.

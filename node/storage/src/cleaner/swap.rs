@@ -11,16 +11,16 @@ use super::batches::Pace;
 use super::job::{CleanJob, Cleaned, CleaningOrder, Group};
 use super::points;
 use super::staging::Swap;
+use crate::disk::log_path::LogPath;
+use crate::disk::open_files::FileKind;
 use crate::error::StorageError;
-use crate::files::FileKind;
 use crate::fs;
-use crate::imprint::Imprint;
-use crate::lease::Lease;
 use crate::log::SegmentedLog;
-use crate::log_path::LogPath;
-use crate::producer_source::SnapshotSource;
-use crate::read::first_timestamps;
+use crate::log::lease::Lease;
+use crate::log::producers::source::ProducerHeaders;
+use crate::read::headers::first_timestamps;
 use crate::segment::Segment;
+use crate::segment::compaction_marker::CompactionMarker;
 
 /// The suffix of segments whose offsets another one has now. They do not show that the log's start has moved.
 pub(crate) const REPLACED: &str = ".replaced.deleted";
@@ -29,7 +29,7 @@ impl SegmentedLog {
     /// C2: the segments that may be cleaned. Their records are on disk, and their transactions have ended.
     fn cleanable(&self, last_stable: Offset) -> impl Iterator<Item = Segment> + '_ {
         let sealed = self.sealed.iter().copied();
-        sealed.take_while(move |it| is_cleanable(it.end, last_stable, self.flushed))
+        sealed.take_while(move |segment| is_cleanable(segment.end, last_stable, self.flushed))
     }
 
     pub(crate) fn dirt(&self, last_stable: Offset) -> Dirt {
@@ -83,14 +83,18 @@ impl SegmentedLog {
             order,
             points: self.clean_points.clone(),
             inputs,
-            producers: SnapshotSource::below(self, end),
-            with_aborted: self.with_aborted.iter().map(|(base, it)| (*base, it.checksum)).collect(),
+            producers: ProducerHeaders::below(self, end),
+            with_aborted: self
+                .with_aborted
+                .iter()
+                .map(|(base, index)| (*base, index.checksum))
+                .collect(),
             segment_bytes: self.config.segment_bytes.min(i32::MAX as u64),
             interval_bytes: self.config.index_interval_bytes,
             pace,
             started: Instant::now(),
             plan: None,
-            imprint: self.next_imprint(),
+            compaction_marker: self.next_compaction_marker(),
         })
     }
 
@@ -104,7 +108,8 @@ impl SegmentedLog {
 
     /// Puts a new segment in place, and returns the job for the next one.
     pub(crate) fn cleaned(&mut self, cleaned: Cleaned) -> Option<Box<CleanJob>> {
-        let is_current = |lease: &Lease| self.cleaning.as_ref().is_some_and(|it| it.is_of(lease));
+        let is_current =
+            |lease: &Lease| self.cleaning.as_ref().is_some_and(|grant| grant.is_of(lease));
         match cleaned {
             Cleaned::Group(group, next) if is_current(&next.lease) => {
                 if let Err(source) = self.put_in_place(group) {
@@ -133,13 +138,13 @@ impl SegmentedLog {
             .take_while(|base| is_old(*base))
             .collect();
         old.iter().try_for_each(|base| self.rename_away(*base, REPLACED))?;
-        let imprint = move_in(&self.home.place, &swap)?;
-        let is_replaced = |it: &Imprint| it.overlaps(&(swap.base..swap.end));
+        let marker = move_in(&self.home.place, &swap)?;
+        let is_replaced = |marker: &CompactionMarker| marker.overlaps(&(swap.base..swap.end));
         // That of outdated segments goes with the last one of them.
-        if imprint.is_some() || self.outdated.is_empty() {
-            self.drop_imprints(is_replaced);
+        if marker.is_some() || self.outdated.is_empty() {
+            self.drop_compaction_markers(is_replaced);
         }
-        self.imprints.extend(imprint);
+        self.compaction_markers.extend(marker);
         self.with_aborted.extend(aborted.map(|checksum| (swap.base, checksum.into())));
         self.version += 1;
         self.sealed.splice(first..first + old.len(), [segment]);
@@ -212,16 +217,16 @@ impl SegmentedLog {
             bases.push(swap.base);
             bases.sort_unstable();
         }
-        self.imprints.extend(move_in(&self.home.place, swap)?);
+        self.compaction_markers.extend(move_in(&self.home.place, swap)?);
         Ok(())
     }
 }
 
-/// Moves the files of a new segment to their place, the indexes last. Returns its imprint.
-fn move_in(place: &LogPath, swap: &Swap) -> io::Result<Option<Imprint>> {
+/// Moves the files of a new segment to their place, the indexes last. Returns its compaction marker.
+fn move_in(place: &LogPath, swap: &Swap) -> io::Result<Option<CompactionMarker>> {
     let files = place.within(|dir| fs::list(dir.join(&swap.name)))?;
-    let imprint = files.iter().find_map(|path| Imprint::parse(path.file_name()?.to_str()?));
-    if let Some(name) = imprint.map(Imprint::name) {
+    let marker = files.iter().find_map(|path| CompactionMarker::parse(path.file_name()?.to_str()?));
+    if let Some(name) = marker.map(CompactionMarker::name) {
         place.within(|dir| fs::rename(dir.join(&swap.name).join(&name), dir.join(&name)))?;
     }
     for kind in FileKind::ALL {
@@ -233,5 +238,5 @@ fn move_in(place: &LogPath, swap: &Swap) -> io::Result<Option<Imprint>> {
             moved => moved?,
         }
     }
-    place.within(|dir| fs::remove_dir_all(dir.join(&swap.name))).map(|()| imprint)
+    place.within(|dir| fs::remove_dir_all(dir.join(&swap.name))).map(|()| marker)
 }

@@ -12,7 +12,9 @@ use super::{remove_file, with};
 
 /// The claims of one process.
 #[derive(Debug, Default)]
-pub struct Claims(Mutex<State>);
+pub struct Claims {
+    state: Mutex<State>,
+}
 
 #[derive(Debug, Default)]
 struct State {
@@ -22,11 +24,11 @@ struct State {
 
 impl Claims {
     pub const fn new() -> Claims {
-        Claims(Mutex::new(State { paths: BTreeSet::new(), are_void: false }))
+        Claims { state: Mutex::new(State { paths: BTreeSet::new(), are_void: false }) }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 use kraft_model::{Offset, TopicId};
 
-use crate::checksummed;
+use crate::state_files::checksummed;
 
 pub(super) const NAME: &str = ".kraft_checkpoint";
 

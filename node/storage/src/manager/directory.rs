@@ -12,13 +12,15 @@ use kraft_model::Offset;
 
 use super::Background;
 use super::found::{DirectoryState, OpenError, io_error};
-use super::homes::{Home, Listing, has_records, list};
 use super::journal::Journal;
+use super::listing::{Listing, PartitionDir, has_records, list};
 use super::offsets::{Key, Offsets};
-use crate::free_space::drop_ballast;
-use crate::truncation_notes::has_truncation_notes;
+use crate::disk::free_space::drop_ballast;
+use crate::state_files::durable;
+use crate::state_files::topic_file;
+use crate::state_files::truncation_notes::has_truncation_notes;
 use crate::{Checkpoint, DeleteJob, DirSuffix, LogPath, OpenState, PartitionOffsets, StorageError};
-use crate::{durable, fs, is_disk_full, read_topic, topic_file};
+use crate::{fs, is_disk_full, read_topic};
 
 pub(super) struct Directory {
     pub path: Arc<Path>,
@@ -94,8 +96,11 @@ impl Directory {
     /// other id, the log is that of another topic with this name. Returns whether it has written any.
     fn restore_topic_files(&self, listing: &Listing) -> Result<bool, OpenError> {
         let mut topics = if self.is_intact { self.offsets().topics() } else { Vec::new() };
-        let found: BTreeMap<_, _> =
-            listing.homes.iter().map(|it| (it.key(), it.id.topic)).collect();
+        let found: BTreeMap<_, _> = listing
+            .partition_dirs
+            .iter()
+            .map(|partition_dir| (partition_dir.key(), partition_dir.id.topic))
+            .collect();
         topics.retain(|(key, topic)| found.get(key) != Some(topic));
         let mut has_written = false;
         for ((name, partition), topic) in topics {
@@ -121,7 +126,8 @@ impl Directory {
     /// Removes and returns the checkpoints of logs that are not in this directory. If they stayed,
     /// they could later look like a lost log, or be used for a new log with the same name.
     pub(super) fn forget_missing(&self, listing: &Listing) -> BTreeMap<Key, OpenState> {
-        self.offsets().forget_others(&listing.homes.iter().map(Home::key).collect())
+        self.offsets()
+            .forget_others(&listing.partition_dirs.iter().map(PartitionDir::key).collect())
     }
 
     /// Whether a missing log with these checkpoints is lost. After a kill it always is, because it

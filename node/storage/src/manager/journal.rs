@@ -11,7 +11,9 @@ use super::checked_offsets::{self, Entries};
 use crate::error::{Context, StorageError};
 use crate::fs::{self, Mode};
 use crate::limits::{JOURNAL_FROM_LOGS, JOURNAL_LINES_PER_LOG};
-use crate::{Checkpoint, PartitionOffsets, checksummed, durable};
+use crate::state_files::checksummed;
+use crate::state_files::durable;
+use crate::{Checkpoint, PartitionOffsets};
 
 /// D7: two equal files, so that damage to one has no effect.
 pub(super) const NAMES: [&str; 2] = [".kraft_journal", ".kraft_journal_copy"];
@@ -79,7 +81,7 @@ pub(super) fn read(dir: &Path, checkpoint: &[u8]) -> Result<Changes, StorageErro
     for path in NAMES.map(|name| dir.join(name)) {
         let Some(content) = durable::read_if_there(&path).context("read", &path)? else { continue };
         let found = parse(&String::from_utf8_lossy(&content), checkpoint);
-        best = std::cmp::max_by_key(best, found, |it| (it.is_current, it.blocks));
+        best = std::cmp::max_by_key(best, found, |changes| (changes.is_current, changes.blocks));
     }
     Ok(best)
 }
@@ -112,6 +114,6 @@ pub(super) fn remove(dir: &Path) -> Result<(), StorageError> {
 /// As [`Checkpoint::read`].
 pub fn read_high_watermarks(dir: &Path) -> Result<PartitionOffsets, StorageError> {
     let mut all = Checkpoint::HighWatermark.read(dir)?;
-    all.extend(read(dir, &[])?.entries.into_iter().map(|(key, it)| (key, it.high_watermark)));
+    all.extend(read(dir, &[])?.entries.into_iter().map(|(key, entry)| (key, entry.high_watermark)));
     Ok(all)
 }

@@ -3,8 +3,8 @@
 mod checked_offsets;
 mod directory;
 mod found;
-mod homes;
 mod journal;
+mod listing;
 mod losses;
 mod mark;
 mod offsets;
@@ -21,9 +21,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use kraft_model::replica::Producers;
 use kraft_model::{Offset, TopicPartition};
 
+use crate::state_files::durable;
 use crate::{
     DeleteJob, DeleteTruncationNotes, DirSuffix, LogConfig, LogPath, OpenFiles, PartitionLog,
-    StorageError, durable,
+    StorageError,
 };
 
 use directory::{Directory, report_stray};
@@ -84,14 +85,16 @@ impl LogManager {
     /// The cluster's format level has the files that repairs need. Call this before the logs are opened, or as soon as
     /// the level is raised.
     pub fn allow_repairs(&self) {
-        self.directories.iter().for_each(|it| it.may_repair.store(true, Ordering::Release));
+        self.directories
+            .iter()
+            .for_each(|directory| directory.may_repair.store(true, Ordering::Release));
     }
 
     /// D4: gives up a directory that has failed, and returns whether this is news. `None` if the broker cannot go on
     /// without it: it is the last one, or the controller could not be told.
     pub fn take_offline(&self, path: &Path) -> Option<bool> {
         let _alone = self.losses();
-        let failed = self.directories.iter().find(|it| *it.path == *path)?;
+        let failed = self.directories.iter().find(|directory| *directory.path == *path)?;
         let may_go_on = self.is_registered.load(Ordering::Acquire)
             && failed.may_repair.load(Ordering::Acquire)
             && self.online().any(|other| !Arc::ptr_eq(other, failed));
@@ -99,11 +102,11 @@ impl LogManager {
     }
 
     pub fn is_offline(&self, path: &Path) -> bool {
-        !self.online().any(|it| *it.path == *path)
+        !self.online().any(|directory| *directory.path == *path)
     }
 
     fn online(&self) -> impl Iterator<Item = &Arc<Directory>> {
-        self.directories.iter().filter(|it| !it.is_offline.load(Ordering::Acquire))
+        self.directories.iter().filter(|directory| !directory.is_offline.load(Ordering::Acquire))
     }
 
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
@@ -246,7 +249,8 @@ impl LogManager {
     ) -> Option<(Option<Arc<LogPath>>, bool)> {
         let (owner, mut is_named) = home.offsets().take_name(key, metadata)?;
         for other in self.directories.iter().filter(|other| !Arc::ptr_eq(other, home)) {
-            is_named |= other.offsets().take_name(key, metadata)?.1;
+            let (_, is_named_there) = other.offsets().take_name(key, metadata)?;
+            is_named |= is_named_there;
         }
         Some((owner, is_named))
     }
@@ -288,7 +292,8 @@ impl LogManager {
 
     /// Renames a log at once, because a new log of its partition follows.
     pub fn replace(&self, stray: Stray, why: &str) {
-        self.directory_of(&stray.log).inspect(|it| _ = it.count.fetch_sub(1, Ordering::Relaxed));
+        self.directory_of(&stray.log)
+            .inspect(|directory| _ = directory.count.fetch_sub(1, Ordering::Relaxed));
         self.rename_stray(stray, why);
     }
 
@@ -334,7 +339,7 @@ impl LogManager {
             }
         }
         for Mark { cuts, garbage, .. } in
-            marks.into_iter().filter(|it| !self.is_offline(&it.directory))
+            marks.into_iter().filter(|mark| !self.is_offline(&mark.directory))
         {
             cuts.into_iter().for_each(DeleteTruncationNotes::run);
             if let Some(Err(error)) = garbage.map(DeleteJob::run) {

@@ -11,8 +11,9 @@ use super::found::{OpenError, io_error};
 use super::journal::{self, Journal};
 use super::mark::{Mark, next_number};
 use crate::error::Context;
+use crate::fs;
+use crate::state_files::durable;
 use crate::{Checkpoint, LogPath, OpenState, PartitionOffsets, StorageError};
-use crate::{durable, fs};
 
 /// The log with a name.
 struct Owner {
@@ -154,8 +155,9 @@ impl Offsets {
         let all = |offset: fn(&Entry) -> Offset| -> PartitionOffsets {
             checked.iter().map(|(key, entry)| (key.clone(), offset(entry))).collect()
         };
-        let (log_starts, recovery_points) = (all(|it| it.log_start), all(|it| it.recovery_point));
-        let mut high_watermarks = all(|it| it.high_watermark);
+        let (log_starts, recovery_points) =
+            (all(|entry| entry.log_start), all(|entry| entry.recovery_point));
+        let mut high_watermarks = all(|entry| entry.high_watermark);
         let is_damaged = is_lost
             || (&log_starts, &recovery_points, &high_watermarks)
                 != (
@@ -165,7 +167,8 @@ impl Offsets {
                 );
         // The file may be an older copy, from before a truncation.
         for (key, offset) in &mut high_watermarks {
-            *offset = checkpoints.high_watermarks.get(key).map_or(*offset, |it| *it.min(offset));
+            *offset =
+                checkpoints.high_watermarks.get(key).map_or(*offset, |stored| *stored.min(offset));
         }
         let checkpoints = Checkpoints { high_watermarks, recovery_points, log_starts, checked };
         Ok(Offsets { checkpoints, is_damaged, ..Offsets::default() })

@@ -28,11 +28,11 @@ use super::LogManager;
 use super::checked_offsets::Entry;
 use super::directory::Directory;
 use super::found::{FoundLog, OpenError};
-use super::homes::{Home, Listing, none_twice};
+use super::listing::{Listing, PartitionDir, none_twice};
 use super::losses::Losses;
 use super::mark::{Mark, committed_epoch};
 use super::offsets::Key;
-use crate::truncation_notes::has_truncation_notes;
+use crate::state_files::truncation_notes::has_truncation_notes;
 use crate::{
     Damage, Hole, LogConfig, OpenState, PartitionLog, Recovery, SegmentedLog, StorageError, fs,
 };
@@ -68,33 +68,36 @@ impl LogManager {
         let listings = self.directories.iter().map(|directory| directory.list());
         let listings: Vec<Listing> = listings.collect::<Result<_, _>>()?;
         for (directory, listing) in self.directories.iter().zip(&listings) {
-            if !directory.was_clean && !listing.homes.is_empty() {
+            if !directory.was_clean && !listing.partition_dirs.is_empty() {
                 directory.sync_names()?;
             }
         }
-        let homes: Vec<(&Arc<Directory>, &Home)> = self
+        let partition_dirs: Vec<(&Arc<Directory>, &PartitionDir)> = self
             .directories
             .iter()
             .zip(&listings)
             .flat_map(|(directory, listing)| {
-                listing.homes.iter().map(move |home| (directory, home))
+                listing.partition_dirs.iter().map(move |partition_dir| (directory, partition_dir))
             })
             .collect();
-        none_twice(homes.iter().map(|(_, home)| *home))?;
+        none_twice(partition_dirs.iter().map(|(_, partition_dir)| *partition_dir))?;
         let mut losses = Losses::default();
         let gone = self.directories.iter().zip(&listings);
         let gone: Vec<Gone> = gone.map(|(at, listing)| at.forget_missing(listing)).collect();
         let is_damaged = self.find_missing_logs(&listings, &gone, &mut losses);
-        let lacks_checkpoints = self.directories.iter().any(|it| it.offsets().is_lost);
+        let lacks_checkpoints =
+            self.directories.iter().any(|directory| directory.offsets().is_lost);
         let mut all = Opened { is_damaged, lacks_checkpoints, ..Opened::default() };
         let next = AtomicUsize::new(0);
         let threads = if fs::is_replaced() { 1 } else { threads };
         let work = || -> Result<Vec<_>, OpenError> {
             let mut opened = Vec::new();
-            while let Some((directory, home)) = homes.get(next.fetch_add(1, Ordering::Relaxed)) {
-                let state = state_of(directory, home, &gone);
-                let (found, recovery) = self.open(directory, home, config, state)?;
-                opened.push((directory.is_intact, home.id, found, recovery));
+            while let Some((directory, partition_dir)) =
+                partition_dirs.get(next.fetch_add(1, Ordering::Relaxed))
+            {
+                let state = state_of(directory, partition_dir, &gone);
+                let (found, recovery) = self.open(directory, partition_dir, config, state)?;
+                opened.push((directory.is_intact, partition_dir.id, found, recovery));
             }
             Ok(opened)
         };
@@ -130,7 +133,7 @@ impl LogManager {
     fn find_missing_logs(&self, listings: &[Listing], gone: &[Gone], losses: &mut Losses) -> bool {
         let mut found: BTreeSet<Key> = BTreeSet::new();
         for listing in listings {
-            found.extend(listing.homes.iter().map(Home::key));
+            found.extend(listing.partition_dirs.iter().map(PartitionDir::key));
             found.extend(listing.unclaimed.iter().map(|(key, _)| key.clone()));
         }
         let mut is_damaged = false;
@@ -165,21 +168,21 @@ impl LogManager {
     fn open(
         &self,
         directory: &Arc<Directory>,
-        home: &Home,
+        partition_dir: &PartitionDir,
         config: LogConfig,
         state: OpenState,
     ) -> Result<(FoundLog, Recovery), OpenError> {
         let failed = |source| OpenError::Log {
             directory: directory.path.to_path_buf(),
-            path: home.path.clone(),
+            path: partition_dir.path.clone(),
             source: Box::new(source),
         };
         let (log, recovery, ending, producers) =
-            self.read(directory, home, config, state).map_err(failed)?;
-        report(&home.path, &recovery, log.holes());
+            self.read(directory, partition_dir, config, state).map_err(failed)?;
+        report(&partition_dir.path, &recovery, log.holes());
         directory.count.fetch_add(1, Ordering::Relaxed);
         let found = FoundLog {
-            topic: Arc::clone(&home.topic),
+            topic: Arc::clone(&partition_dir.topic),
             producers,
             ending,
             high_watermark: initial_high_watermark(
@@ -194,8 +197,8 @@ impl LogManager {
         let mut offsets = directory.offsets();
         // Its partition is in the first metadata that the shards get, or it becomes a stray.
         let (log, place) = (found.log.number(), Arc::clone(found.log.place()));
-        offsets.assign_name(home.key(), log, place, Offset::ZERO);
-        offsets.note(&Mark::of_found(home.id, &found));
+        offsets.assign_name(partition_dir.key(), log, place, Offset::ZERO);
+        offsets.note(&Mark::of_found(partition_dir.id, &found));
         Ok((found, recovery))
     }
 
@@ -203,15 +206,20 @@ impl LogManager {
     fn read(
         &self,
         directory: &Directory,
-        home: &Home,
+        partition_dir: &PartitionDir,
         config: LogConfig,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery, Vec<EndedTransaction>, Producers), StorageError> {
-        let mut log =
-            SegmentedLog::empty(&home.path, config, Arc::clone(&self.files), state.log_start);
+        let mut log = SegmentedLog::empty(
+            &partition_dir.path,
+            config,
+            Arc::clone(&self.files),
+            state.log_start,
+        );
         log.may_repair = directory.may_repair.load(Ordering::Acquire);
-        let checked = directory.offsets().checked(&home.key()).filter(|_| directory.is_intact);
-        let topic = home.id.topic;
+        let checked =
+            directory.offsets().checked(&partition_dir.key()).filter(|_| directory.is_intact);
+        let topic = partition_dir.id.topic;
         let read = PartitionLog::load(log, topic, Some(topic), state).and_then(
             |(mut log, mut recovery)| {
                 if let Some(at) = checked.and_then(|checked| wrong_epoch(&log, &checked)) {
@@ -236,14 +244,14 @@ impl LogManager {
             // The damaged records were flushed, so that the first attempt did not look at them.
             Err(error) if error.is_damage() && !state.scan_all => self.read(
                 directory,
-                home,
+                partition_dir,
                 config,
                 OpenState { clean: false, scan_all: true, ..state },
             ),
             // A segment was divided, so that the disk has room for its repair.
             Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::Interrupted => {
                 let state = OpenState { clean: false, scan_all: true, ..state };
-                self.read(directory, home, config, state)
+                self.read(directory, partition_dir, config, state)
             }
             read => read,
         }
@@ -276,8 +284,8 @@ impl Damage {
 }
 
 /// The checkpoints of a log. The operator may have moved the log here from another log directory.
-fn state_of(directory: &Directory, home: &Home, gone: &[Gone]) -> OpenState {
-    let key = home.key();
+fn state_of(directory: &Directory, partition_dir: &PartitionDir, gone: &[Gone]) -> OpenState {
+    let key = partition_dir.key();
     let elsewhere = || gone.iter().find_map(|gone| gone.get(&key).copied());
     let found = directory.offsets().of(&key).or_else(elsewhere).unwrap_or_default();
     // A log that is younger than the checkpoints begins at 0, unless its own files say otherwise.

@@ -185,7 +185,7 @@ fn a_new_topic_without_records_does_not_begin_where_an_earlier_one_did() {
     let _new = new(&disks, 2, LogConfig::default());
     for is_intact in [true, false] {
         let (_, opened) = open(home.path(), is_intact);
-        let logs = opened.logs.iter().map(|(id, it)| (*id, it.log.start(), it.log.end()));
+        let logs = opened.logs.iter().map(|(id, found)| (*id, found.log.start(), found.log.end()));
         assert_eq!(logs.collect::<Vec<_>>(), [(id(2), Offset::ZERO, Offset::ZERO)]);
     }
 }
@@ -319,7 +319,10 @@ fn a_partition_that_returns_stays_in_its_directory_until_the_old_log_is_gone_for
     let third = again();
     assert_eq!(third.directory, first.directory, "a power failure could undo the renaming");
     disks.replace(stray(third), "a test");
-    disks.directories.iter().for_each(|it| it.write().expect("the checkpoints are written"));
+    disks
+        .directories
+        .iter()
+        .for_each(|directory| directory.write().expect("the checkpoints are written"));
     assert_ne!(again().directory, first.directory);
 }
 
@@ -371,7 +374,8 @@ fn a_new_log_avoids_a_full_directory() {
 #[test]
 fn a_checkpoint_without_space_gets_that_of_the_ballast() {
     let home = tempfile::tempdir().expect("a directory for the test");
-    let (disks, ballast) = (running(home.path()), home.path().join(crate::free_space::BALLAST));
+    let (disks, ballast) =
+        (running(home.path()), home.path().join(crate::disk::free_space::BALLAST));
     let log = create(&disks, 1);
     crate::keep_ballast(home.path()).expect("there is space");
     let target = home.path().join(format!("{}.tmp", Checkpoint::LogStart.file_name()));

@@ -10,10 +10,10 @@ use kraft_model::raft::SnapshotId;
 use kraft_records::{BatchError, RecordBatch, Records};
 
 use super::MetadataLog;
-use crate::files::FileKind;
+use crate::disk::open_files::FileKind;
 use crate::fs;
-use crate::scan::{ScanStart, Verdict, scan_below};
-use crate::snapshot::Snapshots;
+use crate::quorum::snapshot::Snapshots;
+use crate::read::scan::{ScanStart, Verdict, scan_below};
 
 /// A check pauses after so many bytes, and so reads at most 50 MiB a second.
 const BURST_BYTES: usize = 1 << 20;
@@ -34,7 +34,7 @@ pub struct LogVersion {
 pub struct MetadataCheck {
     dir: PathBuf,
     /// The first offset of each segment, and then the log's end.
-    borders: Vec<Offset>,
+    boundaries: Vec<Offset>,
     start: Offset,
     epochs: EpochCache,
     snapshot: Option<SnapshotId>,
@@ -45,7 +45,7 @@ pub struct MetadataCheck {
 impl MetadataCheck {
     /// Describes the first damage. That counts only if the [`LogVersion`] is still the same. Waits for the disk.
     pub fn run(self) -> Option<String> {
-        let mut segments = self.borders.windows(2).filter(|pair| pair[0] < pair[1]);
+        let mut segments = self.boundaries.windows(2).filter(|pair| pair[0] < pair[1]);
         let in_segments = segments.find_map(|pair| {
             let path = FileKind::Log.path(&self.dir, pair[0].0);
             let found = self.check_segment(&path, pair[0], pair[1]).err()?;
@@ -61,7 +61,10 @@ impl MetadataCheck {
     /// The damaged files that repairs have set aside. The next check deletes those that stay.
     fn delete_remains(&self) {
         for path in fs::list(&self.dir).unwrap_or_default() {
-            if path.extension().is_some_and(|it| it == "mended" || it == "damaged-snapshot") {
+            if path
+                .extension()
+                .is_some_and(|suffix| suffix == "mended" || suffix == "damaged-snapshot")
+            {
                 let _ = fs::remove_file(path);
             }
         }
@@ -103,7 +106,7 @@ impl MetadataLog {
         let sealed = self.log.sealed.iter().map(|segment| segment.base);
         MetadataCheck {
             dir: self.log.dir(),
-            borders: sealed.chain([self.log.active.base, self.log.end()]).collect(),
+            boundaries: sealed.chain([self.log.active.base, self.log.end()]).collect(),
             start: self.log.start(),
             epochs: self.log.epochs().clone(),
             snapshot: self.latest,

@@ -12,7 +12,9 @@ use kraft_records::Records;
 use super::MetadataLog;
 use super::sector_file::{self, SectorFile};
 use crate::error::{Context, StorageError};
-use crate::{checksummed, fs, level};
+use crate::fs;
+use crate::state_files::checksummed;
+use crate::state_files::level;
 
 pub(super) const NAME: &str = "commit-point";
 

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use kraft_model::Offset;
 
 use super::offset_text::OffsetText;
-use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::fs;
+use crate::read::scan::former_end;
 use crate::recovery::Recovery;
-use crate::scan::former_end;
+use crate::state_files::durable;
 
 /// The file that records the damage. It contains the log's former end.
 pub(crate) fn damage_path(dir: &Path) -> PathBuf {

@@ -8,8 +8,8 @@ use kraft_model::{Epoch, EpochEnd, NodeId, Offset};
 
 use super::MetadataLog;
 use crate::clock::now_ms;
-use crate::control::leader_change;
-use crate::voters::{VoterNode, VoterSet, voters_batch};
+use crate::quorum::control_records::leader_change;
+use crate::quorum::voters::{VoterNode, VoterSet, voters_batch};
 use kraft_records::Records;
 
 impl Log for MetadataLog {

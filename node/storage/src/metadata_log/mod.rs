@@ -23,15 +23,15 @@ use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::SnapshotId;
 use kraft_model::{Offset, ReplicaKey};
 
-use crate::durable;
+use crate::disk::open_files::OpenFiles;
 use crate::error::{Context, StorageError};
-use crate::files::OpenFiles;
-use crate::jobs::{DeleteJob, FlushJob, Flushed};
+use crate::log::jobs::{DeleteJob, FlushJob, Flushed};
 use crate::log::{LogConfig, SegmentedLog};
-use crate::read::not_a_batch;
+use crate::quorum::snapshot::Snapshots;
+use crate::quorum::voters::{VoterEndpoint, VoterHistory, VoterNode, VoterSet};
+use crate::read::headers::not_a_batch;
 use crate::recovery::{OpenState, Recovery};
-use crate::snapshot::Snapshots;
-use crate::voters::{VoterEndpoint, VoterHistory, VoterNode, VoterSet};
+use crate::state_files::durable;
 use kraft_records::Records;
 
 pub use check::{LogVersion, MetadataCheck};

@@ -5,7 +5,8 @@ use std::path::Path;
 use kraft_model::Offset;
 use kraft_model::metadata::FormatLevel;
 
-use crate::{checksummed, level};
+use crate::state_files::checksummed;
+use crate::state_files::level;
 
 /// The two forms of such a file. One changed bit cannot turn the second into the first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

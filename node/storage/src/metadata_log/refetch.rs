@@ -10,9 +10,10 @@ use kraft_records::Records;
 use super::damage::remember;
 use super::{ForgetDamage, MetadataLog, MetadataRecovery};
 use crate::error::{Context, StorageError};
+use crate::fs;
 use crate::log::LogConfig;
 use crate::recovery::{Damage, segment_base};
-use crate::{durable, fs};
+use crate::state_files::durable;
 
 /// As many as there are files that can keep a log from being opened.
 const REPAIRS: usize = 3;

@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::durable;
 use crate::error::{Context, StorageError};
 use crate::fs::{self, File, Mode};
+use crate::state_files::durable;
 
 /// The text lies in one sector and never becomes shorter, so a power failure leaves an earlier text or the last one.
 #[derive(Debug)]

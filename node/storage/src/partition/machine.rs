@@ -9,7 +9,7 @@ use kraft_model::{EpochEnd, LeaderEpoch, Offset};
 use kraft_records::Records;
 
 use super::PartitionLog;
-use crate::truncation_notes::TruncationNote;
+use crate::state_files::truncation_notes::TruncationNote;
 
 impl Log for PartitionLog {
     type Batch = Records;

@@ -5,7 +5,7 @@ use kraft_model::cleaner::{PurgePoint, PurgedLog};
 use super::PartitionLog;
 
 impl PartitionLog {
-    /// The cluster's format level has purge points and imprints.
+    /// The cluster's format level has purge points and compaction markers.
     pub fn allow_purge_points(&mut self) {
         self.log.may_note_cleanings = true;
     }

@@ -5,8 +5,8 @@ use kraft_model::{LeaderEpoch, Offset};
 
 use super::PartitionLog;
 use crate::error::{Context, StorageError};
-use crate::hole::Hole;
 use crate::repair::{CheckJob, Checked, Findings, RepairJob, Repaired};
+use crate::segment::hole::Hole;
 
 impl PartitionLog {
     /// The cluster's format level has the files that repairs need, and that of the log's start.
@@ -25,7 +25,7 @@ impl PartitionLog {
 
     /// Where a search, a snapshot, retention or a truncation has met damage since the last call.
     pub fn take_suspicion(&self) -> Option<Offset> {
-        self.log.home.suspicion.take()
+        self.log.home.first_corrupt.take()
     }
 
     /// Whether the segment with this offset has batches that [`RepairJob::corrects_epochs`] would save.
@@ -46,7 +46,7 @@ impl PartitionLog {
         if epoch <= reached.0 || start < committed {
             return None;
         }
-        let (_, batch) = log.segment_at(start).0.batch_at(&log.home, start).ok()??;
+        let (_, batch) = log.segment_containing(start).batch_at(&log.home, start).ok()??;
         (batch.end() == log.end()).then(|| {
             log.epochs.truncate(start);
             log.epochs.note(log.epochs.last().unwrap_or(0), start);
@@ -56,7 +56,7 @@ impl PartitionLog {
 
     /// The end of the segment that contains `offset`.
     pub fn segment_end(&self, offset: Offset) -> Offset {
-        self.log.segment_at(offset).1
+        self.log.segment_end(offset)
     }
 
     /// A check of the segment that contains `offset`. Report its result to [`PartitionLog::checked`].
@@ -102,6 +102,6 @@ impl PartitionLog {
 
     /// The first offset of the epoch that the record at `offset` has.
     pub(crate) fn epoch_start(&self, offset: Offset) -> Option<Offset> {
-        self.log.epochs().entries().iter().map(|it| it.1).rfind(|start| *start <= offset)
+        self.log.epochs().entries().iter().map(|&(_, start)| start).rfind(|start| *start <= offset)
     }
 }

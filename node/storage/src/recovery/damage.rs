@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use kraft_model::Offset;
 
 use super::{Damage, OpenState, Opening};
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
+use crate::fs;
 use crate::log::SegmentedLog;
-use crate::room::room;
-use crate::scan::former_end;
-use crate::{durable, fs};
+use crate::log::full_disk::spare_bytes;
+use crate::read::scan::former_end;
+use crate::state_files::durable;
 
 /// How much of a damaged segment's valid part is copied at once.
 const COPIED_AT_ONCE: u64 = 1 << 20;
@@ -56,7 +57,7 @@ impl Opening<'_> {
     ) -> Result<(), StorageError> {
         let path = self.path(base);
         self.report(base, end, position, reason, former_end);
-        if position > room(&self.log.home.place) {
+        if position > spare_bytes(&self.log.home.place) {
             return self.cut_without_copy(base, position).context("truncate", &path);
         }
         let front = with_suffix(&path, "tmp");
@@ -82,7 +83,7 @@ impl Opening<'_> {
         let evidence = with_suffix(&path, "damaged");
         fs::create(&evidence)?;
         self.log.home.place.sync()?;
-        self.recovery.damage.iter_mut().for_each(|it| it.set_aside.push(evidence.clone()));
+        self.recovery.damage.iter_mut().for_each(|damage| damage.set_aside.push(evidence.clone()));
         let file = self.log.home.open(FileKind::Log, base)?;
         file.set_len(size)?;
         file.sync_all()

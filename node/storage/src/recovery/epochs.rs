@@ -5,11 +5,12 @@ use std::io;
 use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
 
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
-use crate::hole::Hole;
-use crate::valid::ValidBatch;
-use crate::{checkpoint, durable};
+use crate::read::valid_batch::ValidBatch;
+use crate::segment::hole::Hole;
+use crate::state_files::checkpoint;
+use crate::state_files::durable;
 
 use super::Opening;
 
@@ -57,7 +58,7 @@ impl EpochReader {
         }
         if let Some((&(last, at), earlier)) = epochs.entries().split_last()
             && previous == Some(at)
-            && (earlier.last().map_or(0, |it| it.0)..last).contains(&epoch)
+            && (earlier.last().map_or(0, |&(epoch, _)| epoch)..last).contains(&epoch)
             && self.stored.epoch_at(at) != Some(last)
         {
             epochs.truncate(at);
@@ -73,7 +74,7 @@ impl EpochReader {
         epochs.note(epoch, start);
         let offsets = Hole { from: batch.base, to: batch.end() };
         let (before, claimed) = self.previous.replace((offsets, epoch))?;
-        let is_outvoted = epochs.epoch_at(before.to.plus(-1)).is_some_and(|it| it != claimed);
+        let is_outvoted = epochs.epoch_at(before.to.plus(-1)).is_some_and(|known| known != claimed);
         (self.may_repair && before.to == batch.base && is_outvoted).then_some(before)
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use kraft_model::Offset;
 
 use crate::fs;
-use crate::truncation_notes::TruncationNote;
+use crate::state_files::truncation_notes::TruncationNote;
 
 /// The state of a log according to the directory's checkpoints.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

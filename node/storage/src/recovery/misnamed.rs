@@ -4,11 +4,11 @@ use std::io;
 
 use kraft_model::Offset;
 
-use crate::files::FileKind;
+use crate::disk::open_files::FileKind;
 use crate::fs;
 use crate::log::SegmentedLog;
+use crate::read::chunk_reader::ChunkReader;
 use crate::segment::Segment;
-use crate::window::Window;
 
 impl SegmentedLog {
     /// Gives segments their names back. Only those are read that have no time index of the same name: `indexed` has the others.
@@ -44,19 +44,20 @@ impl SegmentedLog {
         indexed: &[Offset],
     ) -> io::Result<Option<Offset>> {
         let file = self.home.open(FileKind::Log, name)?;
-        let mut window = Window::new(&file, file.size()?);
-        let claimed = window.header(0)?.ok().map(|header| header.base);
+        let mut reader = ChunkReader::new(&file, file.size()?);
+        let claimed = reader.header(0)?.ok().map(|header| header.base);
         let Some(base) = claimed.filter(|base| *base != name) else { return Ok(None) };
-        let Ok(first) = window.batch(0, base, i32::MIN)? else { return Ok(None) };
+        let Ok(first) = reader.batch(0, base, i32::MIN)? else { return Ok(None) };
         let ends_there = |before: &Offset| {
-            let size = fs::status(self.home.path(FileKind::Log, *before)).ok().map(|it| it.size);
+            let size =
+                fs::status(self.home.path(FileKind::Log, *before)).ok().map(|status| status.size);
             let measured = |size| Segment::found(*before..base, size).measure(&self.home).ok()?;
             size.is_some() && size.and_then(measured) == size
         };
         let is_confirmed = match file.size()? > first.size as u64 {
-            true => window.batch(first.size as u64, first.end(), i32::MIN)?.is_ok(),
+            true => reader.batch(first.size as u64, first.end(), i32::MIN)?.is_ok(),
             false => {
-                let before = bases.iter().rfind(|it| **it < base && **it != name);
+                let before = bases.iter().rfind(|other| **other < base && **other != name);
                 indexed.contains(&base) || before.is_some_and(ends_there)
             }
         };

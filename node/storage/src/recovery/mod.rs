@@ -15,12 +15,12 @@ use std::sync::Arc;
 
 use kraft_model::Offset;
 
+use crate::disk::open_files::{DAMAGED, FileKind, OpenFiles};
 use crate::error::{Context, StorageError, is_damage};
-use crate::files::{DAMAGED, FileKind, OpenFiles};
 use crate::fs::{self, File};
-use crate::imprint::Imprint;
-use crate::index;
 use crate::log::{LogConfig, SegmentedLog};
+use crate::segment::compaction_marker::CompactionMarker;
+use crate::segment::index;
 use crate::segment::{ActiveSegment, Segment};
 
 use damage::{missing, remembered};
@@ -81,10 +81,11 @@ impl SegmentedLog {
             recovery.damage = Some(remembered(&log, state, set_aside));
         }
         log.remove_void_snapshots(snapshots, state);
-        outdated.into_iter().for_each(|imprint| log.note_outdated(imprint));
+        outdated.into_iter().for_each(|marker| log.note_outdated(marker));
         log.fit_holes();
         // A compacted segment must keep its size, and an operator may put a damaged one back.
-        if log.imprint_of(log.active.base).is_some() || log.has_hole_in(log.active.base, log.end())
+        if log.compaction_marker_of(log.active.base).is_some()
+            || log.has_hole_in(log.active.base, log.end())
         {
             log.roll();
         }
@@ -106,7 +107,7 @@ impl SegmentedLog {
             log.flushed_up_to(flushed);
         }
         // The scan has dealt with it.
-        log.home.suspicion.take();
+        log.home.first_corrupt.take();
         recovery.high_watermark = state.high_watermark.min(log.end());
         Ok((log, recovery))
     }
@@ -119,7 +120,7 @@ struct Opening<'a> {
     /// The base offsets of the segments; at least one.
     bases: Vec<Offset>,
     has_snapshots: bool,
-    outdated: &'a [Imprint],
+    outdated: &'a [CompactionMarker],
 }
 
 impl Opening<'_> {

@@ -8,12 +8,15 @@ use kraft_model::cleaner::PurgePoint;
 
 use crate::cleaner::{REPLACED, Swap, is_unfinished};
 use crate::error::{Context, StorageError};
-use crate::hole::Hole;
-use crate::imprint::Imprint;
+use crate::fs;
 use crate::log::SegmentedLog;
-use crate::truncate::{RESTARTING, restart_path};
-use crate::truncation_notes::TruncationNote;
-use crate::{aborted_checksums, fs, offset_note, producers};
+use crate::log::offset_note;
+use crate::log::producers::aborted_checksums;
+use crate::log::producers::snapshots;
+use crate::log::truncate::{RESTARTING, restart_path};
+use crate::segment::compaction_marker::CompactionMarker;
+use crate::segment::hole::Hole;
+use crate::state_files::truncation_notes::TruncationNote;
 
 use super::{DAMAGED, OpenState};
 
@@ -136,8 +139,8 @@ impl SegmentedLog {
             } else if let Some(point) = offset_note::PURGED.parse(name) {
                 self.purge_point = PurgePoint(point);
                 self.garbage.extend(purged.replace(path));
-            } else if let Some(imprint) = Imprint::parse(name) {
-                self.imprints.push(imprint);
+            } else if let Some(marker) = CompactionMarker::parse(name) {
+                self.compaction_markers.push(marker);
             } else if let Some(base) = segment_base(name) {
                 names.bases.push(base);
             } else if let Some(base) = name.strip_suffix(".timeindex") {
@@ -146,7 +149,7 @@ impl SegmentedLog {
                 self.garbage.push(path);
             } else if let Some(start) = name.strip_suffix(RESTARTING).and_then(segment_base) {
                 names.begun.push(start);
-            } else if let Some(at) = producers::snapshot_offset(name) {
+            } else if let Some(at) = snapshots::snapshot_offset(name) {
                 names.snapshots.push(at);
             } else if name.ends_with(".txnindex") || name == aborted_checksums::NAME {
                 names.has_aborted = true;

@@ -1,4 +1,4 @@
-//! After a kill, takes the part of a log below its [resume point](crate::resume_point) from the files beside it.
+//! After a kill, takes the part of a log below its [resume point](crate::log::producers::resume_point) from the files beside it.
 //!
 //! That part is checked as after an orderly stop. If anything disagrees, its whole segment is scanned.
 
@@ -7,13 +7,13 @@ use std::io;
 use kraft_model::Offset;
 
 use super::{OpenState, Opening};
-use crate::files::FileKind;
+use crate::disk::open_files::FileKind;
 use crate::fs::File;
 use crate::log::SegmentedLog;
-use crate::producers::{latest_snapshot, remove_snapshots_at};
-use crate::scan::{Scan, Verdict};
+use crate::log::producers::snapshots::{latest_snapshot, remove_snapshots_at};
+use crate::read::chunk_reader::ChunkReader;
+use crate::read::scan::{Scan, Verdict};
 use crate::segment::{ActiveSegment, Segment};
-use crate::window::Window;
 
 impl Opening<'_> {
     /// The latest resume point, and the number of its segment.
@@ -35,7 +35,7 @@ impl Opening<'_> {
     pub(super) fn resume(&mut self, base: Offset, at: Offset) -> io::Result<bool> {
         let home = &self.log.home;
         let whole = Segment::found(base..at, home.open(FileKind::Log, base)?.size()?);
-        let Some(position) = whole.border(home, at)? else { return Ok(false) };
+        let Some(position) = whole.boundary(home, at)? else { return Ok(false) };
         whole.fit_indexes(home)?;
         let interval = self.log.config.index_interval_bytes;
         let (active, was_rebuilt) = ActiveSegment::load(home, base, position, interval)?;
@@ -50,7 +50,7 @@ impl Opening<'_> {
 
 /// Whether a scan has ended at an incomplete write, with no batch behind it.
 pub(super) fn is_last_write(file: &File, scan: &Scan) -> io::Result<bool> {
-    let (mut rest, any) = (Window::new(file, scan.size), Some(Offset(i64::MAX)));
+    let (mut rest, any) = (ChunkReader::new(file, scan.size), Some(Offset(i64::MAX)));
     Ok(scan.verdict == Verdict::Torn && rest.next_batch(scan.valid_bytes, scan.end, any)?.is_none())
 }
 

@@ -2,9 +2,9 @@
 
 use kraft_model::Offset;
 
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
-use crate::scan::{ScanStart, Verdict, former_end, scan_below};
+use crate::read::scan::{ScanStart, Verdict, former_end, scan_below};
 use crate::segment::ActiveSegment;
 
 use super::epochs::EpochReader;
@@ -28,7 +28,7 @@ impl Opening<'_> {
         let scan = scan_below(&file, from, next, |position, batch| {
             has_marker |= batch.marker.is_some();
             log.holes.extend(epochs.note(&mut log.epochs, batch));
-            log.appended.note(base, position, batch);
+            log.header_digests.note(base, position, batch);
             log.active.note(position, batch, interval);
             log.active.spill_if_due(&log.home);
         })
@@ -41,8 +41,10 @@ impl Opening<'_> {
         if !is_whole && !is_interrupted && self.bridge(base, next)? {
             self.log.active = ActiveSegment::new(base);
             self.log.epochs.truncate(base);
-            self.log.appended.truncate(base);
-            self.log.drop_imprints(|it| it.base == base && !self.outdated.contains(it));
+            self.log.header_digests.truncate(base);
+            self.log.drop_compaction_markers(|marker| {
+                marker.base == base && !self.outdated.contains(marker)
+            });
             return self.recover_segment(base, next, epochs);
         }
         let log = &mut *self.log;

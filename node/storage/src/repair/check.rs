@@ -8,15 +8,15 @@ use std::time::Duration;
 use kraft_model::epochs::EpochCache;
 use kraft_model::{Offset, TopicId};
 
+use crate::disk::open_files::{FileKind, REPORTED};
 use crate::error::{Context, StorageError};
-use crate::files::{FileKind, REPORTED};
 use crate::fs;
-use crate::hole::Hole;
-use crate::imprint::Imprint;
 use crate::log::SegmentedLog;
+use crate::segment::compaction_marker::CompactionMarker;
+use crate::segment::hole::Hole;
+use crate::segment::survey::{Epochs, Survey, between};
 use crate::segment::{ActiveSegment, LogFiles, MaxTimestamp, Segment};
-use crate::survey::{Epochs, Survey, between};
-use crate::topic_file;
+use crate::state_files::topic_file;
 
 /// A check with a rate limit pauses after so many bytes.
 const PORTION: usize = 1 << 20;
@@ -27,7 +27,7 @@ pub struct CheckJob {
     topic: TopicId,
     segment: Segment,
     is_sealed: bool,
-    imprint: Option<Imprint>,
+    compaction_marker: Option<CompactionMarker>,
     epochs: EpochCache,
     interval_bytes: u32,
     version: u64,
@@ -45,8 +45,8 @@ pub struct Checked {
     flaw: Option<Flaw>,
     /// Some batches lack nothing but the right leader epoch.
     has_wrong_epochs: bool,
-    /// C15: the segment is not the one of this imprint.
-    outdated: Option<Imprint>,
+    /// C15: the segment is not the one of this compaction marker.
+    outdated: Option<CompactionMarker>,
     /// The largest timestamp of the valid batches.
     largest: Option<MaxTimestamp>,
     /// The aborted transactions with both a record and their marker in the segment.
@@ -131,7 +131,8 @@ impl CheckJob {
             file => file?,
         };
         let file_size = file.size()?;
-        checked.outdated = self.imprint.filter(|imprint| !imprint.fits(&self.log, file_size));
+        checked.outdated =
+            self.compaction_marker.filter(|marker| !marker.fits(&self.log, file_size));
         let (mut indexed, mut unpaid) = (ActiveSegment::new(base), 0);
         let survey = Survey::of(&file, self.segment, Epochs::Known(&self.epochs));
         let mut open = BTreeSet::new();
@@ -152,9 +153,9 @@ impl CheckJob {
             let with_any = Survey::of(&file, self.segment, Epochs::Any).runs(&mut |_, _| Ok(()))?;
             checked.has_wrong_epochs = between(&with_any, base..end) != missing;
         }
-        checked.holes.extend(missing.iter().map(|it| Hole { from: it.start, to: it.end }));
+        checked.holes.extend(missing.iter().map(|gap| Hole { from: gap.start, to: gap.end }));
         let valid: u64 = runs.iter().map(|run| run.bytes.end - run.bytes.start).sum();
-        let has_junk = valid < if self.imprint.is_some() { file_size } else { size };
+        let has_junk = valid < if self.compaction_marker.is_some() { file_size } else { size };
         let is_detached = self.log.is_detached(FileKind::Log, base, &file)?;
         checked.flaw = is_detached.then_some(Flaw::Detached).or(has_junk.then_some(Flaw::Junk));
         checked.largest = indexed.largest;
@@ -203,7 +204,7 @@ impl SegmentedLog {
             topic,
             segment,
             is_sealed,
-            imprint: self.imprint_of(segment.base).filter(|_| is_sealed),
+            compaction_marker: self.compaction_marker_of(segment.base).filter(|_| is_sealed),
             epochs: self.epochs.clone(),
             interval_bytes: self.config.index_interval_bytes,
             version: self.version,
@@ -221,7 +222,7 @@ impl SegmentedLog {
         }
         let known = self.holes();
         let has_ended_hole = self.note_holes(offsets, &holes);
-        outdated.into_iter().for_each(|imprint| self.note_outdated(imprint));
+        outdated.into_iter().for_each(|marker| self.note_outdated(marker));
         self.with_wrong_epochs.retain(|at| *at != base);
         self.with_wrong_epochs.extend(checked.has_wrong_epochs.then_some(base));
         let is_whole = !self.has_hole_in(base, end);
@@ -232,7 +233,7 @@ impl SegmentedLog {
             self.active.was_read(largest);
         }
         if let Some(indexes) = checked.indexes.filter(|_| is_whole)
-            && let Some(at) = self.sealed.iter().position(|it| it.base == base)
+            && let Some(at) = self.sealed.iter().position(|segment| segment.base == base)
         {
             self.sealed[at] = Segment { largest, is_unsynced: true, ..self.sealed[at] };
             // Indexes only save time, and a read checks each entry that it uses.
@@ -253,22 +254,22 @@ impl SegmentedLog {
     fn note_holes(&mut self, segment: Hole, found: &[Hole]) -> bool {
         let is_here = |hole: Hole| hole.within(segment.from, segment.to).is_some();
         let is_over = |hole: Hole| {
-            is_here(hole) && found.iter().all(|it| it.within(hole.from, hole.to).is_none())
+            is_here(hole) && found.iter().all(|other| other.within(hole.from, hole.to).is_none())
         };
         let has_ended = self.holes.iter().chain(&self.bridged).any(|hole| is_over(*hole));
         self.remove_hole_files(is_over);
         self.holes.retain(|hole| !is_here(*hole));
         let is_bridged = |hole: &Hole| {
-            self.bridged.iter().any(|it| it.within(hole.from, hole.to) == Some(*hole))
+            self.bridged.iter().any(|bridged| bridged.within(hole.from, hole.to) == Some(*hole))
         };
-        let visible = found.iter().filter_map(|it| it.within(self.start, segment.to));
+        let visible = found.iter().filter_map(|hole| hole.within(self.start, segment.to));
         self.holes.extend(visible.filter(|hole| !is_bridged(hole)));
         has_ended
     }
 
     fn replace_indexes(&self, base: Offset, contents: &[Vec<u8>; 2]) -> io::Result<()> {
         self.home.remove_indexes(base)?;
-        let mut indexes = INDEXES.into_iter().zip(contents).filter(|(_, it)| !it.is_empty());
+        let mut indexes = INDEXES.into_iter().zip(contents).filter(|(_, bytes)| !bytes.is_empty());
         indexes.try_for_each(|(kind, bytes)| self.home.create(kind, base)?.write_all_at(bytes, 0))
     }
 }

@@ -6,7 +6,7 @@ use kraft_model::replica::{ProducerEntry, Producers};
 use kraft_model::{Bug, Offset, Rules, Shipped};
 
 use crate::log::SegmentedLog;
-use crate::producers::{has_snapshot, latest_snapshot, remove_snapshots};
+use crate::log::producers::snapshots::{has_snapshot, latest_snapshot, remove_snapshots};
 
 impl SegmentedLog {
     /// Rebuilds the indexes of aborted transactions for these segments, and for later ones up to a snapshot that had the
@@ -15,9 +15,9 @@ impl SegmentedLog {
     /// Later segments may be damaged too. Reads of committed records then fail until they are repaired.
     pub(super) fn rebuild_derived(&mut self, offsets: Range<Offset>, are_complete: bool) {
         let (place, Range { start, mut end }) = (self.home.place.clone(), offsets);
-        self.appended.forget_below(end);
+        self.header_digests.forget_below(end);
         while end < self.end() && !has_snapshot(&place, end) {
-            end = self.segment_at(end).1;
+            end = self.segment_end(end);
         }
         let compares = are_complete
             && self.holes().first().is_none_or(|hole| hole.from >= end)
@@ -38,8 +38,9 @@ impl SegmentedLog {
 /// A snapshot may lack idle producers, and know more about those that have written nothing from `from` on.
 fn agrees(stored: &Producers, replayed: &Producers, from: Offset) -> bool {
     let standing = |entry: &ProducerEntry| (entry.epoch, entry.end, entry.transaction.is_some());
-    let is_in =
-        |all: &Producers, it: &ProducerEntry| all.get(it.id).map(standing) == Some(standing(it));
+    let is_in = |all: &Producers, entry: &ProducerEntry| {
+        all.get(entry.id).map(standing) == Some(standing(entry))
+    };
     let mut open = replayed.entries().filter(|entry| entry.transaction.is_some());
     stored.entries().filter(|entry| entry.end > from).all(|entry| is_in(replayed, entry))
         && open.all(|entry| is_in(stored, entry))

@@ -5,14 +5,15 @@ use std::io;
 use kraft_model::Offset;
 
 use crate::fs;
-use crate::hole::Hole;
 use crate::log::SegmentedLog;
+use crate::segment::hole::Hole;
 
 impl SegmentedLog {
     /// The holes between the log's start and its end, in order.
     pub fn holes(&self) -> Vec<Hole> {
         let all = self.holes.iter().chain(&self.bridged).chain(&self.outdated);
-        let mut holes: Vec<_> = all.filter_map(|it| it.within(self.start, self.end())).collect();
+        let mut holes: Vec<_> =
+            all.filter_map(|hole| hole.within(self.start, self.end())).collect();
         holes.sort_unstable();
         holes.dedup_by(|next, before| {
             let overlaps = next.from < before.to;
@@ -34,10 +35,11 @@ impl SegmentedLog {
     pub(crate) fn fit_holes(&mut self) {
         let (start, end) = (self.start, self.end());
         for holes in [&mut self.holes, &mut self.outdated] {
-            holes.retain_mut(|hole| hole.within(start, end).inspect(|it| *hole = *it).is_some());
+            holes
+                .retain_mut(|hole| hole.within(start, end).inspect(|part| *hole = *part).is_some());
         }
         self.remove_hole_files(|hole| hole.within(start, end).is_none());
-        self.fit_imprints();
+        self.fit_compaction_markers();
     }
 
     /// A file that stays makes the next process fetch these records once more.

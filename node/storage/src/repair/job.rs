@@ -4,9 +4,9 @@ use kraft_model::Offset;
 use kraft_model::epochs::EpochCache;
 use kraft_records::Records;
 
-use crate::aborted_checksums::Checksum;
-use crate::hole::Hole;
-use crate::lease::Lease;
+use crate::log::lease::Lease;
+use crate::log::producers::aborted_checksums::Checksum;
+use crate::segment::hole::Hole;
 use crate::segment::{LogFiles, Segment};
 
 /// Prepares a new segment, on a thread that may wait for the disk.
@@ -24,7 +24,7 @@ pub struct RepairJob {
     pub(super) aborted: Option<Checksum>,
     /// C15: the segment's own batches count only if nothing better will come.
     pub(super) is_outdated: bool,
-    pub(super) imprint: Option<u64>,
+    pub(super) compaction_marker: Option<u64>,
     /// Nothing is damaged. The segment is divided at the log's start, so that its deleted beginning can go.
     pub(super) divides_at_start: bool,
     /// Committed records of other replicas, in order.

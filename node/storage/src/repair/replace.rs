@@ -7,18 +7,18 @@ use kraft_model::epochs::EpochCache;
 
 use super::RepairJob;
 use super::rewrite::{Change, Repaired};
+use crate::disk::open_files::FileKind;
 use crate::error::StorageError;
-use crate::files::FileKind;
-use crate::hole::Hole;
-use crate::lease::Lease;
 use crate::log::SegmentedLog;
+use crate::log::lease::Lease;
 use crate::segment::Segment;
-use crate::survey::{Epochs, Survey, between};
+use crate::segment::hole::Hole;
+use crate::segment::survey::{Epochs, Survey, between};
 
 impl SegmentedLog {
     fn job(&self, lease: Lease, segment: Segment, epochs: EpochCache) -> RepairJob {
         let overlaps = |hole: &Hole| hole.within(segment.base, segment.end).is_some();
-        // An imprint would outrank that of the other outdated segments.
+        // A compaction marker would outrank that of the other outdated segments.
         let is_purged = segment.base < self.purge_point.0 && self.outdated.iter().all(overlaps);
         RepairJob {
             log: self.home.clone(),
@@ -30,7 +30,7 @@ impl SegmentedLog {
             interval_bytes: self.config.index_interval_bytes,
             aborted: self.with_aborted.get(&segment.base).map(|index| index.checksum),
             is_outdated: self.outdated.iter().any(overlaps),
-            imprint: self.next_imprint().filter(|_| is_purged),
+            compaction_marker: self.next_compaction_marker().filter(|_| is_purged),
             divides_at_start: false,
             patch: Vec::new(),
             accepts_loss: false,
@@ -52,7 +52,9 @@ impl SegmentedLog {
         self.cleaning = Some(lease.grant(end));
         let job = self.job(lease, segment, self.epochs.clone());
         // Otherwise the new segment would look outdated after a kill.
-        self.drop_imprints(|it| it.overlaps(&(segment.base..end)) && !job.is_outdated);
+        self.drop_compaction_markers(|marker| {
+            marker.overlaps(&(segment.base..end)) && !job.is_outdated
+        });
         Some(job)
     }
 
@@ -64,7 +66,7 @@ impl SegmentedLog {
 
     /// Puts the new segment in place. False if the log has changed its segments meanwhile.
     pub(crate) fn repaired(&mut self, repaired: Repaired) -> bool {
-        if !self.cleaning.as_ref().is_some_and(|it| it.is_of(&repaired.lease)) {
+        if !self.cleaning.as_ref().is_some_and(|grant| grant.is_of(&repaired.lease)) {
             return false;
         }
         if let Err(source) = self.replace_damaged(repaired) {
@@ -84,7 +86,7 @@ impl SegmentedLog {
         self.put_in_place(group)?;
         self.stop_cleaning()?;
         if let Some(size) = front
-            && let Some(at) = self.sealed.iter().position(|it| it.base == old.start)
+            && let Some(at) = self.sealed.iter().position(|segment| segment.base == old.start)
         {
             self.sealed[at] = self.cut(old.start..base, size)?;
         }
@@ -97,7 +99,7 @@ impl SegmentedLog {
         self.remove_hole_files(|hole| is_here(hole) && !holes.contains(&hole));
         self.bridged.retain(|hole| !is_here(*hole));
         self.bridged.extend(holes);
-        self.fit_imprints();
+        self.fit_compaction_markers();
         if change != Change::Divided {
             self.rebuild_derived(old, change == Change::Patched && !was_compacted);
         }
@@ -108,7 +110,7 @@ impl SegmentedLog {
     fn replace_epochs(&mut self, base: Offset, end: Offset, new: &EpochCache) {
         let known = std::mem::take(&mut self.epochs);
         let earlier = known.entries().iter().copied().filter(|(_, start)| *start < base);
-        let next = known.epoch_at(end).filter(|_| end < self.end()).map(|it| (it, end));
+        let next = known.epoch_at(end).filter(|_| end < self.end()).map(|epoch| (epoch, end));
         let later = known.entries().iter().copied().filter(|(_, start)| *start > end);
         for (epoch, start) in earlier.chain(new.entries().iter().copied()).chain(next).chain(later)
         {
@@ -136,7 +138,7 @@ impl SegmentedLog {
         let mut runs = Survey::of(&file, whole, Epochs::Rising).runs(&mut |_, _| Ok(()))?;
         let end = next.or(runs.last().map(|run| run.offsets.end)).unwrap_or(base);
         let missing = between(&runs, base..end);
-        let end = missing.iter().find(|it| it.end > torn_from).map_or(end, |torn| torn.start);
+        let end = missing.iter().find(|gap| gap.end > torn_from).map_or(end, |torn| torn.start);
         if missing.first().is_none_or(|first| first.start >= end) {
             return Ok(false);
         }

@@ -13,18 +13,19 @@ use kraft_records::RecordBatch;
 
 use super::RepairJob;
 use super::writer::Writer;
-use crate::aborted::AbortedRanges;
 use crate::cleaner::{Group, Output, Staging};
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
 use crate::fs::{self, File};
-use crate::hole::Hole;
-use crate::lease::Lease;
 use crate::limits::CLEANER_READ;
-use crate::room::room;
+use crate::log::full_disk::spare_bytes;
+use crate::log::lease::Lease;
+use crate::log::producers::aborted::AbortedRanges;
+use crate::read::BatchBoundary;
+use crate::read::valid_batch::ValidBatches;
 use crate::segment::Segment;
-use crate::survey::{Epochs, Run, Survey};
-use crate::valid::Batches;
+use crate::segment::hole::Hole;
+use crate::segment::survey::{Epochs, Run, Survey};
 
 /// A valid beginning of this size stays a segment of its own, and is not copied.
 const LARGE_FRONT: u64 = 64 << 20;
@@ -52,9 +53,6 @@ pub(super) enum Change {
     GivenUp,
 }
 
-/// The position and the base of a valid batch.
-type Border = (u64, Offset);
-
 impl RepairJob {
     /// # Errors
     /// I/O errors. The log is not changed.
@@ -70,11 +68,12 @@ impl RepairJob {
         let Some(file) = file.filter(|_| !self.is_outdated || self.accepts_loss) else {
             return self.write(None, &[], None, Change::Patched);
         };
-        let mut front = (0, self.segment.base);
+        let mut front = BatchBoundary { offset: self.segment.base, position: 0 };
         let epochs = if self.corrects_epochs { Epochs::Any } else { Epochs::Known(&self.epochs) };
         let runs = Survey::of(&file, self.segment, epochs).runs(&mut |position, batch| {
-            if position == front.0 && self.keeps(batch) && !self.corrects_epochs {
-                front = (position + batch.size as u64, batch.end());
+            if position == front.position && self.keeps(batch) && !self.corrects_epochs {
+                front =
+                    BatchBoundary { offset: batch.end(), position: position + batch.size as u64 };
             }
             Ok(())
         })?;
@@ -86,51 +85,57 @@ impl RepairJob {
         &mut self,
         file: &File,
         mut runs: Vec<Run>,
-        front: Option<Border>,
+        front: Option<BatchBoundary>,
     ) -> io::Result<Repaired> {
         let Segment { base, end, .. } = self.segment;
         let size = runs.last().map_or(0, |run| run.bytes.end);
         let patch: u64 = self.patch.iter().map(|records| records.bytes.len() as u64).sum();
-        let room = room(&self.log.place);
-        let fits = |from: u64| size.saturating_sub(from) + patch <= room;
+        let spare = spare_bytes(&self.log.place);
+        let fits = |from: u64| size.saturating_sub(from) + patch <= spare;
         let is_named = !self.log.is_detached(FileKind::Log, base, file)?;
-        let is_inside = |border: &Border| is_named && border.0 > 0 && border.1 < end;
+        let is_inside =
+            |boundary: &BatchBoundary| is_named && boundary.position > 0 && boundary.offset < end;
         let (mut cut, mut change) = match self.divides_at_start {
-            true => (self.border(file, &runs, |_, it| it.end() > self.start)?, Change::Divided),
-            false => (front.filter(|it| it.0 >= LARGE_FRONT || !fits(0)), Change::Patched),
+            true => {
+                (self.boundary(file, &runs, |_, batch| batch.end() > self.start)?, Change::Divided)
+            }
+            false => {
+                (front.filter(|front| front.position >= LARGE_FRONT || !fits(0)), Change::Patched)
+            }
         };
         cut = cut.filter(is_inside);
-        if !fits(cut.map_or(0, |cut| cut.0)) {
+        if !fits(cut.map_or(0, |cut| cut.position)) {
             // The other half is for the appends of other logs.
-            cut = self.border(file, &runs, |position, _| size - position <= room / 2)?;
+            cut = self.boundary(file, &runs, |position, _| size - position <= spare / 2)?;
             (change, self.patch, self.accepts_loss) = (Change::Divided, Vec::new(), false);
         }
         if change == Change::Divided && !cut.as_ref().is_some_and(is_inside) {
-            let why = format!("{room} bytes are free for a copy of its last batches");
+            let why = format!("{spare} bytes are free for a copy of its last batches");
             return Err(io::Error::new(io::ErrorKind::StorageFull, why));
         }
-        if let Some((position, offset)) = cut {
+        if let Some(BatchBoundary { offset, position }) = cut {
             runs.retain(|run| run.bytes.end >= position);
-            runs.iter_mut()
-                .take(1)
-                .for_each(|it| (it.bytes.start, it.offsets.start) = (position, offset));
+            if let Some(first) = runs.first_mut() {
+                (first.bytes.start, first.offsets.start) = (position, offset);
+            }
         }
         self.write(Some(file), &runs, cut, if self.accepts_loss { Change::GivenUp } else { change })
     }
 
     /// The first batch with records or a gap that `is_wanted` at its position.
-    fn border(
+    fn boundary(
         &self,
         file: &File,
         runs: &[Run],
         is_wanted: impl Fn(u64, &RecordBatch) -> bool,
-    ) -> io::Result<Option<Border>> {
+    ) -> io::Result<Option<BatchBoundary>> {
         for run in runs {
-            let from = (run.bytes.start, run.offsets.start);
-            let mut batches = Batches::new((file, run.bytes.end), from, None, &self.log.suspicion);
+            let from = BatchBoundary { offset: run.offsets.start, position: run.bytes.start };
+            let mut batches =
+                ValidBatches::new(file, run.bytes.end, from, None, &self.log.first_corrupt);
             while let Some((position, batch)) = batches.next()? {
                 if !batch.is_hole() && is_wanted(position, &batch) {
-                    return Ok(Some((position, batch.base)));
+                    return Ok(Some(BatchBoundary { offset: batch.base, position }));
                 }
             }
         }
@@ -152,10 +157,10 @@ impl RepairJob {
         &self,
         file: Option<&File>,
         runs: &[Run],
-        cut: Option<Border>,
+        cut: Option<BatchBoundary>,
         change: Change,
     ) -> io::Result<Repaired> {
-        let (base, end) = (cut.map_or(self.base(), |cut| cut.1), self.segment.end);
+        let (base, end) = (cut.map_or(self.base(), |cut| cut.offset), self.segment.end);
         let staging = Staging::new(&self.log, base)?;
         let output = Output::new(staging.files(), base, self.interval_bytes)?;
         let (epochs, holes) = (EpochCache::default(), Vec::new());
@@ -171,13 +176,23 @@ impl RepairJob {
         }
         holes.iter().try_for_each(|hole| self.note(*hole, file, runs))?;
         self.log.place.sync()?;
-        let modified =
-            file.map_or(Ok(SystemTime::now()), |it| it.status().map(|it| it.modified))?;
+        let modified = match file {
+            Some(file) => file.status()?.modified,
+            None => SystemTime::now(),
+        };
         let (segment, aborted) =
-            output.finish(modified, self.imprint.filter(|_| holes.is_empty()))?;
+            output.finish(modified, self.compaction_marker.filter(|_| holes.is_empty()))?;
         let group = Group { swap: staging.complete(&self.lease, end)?, segment, aborted };
         let (lease, old) = (self.lease.clone(), base.min(self.segment.base)..end);
-        Ok(Repaired { group, lease, old, front: cut.map(|cut| cut.0), holes, epochs, change })
+        Ok(Repaired {
+            group,
+            lease,
+            old,
+            front: cut.map(|cut| cut.position),
+            holes,
+            epochs,
+            change,
+        })
     }
 
     /// Creates the file of a hole. It gets the damaged bytes, as far as they can be read and there is room.
@@ -187,10 +202,10 @@ impl RepairJob {
         }
         let note = self.log.place.within(|dir| fs::create(dir.join(hole.name())))?;
         let Some(file) = file else { return Ok(()) };
-        let from = runs.iter().rfind(|run| run.offsets.start <= hole.from).map(|it| it.bytes.end);
-        let to = runs.iter().find(|run| run.offsets.end >= hole.to).map(|it| it.bytes.start);
+        let from = runs.iter().rfind(|run| run.offsets.start <= hole.from).map(|run| run.bytes.end);
+        let to = runs.iter().find(|run| run.offsets.end >= hole.to).map(|run| run.bytes.start);
         let (from, to) = (from.unwrap_or(0), to.unwrap_or(file.size()?));
-        let to = to.min(from.saturating_add(room(&self.log.place) / 2));
+        let to = to.min(from.saturating_add(spare_bytes(&self.log.place) / 2));
         let _ = (from..to).step_by(CLEANER_READ).try_for_each(|at| {
             note.write_all_at(&file.read_at(at, CLEANER_READ.min((to - at) as usize))?, at - from)
         });

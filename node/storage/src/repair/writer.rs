@@ -9,9 +9,10 @@ use kraft_records::{RecordBatch, STAMP};
 use super::RepairJob;
 use crate::cleaner::Output;
 use crate::fs::File;
-use crate::hole::Hole;
-use crate::survey::Run;
-use crate::valid::Batches;
+use crate::read::BatchBoundary;
+use crate::read::valid_batch::ValidBatches;
+use crate::segment::hole::Hole;
+use crate::segment::survey::Run;
 
 pub(super) struct Writer<'a> {
     pub job: &'a RepairJob,
@@ -25,8 +26,9 @@ pub(super) struct Writer<'a> {
 impl Writer<'_> {
     pub(super) fn copy(&mut self, file: &File, run: &Run) -> io::Result<()> {
         let job = self.job;
-        let from = (run.bytes.start, run.offsets.start);
-        let mut batches = Batches::new((file, run.bytes.end), from, None, &job.log.suspicion);
+        let from = BatchBoundary { offset: run.offsets.start, position: run.bytes.start };
+        let mut batches =
+            ValidBatches::new(file, run.bytes.end, from, None, &job.log.first_corrupt);
         while let Some((_, batch)) = batches.next()? {
             if !job.keeps(&batch) {
                 continue;
@@ -63,7 +65,7 @@ impl Writer<'_> {
                 if !(self.epochs.last().unwrap_or(0)..=next_epoch).contains(&epoch.0) {
                     continue;
                 }
-                // C11: the gaps of two replicas need not have the same borders.
+                // C11: the gaps of two replicas need not have the same boundaries.
                 let (base, end) = (batch.base.max(self.end), batch.end().min(to));
                 if batch.is_gap() && base < end {
                     self.bridge(base, epoch.0)?;
@@ -83,7 +85,8 @@ impl Writer<'_> {
         self.holes.extend(hole.filter(|_| !self.job.accepts_loss));
         while self.end < to {
             let known = &self.job.epochs;
-            let change = known.entries().iter().map(|it| it.1).find(|start| *start > self.end);
+            let change =
+                known.entries().iter().map(|&(_, start)| start).find(|start| *start > self.end);
             let epoch = known.epoch_at(self.end.max(self.job.start)).unwrap_or(0).min(next_epoch);
             let end = change.unwrap_or(to).min(to).min(self.end.plus(i32::MAX.into()));
             let epoch = LeaderEpoch(epoch.max(self.epochs.last().unwrap_or(0)));

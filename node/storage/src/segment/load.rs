@@ -5,13 +5,14 @@ use std::io;
 use kraft_model::{Bug, Offset};
 
 use super::{ActiveSegment, LogFiles, MaxTimestamp, Segment, raise, roll_time};
+use crate::disk::open_files::FileKind;
 use crate::error::is_damage;
-use crate::files::FileKind;
 use crate::fs::{self, File};
-use crate::index::{self, GrowingIndex, OffsetEntry, TimeEntry};
 use crate::limits::TIMES_READ_AT_START;
-use crate::read::first_timestamps;
-use crate::valid::Batches;
+use crate::read::BatchBoundary;
+use crate::read::headers::first_timestamps;
+use crate::read::valid_batch::ValidBatches;
+use crate::segment::index::{self, GrowingIndex, OffsetEntry, TimeEntry};
 
 impl ActiveSegment {
     /// Opens a segment of `size` bytes with its index files, and adds index entries for the batches beyond the last entry. If
@@ -36,13 +37,13 @@ impl ActiveSegment {
             home.remove_indexes(base)?;
         }
         let mut active = resumed.unwrap_or_else(|| ActiveSegment::new(base));
-        let from = (active.size, active.end);
-        let mut rest =
-            Batches::new((&log, size), from, None, &home.suspicion).unless(Bug::UncheckedEnd);
+        let from = BatchBoundary { offset: active.end, position: active.size };
+        let mut rest = ValidBatches::new(&log, size, from, None, &home.first_corrupt)
+            .unless(Bug::UncheckedEnd);
         while let Some((position, batch)) = rest.next()? {
             active.note(position, &batch, interval_bytes);
         }
-        if from.0 > 0 {
+        if from.position > 0 {
             active.first_timestamp = Some(roll_time(first_timestamps(&log, size)?.end));
         }
         active.note_append(active.end, active.size);

@@ -6,12 +6,13 @@ use std::ops::Range;
 use kraft_model::{Bug, Offset};
 
 use super::{LogFiles, MaxTimestamp, below, floor, raise};
+use crate::disk::open_files::FileKind;
 use crate::error::is_damage;
-use crate::files::FileKind;
 use crate::fs::File;
-use crate::index::{self, Entry, OffsetEntry, TimeEntry};
-use crate::read::{Floor, Search};
-use crate::valid::{Batches, ValidBatch};
+use crate::read::BatchBoundary;
+use crate::read::headers::{Floor, Search};
+use crate::read::valid_batch::{ValidBatch, ValidBatches};
+use crate::segment::index::{self, Entry, OffsetEntry, TimeEntry};
 
 /// A segment that is no longer appended to, or the active one at some moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,18 +66,17 @@ impl Segment {
         home: &'a LogFiles,
         log: &'a File,
         offset: Offset,
-    ) -> io::Result<Batches<'a>> {
+    ) -> io::Result<ValidBatches<'a>> {
         let from = match offset {
-            _ if offset <= self.base => (0, self.base),
-            _ if offset >= self.end => (self.size, self.end),
+            _ if offset <= self.base => BatchBoundary { offset: self.base, position: 0 },
+            _ if offset >= self.end => BatchBoundary { offset: self.end, position: self.size },
             _ => {
                 let found = self.search(home, log, offset).run();
-                found
-                    .map(|it| (it.position, it.base))
-                    .inspect_err(|_| home.suspicion.note(offset))?
+                let found = found.inspect_err(|_| home.first_corrupt.note(offset))?;
+                BatchBoundary { offset: found.base, position: found.position }
             }
         };
-        Ok(Batches::new((log, self.size), from, Some(self.end), &home.suspicion))
+        Ok(ValidBatches::new(log, self.size, from, Some(self.end), &home.first_corrupt))
     }
 
     /// The batch that contains `offset`, and its position.
@@ -89,8 +89,8 @@ impl Segment {
     }
 
     /// The position behind the batch that ends at `offset`, if there is one.
-    pub(crate) fn border(&self, home: &LogFiles, offset: Offset) -> io::Result<Option<u64>> {
-        let last = self.batch_at(home, offset.plus(-1))?.filter(|(_, it)| it.end() == offset);
+    pub(crate) fn boundary(&self, home: &LogFiles, offset: Offset) -> io::Result<Option<u64>> {
+        let last = self.batch_at(home, offset.plus(-1))?.filter(|(_, batch)| batch.end() == offset);
         Ok(last.map(|(position, batch)| position + batch.size as u64))
     }
 
@@ -99,7 +99,7 @@ impl Segment {
         let log = home.open(FileKind::Log, self.base)?;
         match self.search(home, &log, self.end.plus(-1)).is_last_of_file() {
             true => Ok(Some(self.size)),
-            false => self.border(home, self.end),
+            false => self.boundary(home, self.end),
         }
     }
 
@@ -111,7 +111,7 @@ impl Segment {
         let entry = self.last_entry(home, FileKind::TimeIndex, |_| true).ok().flatten();
         let confirmed = entry.map_or(Ok(None), |entry| self.confirm(home, entry))?;
         let mut largest = confirmed.map(|(_, batch)| MaxTimestamp::of(&batch));
-        let from = largest.map_or(self.base, |it| it.offset.plus(1));
+        let from = largest.map_or(self.base, |largest| largest.offset.plus(1));
         let log = home.open(FileKind::Log, self.base)?;
         let mut batches = self.batches(home, &log, from)?.unless(Bug::UncheckedTimestamp);
         while let Some((_, batch)) = batches.next()? {

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use kraft_model::Offset;
 
 use super::{BatchView, Stop, segments};
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
 use crate::fs::{self, File};
-use crate::read::{Floor, HeaderWalk, locate, not_a_batch};
+use crate::read::headers::{Floor, HeaderWalk, locate, not_a_batch};
 use kraft_records::{BatchError, RecordBatch};
 
 /// How thoroughly each batch is checked.
@@ -275,7 +275,7 @@ mod tests {
 
     fn segment(dir: &Path, batches: &[Records]) -> PathBuf {
         let path = FileKind::Log.path(dir, batches[0].base.0);
-        let bytes: Vec<u8> = batches.iter().flat_map(|it| it.bytes.to_vec()).collect();
+        let bytes: Vec<u8> = batches.iter().flat_map(|batch| batch.bytes.to_vec()).collect();
         std::fs::write(&path, bytes).expect("writes");
         path
     }

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use kraft_model::{Offset, ReplicaKey};
 
 use super::{BatchView, Stop, segments};
+use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
-use crate::files::FileKind;
 use crate::fs;
 use crate::metadata_log::damage_path;
-use crate::read::not_a_batch;
-use crate::scan::{Scan, Verdict, scan_segment};
-use crate::snapshot::Snapshots;
-use crate::voters::VoterHistory;
+use crate::quorum::snapshot::Snapshots;
+use crate::quorum::voters::VoterHistory;
+use crate::read::headers::not_a_batch;
+use crate::read::scan::{Scan, Verdict, scan_segment};
 use kraft_records::Records;
 
 /// How often a log is read again if its node has changed it during the read.
@@ -192,12 +192,16 @@ mod tests {
         assert_eq!((view.start, view.end, view.damage.as_ref()), (Offset(0), log.end(), None));
         assert_eq!(view.batches.len(), 11);
         let of_log = log.read(Offset(0));
-        let all: Vec<u8> = view.batches.iter().flat_map(|it| it.records.bytes.to_vec()).collect();
+        let all: Vec<u8> =
+            view.batches.iter().flat_map(|batch| batch.records.bytes.to_vec()).collect();
         assert_eq!(all[..of_log.bytes.len()], of_log.bytes[..]);
         log.truncate(Offset(5));
         append(&mut log, 4, "another");
         let view = MetadataView::read(dir.path()).expect("reads");
-        assert_eq!((view.end, view.batches.last().map(|it| it.head.epoch)), (Offset(7), Some(4)));
+        assert_eq!(
+            (view.end, view.batches.last().map(|batch| batch.head.epoch)),
+            (Offset(7), Some(4))
+        );
     }
 
     #[test]

@@ -18,8 +18,8 @@ pub use metadata::{MetadataBatch, MetadataView};
 
 use super::error::{Context, StorageError};
 use super::recovery::segment_base;
-use super::topic_file::read_topic;
 use crate::fs;
+use crate::state_files::topic_file::read_topic;
 use kraft_records::RecordBatch;
 
 /// A batch, identified by its offsets, its epoch and its checksum.

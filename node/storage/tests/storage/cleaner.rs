@@ -192,7 +192,7 @@ fn the_last_batches_of_a_producer_are_still_recognised() {
     assert_eq!(before.len(), 1);
     clean(&mut log, CleaningOrder { producers: [ProducerId(7)].into(), ..ORDER });
     std::fs::read_dir(home.path()).unwrap().map(|entry| entry.unwrap().path()).for_each(|path| {
-        if path.extension().is_some_and(|it| it == "snapshot") {
+        if path.extension().is_some_and(|suffix| suffix == "snapshot") {
             std::fs::remove_file(path).unwrap();
         }
     });
@@ -210,7 +210,8 @@ fn merged_segments_leave_no_producer_snapshots() {
     let all = home.files(".snapshot");
     clean(&mut log, ORDER);
     clean(&mut log, ORDER);
-    let bases: Vec<_> = home.files(".log").iter().map(|it| it.with_extension("snapshot")).collect();
+    let bases: Vec<_> =
+        home.files(".log").iter().map(|file| file.with_extension("snapshot")).collect();
     assert!(bases.len() < 4 && all.len() == 9, "{bases:?}");
     assert_eq!(home.files(".snapshot"), bases[1..]);
     // An earlier release has left this one.
@@ -425,7 +426,7 @@ fn an_older_directory_that_the_running_log_has_written_to_is_not_believed() {
         let home = Home::new(small());
         let (mut log, older) = purged(&home);
         let first = home.files(".log").remove(0);
-        for file in home.files("").iter().filter(|it| !it.ends_with("partition.metadata")) {
+        for file in home.files("").iter().filter(|file| !file.ends_with("partition.metadata")) {
             std::fs::remove_file(file).unwrap();
         }
         std::fs::write(first, older).unwrap();

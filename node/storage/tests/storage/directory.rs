@@ -55,7 +55,10 @@ fn a_level_is_read_as_people_write_it_and_two_levels_are_refused() {
     {
         assert_eq!(level(text), Ok(FormatLevel(3)), "{text}");
     }
-    assert!(level("kraft.format=3\nkraft.format=99").is_err_and(|it| it.contains("both 3 and 99")));
+    assert!(
+        level("kraft.format=3\nkraft.format=99")
+            .is_err_and(|error| error.contains("both 3 and 99"))
+    );
 }
 
 #[test]

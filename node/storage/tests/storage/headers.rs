@@ -146,7 +146,7 @@ fn a_repair_discards_snapshots_that_contradict_the_log() {
     flip(&home, 0, (70, 1));
     let mut log = reopened(&home, 3);
     repair(&mut log, Offset::ZERO, Some(&reopened(&healthy, 3)));
-    let ids: Vec<_> = log.producers_at(log.end()).entries().map(|it| it.id).collect();
+    let ids: Vec<_> = log.producers_at(log.end()).entries().map(|entry| entry.id).collect();
     assert_eq!(ids, [ProducerId(7)]);
 }
 

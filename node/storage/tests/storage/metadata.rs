@@ -371,7 +371,7 @@ fn parts_of_snapshots_are_deleted_with_older_snapshots_and_at_the_start() {
     let (log, _) = home.open();
     let id = |end| SnapshotId { end: Offset(end), epoch: Epoch(1) };
     let parts = || {
-        let names = std::fs::read_dir(home.dir()).unwrap().map(|it| it.unwrap().file_name());
+        let names = std::fs::read_dir(home.dir()).unwrap().map(|entry| entry.unwrap().file_name());
         names.filter(|name| name.to_str().unwrap().ends_with(".part")).count()
     };
     for end in [3, 8] {

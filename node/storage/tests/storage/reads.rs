@@ -39,7 +39,7 @@ fn only_checked_batches_stay_in_their_file_also_while_the_log_grows() {
     assert!(range(&log, 0).is_none());
     read(&log, Offset(100), ALL, Offset(300));
     append(&mut log, 1, batch(1, 10, 0));
-    let ends = [98, 101, 300].map(|from| range(&log, from).map(|it| it.end.0));
+    let ends = [98, 101, 300].map(|from| range(&log, from).map(|range| range.end.0));
     assert_eq!(ends, [None, Some(300), None]);
 }
 

@@ -146,7 +146,7 @@ fn snapshots_leave_out_the_producers_that_have_expired() {
         (0..3).for_each(|_| append(&mut log, 1, batch(1, 10, 1)));
         let flushed = log.flush_job().run().unwrap();
         log.flushed_up_to(flushed);
-        let ids = |to| log.producers_at(to).entries().map(|it| it.id.0).collect::<Vec<_>>();
+        let ids = |to| log.producers_at(to).entries().map(|entry| entry.id.0).collect::<Vec<_>>();
         assert_eq!(ids(log.end()), if is_truncated { vec![1, 2] } else { vec![2] });
         assert_eq!(ids(Offset(2)), [1, 2], "a truncation would need the earlier batch of 2");
     }

@@ -142,16 +142,19 @@ fn keyed(id: i64, sequence: i32, key: &str, value: Option<&str>) -> Records {
 /// The committed value of each key, and the number of batches with records.
 fn table(log: &PartitionLog) -> (BTreeMap<String, String>, usize) {
     let (aborted, _) = log.aborted_transactions(Offset(0), log.end()).unwrap();
-    let mut aborted: BTreeSet<_> = aborted.iter().map(|it| (it.first, it.producer)).collect();
+    let mut aborted: BTreeSet<_> =
+        aborted.iter().map(|aborted| (aborted.first, aborted.producer)).collect();
     let (mut table, mut skipped, mut batches) = (BTreeMap::new(), BTreeSet::new(), 0);
     let mut from = log.start();
     while let Some(records) = read_all(log, from) {
         for view in BatchIter::new(records.bytes.clone()) {
             let view = view.unwrap();
             let producer = view.header.producer_id;
-            while let Some(&it) = aborted.first().filter(|it| it.0 < view.header.end()) {
-                aborted.remove(&it);
-                skipped.insert(it.1);
+            while let Some(&(first, aborting)) = aborted.first()
+                && first < view.header.end()
+            {
+                aborted.pop_first();
+                skipped.insert(aborting);
             }
             if view.header.is_control() {
                 skipped.remove(&producer);
@@ -238,8 +241,9 @@ fn in_transactions_below(log: &PartitionLog, end: Offset) -> usize {
     let (mut from, mut count) = (log.start(), 0);
     while let Some(records) = read_all(log, from) {
         let headers = BatchIter::new(records.bytes.clone()).map(|view| view.unwrap().header);
-        count +=
-            headers.filter(|it| it.base < end && it.is_transactional() && !it.is_control()).count();
+        count += headers
+            .filter(|header| header.base < end && header.is_transactional() && !header.is_control())
+            .count();
         from = records.end;
     }
     count

@@ -1,4 +1,4 @@
-//! The part of the story for what format level 9 stores: schemas, purge points and imprints.
+//! The part of the story for what format level 9 stores: schemas, purge points and compaction markers.
 
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
@@ -144,7 +144,7 @@ fn delete_and_configure(registry: &Registry) {
     }
 }
 
-/// A tombstone is removed on all replicas, which leaves a purge point and imprints.
+/// A tombstone is removed on all replicas, which leaves a purge point and compaction markers.
 fn purge(local: &Local) {
     let compacted = "--config cleanup.policy=compact --config delete.retention.ms=0";
     run(local, &format!("topics create purged --partitions 1 {compacted}"));
@@ -154,7 +154,7 @@ fn purge(local: &Local) {
         let has = |part| log.iter().any(|file| file.to_string_lossy().contains(part));
         has(".purged") && has("/compacted-")
     };
-    eventually("each replica has a purge point and an imprint", || {
+    eventually("each replica has a purge point and a compaction marker", || {
         run(local, "topics compact purged");
         let left = run(local, "consume purged --from-beginning --exit-at-end");
         (left == "2\n" && (1..=3).all(has_notes)).then_some(())

@@ -16,7 +16,7 @@ use crate::shard::dependencies::DiskFailure;
 use crate::shard::durability::Durability;
 
 /// If all disks are full, the leadership must not go round with each retry of a producer.
-const GIVE_WAY_PAUSE: Duration = Duration::from_secs(60);
+const RESIGN_PAUSE: Duration = Duration::from_secs(60);
 
 impl Core {
     /// The partition's disk has failed. The partition sends no more responses, and the process
@@ -59,7 +59,7 @@ impl Core {
     }
 
     /// D4: a replica that has refused records asks to leave the ISR, so that the others go on without it.
-    pub(crate) fn give_way(&mut self, id: TopicPartition) {
+    pub(crate) fn leave_isr_for_full_disk(&mut self, id: TopicPartition) {
         let me = self.me();
         let Some(slot) = self.slots.get_mut(&id) else { return };
         let Partition { isr, leader_epoch, .. } = slot.partition;
@@ -67,11 +67,11 @@ impl Core {
             return;
         }
         if slot.replica.is_leader() {
-            match slot.gave_way {
+            match slot.resigned_for_full_disk {
                 // The report may have been lost.
                 Some((epoch, _)) if epoch == leader_epoch => {}
-                Some((_, at)) if self.now < at + GIVE_WAY_PAUSE => return,
-                _ => slot.gave_way = Some((leader_epoch, self.now)),
+                Some((_, at)) if self.now < at + RESIGN_PAUSE => return,
+                _ => slot.resigned_for_full_disk = Some((leader_epoch, self.now)),
             }
         }
         self.notify(Notice::Report(LogReport { id, leader_epoch, finding: Finding::Full }));

@@ -31,7 +31,7 @@ pub(crate) struct HostedReplica {
     /// The offset from which a follower has last got records, and how often that has happened.
     pub last_sent: (Offset, u8),
     /// When this replica last gave up its leadership because of a full disk.
-    pub gave_way: Option<(LeaderEpoch, Instant)>,
+    pub resigned_for_full_disk: Option<(LeaderEpoch, Instant)>,
     pub commit_wait: CommitWait,
 }
 

@@ -150,7 +150,7 @@ impl Core {
             partition: Default::default(),
             is_offline: false,
             last_sent: (Offset::ZERO, 0),
-            gave_way: None,
+            resigned_for_full_disk: None,
             commit_wait: Default::default(),
         };
         self.slots.insert(id, slot);

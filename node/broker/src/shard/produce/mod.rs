@@ -140,7 +140,7 @@ fn admit(
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     if !has_room(core, slot, origin, bytes.len()) {
-        core.give_way(id);
+        core.leave_isr_for_full_disk(id);
         return Err(ErrorCode::KafkaStorageError);
     }
     Ok(header)

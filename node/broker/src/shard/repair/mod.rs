@@ -65,8 +65,8 @@ impl Repairs {
     }
 
     /// Whether the log's repair has only begun, and other replicas may have its records. That takes some seconds at most.
-    pub(crate) fn is_likely(&self, id: TopicPartition) -> bool {
-        self.patching.is_likely(id)
+    pub(crate) fn repair_expected(&self, id: TopicPartition) -> bool {
+        self.patching.repair_expected(id)
     }
 
     /// A message of another replica (D3, D9).

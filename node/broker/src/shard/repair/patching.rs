@@ -47,13 +47,13 @@ struct Wanted {
     /// The present pass has tried the holes below.
     from: Offset,
     /// In this pass a replica may have had the records, and has not sent them yet.
-    has_hope: bool,
+    peer_may_have_records: bool,
     /// A segment to write again although it has no hole.
     flawed: Option<Offset>,
     /// The operator was told that no replica has some records.
     is_reported: bool,
-    /// No pass has ended without hope.
-    is_likely: bool,
+    /// In every pass so far, some replica may have had the records.
+    repair_expected: bool,
 }
 
 /// The collection of records for one segment.
@@ -79,14 +79,21 @@ impl Patching {
     pub(super) fn want(&mut self, core: &Core, id: TopicPartition, flawed: Option<Offset>) {
         let (at, pause, from) = (core.now, PAUSES.0, Offset::ZERO);
         let flawed = flawed.or(self.logs.get(&id).and_then(|it| it.flawed));
-        let is_likely = !sources(core, id).is_empty();
-        let wanted =
-            Wanted { at, pause, from, has_hope: false, flawed, is_reported: false, is_likely };
+        let repair_expected = !sources(core, id).is_empty();
+        let wanted = Wanted {
+            at,
+            pause,
+            from,
+            peer_may_have_records: false,
+            flawed,
+            is_reported: false,
+            repair_expected,
+        };
         self.logs.insert(id, wanted);
     }
 
-    pub(super) fn is_likely(&self, id: TopicPartition) -> bool {
-        self.logs.get(&id).is_some_and(|it| it.is_likely && it.pause < PAUSES.1)
+    pub(super) fn repair_expected(&self, id: TopicPartition) -> bool {
+        self.logs.get(&id).is_some_and(|wanted| wanted.repair_expected && wanted.pause < PAUSES.1)
     }
 
     /// A replica says this before it sends records.
@@ -240,7 +247,7 @@ impl Repairs {
         let is_hopeless = is_final && attempt.patch.is_empty() && !is_whole;
         let corrects_epochs = is_hopeless && slot.log.has_wrong_epochs(offset);
         let accepts_loss = is_hopeless && slot.settings.unclean && !corrects_epochs;
-        wanted.has_hope |= !is_final;
+        wanted.peer_may_have_records |= !is_final;
         if attempt.patch.is_empty() && !accepts_loss && !corrects_epochs && !is_whole {
             return;
         }
@@ -287,9 +294,9 @@ impl Repairs {
                 wanted.from = wanted.from.min(offset);
                 wanted.flawed = wanted.flawed.or(before.is_empty().then_some(offset));
             }
-            Ok(_) => wanted.has_hope = true,
+            Ok(_) => wanted.peer_may_have_records = true,
             Err(error) => {
-                wanted.has_hope = true;
+                wanted.peer_may_have_records = true;
                 slot.log.end_cleaning();
                 warn!(error = explain(&error), "a repair has failed, and will be repeated");
             }
@@ -322,9 +329,9 @@ impl Repairs {
             core.step(id, Event::Repaired);
             return core.step(id, Event::Damaged(false));
         };
-        let has_hope = std::mem::take(&mut wanted.has_hope);
-        wanted.is_likely &= has_hope;
-        if !has_hope
+        let peer_may_have_records = std::mem::take(&mut wanted.peer_may_have_records);
+        wanted.repair_expected &= peer_may_have_records;
+        if !peer_may_have_records
             && slot.replica.may_report()
             && !std::mem::replace(&mut wanted.is_reported, true)
         {

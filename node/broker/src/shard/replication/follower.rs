@@ -75,7 +75,7 @@ impl Replication {
         {
             *records = Records::empty(slot.end(), -1);
             self.fetch_later(core, id, LOOK);
-            core.give_way(id);
+            core.leave_isr_for_full_disk(id);
         }
         outcome
     }

@@ -270,5 +270,8 @@ fn the_first_flush_writes_a_removed_partition_metadata_again() {
     let (mut log, dir) = (create(&disks, 1).log, home.path().join("t-0"));
     fs::remove_file(dir.join("partition.metadata")).expect("a file");
     log.flush_job().run().expect("the disk has not failed");
-    assert_eq!(crate::topic_file::read_topic(&dir).expect("it is readable"), Some(id(1).topic));
+    assert_eq!(
+        crate::state_files::topic_file::read_topic(&dir).expect("it is readable"),
+        Some(id(1).topic)
+    );
 }

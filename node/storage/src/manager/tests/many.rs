@@ -90,7 +90,9 @@ fn the_journal_ends_when_it_is_long_when_a_file_is_missing_and_at_a_stop() {
         || Checkpoint::HighWatermark.read(home.path()).expect("a file").into_values().max();
     for _ in 0..JOURNAL_LINES_PER_LOG {
         assert_eq!(kafkas(), Some(Offset(0)));
-        disks.checkpoint((0..LAST).map(|it| grow(&mut logs, it)).collect()).expect("it is written");
+        disks
+            .checkpoint((0..LAST).map(|partition| grow(&mut logs, partition)).collect())
+            .expect("it is written");
     }
     assert_eq!(kafkas(), Some(SIX));
     fs::remove_file(home.path().join(checked_offsets::NAME)).expect("a file");

@@ -135,7 +135,8 @@ fn a_log_keeps_two_resume_points_and_gets_none_for_a_few_records() {
         writer.write(30, size);
         writer.checkpoint(0);
     }
-    let kept = BTreeSet::from_iter(crate::producers::snapshots(writer.found.log.place()));
+    let kept =
+        BTreeSet::from_iter(crate::log::producers::snapshots::snapshots(writer.found.log.place()));
     assert_eq!(kept, [Offset(60), Offset(90)].into());
 }
 
@@ -178,7 +179,7 @@ fn a_batch_whose_epoch_is_outvoted_is_a_hole_from_the_start() {
         writer.found.log.roll();
         writer.write(3, 100);
         (0..2).for_each(|_| writer.checkpoint(0));
-        let checkpoint = writer.found.log.dir().join(crate::checkpoint::EPOCHS);
+        let checkpoint = writer.found.log.dir().join(crate::state_files::checkpoint::EPOCHS);
         edit(&checkpoint, |text| {
             assert_eq!(text, b"0\n2\n0 0\n1 10\n");
             *text = format!("0\n2\n0 0\n1 {start}\n").into();
