@@ -103,8 +103,9 @@ pub fn send(
 ) -> BoxFuture<'static, io::Result<Response<Vec<u8>>>> {
     Box::pin(async move {
         // hyper leaves the length out if it is 0, and some proxies refuse such a POST.
-        let request = request.header(header::CONTENT_LENGTH, body.len());
-        let request = request.body(body).map_err(io::Error::other)?;
+        let length = body.len().into();
+        let mut request = request.body(body).map_err(io::Error::other)?;
+        request.headers_mut().insert(header::CONTENT_LENGTH, length);
         let mut options = http1::Builder::new();
         let handshake = options.title_case_headers(true).handshake(TokioIo::new(stream));
         let (mut sender, connection) = handshake.await.map_err(explained)?;

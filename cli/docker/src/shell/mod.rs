@@ -28,6 +28,7 @@
 
 mod arguments;
 mod context;
+mod curl;
 mod files;
 mod filters;
 mod interpreter;

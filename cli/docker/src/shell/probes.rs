@@ -3,15 +3,13 @@
 //!
 //! Each returns `None` for arguments that it does not support.
 
-use std::io::{self, Write};
+use std::io;
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-
 use super::arguments::Arguments;
 use super::context::{Context, Status};
+use super::curl;
 
 /// How often a probe that waits asks its server.
 const POLL: Duration = Duration::from_millis(100);
@@ -28,7 +26,7 @@ pub(super) fn run(context: &Context, name: &str, arguments: &[&str]) -> Option<S
         }
         ("curl", _) => {
             let words = Vec::from_iter(arguments.iter().copied().map(short_curl_option));
-            curl(context, &Arguments::parse(&words, "fsSIL", "oXHdmuw")?)
+            curl::run(context, &Arguments::parse(&words, "fsSIL", "oXHdmuw")?)
         }
         ("cub" | "ub", ["kafka-ready", rest @ ..]) => {
             wait_for_brokers(context, &Arguments::parse(rest, "", "bc")?)
@@ -107,58 +105,4 @@ fn short_curl_option(word: &str) -> &str {
         "--max-time" => "-m",
         other => other,
     }
-}
-
-/// One request by plain HTTP. No stand-in redirects, so `-L` has nothing to do.
-fn curl(context: &Context, arguments: &Arguments<'_>) -> Option<Status> {
-    /// curl's exit code for a status from 400 on.
-    const REFUSED: i32 = 22;
-    const STATUS: &str = "%{http_code}";
-    let [url] = arguments.operands[..] else { return None };
-    let url = Some(url.trim_start_matches("http://")).filter(|it| !it.contains("://"))?;
-    let (address, path) = url.split_once('/').unwrap_or((url, ""));
-    let (host, port) = address.split_once(':').unwrap_or((address, "80"));
-    let method = arguments.value('X').unwrap_or(if arguments.has('d') { "POST" } else { "GET" });
-    let mut headers = String::from_iter(arguments.values('H').map(|it| format!("{it}\r\n")));
-    headers.extend(
-        arguments.value('u').map(|it| format!("Authorization: Basic {}\r\n", STANDARD.encode(it))),
-    );
-    let epilogue = arguments.value('w').unwrap_or_default().replace(r"\n", "\n");
-    if epilogue.replace(STATUS, "").contains("%{") {
-        return None;
-    }
-    let exchange = || {
-        let data = arguments.value('d').unwrap_or_default();
-        let body = data
-            .strip_prefix('@')
-            .map_or(Ok(data.to_owned()), |file| io::read_to_string(context.open(file, "<")?))?;
-        let mut server = context.dial(host, port)?;
-        server.set_read_timeout(
-            arguments
-                .value('m')
-                .and_then(|it| it.parse().ok())
-                .map(Duration::from_secs)
-                .or(context.time_left()),
-        )?;
-        // With HTTP/1.0 the response has no chunks.
-        let request = format!(
-            "{method} /{path} HTTP/1.0\r\nHost: {address}\r\n{headers}Content-Length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        server.write_all(request.as_bytes())?;
-        let response = io::read_to_string(server)?;
-        let (head, body) = response.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
-        let status = head.split(' ').nth(1).unwrap_or_default();
-        let is_refused = arguments.has('f') && status >= "400";
-        if !is_refused {
-            let shown = if arguments.has('I') { head } else { body };
-            context
-                .open(arguments.value('o').unwrap_or("/dev/stdout"), ">")?
-                .write_all(shown.as_bytes())?;
-        }
-        context
-            .print(&epilogue.replace(STATUS, status))
-            .map(|_| if is_refused { REFUSED } else { 0 })
-    };
-    Some(exchange())
 }
