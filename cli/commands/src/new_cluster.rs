@@ -10,7 +10,6 @@ use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 use kraft_model::metadata::check_topic_name;
 use kraft_output::{Context, Failure, counted, notice};
 
-use crate::schemas::own_registry;
 use crate::{fixture, report};
 
 /// This file in a cluster's directory says that it has its fixture, because a script starts it with the same arguments again.
@@ -141,7 +140,8 @@ impl NewClusterArgs {
         }
         // After the fixture, whose schemas need their ids.
         for (subject, file) in &self.schema {
-            let registry = own_registry(dir, cluster)?
+            let registry = cluster
+                .own_registry(dir)?
                 .ok_or_else(|| Failure::usage("--schema needs a cluster with brokers"))?;
             registry.register(subject, &SchemaFile::read(file)?).await?;
         }
@@ -166,7 +166,7 @@ impl NewClusterArgs {
         }
         fixture::load(
             cluster.client_options(),
-            own_registry(dir, cluster)?,
+            cluster.own_registry(dir)?,
             path,
             self.keep_retention,
             std::future::pending(),

@@ -57,11 +57,6 @@ impl RegistryArgs {
     }
 }
 
-/// That of a cluster which this command has started.
-pub(crate) fn own_registry(dir: &Path, cluster: &Cluster) -> Result<Option<Registry>, Failure> {
-    Ok(cluster.registry(dir, None, cluster.client_options().total_timeout)?.map(Registry::optional))
-}
-
 /// List, show, register and delete the schemas of a registry, and check a change
 ///
 /// The registry is that of --schema-registry, of schema.registry.url in --command-config, of SCHEMA_REGISTRY_URL,

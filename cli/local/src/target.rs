@@ -25,6 +25,13 @@ const SERVERS_KEY: &str = "bootstrap.servers";
 const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
 /// The variables that lead commands to another cluster than the one in `--dir`.
 pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
+/// The names under which frameworks look for the address of their Kafka.
+pub const BOOTSTRAP_VARIABLES: [&str; 4] = [
+    "KAFKA_BOOTSTRAP_SERVERS",
+    "SPRING_KAFKA_BOOTSTRAP_SERVERS",
+    "BOOTSTRAP_SERVERS",
+    "KAFKA_BROKERS",
+];
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// A broker that refuses connections for so long is probably not there.

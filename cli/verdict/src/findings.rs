@@ -1,120 +1,150 @@
-//! The report, and how its findings are collected.
+//! The parts of the observer give their cases to [`Findings`], which joins those of the same kind,
+//! client and group. So a mistake that was made in a hundred partitions is reported once.
 
 use std::collections::BTreeMap;
 
+use kraft_base::tap::NamedPartition;
 use kraft_text::counted;
-use serde::{Deserialize, Serialize};
 
-use crate::kinds::{Kind, Level};
+use crate::kinds::Kind;
+use crate::ranges::Ranges;
+use crate::report::{Finding, Subject};
 
-/// The pieces of evidence that one finding shows.
-const EVIDENCE: usize = 3;
+/// A finding shows the evidence of at most so many cases.
+const SHOWN_CASES: usize = 3;
 
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub struct Report {
-    pub findings: Vec<Finding>,
-    pub clients: Vec<ClientSummary>,
-    pub recoveries: Vec<Recovery>,
+/// Who has made a mistake.
+#[derive(Clone, Copy)]
+pub(crate) struct Culprit<'a> {
+    pub client: &'a str,
+    /// This is empty if the mistake concerns no group.
+    pub group: &'a str,
 }
 
-impl Report {
-    /// Adds that of another cluster.
-    pub fn add(&mut self, other: Report) {
-        self.findings.extend(other.findings);
-        self.findings.sort_by_key(|it| (it.level, it.kind));
-        self.clients.extend(other.clients);
-        self.recoveries.extend(other.recoveries);
+/// One case of a mistake: what it is about, and its description for people.
+#[derive(Clone)]
+pub(crate) struct Evidence {
+    pub subject: Subject,
+    pub text: String,
+}
+
+/// Counts the cases of one mistake as they happen, and keeps the evidence of one of them.
+#[derive(Default)]
+pub(crate) struct Tally {
+    count: i64,
+    evidence: Option<Evidence>,
+}
+
+/// The cases so far, while a report is made.
+#[derive(Default)]
+pub(crate) struct Findings {
+    /// The kinds are declared with the worst first, and so this map has the report's order.
+    cases: BTreeMap<Key, Cases>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    kind: Kind,
+    client: String,
+    group: String,
+}
+
+#[derive(Default)]
+struct Cases {
+    count: i64,
+    shown: Vec<String>,
+    subjects: Vec<Subject>,
+}
+
+impl Culprit<'_> {
+    pub(crate) fn client(client: &str) -> Culprit<'_> {
+        Culprit { client, group: "" }
     }
 }
 
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Finding {
-    pub kind: Kind,
-    pub level: Level,
-    pub client: String,
-    /// Empty if it is about no group.
-    pub group: String,
-    pub count: i64,
-    pub what: String,
-    pub evidence: String,
-    pub cure: String,
+impl Evidence {
+    pub(crate) fn of_partition(place: &NamedPartition, text: String) -> Evidence {
+        Evidence { subject: Subject::partition(place), text }
+    }
+
+    pub(crate) fn of_topic(topic: &str, text: String) -> Evidence {
+        Evidence { subject: Subject::Topic(topic.to_owned()), text }
+    }
 }
 
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct ClientSummary {
-    pub client: String,
-    pub groups: Vec<String>,
-    pub produced: i64,
-    pub fetched: i64,
-}
+impl Tally {
+    /// Adds cases, and keeps the evidence of the first one of all.
+    pub(crate) fn add(&mut self, count: i64, evidence: Evidence) {
+        self.count = self.count.saturating_add(count);
+        self.evidence.get_or_insert(evidence);
+    }
 
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Recovery {
-    pub fault: String,
-    pub client: String,
-    /// Until its next success where the fault has hit it. `None` if there was none.
-    pub ms: Option<i64>,
+    /// Adds one case, whose evidence replaces the earlier one.
+    pub(crate) fn add_as_example(&mut self, evidence: Evidence) {
+        self.evidence = None;
+        self.add(1, evidence);
+    }
 }
-
-/// Counts and evidence, by kind, client and group.
-#[derive(Clone, Default)]
-pub(crate) struct Findings(BTreeMap<(Kind, String, String), (i64, Vec<String>)>);
 
 impl Findings {
-    /// Does nothing for a count of 0.
-    pub(crate) fn add(
-        &mut self,
-        kind: Kind,
-        (client, group): (&str, &str),
-        count: i64,
-        evidence: String,
-    ) {
-        if count > 0 {
-            let (all, shown) =
-                self.0.entry((kind, client.to_owned(), group.to_owned())).or_default();
-            *all = all.saturating_add(count);
-            if shown.len() <= EVIDENCE && !shown.contains(&evidence) {
-                shown.push(if shown.len() < EVIDENCE { evidence } else { "...".to_owned() });
-            }
+    /// Adds a case that concerns `count` records, members or the like. A count of 0 adds nothing.
+    pub(crate) fn add(&mut self, kind: Kind, culprit: Culprit<'_>, count: i64, evidence: Evidence) {
+        if count <= 0 {
+            return;
+        }
+        let key = Key { kind, client: culprit.client.to_owned(), group: culprit.group.to_owned() };
+        let cases = self.cases.entry(key).or_default();
+        cases.count = cases.count.saturating_add(count);
+        cases.subjects.push(evidence.subject);
+        if cases.shown.contains(&evidence.text) {
+            return;
+        }
+        if cases.shown.len() < SHOWN_CASES {
+            cases.shown.push(evidence.text);
+        } else if cases.shown.len() == SHOWN_CASES {
+            cases.shown.push("...".to_owned());
         }
     }
 
-    /// The worst first. A risk that has come true is left out, and so is the mere consequence of another finding.
-    pub(crate) fn finish(self, is_complete: bool) -> Vec<Finding> {
-        let is_covered = |(kind, client, group): &(Kind, String, String)| {
-            let others: &[Kind] = match kind {
-                Kind::WeakAcks => &[Kind::LostRecords],
-                Kind::NoIdempotence => &[Kind::DuplicateRecords],
-                Kind::UncommittedRead => &[Kind::AbortedRead],
-                // A client that has lost its place in the group does not send its commits.
-                Kind::NoCommit => {
-                    &[Kind::ReadAgainUncommitted, Kind::SlowMember, Kind::PollInterval]
-                }
-                Kind::ReadAgainUncommitted => &[Kind::SlowMember, Kind::PollInterval],
-                Kind::OpenTransaction => &[Kind::SharedTransactionalId],
-                _ => &[],
-            };
-            others.iter().any(|other| self.0.contains_key(&(*other, client.clone(), group.clone())))
-        };
-        let shown = self
-            .0
-            .iter()
-            .filter(|(key, _)| !is_covered(key) && (is_complete || !key.0.needs_all_events()));
-        let findings = shown.map(|(key, (count, evidence))| {
-            let (kind, client, group) = key.clone();
-            let [noun, what, cure] = kind.words();
-            let what = format!("{} {what}", counted(*count as usize, noun));
-            Finding {
-                kind,
-                level: kind.level(),
-                client,
-                group,
-                count: *count,
-                what,
-                evidence: evidence.join("; "),
-                cure: cure.to_owned(),
+    /// Adds a case that concerns these records of a partition, if there are any.
+    pub(crate) fn add_records(
+        &mut self,
+        kind: Kind,
+        culprit: Culprit<'_>,
+        place: &NamedPartition,
+        offsets: &Ranges,
+    ) {
+        let evidence = Evidence::of_partition(place, format!("{place} {offsets}"));
+        self.add(kind, culprit, offsets.count(), evidence);
+    }
+
+    pub(crate) fn add_tally(&mut self, kind: Kind, culprit: Culprit<'_>, tally: &Tally) {
+        if let Some(evidence) = &tally.evidence {
+            self.add(kind, culprit, tally.count, evidence.clone());
+        }
+    }
+
+    /// Returns the findings, the worst first, without those that another one makes needless.
+    pub(crate) fn finish(self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for (key, cases) in &self.cases {
+            let has = |&kind: &Kind| self.cases.contains_key(&Key { kind, ..key.clone() });
+            if key.kind.superseded_by().iter().any(has) {
+                continue;
             }
-        });
-        findings.collect()
+            let words = key.kind.words();
+            findings.push(Finding {
+                kind: key.kind,
+                level: key.kind.level(),
+                client: key.client.clone(),
+                group: key.group.clone(),
+                count: cases.count,
+                what: format!("{} {}", counted(cases.count as usize, words.noun), words.predicate),
+                evidence: cases.shown.join("; "),
+                cure: words.cure.to_owned(),
+                subjects: cases.subjects.clone(),
+            });
+        }
+        findings
     }
 }

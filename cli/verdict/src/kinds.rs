@@ -1,14 +1,25 @@
-//! The kinds of findings, each with its words and its cure.
+//! The table of the kinds of findings: the name of each, how bad it is, its words, and its cure.
+//! The report lists them in this order.
 
 use serde::{Deserialize, Serialize};
 
+/// How bad a finding is, the worst first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Level {
+    /// The damage has been done in this run.
     Happened,
+    /// No damage was seen, but a fault or a restart would cause it.
     AtRisk,
     /// Correct applications can have it, too.
     Note,
+}
+
+/// What a finding says. Its sentence is a count, the noun and the predicate.
+pub(crate) struct Words {
+    pub noun: &'static str,
+    pub predicate: &'static str,
+    pub cure: &'static str,
 }
 
 macro_rules! kinds {
@@ -27,9 +38,8 @@ macro_rules! kinds {
                 match self { $(Kind::$kind => Level::$level,)* }
             }
 
-            /// What is counted, what is said of it, and the cure.
-            pub(crate) fn words(self) -> [&'static str; 3] {
-                match self { $(Kind::$kind => [$noun, $what, $cure],)* }
+            pub(crate) fn words(self) -> Words {
+                match self { $(Kind::$kind => Words { noun: $noun, predicate: $what, cure: $cure },)* }
             }
         }
     };
@@ -126,7 +136,40 @@ kinds! {
 }
 
 impl Kind {
-    /// Whether it says that something has not happened.
+    /// If this kind is a risk, returns the kinds that show its damage, and have the same cure.
+    pub fn comes_true_as(self) -> &'static [Kind] {
+        use Kind::*;
+        match self {
+            WeakAcks => &[LostRecords],
+            NoIdempotence => &[DuplicateRecords, ReorderedRecords],
+            NoCommit => &[ReadAgainUncommitted],
+            UncommittedRead => &[AbortedRead],
+            _ => &[],
+        }
+    }
+
+    /// Returns the kinds beside which a report leaves this one out for the same client and group,
+    /// because it is their risk or their mere consequence.
+    pub(crate) fn superseded_by(self) -> &'static [Kind] {
+        use Kind::*;
+        match self {
+            WeakAcks => &[LostRecords],
+            NoIdempotence => &[DuplicateRecords],
+            UncommittedRead => &[AbortedRead],
+            // A client that has lost its place in the group does not send its commits.
+            NoCommit => &[ReadAgainUncommitted, SlowMember, PollInterval],
+            ReadAgainUncommitted => &[SlowMember, PollInterval],
+            OpenTransaction => &[SharedTransactionalId],
+            _ => &[],
+        }
+    }
+
+    /// Whether idempotence in the producer would prevent it.
+    pub(crate) fn is_lack_of_idempotence(self) -> bool {
+        matches!(self, Kind::NoIdempotence | Kind::DuplicateRecords | Kind::ReorderedRecords)
+    }
+
+    /// Whether it says that something has not happened, which only an observer of all events knows.
     pub(crate) fn needs_all_events(self) -> bool {
         use Kind::*;
         matches!(

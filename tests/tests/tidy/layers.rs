@@ -15,7 +15,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
     &["kraft-node", "kraft-local", "kraft-verdict"],
-    &["kraft-simulation", "kraft-docker", "kraft-page", "kraft-tools"],
+    &["kraft-simulation", "kraft-crash", "kraft-docker", "kraft-page", "kraft-tools"],
     &["kraft-commands"],
     &["kraft"],
 ];
@@ -34,6 +34,7 @@ const USERS: &[(&str, &[&str])] = &[
             "kraft-output",
             "kraft-admin",
             "kraft-local",
+            "kraft-crash",
             "kraft-page",
             "kraft-tools",
             "kraft-commands",

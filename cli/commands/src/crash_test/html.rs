@@ -1,8 +1,8 @@
-//! The verdict as one page, with a sequence diagram for each finding.
+//! The verdict as one HTML page without scripts, with a sequence diagram for each finding.
 
-use kraft_verdict::crash::{Actor, Finding, Moment, Summary};
+use kraft_crash::{Actor, Finding, Moment, ScenarioSummary, Summary};
 
-use super::forms::{advice, details, headline, seconds, title};
+use super::text::{self, Advice};
 use crate::xml::escaped;
 
 const STYLE: &str = "\
@@ -17,85 +17,108 @@ svg line { stroke: var(--line) }
 .request path { stroke: var(--request); stroke-width: 2; fill: none }
 .failed, .error { color: var(--signal); font-weight: 600 }";
 
+/// A diagram has a lifeline for each actor, under this name.
 const ACTORS: [(Actor, &str); 3] =
     [(Actor::Kraft, "kraft"), (Actor::Application, "application"), (Actor::Brokers, "brokers")];
-/// In pixels.
-const ROW: usize = 30;
+/// Each moment has a row of so many pixels. The first row has the names of the actors.
+const ROW_HEIGHT: usize = 30;
+/// The texts of the moments begin here, to the right of the lifelines.
 const TEXT_X: usize = 350;
 
 pub(super) fn page(summary: &Summary) -> String {
-    let headline = escaped(&headline(summary));
-    let mut body =
-        String::from_iter(summary.error.iter().map(|it| format!("<pre>{}</pre>\n", escaped(it))));
-    body.extend(summary.findings.iter().map(finding));
-    body.extend(
-        summary
-            .report
-            .iter()
-            .map(|it| format!("<pre>{}</pre>\n", escaped(&crate::report::finding(it)))),
-    );
-    let rows = summary.scenarios.iter().map(|it| {
-        let outcome = serde_json::json!(it.outcome).as_str().unwrap_or_default().to_owned();
-        format!("<tr><td>{}<td class=\"{outcome}\">{outcome}<td>{}\n", it.name, escaped(&it.reason))
-    });
-    let notes = details(summary)
-        .into_iter()
-        .filter(|it| !it.starts_with("passed") && !it.starts_with("did not"));
+    let headline = escaped(&text::headline(summary));
+    let mut body = String::new();
+    body.extend(summary.error.as_deref().map(preformatted));
+    body.extend(summary.findings.iter().map(section));
+    for finding in &summary.report {
+        body += &preformatted(&crate::report::finding(finding));
+    }
+    let rows: String = summary.scenarios.iter().map(scenario_row).collect();
+    // The table says which scenarios have passed or were skipped, so no paragraph repeats that.
+    let mut paragraphs = String::new();
+    for line in [text::errors(summary), text::remarks(summary)].concat() {
+        paragraphs += &format!("<p>{}</p>\n", escaped(&line));
+    }
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n\
          <title>kraft crash-test: {headline}</title>\n<style>\n{STYLE}\n</style>\n<h1>{headline}</h1>\n{body}\
-         <h2>Scenarios</h2>\n<table>\n{}</table>\n{}</html>\n",
-        String::from_iter(rows),
-        String::from_iter(notes.map(|it| format!("<p>{}</p>\n", escaped(&it))))
+         <h2>Scenarios</h2>\n<table>\n{rows}</table>\n{paragraphs}</html>\n"
     )
 }
 
-fn finding(it: &Finding) -> String {
-    let block = |text: &str| {
-        if text.is_empty() { String::new() } else { format!("<pre>{}</pre>\n", escaped(text)) }
-    };
-    let row = |(label, text): (&str, String)| match label {
-        "repeat" => format!("<tr><th>{label}<td><code>{}</code>\n", escaped(&text)),
-        _ => format!("<tr><th>{label}<td>{}\n", escaped(&text)),
-    };
+fn scenario_row(ScenarioSummary { scenario, outcome, reason, .. }: &ScenarioSummary) -> String {
+    let outcome = outcome.name();
+    format!("<tr><td>{scenario}<td class=\"{outcome}\">{outcome}<td>{}\n", escaped(reason))
+}
+
+fn section(finding: &Finding) -> String {
+    let title = escaped(&text::title(finding));
+    let what = escaped(&finding.what);
+    let example = preformatted(finding.example.as_deref().unwrap_or_default());
+    let diagram = diagram(&finding.timeline);
+    let log = preformatted(&finding.log.join("\n"));
+    let advice: String = text::advice(finding).iter().map(advice_row).collect();
     format!(
-        "<section>\n<h2>{}</h2>\n<p>{}</p>\n{}{}{}<table>\n{}</table>\n</section>\n",
-        escaped(&title(it)),
-        escaped(&it.what),
-        block(it.example.as_deref().unwrap_or_default()),
-        diagram(&it.timeline),
-        block(&it.log.join("\n")),
-        String::from_iter(advice(it).into_iter().map(row))
+        "<section>\n<h2>{title}</h2>\n<p>{what}</p>\n{example}{diagram}{log}<table>\n{advice}</table>\n</section>\n"
     )
 }
 
-fn x(actor: Actor) -> usize {
-    110 + 100 * ACTORS.iter().position(|it| it.0 == actor).unwrap_or_default()
+fn advice_row(Advice { label, text, is_command }: &Advice) -> String {
+    let text = escaped(text);
+    if *is_command {
+        format!("<tr><th>{label}<td><code>{text}</code>\n")
+    } else {
+        format!("<tr><th>{label}<td>{text}\n")
+    }
+}
+
+/// An empty text gets no element.
+fn preformatted(text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!("<pre>{}</pre>\n", escaped(text)) }
 }
 
 fn diagram(timeline: &[Moment]) -> String {
     if timeline.is_empty() {
         return String::new();
     }
-    let height = ROW * (timeline.len() + 1) + ROW / 2;
-    let lifelines = ACTORS.map(|(actor, name)| {
-        let x = x(actor);
-        format!("<text x=\"{x}\" y=\"16\" text-anchor=\"middle\">{name}</text><line x1=\"{x}\" x2=\"{x}\" y1=\"24\" y2=\"{height}\"/>\n")
-    });
-    let arrows = timeline.iter().zip(2..).map(|(moment, row)| {
-        let (from, to, y) = (x(moment.from), x(moment.to), ROW * row - ROW / 2);
-        let back = if from < to { -8 } else { 8 };
-        let class = if [moment.from, moment.to].contains(&Actor::Kraft) { "signal" } else { "request" };
-        format!(
-            "<g class=\"{class}\"><text x=\"70\" y=\"{y}\" dy=\"5\" text-anchor=\"end\">{}</text>\
-             <path d=\"M{from} {y}H{to}m{back} -5L{to} {y}l{back} 5\"/><text x=\"{TEXT_X}\" y=\"{y}\" dy=\"5\">{}</text></g>\n",
-            seconds(moment),
-            escaped(&moment.text)
-        )
-    });
+    let height = middle_of_row(timeline.len() + 1);
+    let mut shapes = String::new();
+    for (actor, name) in ACTORS {
+        let x = lifeline_x(actor);
+        shapes += &format!(
+            "<text x=\"{x}\" y=\"16\" text-anchor=\"middle\">{name}</text><line x1=\"{x}\" x2=\"{x}\" y1=\"24\" y2=\"{height}\"/>\n"
+        );
+    }
+    for (index, moment) in timeline.iter().enumerate() {
+        shapes += &arrow(moment, middle_of_row(index + 1));
+    }
     format!(
-        "<svg viewBox=\"0 0 960 {height}\" role=\"img\" aria-label=\"timeline\">\n{}{}</svg>\n",
-        lifelines.concat(),
-        String::from_iter(arrows)
+        "<svg viewBox=\"0 0 960 {height}\" role=\"img\" aria-label=\"timeline\">\n{shapes}</svg>\n"
     )
+}
+
+/// Draws a moment at this height: its time, an arrow between two lifelines, and its text.
+fn arrow(moment: &Moment, y: usize) -> String {
+    let (from, to) = (lifeline_x(moment.from), lifeline_x(moment.to));
+    // The two strokes of the arrow's head point back from its tip.
+    let back = if from < to { -8 } else { 8 };
+    let class = if [moment.from, moment.to].contains(&Actor::Kraft) { "signal" } else { "request" };
+    format!(
+        "<g class=\"{class}\"><text x=\"70\" y=\"{y}\" dy=\"5\" text-anchor=\"end\">{}</text>\
+         <path d=\"M{from} {y}H{to}m{back} -5L{to} {y}l{back} 5\"/><text x=\"{TEXT_X}\" y=\"{y}\" dy=\"5\">{}</text></g>\n",
+        text::seconds(moment),
+        escaped(&moment.text)
+    )
+}
+
+fn middle_of_row(index: usize) -> usize {
+    ROW_HEIGHT * index + ROW_HEIGHT / 2
+}
+
+fn lifeline_x(actor: Actor) -> usize {
+    match actor {
+        Actor::Kraft => 110,
+        Actor::Application => 210,
+        Actor::Brokers => 310,
+    }
 }

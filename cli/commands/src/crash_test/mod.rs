@@ -1,64 +1,48 @@
-//! `kraft crash-test`: runs an application through scenarios, each in a new cluster. `kraft_verdict::crash` judges them.
+//! `kraft crash-test`: its arguments and its output. The crate `kraft-crash` runs and judges the test.
 //!
 //! ```text
-//!   series ──▶ script ──▶ trial ──┬─ copies: the application's processes
-//!     │                           ├─ feeder: writes the input, with its schemas
-//!     ▼                           └─ results: reads the output, through the decoder
-//!   forms, html
+//!   args ──▶ Plan ──▶ kraft_crash::run ──▶ Summary ──▶ text, JSON, junit, html
+//!                           │
+//!                         host: fills new clusters, and shows the progress
 //! ```
 
 mod args;
-mod copies;
-mod decoder;
-mod disturbances;
-mod feeder;
-mod forms;
+mod host;
 mod html;
-mod input;
-mod process;
-mod results;
-mod schemas;
-mod script;
-mod series;
-mod trial;
+mod junit;
+mod text;
 
 use std::path::{Path, PathBuf};
 
+use kraft_crash::{Conclusion, Disturbance, Summary, Verdict};
 use kraft_output::{Failure, Format, line, table};
-use kraft_verdict::crash::{Disturbance, Summary, Verdict};
+use serde_json::json;
 
 use crate::report::write_file;
 pub use args::CrashTestArgs;
-use input::Input;
+use host::CommandHost;
 
 pub fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     if args.list {
-        let all = Vec::from_iter(
-            Disturbance::all().map(|it| vec![it.name().to_owned(), it.description().to_owned()]),
-        );
-        return match args.output.output {
-            Format::Table => line(table(&["scenario", "what happens"], all).trim_end()),
-            Format::Json => {
-                let all =
-                    all.iter().map(|it| serde_json::json!({"name": it[0], "description": it[1]}));
-                args.output.answer(&Vec::from_iter(all), |_| String::new())
-            }
-        };
+        return list_scenarios(args);
     }
     if !args.keep {
         kraft_storage::fs::skip_syncs();
     }
     refuse_overwriting(args)?;
-    let unjudged = |why: String| Summary { error: Some(why), ..Summary::new(&args.judge()) };
-    // A wrong path shows before the first scenario, and after a signal no earlier run's verdict stays.
-    write_files(args, &unjudged("the test was interrupted, or is still running".to_owned()))?;
-    let (summary, failure) = match Input::read(args) {
-        Ok(input) => series::run(args, &input),
-        Err(failure) => (unjudged(failure.to_string()), Some(failure)),
-    };
-    write_files(args, &summary)?;
+    let plan = args.plan();
+    // So a wrong path shows before the first scenario, and after a signal no earlier verdict stays.
+    let unfinished = "the test was interrupted, or is still running".to_owned();
+    write_reports(args, &Summary::not_judged(&plan.criteria, unfinished))?;
+
+    let host = CommandHost::new(&args.new, plan.seed);
+    let Conclusion { summary, failure } = kraft_crash::run(&plan, &host);
+    host.finish();
+
+    write_reports(args, &summary)?;
+    // Without a scenario, the text would say no more than the failure does.
     let is_shown = args.output.output == Format::Json || !summary.scenarios.is_empty();
-    let printed = if is_shown { args.output.answer(&summary, forms::text) } else { Ok(()) };
+    let printed = if is_shown { args.output.answer(&summary, text::summary) } else { Ok(()) };
     match (summary.verdict, failure) {
         (Verdict::Broken, _) => Err(Failure::Violation),
         (_, Some(failure)) => Err(failure),
@@ -66,32 +50,58 @@ pub fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     }
 }
 
-fn files(args: &CrashTestArgs) -> [Option<&PathBuf>; 3] {
-    [&args.report_json, &args.report_junit, &args.report_html].map(Option::as_ref)
+fn list_scenarios(args: &CrashTestArgs) -> Result<(), Failure> {
+    let all = Disturbance::ALL.iter();
+    match args.output.output {
+        Format::Table => {
+            let row = |listed: &Disturbance| {
+                vec![listed.name().to_owned(), listed.description().to_owned()]
+            };
+            let rows: Vec<_> = all.map(row).collect();
+            line(table(&["scenario", "what happens"], rows).trim_end())
+        }
+        Format::Json => {
+            let object = |listed: &Disturbance| json!({"name": listed.name(), "description": listed.description()});
+            let objects: Vec<_> = all.map(object).collect();
+            args.output.answer(&objects, |_| String::new())
+        }
+    }
 }
 
+/// The reports are written before the input is read, so they must not have its path.
 fn refuse_overwriting(args: &CrashTestArgs) -> Result<(), Failure> {
-    let real = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
-    let inputs = args
-        .input
-        .iter()
-        .flat_map(|it| [it.as_str(), it.split_once('=').map_or(it.as_str(), |it| it.1)]);
-    let mut taken = Vec::from_iter(inputs.filter_map(|it| real(Path::new(it))));
-    for path in files(args).into_iter().flatten() {
-        if real(path).is_some_and(|it| taken.contains(&it)) {
-            return Err(Failure::usage(format!(
-                "'{}' is also the input, or another report",
-                path.display()
-            ))
-            .next("give each report a file of its own"));
+    let mut taken = Vec::new();
+    for input in &args.input {
+        taken.extend(real_path(Path::new(input)));
+        if let Some((_topic, file)) = input.split_once('=') {
+            taken.extend(real_path(Path::new(file)));
         }
-        taken.extend(real(path));
+    }
+    for report in [&args.report_json, &args.report_junit, &args.report_html].into_iter().flatten() {
+        let Some(path) = real_path(report) else { continue };
+        if taken.contains(&path) {
+            let what = format!("'{}' is also the input, or another report", report.display());
+            return Err(Failure::usage(what).next("give each report a file of its own"));
+        }
+        taken.push(path);
     }
     Ok(())
 }
 
-fn write_files(args: &CrashTestArgs, summary: &Summary) -> Result<(), Failure> {
-    let json = format!("{:#}\n", serde_json::json!(summary));
-    let mut texts = files(args).into_iter().zip([json, forms::junit(summary), html::page(summary)]);
-    texts.try_for_each(|(path, text)| path.map_or(Ok(()), |path| write_file(path, &text)))
+/// Resolves the links of a path that exists, and makes any other one absolute.
+fn real_path(path: &Path) -> Option<PathBuf> {
+    path.canonicalize().or_else(|_| std::path::absolute(path)).ok()
+}
+
+fn write_reports(args: &CrashTestArgs, summary: &Summary) -> Result<(), Failure> {
+    if let Some(path) = &args.report_json {
+        write_file(path, &format!("{:#}\n", json!(summary)))?;
+    }
+    if let Some(path) = &args.report_junit {
+        write_file(path, &junit::suite(summary))?;
+    }
+    if let Some(path) = &args.report_html {
+        write_file(path, &html::page(summary))?;
+    }
+    Ok(())
 }

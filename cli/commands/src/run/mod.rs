@@ -14,7 +14,7 @@ use kraft_local::cluster::{
     Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, SupervisorState, heal,
     proxy_exceptions,
 };
-use kraft_local::target::REMOTE_VARIABLES;
+use kraft_local::target::{BOOTSTRAP_VARIABLES, REMOTE_VARIABLES};
 use kraft_local::verify::{ClusterRef, verify};
 use kraft_output::{Context, Failure, counted, notice};
 use kraft_storage::Depth;
@@ -24,7 +24,6 @@ use tokio::task::LocalSet;
 
 use super::new_cluster::NewClusterArgs;
 use super::report::{self, VerdictArgs};
-use super::schemas::own_registry;
 use super::up::this_binary;
 use super::{fixture, whole};
 use kraft_local::chaos::{self, Chaos, Schedule};
@@ -34,14 +33,6 @@ const LAST_REQUESTS: Duration = Duration::from_millis(200);
 
 /// The exit code for a command that does not exist, as in a shell.
 const NOT_FOUND: u8 = 127;
-
-/// The names under which frameworks look for the address of their Kafka.
-pub(crate) const VARIABLES: [&str; 4] = [
-    "KAFKA_BOOTSTRAP_SERVERS",
-    "SPRING_KAFKA_BOOTSTRAP_SERVERS",
-    "BOOTSTRAP_SERVERS",
-    "KAFKA_BROKERS",
-];
 
 /// Run a command with a new cluster, which ends with it: kraft run -- pytest
 ///
@@ -130,7 +121,7 @@ async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
     let seed = chaos::seed(args.seed);
     let chaos =
         args.chaos.then(|| Chaos::start(&cluster.dir, &cluster.cluster, seed)).transpose()?;
-    let ended = execute(command.envs(VARIABLES.map(|name| (name, &bootstrap)))).await;
+    let ended = execute(command.envs(BOOTSTRAP_VARIABLES.map(|name| (name, &bootstrap)))).await;
     let (schedule, ended) = (chaos.map(Chaos::end), ended?);
     if !ended.success() && !args.chaos {
         let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
@@ -202,7 +193,7 @@ async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
         .doing(|| format!("cannot write '{}'", file.display()))?;
     let saved = fixture::save(
         nodes.client_options(),
-        own_registry(&cluster.dir, &nodes)?,
+        nodes.own_registry(&cluster.dir)?,
         &Selection::default(),
         file,
     )

@@ -88,6 +88,11 @@ impl Cluster {
             .map(Some)
     }
 
+    /// The registry of a cluster that this command has started. A cluster without brokers has none.
+    pub fn own_registry(&self, dir: &Path) -> Result<Option<Registry>, Failure> {
+        Ok(self.registry(dir, None, self.client_options().total_timeout)?.map(Registry::optional))
+    }
+
     /// For an application. None if its user has set one, and so has a registry of their own.
     pub fn registry_variables(&self, dir: &Path) -> Vec<(&'static str, String)> {
         // That of a `kraft run` around this one.

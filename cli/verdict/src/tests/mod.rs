@@ -83,8 +83,8 @@ impl Story {
     }
 
     fn resume(&mut self, offset: Option<i64>) {
-        let committed = Ok(offset.map(|it| Committed {
-            offset: Offset(it),
+        let committed = Ok(offset.map(|offset| Committed {
+            offset: Offset(offset),
             leader_epoch: None,
             metadata: String::new(),
         }));
@@ -146,8 +146,8 @@ impl Story {
             .report(1)
             .findings
             .iter()
-            .filter(|it| it.kind == kind)
-            .map(|it| it.count)
+            .filter(|finding| finding.kind == kind)
+            .map(|finding| finding.count)
             .sum()
     }
 }
@@ -155,12 +155,14 @@ impl Story {
 #[test]
 fn records_are_lost_unless_their_log_leads_again() {
     let mut story = Story::default();
-    (0..5).for_each(|it| story.produce(Acks::Leader, it, Some(it.into()), true));
-    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|it| story.count(it)), [0, 5]);
+    for record in 0..5 {
+        story.produce(Acks::Leader, record, Some(record.into()), true);
+    }
+    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|kind| story.count(kind)), [0, 5]);
     story.elect(1, 3, 0);
     story.node = 0;
     story.produce(Acks::Leader, 5, Some(5), true);
-    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|it| story.count(it)), [3, 0]);
+    assert_eq!([Kind::LostRecords, Kind::WeakAcks].map(|kind| story.count(kind)), [3, 0]);
     story.elect(2, 6, 0);
     assert_eq!(story.count(Kind::LostRecords), 0);
 }
@@ -174,7 +176,7 @@ fn a_retry_is_a_duplicate_only_if_the_first_attempt_is_in_the_log() {
         story.elect(1, end, 0);
         story.produce(Acks::All, 1, Some(end), true);
         assert_eq!(
-            [Kind::DuplicateRecords, Kind::ReorderedRecords].map(|it| story.count(it)),
+            [Kind::DuplicateRecords, Kind::ReorderedRecords].map(|kind| story.count(kind)),
             [end - 1, 0]
         );
     }
@@ -210,7 +212,8 @@ fn records_are_skipped_until_they_are_fetched() {
     story.commit(9);
     story.fetch(9..10);
     let counts = |story: &Story| {
-        [Kind::SkippedByReset, Kind::SkippedByCommit, Kind::CommitAhead].map(|it| story.count(it))
+        [Kind::SkippedByReset, Kind::SkippedByCommit, Kind::CommitAhead]
+            .map(|kind| story.count(kind))
     };
     assert_eq!(counts(&story), [4, 3, 1]);
     story.fetch(1..9);
@@ -228,7 +231,7 @@ fn reading_again_is_a_note_unless_the_records_were_committed() {
         story.commit(offset);
         story.resume(Some(offset));
         story.fetch(offset..10);
-        assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|it| story.count(it)), expected);
+        assert_eq!([Kind::ReadAgain, Kind::RewoundOffsets].map(|kind| story.count(kind)), expected);
     }
 }
 
@@ -280,7 +283,8 @@ fn offsets_that_are_gone_are_a_mistake_unless_they_were_deleted() {
         )
     };
     let turns = [group(Ok(())), group(Err(ErrorCode::NonEmptyGroup)), offset(0), offset(1)];
-    let counts = turns.map(|(request, response)| rewound(None, |it| it.ask(request, response)));
+    let counts =
+        turns.map(|(request, response)| rewound(None, |story| story.ask(request, response)));
     assert_eq!(counts, [0, 8, 0, 8]);
 }
 
@@ -307,7 +311,7 @@ fn prefetching_neither_hides_nor_feigns_a_commit_that_is_one_short() {
         right.fetch(record..record + 2);
         right.commit(record + 1);
     }
-    assert_eq!([wrong, right].map(|it| it.count(Kind::CommitOneShort)), [10, 0]);
+    assert_eq!([wrong, right].map(|story| story.count(Kind::CommitOneShort)), [10, 0]);
 }
 
 #[test]
@@ -335,9 +339,33 @@ fn the_manual_has_each_kind() {
     let page =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/report.md"))
             .expect("it exists");
-    Kind::ALL
-        .iter()
-        .for_each(|kind| assert!(page.contains(&format!("| `{}` |", kind.name())), "{kind:?}"));
+    for kind in Kind::ALL {
+        assert!(page.contains(&format!("| `{}` |", kind.name())), "{kind:?}");
+    }
+}
+
+#[test]
+fn a_risk_comes_true_as_the_kinds_that_have_its_cure() {
+    for risk in Kind::ALL.iter().filter(|kind| kind.level() == Level::AtRisk) {
+        let mut damages = Kind::ALL.to_vec();
+        damages.retain(|kind| {
+            kind.level() == Level::Happened && kind.words().cure == risk.words().cure
+        });
+        assert_eq!(risk.comes_true_as(), damages, "{risk:?}");
+    }
+}
+
+#[test]
+fn a_finding_has_the_subjects_of_all_its_cases_and_its_json_has_none() {
+    let mut story = Story::default();
+    let topics = ["a", "b", "c", "d", "e"];
+    for topic in topics {
+        story.see(Event::AutoCreated(topic.to_owned()));
+    }
+    let finding = story.observer.report(1).findings.remove(0);
+    assert!(finding.evidence.ends_with("c was never written; ..."), "{}", finding.evidence);
+    assert_eq!(finding.subjects, topics.map(|topic| Subject::Topic(topic.to_owned())));
+    assert_eq!(serde_json::json!(finding).get("subjects"), None);
 }
 
 #[test]
@@ -373,7 +401,9 @@ fn a_transactional_id_is_shared_only_if_an_older_producer_goes_on() {
         story.see(Event::Transacting { id: id(), producer: producer(epoch + 1) });
     }
     assert_eq!(story.count(Kind::SharedTransactionalId), 0);
-    (0..3).for_each(|_| story.see(Event::Transacting { id: id(), producer: producer(1) }));
+    for _ in 0..3 {
+        story.see(Event::Transacting { id: id(), producer: producer(1) });
+    }
     assert_eq!(story.count(Kind::SharedTransactionalId), 1);
 }
 
@@ -389,5 +419,5 @@ fn only_records_that_are_released_in_their_last_delivery_have_reached_the_limit(
     let part = |from, to, verdict| Acknowledgement { offsets: Offset(from)..Offset(to), verdict };
     let parts = vec![part(0, 1, Verdict::Accept), part(1, 9, Verdict::Release)];
     story.see(Event::Acknowledged { group: group(), place: place(), parts, result: Ok(()) });
-    assert_eq!([Kind::DeliveryLimit, Kind::ReadAgain].map(|it| story.count(it)), [3, 1]);
+    assert_eq!([Kind::DeliveryLimit, Kind::ReadAgain].map(|kind| story.count(kind)), [3, 1]);
 }

@@ -1,0 +1,120 @@
+//! What the engine leaves to the command: the options for new clusters, which it shares with
+//! `kraft run`, the progress bar, and the command line that repeats a scenario.
+
+use std::path::Path;
+
+use kraft_admin::fixture::Summary as FixtureSummary;
+use kraft_crash::{Content, Disturbance, Host, Scenario, Task};
+use kraft_local::chaos::quoted;
+use kraft_local::cluster::Ephemeral;
+
+use crate::fixture;
+use crate::new_cluster::NewClusterArgs;
+use crate::progress::Progress;
+
+/// A repeated command leaves out these options, which choose scenarios or write files.
+const DROPPED_WITH_VALUE: [&str; 6] =
+    ["--scenario", "--skip", "--seed", "--report-json", "--report-junit", "--report-html"];
+const DROPPED_FLAGS: [&str; 2] = ["--thorough", "--fail-fast"];
+
+pub(super) struct CommandHost<'a> {
+    clusters: &'a NewClusterArgs,
+    seed: u64,
+    progress: Progress,
+}
+
+impl CommandHost<'_> {
+    pub(super) fn new(clusters: &NewClusterArgs, seed: u64) -> CommandHost<'_> {
+        CommandHost { clusters, seed, progress: Progress::of_steps() }
+    }
+
+    /// Removes the progress bar from the terminal.
+    pub(super) fn finish(self) {
+        self.progress.finish();
+    }
+}
+
+impl Host for CommandHost<'_> {
+    fn populate<'a>(&'a self, running: &'a Ephemeral, content: Content) -> Task<'a, ()> {
+        let mut args = self.clusters.clone();
+        // The engine reads the report's tap itself.
+        args.report = false;
+        match content {
+            Content::All => {}
+            Content::BeforeNewSchemas => {
+                args.schema.clear();
+                args.fixture.take_if(|path| path.is_dir());
+            }
+            Content::Rest => {
+                args.fixture.take_if(|path| !path.is_dir());
+            }
+        }
+        Box::pin(async move { args.populate(&running.dir, &running.cluster).await })
+    }
+
+    fn load_fixture<'a>(
+        &'a self,
+        running: &'a Ephemeral,
+        file: &'a Path,
+    ) -> Task<'a, FixtureSummary> {
+        Box::pin(async move {
+            let options = running.cluster.client_options();
+            let registry = running.cluster.own_registry(&running.dir)?;
+            let (keep_retention, interrupted) = (false, std::future::pending());
+            fixture::load(options, registry, file, keep_retention, interrupted).await
+        })
+    }
+
+    fn begin_stage(&self, name: &'static str, runs: usize) {
+        self.progress.begin(name, runs);
+    }
+
+    fn run_has_ended(&self) {
+        self.progress.step();
+    }
+
+    fn repeat_command(&self, scenario: &Scenario) -> String {
+        let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+        command_for(words, scenario, self.seed)
+    }
+}
+
+/// Rewrites the `words` of a crash test's command line, so that it runs only this scenario.
+fn command_for(words: impl Iterator<Item = String>, scenario: &Scenario, seed: u64) -> String {
+    // The first word is the path of the program.
+    let mut words = words.skip(1);
+    let mut kept = vec!["kraft".to_owned()];
+    while let Some(word) = words.next()
+        && word != "--"
+    {
+        let option = word.split('=').next().unwrap_or_default();
+        if DROPPED_WITH_VALUE.contains(&word.as_str()) {
+            // The value is the next word, since this one has no '='.
+            words.next();
+        } else if !DROPPED_WITH_VALUE.contains(&option) && !DROPPED_FLAGS.contains(&option) {
+            kept.push(quoted(&word));
+        }
+    }
+    kept.push(format!("--scenario {scenario}"));
+    if scenario.has(Disturbance::ClusterFaults) {
+        kept.push(format!("--seed {seed}"));
+    }
+    kept.push("--".to_owned());
+    kept.extend(words.map(|word| quoted(&word)));
+    kept.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_is_repeated_with_the_other_options_and_the_whole_command() {
+        let words = "bin/kraft|crash-test|--skip|restart|--id|/id|--report-html=a|--thorough|--reset|rm a|--|app|--seed|1";
+        let scenario = "cluster-faults".parse().expect("it exists");
+        assert_eq!(
+            command_for(words.split('|').map(str::to_owned), &scenario, 7),
+            "kraft crash-test --id /id --reset 'rm a' --scenario cluster-faults --seed 7 -- app --seed 1"
+        );
+    }
+}

@@ -1,0 +1,151 @@
+//! The verdict as text for a terminal: the findings first, and the headline last, where the eye is.
+//! The JUnit file and the HTML page use the same words.
+
+use std::collections::BTreeMap;
+
+use kraft_crash::{Finding, Moment, Outcome, Scenario, Summary, Verdict};
+use kraft_output::{counted, visible};
+
+/// A line names at most so many scenarios or fields.
+const MOST_NAMES: usize = 21;
+
+/// One labelled line after a finding's timeline.
+pub(super) struct Advice {
+    pub label: &'static str,
+    pub text: String,
+    /// Whether the text is meant to be pasted into a shell.
+    pub is_command: bool,
+}
+
+pub(super) fn summary(summary: &Summary) -> String {
+    let mut paragraphs: Vec<String> = summary.findings.iter().map(finding).collect();
+    paragraphs.extend(summary.report.iter().map(crate::report::finding));
+    paragraphs.push(printable_lines(&details(summary)) + &headline(summary));
+    paragraphs.join("\n")
+}
+
+pub(super) fn finding(finding: &Finding) -> String {
+    let mut lines = vec![title(finding), format!("  {}", finding.what)];
+    for (index, line) in finding.example.as_deref().unwrap_or_default().lines().enumerate() {
+        let label = if index == 0 { "such as" } else { "" };
+        lines.push(format!("  {label:<8} {line}"));
+    }
+    for moment in &finding.timeline {
+        lines.push(format!("  {:>9}  {}", seconds(moment), moment.text));
+    }
+    for line in &finding.log {
+        lines.push(format!("  | {line}"));
+    }
+    for Advice { label, text, .. } in advice(finding) {
+        lines.push(format!("  {:<8} {text}", format!("{label}:")));
+    }
+    printable_lines(&lines)
+}
+
+pub(super) fn title(finding: &Finding) -> String {
+    let level = if finding.warning { "WARNING" } else { "BROKEN" };
+    format!("{level}: {}, in {}", finding.kind.name(), finding.scenario)
+}
+
+pub(super) fn seconds(moment: &Moment) -> String {
+    format!("{:.2} s", moment.ms as f64 / 1e3)
+}
+
+pub(super) fn advice(finding: &Finding) -> Vec<Advice> {
+    let sentence = |label, text: &str| Advice { label, text: text.to_owned(), is_command: false };
+    let mut advice = vec![
+        sentence("likely", finding.mistake),
+        sentence("cure", finding.cure),
+        Advice { label: "repeat", text: finding.repeat.clone(), is_command: true },
+    ];
+    if !finding.also_in.is_empty() {
+        let others: Vec<String> = finding.also_in.iter().map(Scenario::to_string).collect();
+        advice.push(sentence("also in", &listed(&others)));
+    }
+    advice
+}
+
+/// Returns the lines about all that is no finding.
+pub(super) fn details(summary: &Summary) -> Vec<String> {
+    [errors(summary), uneventful_scenarios(summary), remarks(summary)].concat()
+}
+
+/// Returns a line for each scenario that could not be run.
+pub(super) fn errors(summary: &Summary) -> Vec<String> {
+    let mut lines = Vec::new();
+    for entry in summary.scenarios.iter().filter(|entry| entry.outcome == Outcome::Error) {
+        let first_line = entry.reason.lines().next().unwrap_or_default();
+        lines.push(format!("could not run {}: {first_line}", entry.scenario));
+    }
+    lines
+}
+
+/// Returns a line for the scenarios that have passed, and one for each reason to skip some.
+fn uneventful_scenarios(summary: &Summary) -> Vec<String> {
+    let mut passed = Vec::new();
+    let mut skipped_by_reason = BTreeMap::<&str, Vec<String>>::new();
+    for entry in &summary.scenarios {
+        let name = entry.scenario.to_string();
+        match entry.outcome {
+            // The undisturbed scenario runs twice, and is named once.
+            Outcome::Passed if !passed.contains(&name) => passed.push(name),
+            Outcome::Skipped => skipped_by_reason.entry(&entry.reason).or_default().push(name),
+            _ => {}
+        }
+    }
+    let mut lines = Vec::new();
+    if !passed.is_empty() {
+        lines.push(format!("passed: {}", listed(&passed)));
+    }
+    for (reason, names) in skipped_by_reason {
+        lines.push(format!("did not apply: {} ({reason})", listed(&names)));
+    }
+    lines
+}
+
+/// Returns the lines about what the test has allowed, has ignored, or wants the user to know.
+pub(super) fn remarks(summary: &Summary) -> Vec<String> {
+    let mut lines = Vec::new();
+    let passed = summary.scenarios.iter().filter(|entry| entry.outcome == Outcome::Passed);
+    let repeating = passed.filter(|entry| entry.repeats > 0).count();
+    if repeating > 0 {
+        let scenarios = counted(repeating, "scenario");
+        lines.push(format!("allowed: results are repeated or too high in {scenarios}"));
+    }
+    if !summary.ignored_fields.is_empty() {
+        let fields = listed(&summary.ignored_fields);
+        lines.push(format!("ignored, because they vary by themselves: {fields}"));
+    }
+    lines.extend(summary.notes.iter().map(|note| format!("note: {note}")));
+    lines
+}
+
+/// Returns the verdict in one sentence.
+pub(super) fn headline(summary: &Summary) -> String {
+    let order = if summary.ordered { ", in order," } else { "" };
+    let promise = format!("{}{order}", summary.promise.name());
+    let failed = summary.count(Outcome::Failed);
+    let warned = summary.count(Outcome::Warned);
+    let runs = counted(summary.count(Outcome::Passed) + failed + warned, "run");
+    match summary.verdict {
+        Verdict::Held if warned == 0 => format!("{promise} has held in {runs}"),
+        Verdict::Held => format!("{promise} has held in {runs}, but see the warning"),
+        Verdict::Broken if failed == 0 => format!(
+            "{promise} has held in {runs}, but the report has findings, and --strict is given"
+        ),
+        Verdict::Broken => format!("{promise} is broken in {failed} of {runs}"),
+        Verdict::NotJudged => format!("{promise} could not be judged"),
+    }
+}
+
+fn listed(names: &[String]) -> String {
+    if names.len() <= MOST_NAMES {
+        return names.join(", ");
+    }
+    format!("{}, and {} more", names[..MOST_NAMES].join(", "), names.len() - MOST_NAMES)
+}
+
+/// Records and logs come from the application, so their control characters are made visible.
+fn printable_lines(lines: &[String]) -> String {
+    lines.iter().map(|line| visible(line) + "\n").collect()
+}

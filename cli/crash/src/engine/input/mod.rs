@@ -1,0 +1,147 @@
+//! The input of a test is read and checked once, before the first scenario, and stays in memory. So
+//! a mistake in a file shows at once, and each scenario gets the same records in the same order.
+//!
+//! `sources` reads the files of `--input`, and `encoding` finds the schemas of their lines.
+
+mod encoding;
+mod sources;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use kraft_formats::records::FileRecord;
+use kraft_output::Failure;
+
+use super::decoder::{Decoder, names_a_schema};
+use crate::judge::{IdRule, InputSize, Position};
+use crate::plan::{Host, Plan};
+use encoding::Encoding;
+pub(super) use encoding::encoded;
+
+/// A scenario needs a record each for its start, its disturbance and its end.
+const FEWEST_RECORDS: usize = 3;
+
+pub(super) struct InputRecord {
+    pub topic: String,
+    pub content: FileRecord,
+    /// Errors name the record by this text, such as "line 3 of 'orders.jsonl'".
+    pub origin: String,
+    /// If the content is plain JSON for a schema, this is an index into [`Input::encodings`].
+    pub encoding: Option<usize>,
+}
+
+/// The records of one file, or of one partition of a saved fixture, whose order must be kept.
+type Sequence = Vec<InputRecord>;
+
+#[derive(Default)]
+pub(super) struct Input {
+    /// The records in the order in which they are fed.
+    pub records: Vec<InputRecord>,
+    /// The lines with `"aborted": true`, which only the scenario `aborted-input` writes.
+    pub aborted: Vec<InputRecord>,
+    /// The topics, each with the number of partitions that it needs if the input says so.
+    pub topics: BTreeMap<String, Option<i32>>,
+    pub encodings: Vec<Encoding>,
+    /// The saved fixtures whose schemas each scenario's registry must get.
+    pub fixtures_with_schemas: Vec<PathBuf>,
+}
+
+impl Input {
+    pub(super) fn read(plan: &Plan<'_>, host: &dyn Host) -> Result<Input, Failure> {
+        let mut input = Input::default();
+        let mut sequences = Vec::new();
+        for argument in plan.inputs {
+            sequences.extend(input.read_source(argument, plan, host)?);
+        }
+        for record in interleaved(sequences) {
+            input.add(record);
+        }
+        input.check(plan)?;
+        Ok(input)
+    }
+
+    pub(super) fn size(&self) -> InputSize {
+        InputSize { committed: self.records.len(), aborted: self.aborted.len() }
+    }
+
+    pub(super) fn topic_names(&self) -> Vec<String> {
+        self.topics.keys().cloned().collect()
+    }
+
+    fn add(&mut self, record: InputRecord) {
+        let needed_partitions = self.topics.entry(record.topic.clone()).or_default();
+        if let Some(index) = record.content.partition {
+            *needed_partitions = Some(index + 1).max(*needed_partitions);
+        }
+        if record.content.is_aborted {
+            self.aborted.push(record);
+        } else {
+            self.records.push(record);
+        }
+    }
+
+    fn check(&self, plan: &Plan<'_>) -> Result<(), Failure> {
+        let count = self.records.len();
+        if count < FEWEST_RECORDS {
+            return Err(Failure::new("the input is too short")
+                .because(format!(
+                    "it has {count} records, and a scenario needs at least {FEWEST_RECORDS}"
+                ))
+                .next("a few hundred keep an application busy"));
+        }
+        for topic in plan.criteria.output.topics() {
+            if self.topics.contains_key(topic) {
+                return Err(Failure::usage(format!("'{topic}' is both input and output"))
+                    .next("name the topic that the application writes"));
+            }
+        }
+        match &plan.criteria.id {
+            Some(rule) => self.check_id(rule, plan),
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if it is certain that no record has the id.
+    fn check_id(&self, rule: &IdRule, plan: &Plan<'_>) -> Result<(), Failure> {
+        if !plan.criteria.output.is_seen() {
+            return Err(
+                Failure::usage("--id needs results").next("add --output-topic or --output-command")
+            );
+        }
+        let may_have_schemas =
+            !self.fixtures_with_schemas.is_empty() || !plan.schemas.is_empty() || plan.has_fixture;
+        let as_it_is =
+            |record: &InputRecord| Decoder::new(None).decode(Position::default(), &record.content);
+        for record in &self.records {
+            // The fields of a record with a schema show only in a scenario, which has a registry.
+            let has_schema =
+                record.encoding.is_some() || may_have_schemas && names_a_schema(&record.content);
+            if has_schema || rule.id_of(&as_it_is(record)).is_some() {
+                return Ok(());
+            }
+        }
+        let first = &self.records[0];
+        Err(Failure::new(format!("no record of the input has the id '{rule}'"))
+            .because(format!("{} is {}", first.origin, as_it_is(first)))
+            .next("--id is 'key', or a JSON pointer to a string or a number in the value, such as /id"))
+    }
+}
+
+/// Merges the sequences so that each is spread evenly over the whole. Then both sides of a join, and
+/// all partitions, have records before and after each disturbance.
+fn interleaved(sequences: Vec<Sequence>) -> Vec<InputRecord> {
+    struct Placed {
+        /// The fraction of its sequence that comes before the record.
+        fraction: f64,
+        record: InputRecord,
+    }
+    let mut all = Vec::new();
+    for sequence in sequences {
+        let length = sequence.len() as f64;
+        for (index, record) in sequence.into_iter().enumerate() {
+            all.push(Placed { fraction: index as f64 / length, record });
+        }
+    }
+    all.sort_by(|one, other| one.fraction.total_cmp(&other.fraction));
+    all.into_iter().map(|placed| placed.record).collect()
+}

@@ -1,0 +1,125 @@
+//! The last phase of a scenario has no disturbances. The script feeds the rest of the input, and
+//! shows the application's progress to the judge's [`SettleDetector`] until that ends the phase.
+//! The scenario `restart` comes after it.
+
+use std::time::{Duration, Instant};
+
+use kraft_output::Failure;
+
+use super::{SECOND, Script, Variant};
+use crate::engine::feeder::Pace;
+use crate::engine::trial::{AppCopy, Trial};
+use crate::judge::{Disturbance, Ending, Reread, SettleDetector, SettlesOn};
+
+/// Between two looks at the progress, the script pauses for three times as long as the last look
+/// has taken, within these bounds. So comparing many results leaves the processor to the application.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+impl Script<'_> {
+    pub(super) async fn feed_rest_and_settle(&mut self) -> Result<(), Failure> {
+        let feeder = &mut self.trial.feeder;
+        // What the disturbances have left of their share comes at once, and the rest steadily.
+        feeder.allow(if self.variant == Variant::Burst { 1.0 } else { 0.0 });
+        feeder.burst(1.0).await?;
+        feeder.allow(1.0);
+        feeder.pace = Pace::Steady;
+        self.trial.wait_until(&|trial| trial.feeder.is_idle()).await?;
+        self.trial.read_all_input().await?;
+
+        let mut patience = self.trial.plan.patience;
+        if self.trial.run.scenario.has(Disturbance::ClusterFaults) {
+            // Clients have long pauses of their own after a lost connection.
+            patience *= 2;
+        }
+        let settles_on = if self.are_commits_judged() {
+            SettlesOn::ResultsAndCommits
+        } else {
+            SettlesOn::Results
+        };
+        let mut ending = self.settle(patience, settles_on).await?;
+        // A transaction that a living process has abandoned hides results until its timeout, which
+        // may be longer than the patience.
+        if ending == Ending::Stalled && self.trial.skip_open_transactions().await {
+            ending = self.settle(patience, settles_on).await?;
+        }
+        self.trial.run.ending = ending;
+        Ok(())
+    }
+
+    async fn settle(
+        &mut self,
+        patience: Duration,
+        settles_on: SettlesOn,
+    ) -> Result<Ending, Failure> {
+        let trial = &mut self.trial;
+        trial.run.activity.forget_deliveries();
+        let mut progress = trial.progress().await?;
+        progress.missing_results = self.judge.missing_results(&trial.run);
+        let mut detector = SettleDetector::new(patience, settles_on, progress);
+        let began = Instant::now();
+        let mut skipped_at = began;
+        let mut pause = SHORTEST_PAUSE;
+        loop {
+            trial.pass(pause).await?;
+            let look_began = Instant::now();
+            let previous = progress;
+            progress = trial.progress().await?;
+            progress.missing_results = if progress.output_changes == previous.output_changes {
+                previous.missing_results
+            } else {
+                self.judge.missing_results(&trial.run)
+            };
+            pause = (3 * look_began.elapsed()).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
+            if let Some(ending) = detector.observe(began.elapsed(), progress) {
+                return Ok(ending);
+            }
+            // The silence may come from a dead member. A thread of the application may have died,
+            // and a dead member that was waiting for a rebalance has a new session after it.
+            let is_waiting =
+                progress.missing_results != Some(0) && detector.silence(began.elapsed()) > SECOND;
+            if is_waiting && skipped_at.elapsed() > SECOND {
+                trial.skip_time_of_dead().await;
+                skipped_at = Instant::now();
+            }
+        }
+    }
+
+    /// Restarts an application that is done. If it reads input again, this notes in the run how
+    /// many results that has added.
+    pub(super) async fn restart_when_done(&mut self) -> Result<(), Failure> {
+        self.trial.stop(AppCopy::First).await?;
+        self.trial.read_all_output().await?;
+        let had_committed_all = self.trial.has_committed_all().await?;
+        let results_before = self.trial.run.output.len();
+        let deliveries_before = self.trial.run.activity.deliveries;
+        self.replace_application().await?;
+        let reads_again = |trial: &Trial<'_>| trial.run.activity.deliveries > deliveries_before;
+        if !self.trial.wait(SECOND, &reads_again).await? {
+            return Ok(());
+        }
+
+        let patience = self.trial.plan.patience;
+        let commits_before = self.trial.run.activity.commits;
+        let has_committed = |trial: &Trial<'_>| trial.run.activity.commits > commits_before;
+        let has_added = |trial: &Trial<'_>| trial.run.output.len() > results_before;
+        self.trial.wait(3 * SECOND, &|trial| has_committed(trial) || has_added(trial)).await?;
+        self.settle(patience, SettlesOn::ResultsAndCommits).await?;
+        // The application may commit seldom, and not at its end. It gets the time for one commit
+        // before it is accused.
+        let may_be_accused = has_added(&self.trial) || !self.trial.run.committed.is_empty();
+        if may_be_accused
+            && !self.trial.has_committed_all().await?
+            && self.trial.wait(patience, &has_committed).await?
+        {
+            self.settle(patience, SettlesOn::ResultsAndCommits).await?;
+        }
+        let has_caught_up = has_committed(&self.trial) && self.trial.has_committed_all().await?;
+        self.trial.run.reread = Some(Reread {
+            added_results: self.trial.run.output.len().saturating_sub(results_before),
+            had_committed_all,
+            has_caught_up,
+        });
+        Ok(())
+    }
+}

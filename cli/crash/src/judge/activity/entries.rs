@@ -1,0 +1,275 @@
+//! This module reads the entries of a tap. Each one changes the counters of the [`Activity`], and
+//! adds a moment to its history if a timeline may want to show it.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use kraft_base::faults::HeldApi;
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, NamedPartition, Offer, group};
+use kraft_model::ErrorCode;
+use kraft_model::group::share::ShareResponse;
+use kraft_model::group::{CommitOffsets, Request, Response};
+use kraft_model::share::{Acknowledgement, Verdict};
+
+use super::{Activity, Connection, Membership};
+use crate::judge::history::{Actor, MomentKind, Offsets};
+use crate::judge::record::{Partition, Position};
+
+/// An entry has this number as its connection if no client has caused it.
+const NO_CONNECTION: u64 = 0;
+
+impl Activity {
+    pub(crate) fn see(&mut self, entry: &Entry) {
+        if entry.event == Event::Closed {
+            self.held_connections.remove(&entry.connection);
+            if let Some(connection) = self.connections.get_mut(&entry.connection) {
+                connection.is_open = false;
+            }
+            return;
+        }
+        // kraft's own client feeds the input and reads the results.
+        if entry.client == LOOKING_CLIENT {
+            return;
+        }
+        if entry.connection != NO_CONNECTION {
+            let new = Connection { is_open: true, is_new: true };
+            self.connections.entry(entry.connection).or_insert(new);
+        }
+        self.see_event(entry);
+    }
+
+    fn see_event(&mut self, entry: &Entry) {
+        match &entry.event {
+            Event::Listed { place, .. } => self.asked(entry, place),
+            Event::Fetched { reads, .. } => {
+                for read in reads {
+                    if let Ok((offsets, _log_start)) = &read.result {
+                        self.delivered(entry, &read.place, offsets);
+                    }
+                }
+            }
+            Event::Acquired { group, place, records, .. } => {
+                self.share_groups.insert(group.clone());
+                self.asked(entry, place);
+                for (offsets, _delivery_count) in records {
+                    self.delivered(entry, place, offsets);
+                }
+            }
+            Event::Acknowledged { place, parts, result: Ok(()), .. } => {
+                for acknowledgement in parts {
+                    self.acknowledged(entry, place, acknowledgement);
+                }
+            }
+            Event::Produced { batches, .. } => {
+                for (batch, base_offset) in batches {
+                    self.produced(entry, batch, *base_offset);
+                }
+            }
+            Event::Group { request, response } => {
+                self.group_request(entry, request, response.as_deref());
+            }
+            Event::Initialized { .. } => self.profile.has_transactions = true,
+            Event::Ended { commits: false, result: Ok(()), .. } => {
+                self.note_request(entry, MomentKind::Trouble, "it aborts a transaction".to_owned());
+            }
+            Event::Expired { member, group } => {
+                self.member_has_gone(member);
+                let text = format!("the group '{group}' removes a member");
+                self.note_response(entry, MomentKind::Trouble, text);
+            }
+            &Event::Held { api, is_executed, .. } => self.held(entry, api, is_executed),
+            Event::Injected(_) => self.injected_errors += 1,
+            Event::Fault(what) => {
+                let text = format!("kraft breaks broker {}: {what}", entry.node);
+                self.note_action(entry.at_ms, Actor::Kraft, Actor::Brokers, text);
+            }
+            _ => {}
+        }
+    }
+
+    fn note_request(&mut self, entry: &Entry, kind: MomentKind, text: String) {
+        self.history.add(entry.at_ms, Actor::Application, Actor::Brokers, kind, text);
+    }
+
+    fn note_response(&mut self, entry: &Entry, kind: MomentKind, text: String) {
+        self.history.add(entry.at_ms, Actor::Brokers, Actor::Application, kind, text);
+    }
+
+    /// The application has asked for the offsets or the records of a partition. On an old
+    /// connection that may be the last fetch of a copy which is dead by now.
+    fn asked(&mut self, entry: &Entry, place: &NamedPartition) {
+        let connection = self.connections.get(&entry.connection);
+        let is_new = connection.is_some_and(|connection| connection.is_new);
+        if is_new && self.input_topics.contains(&place.topic) {
+            self.asked_partitions.insert(partition_of(place));
+        }
+    }
+
+    fn delivered(&mut self, entry: &Entry, place: &NamedPartition, range: &Range<i64>) {
+        self.asked(entry, place);
+        let fetched_end = self.fetched_ends.entry(partition_of(place)).or_default();
+        *fetched_end = range.end.max(*fetched_end);
+        if range.is_empty() || !self.input_topics.contains(&place.topic) {
+            return;
+        }
+        self.deliveries += 1;
+        self.uncommitted_since_ms.get_or_insert(entry.at_ms);
+        let start = Position { partition: partition_of(place), offset: range.start };
+        let deliveries = self.deliveries_by_start.entry(start).or_default();
+        *deliveries += 1;
+        self.most_deliveries = self.most_deliveries.max(*deliveries);
+        let offsets = Offsets { partition: partition_of(place), range: range.clone() };
+        let text = format!("it gets {}", described(&offsets));
+        self.note_response(entry, MomentKind::Read(offsets), text);
+    }
+
+    fn acknowledged(&mut self, entry: &Entry, place: &NamedPartition, part: &Acknowledgement) {
+        self.profile.acknowledges = true;
+        let range = part.offsets.start.0..part.offsets.end.0;
+        let offsets = Offsets { partition: partition_of(place), range };
+        let records = described(&offsets);
+        let (verb, kind) = match part.verdict {
+            Verdict::Accept => ("accepts", MomentKind::Commit(offsets)),
+            Verdict::Reject => ("rejects", MomentKind::Commit(offsets)),
+            Verdict::Release => ("releases", MomentKind::Trouble),
+            Verdict::Gap | Verdict::Renew => return,
+        };
+        self.note_request(entry, kind, format!("it {verb} {records}"));
+    }
+
+    fn produced(&mut self, entry: &Entry, batch: &Offer, base_offset: Result<i64, ErrorCode>) {
+        let range = match base_offset {
+            Ok(base) => base..base + batch.records,
+            Err(error) => {
+                let text = format!("its write to {} gets {}", batch.place, error.name());
+                return self.note_response(entry, MomentKind::Trouble, text);
+            }
+        };
+        let partition = partition_of(&batch.place);
+        let written_end = self.written_ends.entry(partition.clone()).or_default();
+        *written_end = range.end.max(*written_end);
+        self.lately_written.insert(partition.clone());
+        let offsets = Offsets { partition, range };
+        let text = format!("it writes {}", described(&offsets));
+        self.note_request(entry, MomentKind::Write(offsets), text);
+    }
+
+    fn held(&mut self, entry: &Entry, api: HeldApi, is_executed: bool) {
+        self.holds += 1;
+        self.held_connections.insert(entry.connection);
+        let request = match api {
+            HeldApi::Produce => "write",
+            HeldApi::OffsetCommit => "commit",
+            HeldApi::ShareAcknowledge => "acknowledgement",
+            HeldApi::EndTxn => "end of a transaction",
+        };
+        let fate = if is_executed {
+            "takes effect, and gets no response"
+        } else {
+            "is held, without effect"
+        };
+        self.note_request(entry, MomentKind::Held, format!("its {request} {fate}"));
+    }
+
+    /// A request to join or to leave has two entries, of which the first one has no `response`.
+    fn group_request(
+        &mut self,
+        entry: &Entry,
+        request: &Request,
+        response: Option<&Result<Response, ErrorCode>>,
+    ) {
+        let Some((group_id, member_id)) = group::sender(request) else { return };
+        if group::leaves(request) {
+            self.member_has_gone(member_id);
+            if response.is_none() {
+                let text = format!("it leaves the group '{group_id}'");
+                self.note_request(entry, MomentKind::Trouble, text);
+            }
+            return;
+        }
+        let Some(response) = response else { return };
+        match (request, response) {
+            (Request::CommitOffsets(commit), _) => {
+                self.profile.committing_groups.insert(group_id.to_owned());
+                self.committed(entry, commit, response, "");
+            }
+            (Request::CommitInTransaction(transactional), _) => {
+                self.committed(entry, &transactional.commit, response, ", in a transaction");
+            }
+            (_, Ok(response)) if puts_member_to_work(response) => {
+                self.profile.is_member = true;
+                self.profile.uses_classic_protocol |= matches!(response, Response::Sync(_));
+                // A new member gets its id only with the response.
+                let member_id = group::member(response).unwrap_or(member_id);
+                self.members.insert(member_id.to_owned(), Membership::Present);
+            }
+            _ => {}
+        }
+    }
+
+    fn member_has_gone(&mut self, member_id: &str) {
+        if let Some(membership) = self.members.get_mut(member_id) {
+            *membership = Membership::Gone;
+        }
+    }
+
+    /// The sentences of the history end with `text_suffix`.
+    fn committed(
+        &mut self,
+        entry: &Entry,
+        commit: &CommitOffsets,
+        response: &Result<Response, ErrorCode>,
+        text_suffix: &str,
+    ) {
+        self.groups.insert(commit.caller.group.clone());
+        let results = match response {
+            Ok(Response::CommitOffsets(Ok(results))) => results,
+            Ok(Response::CommitOffsets(Err(error))) | Err(error) => {
+                let text = format!("its commit gets {}", error.name());
+                return self.note_response(entry, MomentKind::Trouble, text);
+            }
+            Ok(_) => return,
+        };
+        self.commits += 1;
+        if let Some(since_ms) = self.uncommitted_since_ms.take()
+            && !self.history.is_closed()
+        {
+            let waited = Duration::from_millis(entry.at_ms.abs_diff(since_ms));
+            self.profile.commit_period = self.profile.commit_period.max(Some(waited));
+        }
+        for (committed, result) in commit.offsets.iter().zip(results) {
+            if result.is_err() {
+                continue;
+            }
+            let partition = Partition::new(&committed.topic, committed.partition);
+            let offset = committed.offset.0;
+            let text = format!("it commits {partition} at offset {offset}{text_suffix}");
+            let passed = Offsets { partition, range: 0..offset };
+            self.note_request(entry, MomentKind::Commit(passed), text);
+        }
+    }
+}
+
+/// Whether the response completes a classic rebalance, or gives its member partitions or tasks.
+fn puts_member_to_work(response: &Response) -> bool {
+    match response {
+        Response::Sync(Ok(_)) => true,
+        Response::ConsumerHeartbeat(Ok(beat)) | Response::Share(Ok(ShareResponse::Beat(beat))) => {
+            beat.assignment.as_ref().is_some_and(|partitions| !partitions.is_empty())
+        }
+        Response::StreamsHeartbeat(Ok(beat)) => beat.tasks.is_some(),
+        _ => false,
+    }
+}
+
+fn partition_of(place: &NamedPartition) -> Partition {
+    Partition::new(&place.topic, place.id.partition)
+}
+
+/// Returns a text such as `in/0 offset 7` or `in/0 offsets 7-9`.
+fn described(Offsets { partition, range }: &Offsets) -> String {
+    match range.end - range.start {
+        1 => format!("{partition} offset {}", range.start),
+        _ => format!("{partition} offsets {}-{}", range.start, range.end - 1),
+    }
+}

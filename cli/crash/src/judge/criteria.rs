@@ -1,0 +1,89 @@
+//! What the user wants judged: the promise of the application, where its results are, and how
+//! strict the verdict is. All of this is known before the first run.
+
+use kraft_verdict::Kind;
+use serde::Serialize;
+
+use super::record::IdRule;
+use super::scenario::{Scenario, Selection};
+use super::table::Disturbance;
+
+/// The delivery guarantee that the application claims.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Promise {
+    /// No result is lost or wrong. A result may be repeated, and a total may be too high.
+    #[default]
+    AtLeastOnce,
+    /// In addition, no result is repeated, and no input is counted twice.
+    ExactlyOnce,
+}
+
+/// Where the results of the application are.
+#[derive(Clone, Debug, Default)]
+pub enum Output {
+    /// `--output-topic`: the results are the committed records of these topics.
+    Topics(Vec<String>),
+    /// `--output-command`: the results are the lines that this shell command prints.
+    Command(String),
+    /// kraft sees no results. Only the command of `--check` judges them.
+    #[default]
+    Unseen,
+}
+
+/// The options of a crash test on which its verdict depends.
+#[derive(Clone, Debug, Default)]
+pub struct Criteria {
+    pub promise: Promise,
+    /// `--ordered`: the results of one key must keep the order of their input.
+    pub is_ordered: bool,
+    /// `--id`: each record of the input must have a result with the same id.
+    pub id: Option<IdRule>,
+    /// `--ignore`: these fields of the results, and those inside them, are never compared.
+    pub ignored_fields: Vec<String>,
+    pub output: Output,
+    /// `--check`: this shell command runs after each scenario, and fails if the results are wrong.
+    pub check: Option<String>,
+    pub selection: Selection,
+    /// `--strict`: warnings and the findings of the report break the promise, too.
+    pub is_strict: bool,
+    /// `--allow`: the report's findings of these kinds are left out.
+    pub allowed_kinds: Vec<Kind>,
+}
+
+impl Promise {
+    /// Returns the name that the command line and the JSON have for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Promise::AtLeastOnce => "at-least-once",
+            Promise::ExactlyOnce => "exactly-once",
+        }
+    }
+}
+
+impl Output {
+    /// Returns the topics of the results. There are none unless the results are records.
+    pub(crate) fn topics(&self) -> &[String] {
+        match self {
+            Output::Topics(topics) => topics,
+            Output::Command(_) | Output::Unseen => &[],
+        }
+    }
+
+    /// Whether kraft itself reads the results.
+    pub(crate) fn is_seen(&self) -> bool {
+        !matches!(self, Output::Unseen)
+    }
+}
+
+impl Criteria {
+    /// Whether lost or wrong results in this scenario are only a warning.
+    ///
+    /// Most applications ignore a write that has failed for good, and brokers seldom give such an
+    /// error. So that breaks the promise only if the user has asked for more than the usual test.
+    pub(super) fn is_lenient_in(&self, scenario: &Scenario) -> bool {
+        let is_usual_test =
+            self.selection.only.is_empty() && !self.selection.is_thorough && !self.is_strict;
+        is_usual_test && scenario.has(Disturbance::WriteError)
+    }
+}

@@ -1,0 +1,59 @@
+//! The judge decides whether the results of an application keep its promise. It does no I/O and has
+//! no clock: the engine gives it the facts of each run, and asks it every question about a verdict.
+//!
+//! ```text
+//!   two undisturbed Runs ──▶ Judge::learn ──┬─▶ Baseline: the results on which they agree
+//!                                           └─▶ AppProfile: which scenarios apply
+//!
+//!   the Run of a Scenario ──▶ Judge::violations ──▶ Violation ──▶ Finding ──▶ Summary
+//!        ▲                                                (diagnosis, timeline)
+//!   Activity (from the brokers' tap), and SettleDetector, which says when a run is over
+//! ```
+//!
+//! | module | question |
+//! |---|---|
+//! | `criteria` | What has the user promised, and where are the results? |
+//! | `table`, `scenario`, `profile` | Which scenarios exist, and which apply to this application? |
+//! | `record`, `fields`, `run`, `activity`, `history` | What has happened in one run? |
+//! | `settling` | Is the application done, or does it stand still? |
+//! | `learning`, `baseline`, `comparison` | What do the undisturbed runs show, and how does a run differ? |
+//! | `oracles`, `violation` | What has gone wrong in a run? |
+//! | `diagnosis`, `timeline`, `summary` | What is the user told? |
+//!
+//! Read [`Run`] and [`Judge`] first, and then [`Summary`].
+
+mod activity;
+mod baseline;
+mod comparison;
+mod criteria;
+mod diagnosis;
+mod fields;
+mod history;
+mod learning;
+mod oracles;
+mod profile;
+mod record;
+mod run;
+mod scenario;
+mod settling;
+mod summary;
+mod table;
+#[cfg(test)]
+mod tests;
+mod timeline;
+mod violation;
+
+pub(crate) use activity::Activity;
+pub use criteria::{Criteria, Output, Promise};
+pub use history::{Actor, Moment};
+pub(crate) use learning::InputSize;
+pub(crate) use oracles::Judge;
+pub(crate) use profile::AppProfile;
+pub use record::IdRule;
+pub(crate) use record::{Partition, Position, Record};
+pub(crate) use run::{Reread, Run};
+pub use scenario::{Scenario, Selection};
+pub(crate) use settling::{Ending, Progress, SettleDetector, SettlesOn};
+pub use summary::{Finding, Outcome, ScenarioSummary, Summary, Verdict};
+pub use table::Disturbance;
+pub use violation::ViolationKind;

@@ -1,0 +1,163 @@
+//! The [`Judge`] finds the violations of a run by asking its oracles, each of which looks for one
+//! kind of damage.
+//!
+//! * `progress` asks whether the application has come to an end at all, and remembers how far it got.
+//! * `results` asks whether results are lost, wrong or repeated, by their ids and by the baseline.
+//! * `order` asks whether the results of one key keep the order of their input.
+//!
+//! Two findings of the report and the user's own `--check` are violations, too.
+
+mod order;
+mod progress;
+mod results;
+
+use std::collections::BTreeSet;
+
+use kraft_verdict::{Kind, Subject};
+
+use super::baseline::Baseline;
+use super::comparison::{Comparison, Repeat};
+use super::criteria::Criteria;
+use super::profile::AppProfile;
+use super::record::{Partition, Position, Record};
+use super::run::Run;
+use super::table::Disturbance;
+use super::violation::{Violation, ViolationKind};
+
+/// The user's criteria, and what was learnt from the undisturbed runs (see `learning`).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Judge {
+    pub(super) criteria: Criteria,
+    /// There is no baseline before the undisturbed runs, or if they differ too much.
+    pub(super) baseline: Option<Baseline>,
+    pub profile: AppProfile,
+}
+
+impl Judge {
+    pub(crate) fn new(criteria: Criteria) -> Judge {
+        Judge { criteria, baseline: None, profile: AppProfile::default() }
+    }
+
+    /// Returns all that has gone wrong in a run, the worst first.
+    pub(super) fn violations(&self, run: &Run) -> Vec<Violation> {
+        let mut violations = Vec::new();
+        if let Some(standstill) = self.standstill(run) {
+            // The results of an application that has not finished are no evidence.
+            violations.push(standstill);
+        } else {
+            let comparison = self.compare(run).unwrap_or_default();
+            violations.extend(self.lost_results(run, &comparison));
+            violations.extend(self.wrong_results(run, &comparison));
+            violations.extend(self.repeated_results(run, &comparison));
+            violations.extend(self.reordered_results(run));
+            violations.extend(self.scattered_key(run));
+            violations.extend(self.aborted_results(run));
+            violations.extend(progress::forgotten_position(run));
+            violations.extend(failed_check(run));
+        }
+        violations.extend(foreign_commit(run));
+        violations.extend(shared_transactional_id(run));
+        violations.sort_by_key(|violation| violation.kind);
+        violations
+    }
+
+    /// Whether the run has no violation, not even one that is only a warning.
+    pub(crate) fn is_flawless(&self, run: &Run) -> bool {
+        self.violations(run).is_empty()
+    }
+
+    /// Whether the run has a violation that is more than a warning.
+    pub(crate) fn breaks_promise(&self, run: &Run) -> bool {
+        let violations = self.violations(run);
+        !violations.is_empty() && !self.only_warns(run, &violations)
+    }
+
+    /// Whether these violations of a run are only warnings. A lack of progress never is one.
+    pub(super) fn only_warns(&self, run: &Run, violations: &[Violation]) -> bool {
+        self.criteria.is_lenient_in(&run.scenario)
+            && !violations.iter().any(|violation| violation.kind.is_lack_of_progress())
+    }
+
+    /// Returns how many results are still to come, or `None` if neither ids nor a baseline say so.
+    pub(crate) fn missing_results(&self, run: &Run) -> Option<usize> {
+        if !self.criteria.output.is_seen() {
+            return None;
+        }
+        let by_id = self.criteria.id.is_some().then(|| self.input_without_result(run).len());
+        // A wrong result may be a total that has not reached its last value yet.
+        let by_baseline = self.compare(run).map(|found| found.missing.len() + found.wrong.len());
+        by_id.max(by_baseline)
+    }
+
+    /// Returns the number of results that are too high, or are there more often than in an
+    /// undisturbed run.
+    pub(super) fn repeats(&self, run: &Run) -> usize {
+        let Some(comparison) = self.compare(run) else { return 0 };
+        comparison.repeated.iter().map(Repeat::surplus).sum::<usize>() + comparison.too_high.len()
+    }
+
+    /// Returns the baseline, unless the run has had other input than the undisturbed runs.
+    fn baseline_for(&self, run: &Run) -> Option<&Baseline> {
+        if run.scenario.has_usual_input() { self.baseline.as_ref() } else { None }
+    }
+
+    fn compare<'a>(&'a self, run: &'a Run) -> Option<Comparison<'a>> {
+        Some(self.baseline_for(run)?.compare(&run.output, self.criteria.id.as_ref()))
+    }
+
+    /// Without `--id`, no record has an id.
+    pub(super) fn id_of<'a>(&self, record: &'a Record) -> Option<&'a str> {
+        self.criteria.id.as_ref()?.id_of(record)
+    }
+
+    pub(super) fn ids_of<'a>(&self, records: &'a [Record]) -> BTreeSet<&'a str> {
+        let mut ids = BTreeSet::new();
+        ids.extend(records.iter().filter_map(|record| self.id_of(record)));
+        ids
+    }
+
+    /// Returns the records of the input whose ids no result has. One without an id needs no result.
+    fn input_without_result<'a>(&self, run: &'a Run) -> Vec<&'a Record> {
+        let done = self.ids_of(&run.output);
+        let lacks_result =
+            |record: &&Record| self.id_of(record).is_some_and(|id| !done.contains(id));
+        run.input.iter().filter(lacks_result).collect()
+    }
+
+    /// Returns the record of the input from which a result was made, if only one has its id.
+    fn input_of<'a>(&self, run: &'a Run, result: &Record) -> Option<&'a Record> {
+        let id = self.id_of(result)?;
+        let mut candidates = run.input.iter().filter(|record| self.id_of(record) == Some(id));
+        let first = candidates.next()?;
+        if candidates.next().is_some() { None } else { Some(first) }
+    }
+}
+
+fn failed_check(run: &Run) -> Option<Violation> {
+    let printed = run.failed_check.as_ref()?;
+    let what = "the command of --check has failed".to_owned();
+    let violation = Violation::new(ViolationKind::FailedCheck, what);
+    Some(if printed.is_empty() { violation } else { violation.with_example(printed.clone()) })
+}
+
+fn foreign_commit(run: &Run) -> Option<Violation> {
+    let finding = run.reported(Kind::ForeignCommit)?;
+    let mut violation = Violation::of_report(ViolationKind::ForeignCommit, finding);
+    // The timeline shows the commits of the partition whose offset has moved back.
+    if let Some(Subject::Partition { topic, index }) = finding.subjects.first() {
+        let partition = Partition::new(topic, *index);
+        if run.activity.fetched_ends.contains_key(&partition) {
+            violation.input = Some(Position::without_offset(partition));
+        }
+    }
+    Some(violation)
+}
+
+fn shared_transactional_id(run: &Run) -> Option<Violation> {
+    // A frozen copy and its successor may share an id: that is what fencing is for.
+    if !run.scenario.has(Disturbance::SecondCopy) || run.scenario.has(Disturbance::FrozenCopy) {
+        return None;
+    }
+    let finding = run.reported(Kind::SharedTransactionalId)?;
+    Some(Violation::of_report(ViolationKind::SharedTransactionalId, finding))
+}

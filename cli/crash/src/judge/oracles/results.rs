@@ -1,0 +1,170 @@
+//! These oracles find results that are lost, wrong or repeated, or that must not exist.
+//!
+//! They have two sources. With `--id`, each record of the input must have a result with its id.
+//! With a baseline, the results must be those of the undisturbed runs. A test may have either
+//! source, or both.
+
+use std::collections::BTreeMap;
+
+use kraft_text::{counted, grouped};
+use kraft_verdict::Kind;
+
+use super::Judge;
+use crate::judge::comparison::{Comparison, Deviation, Repeat};
+use crate::judge::criteria::Promise;
+use crate::judge::record::Record;
+use crate::judge::run::Run;
+use crate::judge::violation::{Violation, ViolationKind, is_or_are, positions_of, so_many_are};
+
+/// Without any fault, so many times the expected copies of a result are no accident.
+const ENDLESS_FACTOR: usize = 3;
+
+impl Judge {
+    pub(super) fn lost_results(&self, run: &Run, comparison: &Comparison<'_>) -> Option<Violation> {
+        // The ids come first, because they can name the records of the input.
+        let lost = self.input_without_result(run);
+        if let Some(&first) = lost.first() {
+            let what = format!(
+                "{} of {} {} no result: {}",
+                grouped(lost.len() as u64),
+                counted(run.input.len(), "record"),
+                if lost.len() == 1 { "has" } else { "have" },
+                positions_of(&lost)
+            );
+            return Some(Violation::new(ViolationKind::LostResults, what).with_input(Some(first)));
+        }
+        let first = comparison.missing.first()?;
+        let count = comparison.missing.len();
+        let results = counted(count, "result");
+        let what = format!("{results} of the undisturbed runs {} missing", is_or_are(count));
+        let violation = Violation::new(ViolationKind::LostResults, what);
+        Some(violation.with_example(first.to_string()).with_input(self.input_of(run, first)))
+    }
+
+    pub(super) fn wrong_results(
+        &self,
+        run: &Run,
+        comparison: &Comparison<'_>,
+    ) -> Option<Violation> {
+        self.of_deviations(run, ViolationKind::WrongResults, "wrong", &comparison.wrong)
+    }
+
+    pub(super) fn repeated_results(
+        &self,
+        run: &Run,
+        comparison: &Comparison<'_>,
+    ) -> Option<Violation> {
+        // What a restart repeats is a violation of another kind.
+        let has_no_cause = !run.scenario.interrupts() && run.added_by_restart().is_none();
+        let is_endless =
+            |repeat: &&Repeat<'_>| repeat.copies.len() >= ENDLESS_FACTOR * repeat.expected_copies;
+        if has_no_cause && let Some(endless) = comparison.repeated.iter().find(is_endless) {
+            let count = comparison.repeated.len();
+            return Some(self.of_repeats(run, ViolationKind::EndlessRepeats, count, endless));
+        }
+        if self.criteria.promise != Promise::ExactlyOnce {
+            return None;
+        }
+        if !comparison.too_high.is_empty() {
+            let too_high = &comparison.too_high;
+            return self.of_deviations(run, ViolationKind::CountedTwice, "too high", too_high);
+        }
+        let repeats = if comparison.repeated.is_empty() {
+            &self.identical_results(run)
+        } else {
+            &comparison.repeated
+        };
+        let first = repeats.first()?;
+        Some(self.of_repeats(run, ViolationKind::DuplicateResults, repeats.len(), first))
+    }
+
+    pub(super) fn aborted_results(&self, run: &Run) -> Option<Violation> {
+        if run.aborted_input.is_empty() {
+            return None;
+        }
+        let committed_ids = self.ids_of(&run.input);
+        let mut aborted_ids = self.ids_of(&run.aborted_input);
+        aborted_ids.retain(|id| !committed_ids.contains(id));
+        if aborted_ids.is_empty() {
+            // No id tells their results apart, so it is enough that the application has fetched them.
+            let finding = run.reported(Kind::AbortedRead)?;
+            return Some(Violation::of_report(ViolationKind::AbortedResults, finding));
+        }
+        let is_of_aborted =
+            |result: &&Record| self.id_of(result).is_some_and(|id| aborted_ids.contains(id));
+        let results: Vec<&Record> = run.output.iter().filter(is_of_aborted).collect();
+        let first = *results.first()?;
+        let results_are = so_many_are(results.len(), "result");
+        let what = format!("{results_are} of records whose transactions were aborted");
+        let violation = Violation::new(ViolationKind::AbortedResults, what);
+        Some(violation.with_example(first.to_string()).with_results(&[first]))
+    }
+
+    /// Returns the results that are the same in all fields, and are there more often than the input
+    /// has their id. This needs no baseline.
+    fn identical_results<'a>(&self, run: &'a Run) -> Vec<Repeat<'a>> {
+        let mut inputs_by_id = BTreeMap::<&str, usize>::new();
+        for id in run.input.iter().filter_map(|record| self.id_of(record)) {
+            *inputs_by_id.entry(id).or_default() += 1;
+        }
+        let mut identical = BTreeMap::<_, Vec<&Record>>::new();
+        for result in &run.output {
+            if let Some(id) = self.id_of(result) {
+                identical.entry((id, &result.fields)).or_default().push(result);
+            }
+        }
+        let mut repeats = Vec::new();
+        for ((id, _fields), copies) in identical {
+            if let Some(&expected_copies) = inputs_by_id.get(id)
+                && copies.len() > expected_copies
+            {
+                repeats.push(Repeat { copies, expected_copies });
+            }
+        }
+        repeats
+    }
+
+    /// Describes `count` results that are there too often, with one of them as the example.
+    fn of_repeats(
+        &self,
+        run: &Run,
+        kind: ViolationKind,
+        count: usize,
+        example: &Repeat<'_>,
+    ) -> Violation {
+        let copies = &example.copies;
+        Violation::new(kind, format!("{} there more than once", so_many_are(count, "result")))
+            .with_example(format!("{}, {} times", copies[0], copies.len()))
+            .with_results(copies)
+            .with_input(self.input_of(run, copies[0]))
+    }
+
+    /// Describes the results that are wrong or too high, as the `adjective` says, if there are any.
+    /// The one with the lowest offset is the example.
+    fn of_deviations(
+        &self,
+        run: &Run,
+        kind: ViolationKind,
+        adjective: &str,
+        deviations: &[Deviation<'_>],
+    ) -> Option<Violation> {
+        let earliest = deviations.iter().min_by_key(|deviation| deviation.result.offset())?;
+        let what = format!("{} {adjective}", so_many_are(deviations.len(), "result"));
+        let violation = Violation::new(kind, what)
+            .with_example(self.described(earliest))
+            .with_results(&[earliest.result])
+            .with_input(self.input_of(run, earliest.result));
+        Some(violation)
+    }
+
+    fn described(&self, &Deviation { result, expected }: &Deviation<'_>) -> String {
+        let Some(expected) = expected else {
+            return format!("{result}, which no undisturbed run has");
+        };
+        let baseline = self.baseline.as_ref();
+        match baseline.and_then(|baseline| baseline.first_difference(result, expected)) {
+            Some(difference) => format!("{result}, whose {difference}"),
+            None => format!("{result}, after other values on the way"),
+        }
+    }
+}

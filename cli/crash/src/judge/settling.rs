@@ -1,0 +1,185 @@
+//! Each scenario ends with a phase without disturbances. This module decides when the application
+//! is done in that phase, and when it stands still.
+//!
+//! A short silence ends a run only if the results are complete or the input is committed. So a slow
+//! machine makes a run longer, and accuses nobody.
+
+use std::time::Duration;
+
+/// Complete results end the phase after this silence, because repeats can follow the last new one.
+const SILENCE_AFTER_RESULTS: Duration = Duration::from_millis(700);
+/// Committed input ends the phase after this silence, because results can follow their commit.
+const SILENCE_AFTER_COMMITS: Duration = Duration::from_secs(2);
+/// A commit is awaited for so long, which is more than the usual `auto.commit.interval.ms`.
+const SILENCE_WITHOUT_COMMITS: Duration = Duration::from_secs(6);
+/// So many deliveries of the same records are a loop, and so are so many exits without progress.
+const LOOP_ROUNDS: u32 = 5;
+/// An output that changes without progress extends the patience by at most this factor.
+const BUSY_FACTOR: u32 = 4;
+
+/// How far the application has got at one moment.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Progress {
+    /// The number of results that are still to come, or `None` if nobody knows it.
+    pub missing_results: Option<usize>,
+    /// How often kraft has seen the output change.
+    pub output_changes: usize,
+    /// The number of responses that have brought records of the input.
+    pub deliveries: usize,
+    /// How often, at most, the application has fetched the same records in this phase.
+    pub most_deliveries: u32,
+    /// The sum of the offsets that it has fetched and committed.
+    pub sum_of_offsets: i64,
+    pub has_committed_all: bool,
+    pub has_fetched_all: bool,
+    /// How often it has ended by itself.
+    pub exits: u32,
+    /// Whether it has not asked for the input since its last start, and still has time for that.
+    pub is_starting: bool,
+}
+
+/// How the last phase of a run has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Ending {
+    /// The application is done, whether its results are right or not.
+    #[default]
+    Settled,
+    /// It has made no progress within the patience.
+    Stalled,
+    /// It gets the same records again and again, and writes results each time.
+    Endless,
+    /// It exits again and again without progress.
+    CrashLoop,
+}
+
+/// What an application must have done before a short silence ends the phase.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SettlesOn {
+    Results,
+    /// The commits matter, too, so complete results are not enough while one may still come.
+    ResultsAndCommits,
+}
+
+/// Follows the [`Progress`] of one phase. All its times count from the beginning of the phase.
+pub(crate) struct SettleDetector {
+    /// `--patience`: after so long without progress, the application counts as stuck.
+    patience: Duration,
+    settles_on: SettlesOn,
+    /// The fewest missing results and the highest offsets so far, with the other counters as they
+    /// were when one of these two last improved.
+    best: Progress,
+    latest: Progress,
+    /// When `best` last improved.
+    progressed_at: Duration,
+    /// When the output last changed, or the application was last seen starting.
+    changed_at: Duration,
+    /// When the output last changed, or records were last delivered.
+    active_at: Duration,
+}
+
+impl SettleDetector {
+    pub(crate) fn new(
+        patience: Duration,
+        settles_on: SettlesOn,
+        first: Progress,
+    ) -> SettleDetector {
+        SettleDetector {
+            patience,
+            settles_on,
+            best: first,
+            latest: first,
+            progressed_at: Duration::ZERO,
+            changed_at: Duration::ZERO,
+            active_at: Duration::ZERO,
+        }
+    }
+
+    /// Returns the time since the last result or delivery.
+    pub(crate) fn silence(&self, now: Duration) -> Duration {
+        now - self.active_at
+    }
+
+    /// Takes note of the progress at `now`. Returns `None` while the phase goes on.
+    pub(crate) fn observe(&mut self, now: Duration, progress: Progress) -> Option<Ending> {
+        self.note(now, progress);
+        if self.is_done(now) {
+            return Some(Ending::Settled);
+        }
+        if progress.exits - self.best.exits >= LOOP_ROUNDS {
+            return Some(Ending::CrashLoop);
+        }
+        if !self.is_out_of_patience(now) {
+            return None;
+        }
+        if self.is_looping() && progress.output_changes > self.best.output_changes + 1 {
+            Some(Ending::Endless)
+        } else if progress.missing_results == Some(0) {
+            Some(Ending::Settled)
+        } else {
+            Some(Ending::Stalled)
+        }
+    }
+
+    fn note(&mut self, now: Duration, progress: Progress) {
+        let Progress { missing_results, sum_of_offsets, .. } = progress;
+        if missing_results < self.best.missing_results || sum_of_offsets > self.best.sum_of_offsets
+        {
+            self.best = Progress {
+                missing_results: missing_results.min(self.best.missing_results),
+                sum_of_offsets: sum_of_offsets.max(self.best.sum_of_offsets),
+                ..progress
+            };
+            self.progressed_at = now;
+        }
+        let output_has_changed = progress.output_changes != self.latest.output_changes;
+        if output_has_changed || progress.is_starting {
+            self.changed_at = now;
+        }
+        if output_has_changed || progress.deliveries != self.latest.deliveries {
+            self.active_at = now;
+        }
+        self.latest = progress;
+    }
+
+    fn is_done(&self, now: Duration) -> bool {
+        self.silence_needed().is_some_and(|needed| self.silence(now) >= needed)
+    }
+
+    /// Returns the silence after which the application is done, or `None` if it has work left.
+    fn silence_needed(&self) -> Option<Duration> {
+        let latest = &self.latest;
+        if latest.missing_results == Some(0) {
+            let awaits_commit =
+                self.settles_on == SettlesOn::ResultsAndCommits && !latest.has_committed_all;
+            return Some(if awaits_commit {
+                SILENCE_WITHOUT_COMMITS
+            } else {
+                SILENCE_AFTER_RESULTS
+            });
+        }
+        if latest.is_starting {
+            return None;
+        }
+        if latest.has_committed_all {
+            return Some(SILENCE_AFTER_COMMITS);
+        }
+        // Nobody knows which results to expect, and the application may never commit.
+        let may_be_done =
+            latest.missing_results.is_none() && latest.has_fetched_all && latest.output_changes > 0;
+        may_be_done.then_some(SILENCE_WITHOUT_COMMITS)
+    }
+
+    fn is_looping(&self) -> bool {
+        self.latest.most_deliveries >= LOOP_ROUNDS
+    }
+
+    fn is_out_of_patience(&self, now: Duration) -> bool {
+        // A changing output is a sign of life, unless it comes from the same records each time.
+        let alive_at = if self.is_looping() && !self.latest.is_starting {
+            self.progressed_at
+        } else {
+            self.progressed_at.max(self.changed_at)
+        };
+        now - alive_at >= self.patience || now - self.progressed_at >= BUSY_FACTOR * self.patience
+    }
+}

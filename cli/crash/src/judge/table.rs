@@ -1,0 +1,239 @@
+//! The table of scenarios: the name of each disturbance, the applications to which it applies, and
+//! what it may do to a correct one.
+//!
+//! A new scenario is a row here, and an arm in `engine/disturbances.rs` that carries it out.
+
+use super::profile::AppProfile;
+
+/// A row of the table.
+pub(super) struct Definition {
+    /// `--scenario` takes this name, and `--list` shows it with the description.
+    name: &'static str,
+    description: &'static str,
+    /// The scenario is skipped unless the application meets all of these.
+    needs: &'static [Need],
+    pub impact: Impact,
+}
+
+/// What a disturbance may do to a correct application. The judge excuses just that.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Impact {
+    /// It interrupts the work, so the application may get records again and repeat their results.
+    Interruption,
+    /// It writes more input than the undisturbed runs had, so the results cannot be compared with
+    /// theirs. It interrupts nothing.
+    ExtraInput,
+    /// It interrupts nothing, and the input is the usual one.
+    Harmless,
+}
+
+/// What an application must have done in its undisturbed runs for a scenario to make sense.
+#[derive(Clone, Copy)]
+enum Need {
+    Writes,
+    WritesToSeveralPartitions,
+    Commits,
+    CommitsOutsideTransactions,
+    ShareGroup,
+    Transactions,
+    Membership,
+    AbortedInput,
+}
+
+/// Makes the enum and its definitions from one list, so that no variant can lack its row.
+macro_rules! table {
+    ($($variant:ident => $definition:expr,)*) => {
+        /// One thing that is done to an application, to its requests, or to its cluster.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub enum Disturbance { $($variant,)* }
+
+        impl Disturbance {
+            /// All disturbances, in the order in which they are listed and run.
+            pub const ALL: &[Disturbance] = &[$(Disturbance::$variant,)*];
+
+            pub(super) fn definition(self) -> Definition {
+                match self { $(Disturbance::$variant => $definition,)* }
+            }
+        }
+    };
+}
+
+table! {
+    KillBeforeWrite => Definition {
+        name: "kill-before-write",
+        description: "kill -9 while a write is on its way",
+        needs: &[Need::Writes],
+        impact: Impact::Interruption,
+    },
+    KillAfterWrite => Definition {
+        name: "kill-after-write",
+        description: "kill -9 after a write, before its response",
+        needs: &[Need::Writes],
+        impact: Impact::Interruption,
+    },
+    KillBeforeCommit => Definition {
+        name: "kill-before-commit",
+        description: "kill -9 while a commit of offsets is on its way",
+        needs: &[Need::Commits],
+        impact: Impact::Interruption,
+    },
+    KillAfterCommit => Definition {
+        name: "kill-after-commit",
+        description: "kill -9 after a commit of offsets, before its response",
+        needs: &[Need::Commits],
+        impact: Impact::Interruption,
+    },
+    KillBeforeAcknowledgement => Definition {
+        name: "kill-before-acknowledgement",
+        description: "kill -9 while an acknowledgement of a share group is on its way",
+        needs: &[Need::ShareGroup],
+        impact: Impact::Interruption,
+    },
+    KillAfterAcknowledgement => Definition {
+        name: "kill-after-acknowledgement",
+        description: "kill -9 after an acknowledgement, before its response",
+        needs: &[Need::ShareGroup],
+        impact: Impact::Interruption,
+    },
+    KillBeforeTransactionEnd => Definition {
+        name: "kill-before-transaction-end",
+        description: "kill -9 while the end of a transaction is on its way",
+        needs: &[Need::Transactions],
+        impact: Impact::Interruption,
+    },
+    KillAfterTransactionEnd => Definition {
+        name: "kill-after-transaction-end",
+        description: "kill -9 after the end of a transaction, before its response",
+        needs: &[Need::Transactions],
+        impact: Impact::Interruption,
+    },
+    KillAtSlowPartition => Definition {
+        name: "kill-at-slow-partition",
+        description: "kill -9 while the writes to one partition wait, and the others go on",
+        needs: &[Need::Writes, Need::WritesToSeveralPartitions],
+        impact: Impact::Interruption,
+    },
+    KillUnderLoad => Definition {
+        name: "kill-under-load",
+        description: "kill -9 twice, in the middle of a batch",
+        needs: &[],
+        impact: Impact::Interruption,
+    },
+    SigtermUnderLoad => Definition {
+        name: "sigterm-under-load",
+        description: "SIGTERM twice, in the middle of a batch and with slow writes",
+        needs: &[],
+        impact: Impact::Interruption,
+    },
+    Restart => Definition {
+        name: "restart",
+        description: "SIGTERM when all is done, and a new start",
+        needs: &[],
+        impact: Impact::Harmless,
+    },
+    Backlog => Definition {
+        name: "backlog",
+        description: "the input is there before the first start",
+        needs: &[],
+        impact: Impact::Harmless,
+    },
+    SecondCopy => Definition {
+        name: "second-copy",
+        description: "a second copy joins the group, works, and leaves",
+        needs: &[Need::Membership],
+        impact: Impact::Interruption,
+    },
+    FrozenCopy => Definition {
+        name: "frozen-copy",
+        description: "a copy is frozen past its session, is replaced, and wakes up",
+        needs: &[Need::Membership],
+        impact: Impact::Interruption,
+    },
+    WriteRetried => Definition {
+        name: "write-retried",
+        description: "a write fails ahead of later ones, and an acknowledgement is lost",
+        needs: &[Need::Writes],
+        impact: Impact::Interruption,
+    },
+    WriteOutage => Definition {
+        name: "write-outage",
+        description: "all writes fail for 3.5 s with NOT_ENOUGH_REPLICAS",
+        needs: &[Need::Writes],
+        impact: Impact::Interruption,
+    },
+    WriteError => Definition {
+        name: "write-error",
+        description: "writes fail with UNKNOWN_SERVER_ERROR, which clients do not retry",
+        needs: &[Need::Writes],
+        impact: Impact::Interruption,
+    },
+    CommitRefused => Definition {
+        name: "commit-refused",
+        description: "a commit fails as in a rebalance, and then all do for 2 s",
+        needs: &[Need::Commits, Need::CommitsOutsideTransactions],
+        impact: Impact::Interruption,
+    },
+    RepeatedInput => Definition {
+        name: "repeated-input",
+        description: "some of the input is written twice",
+        needs: &[],
+        impact: Impact::ExtraInput,
+    },
+    AbortedInput => Definition {
+        name: "aborted-input",
+        description: "the lines with \"aborted\": true are written in aborted transactions",
+        needs: &[Need::AbortedInput],
+        impact: Impact::ExtraInput,
+    },
+    ClusterFaults => Definition {
+        name: "cluster-faults",
+        description: "the faults of 'kraft run --chaos'",
+        needs: &[],
+        impact: Impact::Interruption,
+    },
+}
+
+impl Disturbance {
+    pub fn name(self) -> &'static str {
+        self.definition().name
+    }
+
+    pub fn description(self) -> &'static str {
+        self.definition().description
+    }
+
+    /// Returns why it does not apply to this application, or `None` if it applies.
+    pub(super) fn obstacle(self, profile: &AppProfile) -> Option<&'static str> {
+        let unmet = self.definition().needs.iter().find(|need| !need.is_met_by(profile))?;
+        Some(unmet.lack())
+    }
+}
+
+impl Need {
+    fn is_met_by(self, profile: &AppProfile) -> bool {
+        match self {
+            Need::Writes => !profile.written_partitions.is_empty(),
+            Need::WritesToSeveralPartitions => profile.written_partitions.len() > 1,
+            Need::Commits => profile.commit_period.is_some(),
+            Need::CommitsOutsideTransactions => !profile.committing_groups.is_empty(),
+            Need::ShareGroup => profile.acknowledges,
+            Need::Transactions => profile.has_transactions,
+            Need::Membership => profile.is_member,
+            Need::AbortedInput => profile.has_aborted_input,
+        }
+    }
+
+    /// Returns what the summary says of an application that does not meet the need.
+    fn lack(self) -> &'static str {
+        match self {
+            Need::Writes => "it writes to no topic",
+            Need::WritesToSeveralPartitions => "it writes to only one partition",
+            Need::Commits => "it committed no offset while it ran",
+            Need::CommitsOutsideTransactions => "it commits only in transactions",
+            Need::ShareGroup => "it has no share group",
+            Need::Transactions => "it has no transactions",
+            Need::Membership => "it joins no group",
+            Need::AbortedInput => "no line of the input has \"aborted\": true",
+        }
+    }
+}

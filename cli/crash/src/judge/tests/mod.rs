@@ -1,0 +1,74 @@
+//! The judge's tests give it made-up runs, without a cluster. This file has the records for them.
+
+mod oracles;
+mod scenarios;
+mod settling;
+mod verdicts;
+
+use std::ops::Range;
+
+use super::baseline::Baseline;
+use super::*;
+
+/// The ids of the input.
+const ALL: Range<i64> = 0..10;
+const NONE: [&str; 0] = [];
+
+fn record(topic: &str, offset: usize, key: &str, value: &str) -> Record {
+    let position = Position { partition: Partition::new(topic, 0), offset: offset as i64 };
+    Record::of_topic(position, Some(key.as_bytes()), Some(value.as_bytes()), std::iter::empty())
+}
+
+/// Returns a record for each id. Even and odd ids have different keys.
+fn records(
+    topic: &str,
+    ids: impl IntoIterator<Item = i64>,
+    value_of: impl Fn(i64) -> String,
+) -> Vec<Record> {
+    let mut records = Vec::new();
+    for (offset, id) in ids.into_iter().enumerate() {
+        records.push(record(topic, offset, &format!("k{}", id % 2), &value_of(id)));
+    }
+    records
+}
+
+fn orders(topic: &str, ids: impl IntoIterator<Item = i64>) -> Vec<Record> {
+    records(topic, ids, |id| format!(r#"{{"id": {id}}}"#))
+}
+
+/// Returns the running totals of one key.
+fn totals(values: &[i64]) -> Vec<Record> {
+    let numbered = values.iter().enumerate();
+    numbered.map(|(offset, total)| record("out", offset, "k", &total.to_string())).collect()
+}
+
+fn run_of(scenario: &str, output: Vec<Record>) -> Run {
+    let scenario = scenario.parse().expect("it exists");
+    Run { scenario, input: orders("in", ALL), output, ..Run::default() }
+}
+
+fn killed(output: Vec<Record>) -> Run {
+    run_of("kill-under-load", output)
+}
+
+fn judge_of(promise: Promise) -> Judge {
+    let output = Output::Topics(vec!["out".to_owned()]);
+    Judge::new(Criteria { promise, output, ..Criteria::default() })
+}
+
+fn by_id(promise: Promise) -> Judge {
+    let mut judge = judge_of(promise);
+    judge.criteria.id = "/id".parse().ok();
+    judge
+}
+
+fn by_baseline(promise: Promise, [first, second]: [Vec<Record>; 2]) -> Judge {
+    let mut judge = judge_of(promise);
+    judge.baseline = Baseline::learn(&[&first, &second], &orders("in", ALL), None, &[]);
+    judge
+}
+
+/// Returns the kinds of the violations of a run with a kill and these results.
+fn kinds(judge: &Judge, output: Vec<Record>) -> Vec<&'static str> {
+    judge.violations(&killed(output)).iter().map(|violation| violation.kind.name()).collect()
+}

@@ -1,0 +1,47 @@
+//! `kraft crash-test` runs a user's application, feeds it, crashes it at the moments that matter,
+//! and says whether its results keep its promise, such as at-least-once delivery.
+//! docs/crash-test.md describes it for users.
+//!
+//! ```text
+//!            ┌─ engine: clusters, processes, time ─┐         ┌─ judge: no I/O, no clock ─┐
+//!   Plan ──▶ │ two undisturbed runs                │── Run ─▶│ learns what is normal     │
+//!            │ a run for each scenario             │── Run ─▶│ finds the violations      │──▶ Summary
+//!            └─────────────────────────────────────┘         └───────────────────────────┘
+//! ```
+//!
+//! The command (`cli/commands/src/crash_test`) makes a [`Plan`] of its arguments, calls [`run`], and
+//! prints the [`Summary`]. The `engine` does things and collects facts. The `judge` makes every
+//! decision about a verdict, and does not know the engine. Each of the two has its own map.
+//!
+//! # Words
+//!
+//! * A *disturbance* is one thing that kraft does to the application, such as `kill-after-write`.
+//! * A *scenario* is a sequence of disturbances, usually one. The *undisturbed* scenario has none.
+//! * A *trial* is a scenario while it runs, in a new cluster. A *run* is the facts that it leaves.
+//! * A *copy* is one process group of the application. Some scenarios start a second one.
+//! * A *violation* is what has gone wrong in one run. A *finding* explains all those of one kind.
+//! * A *tap* is a file to which the brokers of a local cluster write what they see of their clients.
+//!   The *report* is what `kraft-verdict` finds in the same tap.
+//!
+//! # Adding a scenario
+//!
+//! 1. Add a row to the table in `judge/table.rs`: the scenario's name and description, what it
+//!    needs of an application, and what it may do to a correct one.
+//! 2. Add its arm to `Script::disturb` in `engine/disturbances.rs`, which does not compile without
+//!    it, and write there what happens. `engine/script/steps.rs` has the usual steps.
+//!
+//! `--list`, `--scenario`, `--skip`, the pairs of `--thorough` and all oracles then know it. Tell
+//! users of it in the table of docs/crash-test.md, which a unit test compares with the code.
+
+#![warn(unreachable_pub)]
+
+mod engine;
+mod judge;
+mod plan;
+
+pub use engine::{Conclusion, run};
+pub use judge::{
+    Actor, Criteria, Disturbance, Finding, IdRule, Moment, Outcome, Output, Promise, Scenario,
+    ScenarioSummary, Selection, Summary, Verdict, ViolationKind,
+};
+pub use plan::{Content, Host, Plan, Task};
