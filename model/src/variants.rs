@@ -5,6 +5,9 @@ use std::hash::{Hash, Hasher};
 use std::mem::discriminant;
 use std::sync::OnceLock;
 
+/// A release build has no code for this.
+pub const ARE_REPORTED: bool = cfg!(debug_assertions);
+
 /// Gets the name of an enum, and the position of a variant in it.
 pub type Observer = fn(&'static str, usize);
 
@@ -23,9 +26,7 @@ pub(crate) fn note<T>(value: &T) {
 
 #[inline(always)]
 pub(crate) fn note_each<T>(values: &[T]) {
-    if cfg!(debug_assertions)
-        && let Some(observer) = OBSERVER.get()
-    {
+    if ARE_REPORTED && let Some(observer) = OBSERVER.get() {
         for value in values {
             let mut position = Position(0);
             discriminant(value).hash(&mut position);

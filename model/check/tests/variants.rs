@@ -2,7 +2,6 @@
 //! takes minutes.
 //!
 //! A program of its own, because the machines of other tests would report to the observer too.
-#![cfg(debug_assertions)]
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -149,6 +148,9 @@ fn missing() -> Vec<String> {
 
 #[test]
 fn each_variant_of_events_and_effects_occurs_in_some_model() {
+    if !kraft_model::variants::ARE_REPORTED {
+        return eprintln!("not checked: the machines of a release build report nothing");
+    }
     kraft_model::variants::observe(note);
     let models = models();
     let explore = |name: &str, limits: &SearchLimits| {

@@ -121,7 +121,7 @@ impl<const N: usize> Checked for QuorumModel<N> {
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
-        debug_assert!(self.properties().iter().any(|known| known.name == property));
+        assert!(self.properties().iter().any(|known| known.name == property));
         rule_of(property)
     }
 }

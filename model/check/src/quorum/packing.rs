@@ -58,7 +58,7 @@ fn snapshot(end: u8, end_epoch: u8) -> SnapshotId {
 
 /// The record of a run with at most one.
 fn only(run: Run) -> Record {
-    debug_assert!(run.len() <= 1, "a modelled log returns one record at a time");
+    assert!(run.len() <= 1, "a modelled log returns one record at a time");
     run.as_slice().first().copied().unwrap_or_default()
 }
 impl Packet {

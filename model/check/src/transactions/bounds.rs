@@ -46,6 +46,6 @@ pub(super) fn partitions(named: &Partitions) -> Bits {
 }
 
 pub(super) fn name(partition: usize) -> (String, i32) {
-    debug_assert!(partition < PARTITIONS);
+    assert!(partition < PARTITIONS);
     (String::new(), partition as i32)
 }

@@ -238,7 +238,7 @@ impl TransactionModel {
     ) -> Joining {
         let mut joining = Joining::new(self.version);
         let added = joining.add(0, producer(epoch), Some(name(partition)), standing);
-        debug_assert!(added.is_ok(), "there is only one batch");
+        assert!(added.is_ok(), "there is only one batch");
         joining
     }
 }
