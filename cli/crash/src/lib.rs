@@ -13,6 +13,9 @@
 //! prints the [`Summary`]. The `engine` does things and collects facts. The `judge` makes every
 //! decision about a verdict, and does not know the engine. Each of the two has its own map.
 //!
+//! Each scenario runs once, and one violation is enough. The exception is a value that differs from
+//! the undisturbed runs: a third undisturbed run must first show that it does not vary by itself.
+//!
 //! # Words
 //!
 //! * A *disturbance* is one thing that kraft does to the application, such as `kill-after-write`.
@@ -21,7 +24,8 @@
 //! * A *copy* is one process group of the application. Some scenarios start a second one.
 //! * A *violation* is what has gone wrong in one run. A *finding* explains all those of one kind.
 //! * A *tap* is a file to which the brokers of a local cluster write what they see of their clients.
-//!   The *report* is what `kraft-verdict` finds in the same tap.
+//!   The *report* is what `kraft-verdict` finds in the same tap. That crate does not give the
+//!   [`Verdict`] of a crash test.
 //!
 //! # Adding a scenario
 //!
@@ -32,6 +36,10 @@
 //!
 //! `--list`, `--scenario`, `--skip`, the pairs of `--thorough` and all oracles then know it. Tell
 //! users of it in the table of docs/crash-test.md, which a unit test compares with the code.
+//!
+//! A few rules name single disturbances, and leave a new one out without an error. For example,
+//! the oracle for a shared `transactional.id` looks only at `second-copy`. If the new scenario
+//! resembles an old one, search the crate for the old one's variant.
 
 #![warn(unreachable_pub)]
 

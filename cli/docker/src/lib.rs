@@ -14,13 +14,17 @@
 //! A stand-in needs no namespaces and no root. Its processes get their files, ports and host names
 //! from `kraft_platform::stand_in`, so they run with the configuration that the test has written.
 //!
+//! The name of the image and `--real-image` alone decide who gets a container. A stand-in that
+//! lacks something fails, and never falls back to the real engine. No client can attach to a
+//! stand-in, so `docker run` needs `--detach`.
+//!
 //! # From `docker run --detach -p 9092 apache/kafka` to a running broker
 //!
 //! In the process of `kraft run`, on one thread:
 //!
 //! 1. [`DockerApi::start`] listens at a socket in a temporary directory, and
 //!    [`DockerApi::offer_to`] names that socket to the command of the tests.
-//! 2. The client sends `POST /containers/create`. The router in `api` asks `Image::named` whether
+//! 2. The client sends `POST /containers/create`. The router in `api` asks `Engine::image` whether
 //!    kraft stands in for the image. If not, the real engine gets the request.
 //! 3. `Container::create` makes the container's directory, writes the image's few start scripts
 //!    into it, and chooses a port of this machine for 9092. No process runs yet.

@@ -2,6 +2,9 @@
 //!
 //! A stand-in has no address of its own, so a network is nothing but names: each stand-in has links
 //! to the directories of its neighbours, and its processes follow these when they dial a host.
+//!
+//! Only stand-ins have such links, so a stand-in cannot reach a real container by its alias. In the
+//! other direction, `relay` lets a real container reach a stand-in.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +16,8 @@ use serde_json::{Value, json};
 use crate::container::Container;
 use crate::json::{entries, text, texts};
 
-/// The networks that every engine has. Containers have no names in these.
+/// The networks that every engine has. Real containers know no names in these, so they get no
+/// relay. Stand-ins know each other's names here as in any other network.
 const PREDEFINED: [&str; 3] = ["bridge", "host", "none"];
 
 #[derive(Clone, PartialEq)]

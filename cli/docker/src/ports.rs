@@ -2,6 +2,10 @@
 //!
 //! As in Docker, a published port accepts connections while its container runs, also before anything
 //! listens inside. Testcontainers for Go waits for that before it writes the start script.
+//!
+//! A published port involves three numbers. The engine listens at the *host port*. The settings
+//! name the *container port*, which nobody binds outside of the host's network: the process binds
+//! any free port of the loopback in its place, and `StandIn::address` looks that one up.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

@@ -41,7 +41,8 @@ pub struct Options<'a> {
     pub settings: &'a [(String, String)],
     /// Images that go to the real engine, although kraft could stand in for them.
     pub real_images: &'a [String],
-    /// This is called with each cluster that the tests start. It must not block.
+    /// This is called with each cluster that the tests start. It must not block. `kraft run`
+    /// gives one only if it must fill the clusters, observe them or break them.
     pub on_cluster: Option<Box<dyn Fn(NewCluster)>>,
 }
 

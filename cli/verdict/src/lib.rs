@@ -1,5 +1,6 @@
 //! This crate makes the report about an application (docs/report.md) from the entries of a
 //! [tap](kraft_base::tap), in which the brokers note what they see of their clients. It does no I/O.
+//! The verdict of `kraft crash-test` is given in `kraft-crash`, which uses this report as evidence.
 //!
 //! ```text
 //!   entries ──▶ Observer ──┬─ for each partition: log, retries, cursor, shares ────────┬──▶ Report

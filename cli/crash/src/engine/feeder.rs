@@ -99,6 +99,7 @@ impl<'a> Feeder<'a> {
     }
 
     /// Lets the input flow up to this fraction of the whole, and at least its first record.
+    /// A smaller fraction than an earlier one takes nothing back.
     pub(super) fn allow(&mut self, fraction: f64) {
         let records = (self.input.records.len() as f64 * fraction).round() as usize;
         self.allowed = self.allowed.max(records).max(1);

@@ -68,6 +68,9 @@ impl Judge {
     /// Learns the baseline again, from the undisturbed ones among `runs` and from the `further` one.
     /// That one is left out if more than its values is wrong, and the old baseline stays if the
     /// runs no longer agree on anything.
+    ///
+    /// No scenario runs again. The judge keeps no violations, and finds them anew whenever it is
+    /// asked. So a field that has turned out to vary no longer counts against any run.
     pub(crate) fn confirm(&mut self, runs: &[&Run], further: Option<&Run>) {
         let mut undisturbed = runs.to_vec();
         undisturbed.retain(|run| run.scenario.is_undisturbed());

@@ -3,6 +3,10 @@
 //!
 //! A short silence ends a run only if the results are complete or the input is committed. So a slow
 //! machine makes a run longer, and accuses nobody.
+//!
+//! A *silence* is a time without a change of the results and without a delivery of input, and it
+//! leads to `Settled`. *Progress* is a new low of the missing results or a new high of the offsets,
+//! and the lack of it leads to the other endings.
 
 use std::time::Duration;
 
@@ -44,7 +48,8 @@ pub(crate) enum Ending {
     /// The application is done, whether its results are right or not.
     #[default]
     Settled,
-    /// It has made no progress within the patience.
+    /// It has made no progress within the patience. If it has nothing left to read, the oracles
+    /// call its missing results lost, and do not report a standstill.
     Stalled,
     /// It gets the same records again and again, and writes results each time.
     Endless,

@@ -15,10 +15,12 @@ pub(super) struct Definition {
     pub impact: Impact,
 }
 
-/// What a disturbance may do to a correct application. The judge excuses just that.
+/// What a disturbance may do to a correct application. It decides which oracles apply to a run,
+/// which findings of the report count as kraft's own doing, and which mistake a finding names.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Impact {
     /// It interrupts the work, so the application may get records again and repeat their results.
+    /// Such repeats never count as endless, but they still break the promise of exactly-once.
     Interruption,
     /// It writes more input than the undisturbed runs had, so the results cannot be compared with
     /// theirs. It interrupts nothing.

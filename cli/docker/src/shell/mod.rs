@@ -15,6 +15,11 @@
 //! Each program is a function that gets a `Context`: the variables, the streams and the container.
 //! `services` uses `preparation` and `zookeeper` before it starts a broker, and `node` to keep it running.
 //!
+//! There is no table of what the shell supports. A script is parsed as a whole, so unknown syntax
+//! fails before its first line runs. A command is looked up only when it is reached, first in
+//! `interpreter/builtins.rs` and then in `interpreter/programs.rs`, and the first match of its name
+//! and arguments runs it. After an unsupported command the script goes on, unless it has `set -e`.
+//!
 //! # The list of utilities is frozen
 //!
 //! The shell has what the modules of Testcontainers and common compose files use, and

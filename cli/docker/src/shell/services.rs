@@ -1,6 +1,7 @@
 //! The programs of the real images: their servers, and Kafka's tools.
 //!
 //! Each becomes a command of kraft. `kafka-server-start` is the end of every start script for Kafka.
+//! `schema-registry-start` has no arm here, because `kraft-tools` has it among the tools.
 
 use std::fs;
 use std::io::Write;

@@ -139,6 +139,7 @@ impl Script<'_> {
     }
 
     /// Gives the application many records at once, and waits until it is in the middle of them.
+    /// If that moment does not come in time, this still returns, and notes nothing in the run.
     pub(in crate::engine) async fn await_load(&mut self, moment: MidBatch) -> Result<(), Failure> {
         let trial = &mut self.trial;
         trial.feeder.burst(0.3).await?;
@@ -174,7 +175,8 @@ impl Script<'_> {
     }
 
     /// Starts the first copy again after its end. Its held requests are lost, and some input has
-    /// arrived meanwhile.
+    /// arrived meanwhile. This ends all injected faults, and leaves the feeder's pace stopped, so a
+    /// caller that needs more input must make a burst or set a pace.
     pub(in crate::engine) async fn replace_application(&mut self) -> Result<(), Failure> {
         let trial = &mut self.trial;
         // A held request would take effect if its broker did not know yet that its client has gone.

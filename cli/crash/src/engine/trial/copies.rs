@@ -176,6 +176,8 @@ impl Trial<'_> {
         Ok(command)
     }
 
+    /// Sends SIGKILL to a copy, which then stays stopped. Its session and its open transaction
+    /// live on until `skip_time_of_dead` ends them, which `Script::replace_application` calls.
     pub(in crate::engine) fn kill(&mut self, copy: AppCopy) {
         self.copies.signal(copy, Signal::KILL);
         *self.copies.state_mut(copy) = State::Stopped;

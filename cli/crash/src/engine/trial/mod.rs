@@ -193,7 +193,8 @@ impl<'a> Trial<'a> {
         self.run.activity.note_action(now_ms(), Actor::Kraft, target, text.to_owned());
     }
 
-    /// Changes the faults that the brokers inject, such as held requests and errors.
+    /// Changes the faults that the brokers inject, such as held requests and errors. The change is
+    /// in force on all running nodes when this returns.
     pub(super) fn order(&self, change: impl FnOnce(&mut Orders)) -> Result<(), Failure> {
         order(&self.cluster.dir, &self.cluster.cluster, change)
     }

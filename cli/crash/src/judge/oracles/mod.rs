@@ -79,6 +79,9 @@ impl Judge {
     }
 
     /// Returns how many results are still to come, or `None` if neither ids nor a baseline say so.
+    ///
+    /// The first two undisturbed runs have no baseline yet. Without `--id` they therefore settle by
+    /// what the application has committed or fetched.
     pub(crate) fn missing_results(&self, run: &Run) -> Option<usize> {
         if !self.criteria.output.is_seen() {
             return None;
