@@ -89,6 +89,7 @@ pub(crate) enum Operation {
     },
     Encode {
         json: String,
+        /// This is encoded if the schema refuses `json`. If it refuses both, the error is that of `json`.
         fallback: String,
         message: Option<String>,
     },

@@ -117,7 +117,7 @@ impl<B: Broker> Leader<B> {
     }
 
     /// R6: a deposed leader may lack acknowledged changes. So before it answers from its state, enough
-    /// other replicas must say that they know no later leader epoch.
+    /// other members of its ISR, the *witnesses*, must say that they know no later leader epoch.
     async fn confirm_leadership(
         &self,
         partition: TopicPartition,

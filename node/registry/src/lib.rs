@@ -14,6 +14,9 @@
 //!    or a change. For a change `kraft_model::schemas` decides the id and the version. `leader` appends
 //!    the records, in the JSON of [`codec`], and responds after their commit.
 //!
+//! Each context counts its own ids. A schema that the context has keeps its id under every subject, and
+//! a new one gets the id after the highest that was ever given (R1). Only an import names its own id.
+//!
 //! The [`Validator`] checks produced records against their schemas, which it fetches through the router
 //! as a client would. [`Broker`] is all that the registry needs of the rest of the node.
 //!

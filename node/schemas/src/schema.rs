@@ -160,7 +160,8 @@ impl Schema {
         }
     }
 
-    /// The payload as plain JSON, in one line.
+    /// Returns the payload as plain JSON, in one line. For JSON Schema this checks only that the payload
+    /// is JSON, and [`validate`](Self::validate) checks that it fits.
     pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
         match &self.parsed {
             Parsed::Avro(schema) => {

@@ -1,5 +1,5 @@
 //! The REST API as a function: from the registry's state and a request to a [`Plan`]. It neither waits
-//! for a broker nor changes anything, so tests need no cluster. docs/schemas.md lists the routes.
+//! for a broker nor changes anything, so tests need no cluster. docs/schema-registry.md lists the routes.
 //!
 //! ```text
 //!   request ──▶ Call (its Endpoint, its query) ──▶ dispatch ─┬─ reads          subjects, versions, schemas

@@ -2,7 +2,8 @@
 //! compatibility.
 //!
 //! The verdict on compatibility is made here, because the model knows no formats. A registration tells
-//! the model on which *basis* it was judged, and is planned again if that has changed (R4).
+//! the model on which *basis* it was judged, and is planned again if that has changed (R4). The basis
+//! is the subject's live versions, its settings and its mode, and the schemas that the new one refers to.
 
 use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Change, Outcome, Registration, Schema, Version};

@@ -1,6 +1,7 @@
 //! The schemas that a broker has fetched from the registry, to validate records with.
 //!
-//! An id never gets another schema, so no entry has to be refreshed.
+//! No entry is refreshed, because an id keeps its schema (R1). The cache does not notice a permanent
+//! deletion, or an import that then gives the id to another schema.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

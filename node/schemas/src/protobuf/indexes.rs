@@ -1,7 +1,8 @@
 //! The *message indexes*, by which a record says which message of its schema it is.
 //!
-//! They are varints: a count, and then the position of each message from the file inwards. `2 1 0` is
-//! the first message within the second one. The first message of the file is just `0`.
+//! They are zigzag varints: a count, and then the position of each message from the file inwards. The
+//! numbers `2 1 0`, which are the bytes `04 02 00`, name the first message within the second one. The
+//! first message of the file is just `0`.
 
 use kraft_varint as varint;
 use prost_reflect::MessageDescriptor;

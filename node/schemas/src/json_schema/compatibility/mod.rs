@@ -2,7 +2,11 @@
 //!
 //! This file takes both schemas apart, by `$ref`, `allOf`, `anyOf`, `oneOf`, `enum` and lists of types,
 //! until a pair of *plain* schemas is left. `plain` compares these keyword by keyword. That is no proof
-//! by logic, so some harmless changes are refused.
+//! by logic, so some harmless changes are refused. Some harmful ones pass, too: `oneOf` is compared like
+//! `anyOf`, although it refuses a value that fits two of its alternatives.
+//!
+//! An object is open unless `additionalProperties` closes it, so its writer may have put anything under
+//! a name that it does not declare. That is why a reader cannot add a typed property to an open object.
 
 mod plain;
 
