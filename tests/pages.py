@@ -39,7 +39,7 @@ NOT_RUN = {
     "kraft check --tier full": "half an hour; .ci/long does it",
     "kraft check --report check.xml": "a step of .ci/run, with another name",
     "target/debug/kraft-simulation --seeds *": "a step of .ci/run",
-    "kraft sim *": "minutes; tests/tests/releases/sim.rs runs it with fewer clusters",
+    "kraft sim *": "minutes; tests/tests/cluster/releases/sim.rs runs it with fewer clusters",
     "tests/releases/*": "builds a release; .ci/long does it",
     "tests/interop/*": "steps of .ci/run and .ci/long",
     "docs/security.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",

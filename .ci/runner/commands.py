@@ -55,7 +55,7 @@ def long(arguments: list[str]) -> int:
         case []:
             parser.print_help()
             return USAGE
-        case ["status"]:
+        case ["status"] if not options.list:
             results.write(table, {})
             print((ROOT / RESULTS).read_text(), end="")
             return PASSED
@@ -94,7 +94,7 @@ def gate(table: Table, left: list[Step]) -> int:
     if commit is None:
         raise UsageError("the gate judges a commit, and this folder is no clone of git")
     if changed := repository.differences(commit):
-        raise UsageError(f"the gate judges a commit, and {changed[0]} differs from {commit}: commit it, or stash it")
+        raise UsageError(f"the gate judges a commit, and {changed[0]} differs from {commit}: commit it, or run the gate in another clone")
     total = len(table.checks(Tier.COMMIT, Tier.GATE))
     print(f"{total - len(left)} of the gate's {total} checks have passed on {commit} already", flush=True)
     code = run_and_record(table, left)
@@ -108,13 +108,15 @@ def gate(table: Table, left: list[Step]) -> int:
     last = results.read()
     # A search that has found a fault counts until it has passed again, also if it is not part of the gate.
     failed = [check.name for check in table.checks() if check.name in last and not last[check.name].has_passed()]
-    if failed or code == FAILED:
-        print(f"{commit} cannot be released: {', '.join(failed) or 'a preparation'} failed.")
+    if failed:
+        print(f"{commit} cannot be released: {', '.join(failed)} failed.")
         return FAILED
     if not_run := left_of_gate(table):
         print(f"Cannot tell whether {commit} can be released: {', '.join(check.name for check in not_run)} did not run.")
         return INCOMPLETE
     print(f"{commit} can be released: the gate's {total} checks have passed.")
+    if flaky := [name for name, result in last.items() if result.text == results.PASSED_AGAIN and result.is_of_this_tree()]:
+        print(f"These failed on it at first, so find out why: {', '.join(flaky)}.")
     if stale := stale_or_failed(table):
         print(f"Outside the gate, {len(stale)} results are stale: `.ci/long changed` renews them.")
     return PASSED
@@ -123,10 +125,14 @@ def gate(table: Table, left: list[Step]) -> int:
 def run_and_record(table: Table, wanted: list[Step]) -> int:
     commit = repository.head() or "unknown"
 
-    def is_committed() -> bool:
-        return repository.changed_files(commit, [".", *(f":!{path}" for path in RECORDED)]) == []
+    def is_committed(check: Step) -> bool:
+        # The checks outside the gate write figures into some pages, which is no change for them.
+        excused = RECORDED if check.tier == Tier.CHANGED else (RESULTS,)
+        return repository.changed_files(commit, [".", *(f":!{path}" for path in excused)]) == []
 
-    was_committed = is_committed()
+    began_committed = {check.name for check in wanted if is_committed(check)}
+    # A page that cannot be read is refused now, and not after the first check.
+    results.read()
 
     def goes_on(outcome: Outcome) -> bool:
         if outcome.status == Status.FAILED:
@@ -134,7 +140,8 @@ def run_and_record(table: Table, wanted: list[Step]) -> int:
             print(*lines[-TAIL:], f"(all of it is in {log_of(outcome.step).relative_to(ROOT)})", sep="\n", flush=True)
         # What a machine lacks says nothing against the result on another one.
         if outcome.step.tier and outcome.status != Status.NOT_RUN:
-            results.record(table, outcome, commit if was_committed and is_committed() else commit + results.UNCOMMITTED)
+            is_of_commit = outcome.step.name in began_committed and is_committed(outcome.step)
+            results.record(table, outcome, commit if is_of_commit else commit + results.UNCOMMITTED)
         return True
 
     return execute(table.with_preparations(wanted), goes_on)

@@ -7,11 +7,13 @@ from dataclasses import dataclass
 
 from . import repository
 from .repository import RESULTS, ROOT
-from .schedule import LOGS, Outcome
-from .table import Step, Table
+from .schedule import LOGS, Outcome, Status
+from .table import Step, Table, UsageError, commands_at
 
 # A result with this behind its commit is of a working tree that nobody can check out again.
 UNCOMMITTED = " and changes"
+# Such a check is flaky, or something outside the clone has changed.
+PASSED_AGAIN = "passed after a failure on this commit"
 COLUMNS = ["check", "tier", "result", "minutes", "date", "commit", "stale"]
 INTRODUCTION = """# The last result of each check
 
@@ -29,7 +31,7 @@ class Result:
     commit: str
 
     def has_passed(self) -> bool:
-        return self.text == "passed"
+        return self.text in ("passed", PASSED_AGAIN)
 
     def is_of_this_tree(self) -> bool:
         """Committing the page of results makes another commit, but not another tree for this purpose."""
@@ -38,13 +40,18 @@ class Result:
 
 def read() -> dict[str, Result]:
     page = ROOT / RESULTS
-    results = {}
-    for line in page.read_text().splitlines() if page.exists() else []:
-        cells = [cell.strip() for cell in line.strip("|").split("|")]
-        if len(cells) == len(COLUMNS):
-            row = dict(zip(COLUMNS, cells))
-            if row["minutes"].isdigit():
-                results[row["check"]] = Result(row["result"], row["minutes"], row["date"], row["commit"])
+    lines = page.read_text().splitlines() if page.exists() else []
+    # A row that is overlooked could be a failure, so each line of the table must be understood.
+    start = next((index + 2 for index, line in enumerate(lines) if line.startswith("| check |")), 0)
+    names, results = set[str](), {}
+    for line in filter(str.strip, lines[start:]):
+        cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
+        if len(cells) != len(COLUMNS) or cells[0] in names:
+            raise UsageError(f"{RESULTS} has a line that is no row, or repeats one; mend or delete it: {line}")
+        row = dict(zip(COLUMNS, cells))
+        names.add(row["check"])
+        if row["result"]:
+            results[row["check"]] = Result(row["result"], row["minutes"], row["date"], row["commit"])
     return results
 
 
@@ -59,12 +66,21 @@ def staleness(check: Step, result: Result | None) -> str | None:
         return "its commit is not in this clone"
     if len(changed) > 1:
         return f"{changed[0]} and {len(changed) - 1} more"
-    return changed[0] if changed else None
+    if changed:
+        return changed[0]
+    return None if commands_at(result.commit, check.name) == check.run else "its commands have changed"
 
 
 def record(table: Table, outcome: Outcome, commit: str) -> None:
+    text, earlier = outcome.text, read().get(outcome.step.name)
+    if outcome.status == Status.PASSED and earlier and earlier.text != "passed":
+        if commit.endswith(UNCOMMITTED) and not earlier.has_passed():
+            # The cure may never be committed, so the failure stays.
+            return
+        if earlier.is_of_this_tree():
+            text = PASSED_AGAIN
     today = datetime.datetime.now(datetime.UTC).date().isoformat()
-    write(table, {outcome.step.name: Result(outcome.text, str(math.ceil(outcome.seconds / 60)), today, commit)})
+    write(table, {outcome.step.name: Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)})
 
 
 def write(table: Table, new: dict[str, Result]) -> None:

@@ -6,6 +6,7 @@ compilers and searches get the time that is left, and delay no cluster.
 
 import contextlib
 import enum
+import fcntl
 import os
 import signal
 import subprocess
@@ -16,7 +17,7 @@ from pathlib import Path
 
 from . import machine
 from .repository import ROOT
-from .table import Lane, Step
+from .table import Lane, Step, UsageError
 
 LOGS = ROOT / "target/checks"
 POLL_S = 0.1
@@ -27,7 +28,7 @@ GRACE_S = 60
 class Status(enum.Enum):
     PASSED = enum.auto()
     FAILED = enum.auto()
-    # This says nothing about the code: the machine lacks something, or a preparation has not passed.
+    # The machine lacks something, which says nothing about the code.
     NOT_RUN = enum.auto()
 
 
@@ -49,7 +50,7 @@ class Running:
 
     def __init__(self, step: Step) -> None:
         self.step, self.began = step, time.monotonic()
-        self.limit_s = 60 * float(os.environ.get("STAGE_MINUTES") or step.minutes)
+        self.limit_s = 60 * step.minutes
         priority = ["nice", "-n", "19"] if step.lane == Lane.COMPUTE else []
         command = [*priority, "bash", "-euo", "pipefail", "-c", f". .ci/environment\n{step.run}"]
         with log_of(step).open("w") as log:
@@ -82,6 +83,11 @@ class Running:
 def run(steps: list[Step]) -> Generator[Outcome, None, None]:
     """Yields the outcome of each step when it ends. Closing the generator ends the steps that still run."""
     LOGS.mkdir(parents=True, exist_ok=True)
+    lock = (LOGS / "run.lock").open("w")
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise UsageError("other checks run in this clone, and share its builds and results: wait, or use another clone") from None
     waiting, running = list(steps), dict[Lane, Running]()
     ended: dict[str, Outcome] = {}
     try:
@@ -104,6 +110,7 @@ def run(steps: list[Step]) -> Generator[Outcome, None, None]:
     finally:
         for unfinished in running.values():
             unfinished.end()
+        lock.close()
 
 
 def next_in(lane: Lane, waiting: list[Step], unfinished: set[str]) -> Step | None:
@@ -117,7 +124,9 @@ def obstacle(step: Step, ended: dict[str, Outcome]) -> Outcome | None:
     for name, earlier in ended.items():
         is_its_preparation = name in step.after and earlier.step.tier is None
         if is_its_preparation and earlier.status != Status.PASSED:
-            return Outcome(step, Status.NOT_RUN, f"not run: {name} has not passed")
+            log_of(step).write_text(f"{name}: {earlier.text}\n")
+            text = f"failed in {name}" if earlier.status == Status.FAILED else earlier.text
+            return Outcome(step, earlier.status, text)
     if lacks := machine.lacking(step.needs):
         return Outcome(step, Status.NOT_RUN, f"not run: this machine lacks {', '.join(lacks)}")
     return None

@@ -1,6 +1,7 @@
 """Reads .ci/checks.toml, whose first lines explain its keys."""
 
 import enum
+import os
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
@@ -8,7 +9,7 @@ from typing import Any
 import tomllib
 
 from . import machine
-from .repository import RECORDED, ROOT
+from .repository import RECORDED, ROOT, git
 
 TABLE = ".ci/checks.toml"
 DEFAULT_MINUTES = 45
@@ -47,11 +48,20 @@ class Step:
     minutes: float
 
 
+def commands_at(commit: str, name: str) -> str | None:
+    """Returns the `run` of a step in the table of another commit, if that has the step."""
+    try:
+        commands: str = tomllib.loads(git("show", f"{commit}:{TABLE}") or "")[name]["run"]
+    except (KeyError, tomllib.TOMLDecodeError):
+        return None
+    return commands
+
+
 class Table:
     def __init__(self) -> None:
         try:
             document = tomllib.loads((ROOT / TABLE).read_text())
-        except tomllib.TOMLDecodeError as error:
+        except (OSError, tomllib.TOMLDecodeError) as error:
             raise UsageError(f"{TABLE}: {error}") from error
         self.path_sets: dict[str, list[str]] = document.pop("paths", {})
         self.steps: dict[str, Step] = {}
@@ -60,6 +70,12 @@ class Table:
                 self.steps[name] = self.parse(name, entry)
             except ValueError as error:
                 raise UsageError(f"{TABLE}, [{name}]: {error}") from error
+        awaited = {name for step in self.steps.values() for name in step.after}
+        for step in self.steps.values():
+            if step.tier is None and step.name not in awaited:
+                raise UsageError(f"{TABLE}, [{step.name}]: it would never run: give it a tier, or name it in another step's 'after'")
+        if not self.steps:
+            raise UsageError(f"{TABLE} has no check")
 
     def parse(self, name: str, entry: dict[str, Any]) -> Step:
         if unknown := entry.keys() - KEYS:
@@ -67,6 +83,9 @@ class Table:
         required = {"about", "run", "paths"} if "tier" in entry else {"about", "run"}
         if missing := required - entry.keys():
             raise ValueError(f"'{missing.pop()}' is missing")
+        for key in ("after", "paths", "needs"):
+            if not isinstance(entry.get(key, []), list) or entry.get(key) == []:
+                raise ValueError(f"'{key}' must be a list of texts, and not empty")
         # A step can wait only for earlier ones, so the lanes never wait for each other in a circle.
         if later := set(entry.get("after", [])) - self.steps.keys():
             raise ValueError(f"'{later.pop()}' in 'after' is no step above this one")
@@ -81,7 +100,7 @@ class Table:
             after=tuple(entry.get("after", [])),
             paths=(*self.expanded(entry.get("paths", [])), *(f":!{path}" for path in RECORDED)),
             needs=tuple(entry.get("needs", [])),
-            minutes=entry.get("minutes", DEFAULT_MINUTES),
+            minutes=float(os.environ.get("STAGE_MINUTES") or entry.get("minutes", DEFAULT_MINUTES)),
         )
 
     def expanded(self, paths: list[str]) -> list[str]:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records a release for `cargo test --workspace --test releases`: tests/releases/record.sh COMMIT [PROGRAM]
+# Records a release for `cargo test --workspace --test cluster releases::`: tests/releases/record.sh COMMIT [PROGRAM]
 #
 # Writes the folder tests/releases/COMMIT: the list of what the release offers, a stopped and a killed cluster, and a fixture.
 # PROGRAM is the release's kraft; without it, build.sh builds one. Needs GNU tar.
@@ -16,7 +16,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/source"
 git archive "$1" | tar -x -C "$work/source"
 KRAFT=$program KRAFT_TEST_SOURCE=$work/source KRAFT_TEST_RECORD=$work/release \
-  cargo test --workspace --test releases -- --ignored --exact record
+  cargo test --workspace --test cluster -- --ignored --exact releases::record
 mkdir -p "$here/$1"
 cp "$work"/release/* "$here/$1"
 wc -c "$here/$1"/*

@@ -59,7 +59,7 @@ class RunnerTest(unittest.TestCase):
         return output
 
     def test_run_takes_its_tier_with_the_preparations_and_stops_at_a_failure(self):
-        self.table(check("build", None), check("unused", None), check("a", "commit", after=["build"]), check("g", "gate"),
+        self.table(check("build", None), check("a", "commit", after=["build"]), check("g", "gate"),
                    check("b", "commit", "echo the reason; false | cat; true"), check("c", "commit"))
         self.assertIn("the reason", self.call("run", 1, ["build", "a", "b"]))
         self.call("run c", 0, ["c"])
@@ -75,7 +75,7 @@ class RunnerTest(unittest.TestCase):
         self.table(check("a", "commit"), check("b", "gate", "[ -e target/mended ]"), check("c", "gate"), check("d", "changed"))
         self.assertIn("cannot be released: b failed", self.call("long gate", 1, ["a", "b", "c"]))
         (self.root / "target/mended").touch()
-        self.assertIn("can be released: the gate's 3 checks", self.call("long gate", 0, ["b"]))
+        self.assertRegex(self.call("long gate", 0, ["b"]), "can be released: the gate's 3 checks.*\nThese failed on it at first.*: b")
         self.commit({})
         self.call("long gate", 0, [])
         self.commit({"unrelated": "text"})
@@ -88,8 +88,10 @@ class RunnerTest(unittest.TestCase):
         while not (pid.exists() and pid.read_text()):
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.02)
+        self.assertEqual(self.ran(), ["a", "b"])
+        self.assertIn("other checks run", self.call("long a", 2, []))
         gate.send_signal(signal.SIGTERM)
-        self.assertEqual((gate.wait(), self.ran()), (130, ["a", "b"]))
+        self.assertEqual(gate.wait(), 130)
         state = subprocess.run(["ps", "-o", "stat=", "-p", pid.read_text().strip()], capture_output=True, text=True, check=False)
         self.assertIn(state.stdout.strip()[:1], ["", "Z"])
         self.call("long gate", 0, ["b"])
@@ -115,6 +117,29 @@ class RunnerTest(unittest.TestCase):
         self.call("long s", 1, ["s"])
         self.assertIn("s failed", self.call("long gate", 1, []))
 
+    def test_a_failure_stays_until_a_commit_passes(self):
+        self.table(check("a", "gate"), check("build", None, "[ -e cure ]"), check("s", "changed", after=["build"]))
+        self.call("long changed", 1, ["build"])
+        (self.root / "cure").touch()
+        self.call("long changed", 0, ["build", "s"])
+        (self.root / "cure").unlink()
+        self.assertIn("s failed", self.call("long gate", 1, ["a"]))
+
+    def test_a_page_of_results_with_a_conflict_is_refused(self):
+        self.table(check("a", "gate"))
+        self.call("long gate", 0)
+        page = self.root / ".ci/results.md"
+        text = page.read_text()
+        for line in ["=======", text.splitlines()[-1]]:
+            page.write_text(f"{text}{line}\n")
+            self.assertIn("mend or delete it", self.call("long gate", 2, []))
+
+    def test_a_result_is_stale_when_the_commands_of_its_check_change(self):
+        self.table(check("a", "changed"), check("b", "changed"))
+        self.call("long changed", 0)
+        self.table(check("a", "changed"), check("b", "changed", "false"))
+        self.call("long changed", 1, ["b"])
+
     def test_changed_runs_the_checks_whose_files_have_changed(self):
         self.table(check("a", "changed"), check("b", "changed"), check("g", "gate"))
         self.call("long changed", 0, ["a", "b"])
@@ -135,9 +160,12 @@ class RunnerTest(unittest.TestCase):
 
     def test_a_wrong_table_or_name_runs_nothing(self):
         for wrong, words in [({"after": ["b"]}, "no step above"), ({"teir": "gate"}, "no key 'teir'"),
-                             ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'")]:
+                             ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'"),
+                             ({"paths": "src"}, "must be a list")]:
             self.table(check("a", "commit", **wrong), check("b", "commit"))
             self.assertIn(words, self.call("run", 2, []))
+        self.table(check("a", "commit"), check("forgotten", None))
+        self.assertIn("would never run", self.call("run", 2, []))
         self.table(check("a", "commit"))
         self.assertIn("no check 'b'", self.call("long a b", 2, []))
 

@@ -178,16 +178,3 @@ fn named(word: &OsString) -> Option<Tool> {
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.trim().is_empty())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_tool_is_known_by_the_programs_name_or_the_first_word() {
-        assert_eq!(named(&"/opt/kafka/bin/kafka-topics.sh".into()), Some(Tool::Topics));
-        assert_eq!(named(&"kafka-configs".into()), Some(Tool::Configs));
-        assert_eq!(named(&"topics".into()), None);
-        assert!(run(&["kraft".into(), "topics".into()]).is_none());
-    }
-}

@@ -43,10 +43,9 @@ impl Visit for Overstate {
             let varint =
                 [declared | 0x80, declared >> 7 | 0x80, declared >> 14 | 0x80, declared >> 21];
             for lie in [declared.to_be_bytes(), varint.map(|byte| byte as u8)] {
-                let mut lying = BytesMut::with_capacity(at + FILLER);
-                lying.put_slice(&whole[..at]);
-                lying.put_slice(&lie);
-                lying.put_bytes(0, FILLER);
+                let mut lying = BytesMut::zeroed(at + lie.len() + FILLER);
+                lying[..at].copy_from_slice(&whole[..at]);
+                lying[at..][..lie.len()].copy_from_slice(&lie);
                 let _ = decode_request(&mut lying.freeze());
             }
         }

@@ -93,9 +93,11 @@ fn repeated_results_break_only_exactly_once() {
 #[test]
 fn a_result_may_name_the_copy_that_has_made_it() {
     let named = WRITER.replace(">>", r#"--format "%s|$KRAFT_COPY\\n" >>"#);
-    let options = format!("--topic in:3 {} --scenario second-copy", LINES.replace(" --id /id", ""));
+    // The values of second-copy look wrong until they are confirmed, which must not end the series.
+    let scenarios = "--scenario second-copy --scenario backlog --fail-fast --jobs 1";
+    let options = format!("--topic in:3 {} {scenarios}", LINES.replace(" --id /id", ""));
     let (code, printed) = crash_test(&Local::empty(), &options, &named);
-    assert_eq!(code, Some(0), "{printed}");
+    assert!(code == Some(0) && printed.contains("backlog"), "{printed}");
 }
 
 #[test]

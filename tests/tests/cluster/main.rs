@@ -38,6 +38,7 @@ mod queues;
 mod quorum;
 mod recoverable;
 mod refusals;
+mod releases;
 mod report;
 mod restarts;
 mod restore;

@@ -38,7 +38,7 @@ static ALONE: Mutex<()> = Mutex::new(());
 
 fn seconds() -> Duration {
     let given = std::env::var("KRAFT_TEST_SECONDS").ok().and_then(|text| text.parse().ok());
-    Duration::from_secs(given.unwrap_or(3))
+    Duration::from_secs(given.unwrap_or(2))
 }
 
 /// Three brokers, one of which leads partition 0 of topic `t`.

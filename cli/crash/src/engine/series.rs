@@ -90,8 +90,17 @@ impl<'a> Series<'a> {
                 Some(reason) => skipped.push(Skipped { scenario, reason }),
             }
         }
-        attempts.extend(self.run_all(&jobs));
-        self.confirm_values(&attempts);
+        let mut left = &jobs[..];
+        loop {
+            let made = self.run_all(left);
+            left = &left[made.len()..];
+            attempts.extend(made);
+            self.confirm_values(&attempts);
+            // `--fail-fast` may have stopped at a value that has now turned out to be right.
+            if left.is_empty() || attempts.iter().any(|attempt| self.ends_series(attempt)) {
+                break;
+            }
+        }
         self.conclude(attempts, skipped)
     }
 

@@ -148,7 +148,11 @@ impl FromStr for Scenario {
             };
             disturbances.push(named);
         }
-        if !disturbances.windows(2).all(|pair| can_follow(pair[0], pair[1])) {
+        let aborted_inputs =
+            disturbances.iter().filter(|named| **named == Disturbance::AbortedInput);
+        if aborted_inputs.count() > 1
+            || !disturbances.windows(2).all(|pair| can_follow(pair[0], pair[1]))
+        {
             let why = "backlog can only come first, restart only last, and aborted-input only once";
             return Err(why.to_owned());
         }

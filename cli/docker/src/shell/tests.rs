@@ -45,6 +45,7 @@ fn scripts_do_what_they_do_in_bash() {
         r"printf '%s=%d\n' a 1 b 2 > f; sed -i '/^a/d' f; sed 's/[0-9]/x/g' f; echo -e 'a\tb' | awk '{print $2}'",
         r#"echo '{"b":1,"b":2}' | grep -o '"b"' | wc -l; seq 12 | grep -c '1\|2'; seq 12 | grep -vxE '[0-9]' | tail -n 2"#,
         r"printf 'a\nb' | wc -l; printf a | wc -l",
+        "echo 'false; echo $1' > s; bash --noprofile --norc s a",
         "while :; do echo y; done | head -2; echo a.c | grep -qF . && echo abc | grep -F .",
         "{ echo a; echo b >&2; } > f 2>&1; cat f; mkdir -p d/e; cd d; test -d e && rm -rf e absent; test -e e",
         r#"printf 'a  1 x\nb\nc' | while read -r name rest; do echo "$name/$rest"; done"#,

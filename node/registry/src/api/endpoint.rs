@@ -63,6 +63,16 @@ pub(super) enum WhichVersion {
     Number(i32),
 }
 
+impl WhichVersion {
+    /// The error for a subject that lacks this version.
+    pub(super) fn not_found(self) -> Error {
+        match self {
+            WhichVersion::Number(number) => Error::no_version(number),
+            WhichVersion::Latest => Error::no_version(-1),
+        }
+    }
+}
+
 /// The versions that a check of compatibility compares a schema with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Against {

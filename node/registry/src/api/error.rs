@@ -12,7 +12,6 @@ use kraft_model::schemas::{Change, Mode, Place, Refusal, SCHEMAS_TOPIC};
 use serde_json::json;
 
 use super::code;
-use super::endpoint::WhichVersion;
 use crate::json::mode_name;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,11 +72,8 @@ impl Error {
         Error::new(code::SUBJECT_NOT_FOUND, format!("Subject '{subject}' not found."))
     }
 
-    pub(super) fn no_version(version: WhichVersion) -> Error {
-        let number = match version {
-            WhichVersion::Number(number) => number,
-            WhichVersion::Latest => -1,
-        };
+    /// The number of the latest version is -1, as in a request.
+    pub(super) fn no_version(number: i32) -> Error {
         Error::new(code::VERSION_NOT_FOUND, format!("Version {number} not found."))
     }
 
@@ -136,9 +132,7 @@ impl Error {
         let not_permitted = |message: String| Error::new(code::OPERATION_NOT_PERMITTED, message);
         match refusal {
             Refusal::NoSubject => Error::no_subject(target.scope),
-            Refusal::NoVersion => {
-                Error::no_version(target.version.map_or(WhichVersion::Latest, WhichVersion::Number))
-            }
+            Refusal::NoVersion => Error::no_version(target.version.unwrap_or(-1)),
             Refusal::Dangling(place) => Error::dangling_reference(&place),
             Refusal::NotNext(next) => Error::invalid_schema(format!(
                 "the next version is {next}; another one needs the mode IMPORT"

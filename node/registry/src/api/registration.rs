@@ -139,7 +139,7 @@ pub(super) fn check_compatibility(
         Against::Version(WhichVersion::Latest) => &live[live.len().saturating_sub(1)..],
         Against::Version(which @ WhichVersion::Number(number)) => {
             let found = live.iter().find(|numbered| numbered.number == number);
-            std::slice::from_ref(found.ok_or_else(|| Error::no_version(which))?)
+            std::slice::from_ref(found.ok_or_else(|| which.not_found())?)
         }
     };
     let proposal = Proposal::of(request, subject, body)?;

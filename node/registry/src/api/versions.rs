@@ -82,5 +82,5 @@ pub(super) fn find<'a>(
         WhichVersion::Latest => versions.last(),
         WhichVersion::Number(wanted) => versions.find(|numbered| numbered.number == wanted),
     };
-    found.ok_or_else(|| Error::no_version(which))
+    found.ok_or_else(|| which.not_found())
 }

@@ -8,7 +8,7 @@ use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 use prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
 
 use super::fields::items_of;
-use super::parse::Origin;
+use super::origin::Origin;
 use crate::limits::NAME_BYTES;
 use crate::problem::{Problem, wrong};
 

@@ -21,6 +21,7 @@ mod fields;
 mod generate;
 mod indexes;
 mod options;
+mod origin;
 mod outline;
 mod parse;
 mod payload;

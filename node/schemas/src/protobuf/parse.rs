@@ -19,6 +19,7 @@ use super::built_in;
 use super::checks::{NO_EDITIONS, check_declaration_count, check_file, check_options};
 use super::extensions::{check_numbers, check_used_options};
 use super::fields::full_name;
+use super::origin::Origin;
 use super::outline::Outline;
 use crate::import::Import;
 use crate::problem::{Problem, wrong};
@@ -48,19 +49,6 @@ pub(crate) enum Age {
     New,
     /// A registry has it, so it is spared the checks of `extensions`, which an earlier release lacked.
     Stored,
-}
-
-/// How a file was sent.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Origin {
-    Text,
-    Descriptor,
-}
-
-impl Origin {
-    fn of(file: &File) -> Origin {
-        if file.source().is_some() { Origin::Text } else { Origin::Descriptor }
-    }
 }
 
 /// The files that the compiler may open, besides the built-in ones.

@@ -34,9 +34,10 @@ pub trait Judged: Clone {
 /// After one of so many crashes, the next process crashes, too, wherever it is in its start.
 const CRASHES_PER_SECOND_CRASH: usize = 300;
 
-/// The number of random power failures after each change. `.ci/run` asks for more, and `.ci/long` for many more.
+/// The number of random power failures after each change, beside the one that loses all and the one that loses nothing.
+/// `.ci/run` asks for more, and `.ci/long` for many more.
 pub fn samples() -> u64 {
-    std::env::var("KRAFT_CRASH_SAMPLES").map_or(1, |text| text.parse().expect("a number"))
+    std::env::var("KRAFT_CRASH_SAMPLES").map_or(0, |text| text.parse().expect("a number"))
 }
 
 /// A small deterministic generator (a linear congruence, its high bits).

@@ -11,6 +11,7 @@ fn each_scenario_and_pair_is_found_by_its_name() {
         assert_eq!(scenario.to_string().parse(), Ok(scenario));
     }
     assert!("restart+backlog".parse::<Scenario>().is_err());
+    assert!("aborted-input+second-copy+aborted-input".parse::<Scenario>().is_err());
     assert!("kill".parse::<Scenario>().is_err());
 }
 

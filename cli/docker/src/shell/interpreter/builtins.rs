@@ -57,7 +57,8 @@ impl Shell {
     /// Applies the options of `set` or `sh`. Only `-e` and `pipefail` change what a correct script does.
     pub(super) fn set_options(&mut self, words: &[&str]) {
         for (index, option) in words.iter().enumerate() {
-            if !option.starts_with(['-', '+']) {
+            // An option such as `--noprofile` is one word, and not a row of letters.
+            if !option.starts_with(['-', '+']) || option.starts_with("--") {
                 continue;
             }
             let is_on = option.starts_with('-');

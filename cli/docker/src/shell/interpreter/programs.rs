@@ -49,7 +49,8 @@ impl Shell {
         let option_count = arguments.iter().take_while(|word| is_option(word)).count();
         let (options, operands) = arguments.split_at(option_count);
         self.set_options(options);
-        let is_script_given = options.iter().any(|option| option.contains('c'));
+        let is_script_given =
+            options.iter().any(|option| option.contains('c') && !option.starts_with("--"));
         // The arguments of the script begin behind FILE, or behind SCRIPT and NAME.
         let own_words = option_count + if is_script_given { 2 } else { 1 };
         self.arguments.drain(..own_words.min(arguments.len()));

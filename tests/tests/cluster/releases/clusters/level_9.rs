@@ -5,8 +5,8 @@ use kraft_tests::local::Local;
 use serde_json::{Value, json};
 
 use super::story::CENTURY_MS;
-use crate::program::{files, run, words};
-use crate::registry::Registry;
+use crate::releases::program::{files, run, words};
+use crate::releases::registry::Registry;
 
 /// The records of these topics have schemas.
 pub const TOPICS: &str = "avro|protobuf|json";

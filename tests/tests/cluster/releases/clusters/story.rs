@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
 use super::{End, level_8, level_9};
-use crate::offers::Items;
-use crate::program::{files, has_extension, run, words, write};
-use crate::requests::{Brokers, Member};
+use crate::releases::offers::Items;
+use crate::releases::program::{files, has_extension, run, words, write};
+use crate::releases::requests::{Brokers, Member};
 
 pub const PASSWORD: &str = "the-password-of-a-test";
 pub const OPEN_TRANSACTION: &str = "open";

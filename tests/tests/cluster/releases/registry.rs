@@ -4,7 +4,7 @@ use kraft_tests::eventually;
 use kraft_tests::local::Local;
 use serde_json::{Value, json};
 
-use crate::offers::http::over_tcp;
+use crate::releases::offers::http::over_tcp;
 
 pub struct Registry {
     pub address: String,

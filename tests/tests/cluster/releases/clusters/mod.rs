@@ -15,9 +15,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use self::story::{Contents, OPEN_TRANSACTION, PASSWORD};
-use crate::offers::Items;
-use crate::program::{printed, read, run, words, write};
-use crate::requests::Brokers;
+use crate::releases::offers::Items;
+use crate::releases::program::{printed, read, run, words, write};
+use crate::releases::requests::Brokers;
 
 /// It is in the archive, beside the cluster's directory.
 const CONTENTS: &str = "contents.json";

@@ -6,7 +6,7 @@ use std::path::Path;
 use kraft_tests::local::Local;
 
 use super::Items;
-use crate::program::{literals, printed, sources, words, write};
+use crate::releases::program::{literals, printed, sources, words, write};
 
 /// No release has it.
 const UNKNOWN: &str = "no-such-key";

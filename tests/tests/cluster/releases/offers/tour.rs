@@ -13,8 +13,8 @@ use super::observer::Observer;
 use super::operations::with_changing_cluster;
 use super::schemas::with_registry;
 use super::{Items, http};
-use crate::program::{append, files, has_extension, printed, words, write};
-use crate::requests::Brokers;
+use crate::releases::program::{append, files, has_extension, printed, words, write};
+use crate::releases::requests::Brokers;
 
 const CLUSTER: &str = "TWtVM09FVkJOVGN3TlRKRQ";
 const NODE: &str = "\

@@ -24,7 +24,7 @@ pub mod variables;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::program::{read, releases, root};
+use crate::releases::program::{read, releases, root};
 
 pub type Items = BTreeSet<String>;
 

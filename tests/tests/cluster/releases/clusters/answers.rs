@@ -7,8 +7,8 @@ use kraft_tests::local::Local;
 use kraft_tests::wait::PATIENCE;
 use serde_json::{Value, json};
 
-use crate::program::{run, words};
-use crate::registry::Registry;
+use crate::releases::program::{run, words};
+use crate::releases::registry::Registry;
 
 /// By their commands, or their requests to the schema registry.
 pub type Answers = BTreeMap<String, Value>;

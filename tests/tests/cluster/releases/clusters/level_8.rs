@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use kraft_tests::eventually;
 use kraft_tests::local::Local;
 
-use crate::program::{files, has_extension, read, root, run, words, write};
-use crate::requests::{Brokers, Member};
+use crate::releases::program::{files, has_extension, read, root, run, words, write};
+use crate::releases::requests::{Brokers, Member};
 
 pub const SETTINGS: [&str; 2] =
     ["group.streams.max.session.timeout.ms=1800000", "group.streams.session.timeout.ms=1800000"];

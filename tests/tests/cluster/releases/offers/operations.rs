@@ -8,7 +8,7 @@ use kraft_tests::eventually;
 
 use super::http;
 use super::observer::Observer;
-use crate::program::{words, write};
+use crate::releases::program::{words, write};
 
 /// The combined node 1, and later the brokers 2 and 3.
 pub fn with_changing_cluster(observer: &mut Observer) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use kraft_tests::local::Local;
 
 use super::{answers, level_9};
-use crate::program::{read, write};
+use crate::releases::program::{read, write};
 
 /// It has topics and groups, and since ce1c4341 the schemas of its records.
 const OF_RECORDS: &str = "fixture";

@@ -7,7 +7,7 @@ use kraft_tests::wait::PATIENCE;
 use serde_json::Value;
 
 use super::Items;
-use crate::program::{printed, words};
+use crate::releases::program::{printed, words};
 
 pub struct Observer<'a> {
     pub local: Local,

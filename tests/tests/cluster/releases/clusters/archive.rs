@@ -9,7 +9,7 @@ use kraft_tests::cluster::free_ports;
 use kraft_tests::local::Local;
 use serde_json::Value;
 
-use crate::program::{append, files, has_extension, read, write};
+use crate::releases::program::{append, files, has_extension, read, write};
 
 const DIRECTORY: &str = "{directory}";
 const HOST: &str = "127.0.0.1";

@@ -9,7 +9,7 @@ use kraft_tests::wait::PATIENCE;
 use serde_json::Value;
 
 use super::observer::Observer;
-use crate::program::words;
+use crate::releases::program::words;
 
 const OF_NODE: [&str; 5] = ["/metrics", "/health", "/live", "/ready", "/settled"];
 

@@ -3,7 +3,7 @@
 use kraft_tests::local::Local;
 
 use super::Items;
-use crate::program::{printed, words, write};
+use crate::releases::program::{printed, words, write};
 
 /// A variable, a value, and a command that prints something else with it. None of them starts a node.
 const READ: [(&str, &str, &str); 17] = [

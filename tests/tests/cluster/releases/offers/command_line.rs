@@ -7,7 +7,7 @@ use std::path::Path;
 use kraft_tests::local::Local;
 
 use super::Items;
-use crate::program::{literals, printed, sources, words};
+use crate::releases::program::{literals, printed, sources, words};
 
 struct CommandLine {
     local: Local,

@@ -3,7 +3,7 @@
 use kraft_tests::binary::binary;
 
 use super::observer::Observer;
-use crate::program::{read, write};
+use crate::releases::program::{read, write};
 
 /// The application prints a record before it commits it, so its file has each one at least once.
 const SCRIPTS: [(&str, &str); 2] = [

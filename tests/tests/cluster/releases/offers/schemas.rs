@@ -5,8 +5,8 @@ use kraft_tests::cluster::free_ports;
 
 use super::http;
 use super::observer::Observer;
-use crate::program::{words, write};
-use crate::registry::Registry;
+use crate::releases::program::{words, write};
+use crate::releases::registry::Registry;
 
 const FILES: [(&str, &str); 5] = [
     ("Address.avsc", r#"{"type": "record", "name": "Address", "fields": []}"#),

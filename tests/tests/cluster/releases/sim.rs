@@ -6,7 +6,7 @@ use kraft_tests::binary::{binary, simulation_dir};
 use kraft_tests::local::Local;
 use serde_json::{Value, json};
 
-use crate::program::{printed, read, words};
+use crate::releases::program::{printed, read, words};
 
 fn sim(local: &Local, options: &str) -> Output {
     let mut command = local.command(&words(&format!("sim --output json {options}")));

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use super::Items;
-use crate::program::{files, has_extension, read, sources};
+use crate::releases::program::{files, has_extension, read, sources};
 
 pub fn offered(source: &Path) -> Items {
     let kits = source.join("kits");
