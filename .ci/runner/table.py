@@ -2,11 +2,10 @@
 
 import enum
 import os
+import tomllib
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
-
-import tomllib
 
 from . import machine
 from .repository import RECORDED, ROOT, git

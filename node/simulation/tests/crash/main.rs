@@ -18,7 +18,6 @@ mod voter;
 mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use explore::{explore, samples};
 use kraft_simulation::disk::Missing;
@@ -29,14 +28,17 @@ type Failure = Box<dyn std::error::Error>;
 
 #[test]
 fn no_crash_breaks_a_promise() {
-    let mut problems = Vec::new();
-    for (name, story) in STORIES {
-        let began = Instant::now();
-        match story.explore(Missing::Nothing, samples()) {
-            Ok(crashes) => println!("{name}: {crashes} crashes in {:?}", began.elapsed()),
-            Err(problem) => problems.push(format!("{name}: {problem}")),
-        }
-    }
+    // Each thread has a disk of its own.
+    let explorers = Vec::from_iter(STORIES.iter().map(|&(name, story)| {
+        std::thread::spawn(move || {
+            let explored = story.explore(Missing::Nothing, samples());
+            let crashes = explored.map_err(|problem| format!("{name}: {problem}"))?;
+            println!("{name}: {crashes} crashes");
+            Ok::<(), String>(())
+        })
+    }));
+    let ended = explorers.into_iter().map(|explorer| explorer.join().unwrap());
+    let problems = Vec::from_iter(ended.filter_map(Result::err));
     assert!(problems.is_empty(), "\n{}", problems.join("\n\n"));
 }
 
