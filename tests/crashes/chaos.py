@@ -30,19 +30,22 @@ class Mistake:
     cure: str
     orders: str = "plain"
     seconds: int = 24
+    # How often the application is started, and how many orders are there before that.
+    lives: int = 1
+    backlog: int = 50
 
 
 MISTAKES = {
     "acks_one": Mistake(("lost-records",), "acks=all"),
     # Each of its mistakes takes 8 s, and a fault of the coordinator in that time hides it.
-    "slow_poll": Mistake(("slow-member", "poll-interval"), "max.poll.records", seconds=45),
-    "no_close": Mistake(("no-leave",), "close the consumer"),
-    "exit_in_transaction": Mistake(("open-transaction",), "abort on every path"),
+    "slow_poll": Mistake(("slow-member", "poll-interval"), "max.poll.records", seconds=40, backlog=2000),
+    "no_close": Mistake(("no-leave",), "close the consumer", lives=3),
+    "exit_in_transaction": Mistake(("open-transaction",), "abort on every path", lives=3),
     "read_uncommitted": Mistake(("aborted-read",), "isolation.level=read_committed", orders="aborted"),
     "misspelt_topic": Mistake(("accidental-topic",), "check the name"),
     "reset_latest": Mistake(("skipped-by-reset",), "auto.offset.reset=earliest"),
-    "seek_to_end": Mistake(("skipped-by-commit",), "do not seek"),
-    "never_commit": Mistake(("read-again-uncommitted",), "commit offsets"),
+    "seek_to_end": Mistake(("skipped-by-commit",), "do not seek", lives=3),
+    "never_commit": Mistake(("read-again-uncommitted",), "commit offsets", lives=3),
     "producer_per_record": Mistake(("connection-per-record",), "one producer"),
     "retry_reorders": Mistake(("duplicate-records",), "enable.idempotence=true"),
     "offset_without_plus_one": Mistake(("commit-one-short",), "plus one"),
@@ -56,7 +59,8 @@ def is_as_expected(name, is_twin, seed):
     report.unlink(missing_ok=True)
     application = [*PYTHON, f"applications/{name}.py", *(["--fixed"] if is_twin else [])]
     command = [KRAFT, "run", "--chaos", "--strict", "--seed", seed, "--report-json", report, "--topic", "in:3", "--topic", "out:3",
-               "--", "timeout", mistake.seconds + GRACE_S, *PYTHON, "deployment.py", mistake.seconds, mistake.orders, *application]
+               "--", "env", f"KRAFT={KRAFT}", "timeout", mistake.seconds + GRACE_S, *PYTHON, "deployment.py",
+               mistake.seconds, mistake.lives, mistake.backlog, mistake.orders, *application]
     with log.open("w") as file:
         code = subprocess.call([*map(str, command)], stdin=subprocess.DEVNULL, stdout=file, stderr=file, cwd=HERE)
     written = json.loads(report.read_text()) if report.exists() else {"findings": [], "chaos": {"faults": 0}}

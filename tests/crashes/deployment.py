@@ -1,6 +1,6 @@
-"""The command that chaos.py gives to `kraft run`: deployment.py SECONDS plain|aborted COMMAND...
+"""The command that chaos.py gives to `kraft run`: deployment.py SECONDS LIVES BACKLOG plain|aborted COMMAND...
 
-It writes a backlog of orders to `in`, and then a steady stream. Meanwhile it runs the application three times, and ends each with
+It writes a backlog of orders to `in`, and then a steady stream. Meanwhile it runs the application LIVES times, and ends each with
 SIGTERM, as deployments do. With `aborted`, the orders are in transactions, and every fifth of these is aborted.
 """
 
@@ -16,7 +16,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import KafkaException, Producer
 
-BACKLOG, LIVES = 600, 3
 # Orders go on arriving in the pause between two lives.
 PAUSE_S = 1
 
@@ -61,20 +60,22 @@ class Shop:
 def live(command, seconds, scratch):
     with subprocess.Popen(command, env=os.environ | {"KRAFT_SCRATCH": scratch}) as application:
         time.sleep(seconds)
+        # A consumer whose coordinator is down cannot leave its group, and would be blamed for that.
+        subprocess.run([os.environ["KRAFT"], "wait"], stdout=subprocess.DEVNULL, check=False)
         application.terminate()
     if application.returncode != 0:
         sys.exit(f"the application has ended with {application.returncode}")
 
 
 def main():
-    seconds, orders, *command = sys.argv[1:]
+    seconds, lives, backlog, orders, *command = sys.argv[1:]
     shop, is_over = Shop(has_aborts=orders == "aborted"), threading.Event()
-    shop.write(BACKLOG)
+    shop.write(int(backlog))
     with ThreadPoolExecutor(1) as pool, tempfile.TemporaryDirectory() as scratch:
         writing = pool.submit(shop.write_until, is_over)
         try:
-            for _ in range(LIVES):
-                live(command, float(seconds) / LIVES, scratch)
+            for _ in range(int(lives)):
+                live(command, float(seconds) / int(lives), scratch)
                 time.sleep(PAUSE_S)
         finally:
             is_over.set()
