@@ -1,7 +1,7 @@
 //! Kafka's own tools by their names, for the health checks, compose files and scripts that call
 //! them: `kafka-topics.sh --list` if the binary is linked under this name, or `kraft kafka-topics
 //! --list`. Options, output, streams and exit codes are those of Kafka 4.3.1, because scripts
-//! depend on them. `tests/answers/tool_cases` compares the two.
+//! depend on them. `tests/answers/tools.py` compares the two.
 //!
 //! Two programs of other images are here, too: Redpanda's `rpk`, and Confluent's `schema-registry-start`.
 

@@ -1,4 +1,4 @@
-//! Kafka's own tools, by their names. `tests/answers/tool_cases` compares their output with Kafka's, on one node.
+//! Kafka's own tools, by their names. `tests/answers/tools.py` compares their output with Kafka's, on one node.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;

@@ -90,8 +90,11 @@ async fn prepare(new: &NewCluster, args: &RunArgs, seed: u64) -> Result<Option<C
     let needed = if args.new.has_content() { new.replicas.max(1) } else { 1 };
     let (began, is_removed) =
         (Instant::now(), || new.life.try_recv() == Err(TryRecvError::Disconnected));
+    // The containers leave the cluster's file before the cluster counts as removed, so its last state may have none.
+    let mut brokers = 0;
     let cluster = loop {
         let cluster = Cluster::load(&new.dir)?;
+        brokers = brokers.max(cluster.brokers().count());
         if cluster.brokers().count() < needed {
             tokio::time::sleep(POLL).await;
         } else if wait_until_ready(&cluster, Instant::now() + POLL.max(began.elapsed() / 10)).await
@@ -99,7 +102,6 @@ async fn prepare(new: &NewCluster, args: &RunArgs, seed: u64) -> Result<Option<C
             break cluster;
         }
         if is_removed() {
-            let brokers = cluster.brokers().count();
             if brokers > 0 && brokers < needed {
                 notice(&format!(
                     "warning: a cluster of containers has let its clients wait, because it had only {brokers} of the {needed} brokers \
