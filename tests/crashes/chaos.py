@@ -48,7 +48,8 @@ MISTAKES = {
     "never_commit": Mistake(("read-again-uncommitted",), "commit offsets", lives=3),
     "producer_per_record": Mistake(("connection-per-record",), "one producer"),
     "retry_reorders": Mistake(("duplicate-records",), "enable.idempotence=true"),
-    "offset_without_plus_one": Mistake(("commit-one-short",), "plus one"),
+    # A commit shows as one short only if the client has not yet fetched later records.
+    "offset_without_plus_one": Mistake(("commit-one-short",), "plus one", orders="sparse", seconds=40),
 }
 
 

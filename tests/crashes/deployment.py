@@ -1,7 +1,8 @@
-"""The command that chaos.py gives to `kraft run`: deployment.py SECONDS LIVES BACKLOG plain|aborted COMMAND...
+"""The command that chaos.py gives to `kraft run`: deployment.py SECONDS LIVES BACKLOG plain|sparse|aborted COMMAND...
 
 It writes a backlog of orders to `in`, and then a steady stream. Meanwhile it runs the application LIVES times, and ends each with
-SIGTERM, as deployments do. With `aborted`, the orders are in transactions, and every fifth of these is aborted.
+SIGTERM, as deployments do. With `sparse`, the application has time to finish each order before the next.
+With `aborted`, the orders are in transactions, and every fifth of these is aborted.
 """
 
 import itertools
@@ -52,8 +53,8 @@ class Shop:
                 raise
             patiently(self.producer.abort_transaction)
 
-    def write_until(self, is_over):
-        while not is_over.wait(0.1):
+    def write_until(self, is_over, interval_s):
+        while not is_over.wait(interval_s):
             self.write(4)
 
 
@@ -72,7 +73,7 @@ def main():
     shop, is_over = Shop(has_aborts=orders == "aborted"), threading.Event()
     shop.write(int(backlog))
     with ThreadPoolExecutor(1) as pool, tempfile.TemporaryDirectory() as scratch:
-        writing = pool.submit(shop.write_until, is_over)
+        writing = pool.submit(shop.write_until, is_over, 0.5 if orders == "sparse" else 0.1)
         try:
             for _ in range(int(lives)):
                 live(command, float(seconds) / int(lives), scratch)
