@@ -93,7 +93,7 @@ fn repeated_results_break_only_exactly_once() {
 #[test]
 fn a_result_may_name_the_copy_that_has_made_it() {
     let named = WRITER.replace(">>", r#"--format "%s|$KRAFT_COPY\\n" >>"#);
-    // The values of second-copy look wrong until they are confirmed, which must not end the series.
+    // A value that names its copy is not wrong, so `--fail-fast` must not end the series at it.
     let scenarios = "--scenario second-copy --scenario backlog --fail-fast --jobs 1";
     let options = format!("--topic in:3 {} {scenarios}", LINES.replace(" --id /id", ""));
     let (code, printed) = crash_test(&Local::empty(), &options, &named);
