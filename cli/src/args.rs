@@ -62,6 +62,12 @@ pub enum Command {
     ContainerRelay {
         socket: String,
     },
+    /// End what a crash test has left, when standard input closes
+    #[command(hide = true)]
+    CrashTestSweeper {
+        mark: String,
+        files: Vec<std::path::PathBuf>,
+    },
     Node(NodeArgs),
     Storage(storage::StorageArgs),
     #[command(alias = "topic")]
@@ -181,6 +187,10 @@ impl Command {
             Command::Supervise(args) => up::supervise(args),
             Command::ContainerShell { engine, command } => {
                 kraft_docker::run_shell(*engine, command, kraft_tools::is_tool)
+            }
+            Command::CrashTestSweeper { mark, files } => {
+                crash_test::sweep_after_test(mark, files);
+                Ok(())
             }
             Command::ContainerRelay { socket } => kraft_docker::run_relay(socket),
             Command::Node(args) => node::run(args),

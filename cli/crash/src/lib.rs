@@ -21,8 +21,11 @@
 //! * A *disturbance* is one thing that kraft does to the application, such as `kill-after-write`.
 //! * A *scenario* is a sequence of disturbances, usually one. The *undisturbed* scenario has none.
 //! * A *trial* is a scenario while it runs, in a new cluster. A *run* is the facts that it leaves.
-//! * A *copy* is one process group of the application. Some scenarios start a second one.
-//! * A *violation* is what has gone wrong in one run. A *finding* explains all those of one kind.
+//! * A *copy* is one instance of the application. Some scenarios start a second one.
+//! * A *request* is input that the *caller* sends to the application, in the place of a record.
+//! * A *call* is what the application sends to a database or another *service*, up to its reply.
+//! * A *violation* is what has gone wrong in one run. A *finding* explains all those of one kind,
+//!   or for lost results those of one *cause*.
 //! * A *tap* is a file to which the brokers of a local cluster write what they see of their clients.
 //!   The *report* is what `kraft-verdict` finds in the same tap. That crate does not give the
 //!   [`Verdict`] of a crash test.
@@ -30,7 +33,7 @@
 //! # Adding a scenario
 //!
 //! 1. Add a row to the table in `judge/table.rs`: the scenario's name and description, what it
-//!    needs of an application, and what it may do to a correct one.
+//!    needs of an application, what it may do to a correct one, and with which it can share a run.
 //! 2. Add its arm to `Script::disturb` in `engine/disturbances.rs`, which does not compile without
 //!    it, and write there what happens. `engine/script/steps.rs` has the usual steps.
 //!
@@ -47,9 +50,9 @@ mod engine;
 mod judge;
 mod plan;
 
-pub use engine::{Conclusion, run};
+pub use engine::{Conclusion, run, sweep_after_test};
 pub use judge::{
-    Actor, Criteria, Disturbance, Finding, IdRule, Moment, Outcome, Output, Promise, Scenario,
-    ScenarioSummary, Selection, Summary, Verdict, ViolationKind,
+    Actor, Cause, Criteria, Disturbance, Finding, IdRule, Moment, Outcome, Output, Promise,
+    Scenario, ScenarioSummary, Selection, Summary, Verdict, ViolationKind,
 };
-pub use plan::{Content, Host, Plan, Task};
+pub use plan::{Content, Delivery, Host, HttpTarget, Plan, Requests, Task};

@@ -18,6 +18,11 @@ pub struct Plan<'a> {
     pub command: &'a [OsString],
     /// The values of `--input`. What each one means depends on the files that exist.
     pub inputs: &'a [String],
+    pub requests: Option<Requests<'a>>,
+    /// `--env`: the names and the values, which are not yet expanded.
+    pub env: &'a [(String, String)],
+    /// The values of `--template`.
+    pub templates: &'a [String],
     /// The promise, the results, and the scenarios.
     pub criteria: Criteria,
     /// `--reset`: this shell command runs before each scenario, for example to empty a database.
@@ -40,7 +45,30 @@ pub struct Plan<'a> {
     pub seed: u64,
 }
 
-impl Plan<'_> {
+/// `--requests`: input that a caller brings to the application.
+pub struct Requests<'a> {
+    pub file: &'a Path,
+    pub delivery: Delivery<'a>,
+}
+
+pub enum Delivery<'a> {
+    Http(HttpTarget<'a>),
+    /// `--send`: this shell command gets each value on its standard input.
+    Command(&'a str),
+}
+
+/// `--url`, `--method` and `--header`, whose variables are not yet expanded.
+pub struct HttpTarget<'a> {
+    pub url: &'a str,
+    pub method: &'a str,
+    pub headers: &'a [(String, String)],
+}
+
+impl<'a> Plan<'a> {
+    pub(crate) fn delivery(&self) -> Option<&Delivery<'a>> {
+        Some(&self.requests.as_ref()?.delivery)
+    }
+
     /// Returns the longest time for the start of the application, and for a shell command.
     pub(crate) fn start_limit(&self) -> Duration {
         2 * self.patience

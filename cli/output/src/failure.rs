@@ -69,6 +69,16 @@ impl Failure {
         report.why.as_ref().unwrap_or(&report.what)
     }
 
+    /// Prints the report now, so that other output can follow it. What is left has only its exit code.
+    #[must_use]
+    pub fn printed(self) -> Failure {
+        self.exit();
+        match self {
+            Failure::Reported(report) => Failure::Command(report.code),
+            silent => silent,
+        }
+    }
+
     /// Prints the report to standard error, if there is one.
     pub fn exit(&self) -> ExitCode {
         match self {

@@ -70,7 +70,8 @@ enum Start {
     #[default]
     Done,
     AskedForOffset,
-    /// It has also got this offset from ListOffsets, as it does for `auto.offset.reset`.
+    /// This is the highest offset that it has also got from ListOffsets, as for `auto.offset.reset`.
+    /// sarama asks for both ends of the log, whichever one it uses.
     LookedUp(i64),
 }
 
@@ -171,16 +172,19 @@ impl Cursor {
 
     /// Notes that the reader has got this offset from ListOffsets.
     pub(crate) fn listed(&mut self, offset: i64) {
-        if self.start != Start::Done {
-            self.start = Start::LookedUp(offset);
-        }
+        self.start = match self.start {
+            Start::Done => Start::Done,
+            Start::AskedForOffset => Start::LookedUp(offset),
+            Start::LookedUp(earlier) => Start::LookedUp(earlier.max(offset)),
+        };
     }
 
     /// Notes where a fetch of the reader begins. If it is the first one, and begins at an offset
     /// that was looked up for lack of a valid one, the records before it are passed by a reset.
     pub(crate) fn fetches_from(&mut self, offset: i64, log_start: i64) {
         let has_valid_offset = self.committed.is_some_and(|committed| committed >= log_start);
-        if self.start == Start::LookedUp(offset) && !has_valid_offset {
+        let is_looked_up = matches!(self.start, Start::LookedUp(highest) if [highest, log_start].contains(&offset));
+        if is_looked_up && !has_valid_offset {
             self.passed_by_reset.add(self.committed.unwrap_or(log_start)..offset);
             self.claimed = Some(offset);
         }

@@ -103,8 +103,9 @@ impl Ranges {
     }
 }
 
-impl fmt::Display for Ranges {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Ranges {
+    /// Returns a text such as `offsets 3-5, 8`, for the `noun` "offset".
+    pub fn described_as(&self, noun: &str) -> String {
         let mut shown = Vec::new();
         for Range { start, end } in self.iter().take(SHOWN_RANGES) {
             let last = end - 1;
@@ -113,8 +114,14 @@ impl fmt::Display for Ranges {
         if self.ranges.len() > SHOWN_RANGES {
             shown.push("...".to_owned());
         }
-        let noun = if self.count() == 1 { "offset" } else { "offsets" };
-        write!(f, "{noun} {}", shown.join(", "))
+        let plural = if self.count() == 1 { "" } else { "s" };
+        format!("{noun}{plural} {}", shown.join(", "))
+    }
+}
+
+impl fmt::Display for Ranges {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.described_as("offset"))
     }
 }
 

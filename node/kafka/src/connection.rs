@@ -122,7 +122,11 @@ impl<R: AsyncRead + Unpin> Requests<R> {
                 self.context.receive(input)?;
             }
             self.context.select_quotas(request::client_id(&bytes));
-            let request = throttle.timed(|| ClientRequest::read(&bytes))?;
+            let request = throttle.timed(|| ClientRequest::read(&bytes)).inspect_err(|error| {
+                if let RequestError::Version { api, .. } = error {
+                    self.context.observe_refused_version(api, error);
+                }
+            })?;
             if request.is_produce() {
                 throttle.charge(QuotaKind::Produce, bytes.len() as f64);
             }

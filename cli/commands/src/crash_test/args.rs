@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use kraft_crash::{Criteria, IdRule, Output, Plan, Promise, Scenario, Selection};
+use kraft_crash::{
+    Criteria, Delivery, HttpTarget, IdRule, Output, Plan, Promise, Requests, Scenario, Selection,
+};
 use kraft_formats::moment::duration_ms;
 use kraft_local::chaos;
-use kraft_local::cluster::Shape;
+use kraft_local::cluster::{NewCluster, Shape};
 use kraft_output::OutputArgs;
 use kraft_verdict::Kind;
 
@@ -19,30 +21,70 @@ use crate::report::kind;
 ///
 ///   kraft crash-test --topic in:3 --topic out:3 --input in=orders.jsonl \
 ///       --output-topic out --id /id -- python app.py
+///   kraft crash-test --topic orders --requests orders.jsonl \
+///       --url 'http://127.0.0.1:$KRAFT_PORT/orders' --env 'PORT=$KRAFT_PORT' \
+///       --via DATABASE_URL --output-topic orders --id /id -- ./gradlew bootRun
 ///
 /// COMMAND is an ordinary program that runs until SIGTERM, with the variables of 'kraft run'. Each
-/// scenario has a new cluster, and an empty directory in KRAFT_SCRATCH. KRAFT_COPY is 1 or 2.
+/// scenario has a new cluster, and an empty directory in KRAFT_SCRATCH. KRAFT_COPY is 1 or 2,
+/// KRAFT_PORT is a free port for that copy, and KRAFT_BROKER is the address of one broker.
 ///
 /// Exit codes: 0 the promise held, 3 it was broken, 1 nothing could be judged.
 ///
 /// JSON: {verdict, promise, ordered, error, findings: [{kind, warning, scenario, what, example,
-/// timeline: [{ms, from, to, text}], log, mistake, cure, repeat, also_in}], report: [FINDING],
-/// scenarios: [{name, outcome, reason, repeats, seconds}], ignored_fields, notes}.
+/// timeline: [{ms, from, to, text}], log, cause, mistake, cure, repeat, also_in}], report: [FINDING],
+/// scenarios: [{name, outcome, reason, repeats, seconds}], ignored_fields, notes, untested}.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub struct CrashTestArgs {
     /// The records to feed: lines as in a fixture, such as {"key": "a", "value": {"id": 1}}. Or a
     /// fixture's file or directory, without TOPIC=. With --schema TOPIC-value=FILE or TOPIC-key=FILE the
     /// lines are encoded. May be repeated
-    #[arg(long, value_name = "TOPIC=FILE", required_unless_present = "list")]
+    #[arg(long, value_name = "TOPIC=FILE", required_unless_present_any = ["requests", "list"])]
     pub(super) input: Vec<String>,
+    /// Send these records to the application as requests, with --url or --send. Each accepted one must
+    /// have its result, and one whose outcome is unknown is sent again
+    #[arg(long, value_name = "FILE", requires = "delivery")]
+    pub(super) requests: Option<PathBuf>,
+    /// Post each value as JSON to this URL, in which $KRAFT_PORT and $KRAFT_KEY are expanded. 2xx accepts it
+    #[arg(long, value_name = "URL", group = "delivery", requires = "requests")]
+    url: Option<String>,
+    /// The HTTP method for --url [default: POST]
+    #[arg(long, value_name = "METHOD", requires = "url", conflicts_with = "send")]
+    method: Option<String>,
+    /// A header for --url, such as 'Authorization: Bearer test'; may be repeated
+    #[arg(long, value_name = "NAME:VALUE", requires = "url", conflicts_with = "send", value_parser = header)]
+    header: Vec<(String, String)>,
+    /// Give each value to this shell command on its standard input, for gRPC or rows of an outbox. Exit
+    /// code 0 accepts it
+    #[arg(long, value_name = "CMD", group = "delivery", requires = "requests")]
+    send: Option<String>,
+    /// Disturb the database or service whose address is in this variable: HOST:PORT, a URL or a JDBC URL.
+    /// The application gets a proxy instead. Sets --jobs to 1; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = variable)]
+    via: Vec<String>,
+    /// Put the address of an HTTP server into this variable. Its requests are results, and are disturbed
+    /// as with --via; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = variable)]
+    stub: Vec<String>,
+    /// Set a variable, and expand kraft's variables in it: 'PORT=$KRAFT_PORT'. May be repeated
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    env: Vec<(String, String)>,
+    /// Expand kraft's variables in a copy of this file, whose path is in KRAFT_TEMPLATE. With =TARGET the
+    /// copy is written there for the time of the test. May be repeated
+    #[arg(long, value_name = "FILE[=TARGET]")]
+    pub(super) template: Vec<String>,
+    /// The port of the first broker, for an application with localhost:9092 in its code. Sets --jobs to 1
+    #[arg(long, value_name = "PORT")]
+    port: Option<u16>,
     /// The results are the committed records of this topic; may be repeated
-    #[arg(long, value_name = "TOPIC", required_unless_present_any = ["output_command", "check", "list"])]
+    #[arg(long, value_name = "TOPIC", required_unless_present_any = ["output_command", "stub", "check", "list"])]
     output_topic: Vec<String>,
     /// The results are the lines that this shell command prints, for files and databases
-    #[arg(long, value_name = "CMD", conflicts_with = "output_topic")]
+    #[arg(long, value_name = "CMD")]
     output_command: Option<String>,
-    /// Each input has a result with the same key, or with the same value at this JSON pointer: /id
+    /// Each input has a result with the same key, or with the same value at this JSON pointer: /id. For
+    /// different places write INPUT=RESULT: /id=/order/id, /id=key, or response:/id=/id
     #[arg(long, value_name = "key|POINTER")]
     id: Option<IdRule>,
     /// Do not compare this field of the results: a JSON pointer, 'header NAME' or 'column N'. Those that
@@ -130,6 +172,27 @@ fn promise() -> impl TypedValueParser<Value = Promise> {
     })
 }
 
+fn header(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once(':').ok_or("write 'NAME: VALUE', as for curl")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
+}
+
+fn variable(name: &str) -> Result<String, String> {
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_.-".contains(letter);
+    if name.is_empty() || !name.chars().all(is_allowed) {
+        return Err("the name of a variable is expected, such as DATABASE_URL, without '$'. --env NAME=VALUE gives it a value".to_owned());
+    }
+    Ok(name.to_owned())
+}
+
+fn assignment(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err("write NAME=VALUE, in single quotes if it has a variable: 'PORT=$KRAFT_PORT'"
+            .to_owned()),
+    }
+}
+
 fn patience(text: &str) -> Result<Duration, String> {
     match duration_ms(text) {
         Some(ms @ 1_000..=86_400_000) => Ok(Duration::from_millis(ms.unsigned_abs())),
@@ -142,9 +205,15 @@ impl CrashTestArgs {
         Plan {
             command: &self.command,
             inputs: &self.input,
+            requests: self.requests(),
+            env: &self.env,
+            templates: &self.template,
             criteria: self.criteria(),
             reset: self.reset.as_deref(),
-            cluster: self.new.wanted(Shape::Combined(3)),
+            cluster: NewCluster {
+                port: self.port.or(Some(0)),
+                ..self.new.wanted(Shape::Combined(3))
+            },
             schemas: &self.new.schema,
             has_fixture: self.new.fixture.is_some(),
             patience: self.patience,
@@ -155,11 +224,20 @@ impl CrashTestArgs {
         }
     }
 
+    fn requests(&self) -> Option<Requests<'_>> {
+        let method = self.method.as_deref().unwrap_or("POST");
+        let delivery = match &self.url {
+            Some(url) => Delivery::Http(HttpTarget { url, method, headers: &self.header }),
+            None => Delivery::Command(self.send.as_ref()?),
+        };
+        Some(Requests { file: self.requests.as_ref()?, delivery })
+    }
+
     fn criteria(&self) -> Criteria {
-        let output = match &self.output_command {
-            Some(script) => Output::Command(script.clone()),
-            None if self.output_topic.is_empty() => Output::Unseen,
-            None => Output::Topics(self.output_topic.clone()),
+        let output = Output {
+            topics: self.output_topic.clone(),
+            command: self.output_command.clone(),
+            stubs: self.stub.clone(),
         };
         Criteria {
             promise: self.promise,
@@ -167,6 +245,7 @@ impl CrashTestArgs {
             id: self.id.clone(),
             ignored_fields: self.ignore.clone(),
             output,
+            via: self.via.clone(),
             check: self.check.clone(),
             selection: Selection {
                 only: self.scenario.clone(),

@@ -80,10 +80,9 @@ impl Host for CommandHost<'_> {
 }
 
 /// Rewrites the `words` of a crash test's command line, so that it runs only this scenario.
-fn command_for(words: impl Iterator<Item = String>, scenario: &Scenario, seed: u64) -> String {
-    // The first word is the path of the program.
-    let mut words = words.skip(1);
-    let mut kept = vec!["kraft".to_owned()];
+fn command_for(mut words: impl Iterator<Item = String>, scenario: &Scenario, seed: u64) -> String {
+    // The program keeps the name by which it was called, because it may not be in PATH.
+    let mut kept = Vec::new();
     while let Some(word) = words.next()
         && word != "--"
     {
@@ -109,12 +108,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_shell_reads_each_word_as_it_was() {
+        for word in ["a\n\tb 'c' \"d\" $e \\n 5% !f ü", "-\x1b[0m", "it's", "=a", ""] {
+            let script = format!("printf %s {}", quoted(word));
+            assert!(!script.contains(char::is_control), "{script}");
+            let output = std::process::Command::new("sh").args(["-c", &script]).output();
+            assert_eq!(output.expect("it runs").stdout, word.as_bytes(), "{script}");
+        }
+    }
+
+    #[test]
     fn a_scenario_is_repeated_with_the_other_options_and_the_whole_command() {
         let words = "bin/kraft|crash-test|--skip|restart|--id|/id|--report-html=a|--thorough|--reset|rm a|--|app|--seed|1";
         let scenario = "cluster-faults".parse().expect("it exists");
         assert_eq!(
             command_for(words.split('|').map(str::to_owned), &scenario, 7),
-            "kraft crash-test --id /id --reset 'rm a' --scenario cluster-faults --seed 7 -- app --seed 1"
+            "bin/kraft crash-test --id /id --reset 'rm a' --scenario cluster-faults --seed 7 -- app --seed 1"
         );
     }
 }

@@ -17,13 +17,21 @@ svg line { stroke: var(--line) }
 .request path { stroke: var(--request); stroke-width: 2; fill: none }
 .failed, .error { color: var(--signal); font-weight: 600 }";
 
-/// A diagram has a lifeline for each actor, under this name.
-const ACTORS: [(Actor, &str); 3] =
-    [(Actor::Kraft, "kraft"), (Actor::Application, "application"), (Actor::Brokers, "brokers")];
+/// A diagram has a lifeline for each actor that takes part, in this order and under this name.
+const ACTORS: [(Actor, &str); 5] = [
+    (Actor::Kraft, "kraft"),
+    (Actor::Caller, "caller"),
+    (Actor::Application, "application"),
+    (Actor::Brokers, "brokers"),
+    (Actor::Service, "services"),
+];
+/// The first lifeline is here, and the others follow at this distance.
+const FIRST_LIFELINE_X: usize = 110;
+const LANE_WIDTH: usize = 85;
 /// Each moment has a row of so many pixels. The first row has the names of the actors.
 const ROW_HEIGHT: usize = 30;
-/// The texts of the moments begin here, to the right of the lifelines.
-const TEXT_X: usize = 350;
+/// The texts of the moments are to the right of the lifelines, with about this width for a letter.
+const LETTER_WIDTH: usize = 8;
 
 pub(super) fn page(summary: &Summary) -> String {
     let headline = escaped(&text::headline(summary));
@@ -83,29 +91,36 @@ fn diagram(timeline: &[Moment]) -> String {
     }
     let height = middle_of_row(timeline.len() + 1);
     let mut shapes = String::new();
-    for (actor, name) in ACTORS {
-        let x = lifeline_x(actor);
+    let mut lanes = ACTORS.to_vec();
+    lanes.retain(|(actor, _)| {
+        timeline.iter().any(|moment| [moment.from, moment.to].contains(actor))
+    });
+    let longest = timeline.iter().map(|moment| moment.text.chars().count()).max().unwrap_or(0);
+    let width = (text_x(&lanes) + LETTER_WIDTH * longest).max(960);
+    for &(actor, name) in &lanes {
+        let x = lifeline_x(&lanes, actor);
         shapes += &format!(
             "<text x=\"{x}\" y=\"16\" text-anchor=\"middle\">{name}</text><line x1=\"{x}\" x2=\"{x}\" y1=\"24\" y2=\"{height}\"/>\n"
         );
     }
     for (index, moment) in timeline.iter().enumerate() {
-        shapes += &arrow(moment, middle_of_row(index + 1));
+        shapes += &arrow(&lanes, moment, middle_of_row(index + 1));
     }
     format!(
-        "<svg viewBox=\"0 0 960 {height}\" role=\"img\" aria-label=\"timeline\">\n{shapes}</svg>\n"
+        "<svg viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"timeline\">\n{shapes}</svg>\n"
     )
 }
 
 /// Draws a moment at this height: its time, an arrow between two lifelines, and its text.
-fn arrow(moment: &Moment, y: usize) -> String {
-    let (from, to) = (lifeline_x(moment.from), lifeline_x(moment.to));
+fn arrow(lanes: &[(Actor, &str)], moment: &Moment, y: usize) -> String {
+    let (from, to) = (lifeline_x(lanes, moment.from), lifeline_x(lanes, moment.to));
+    let text_x = text_x(lanes);
     // The two strokes of the arrow's head point back from its tip.
     let back = if from < to { -8 } else { 8 };
     let class = if [moment.from, moment.to].contains(&Actor::Kraft) { "signal" } else { "request" };
     format!(
         "<g class=\"{class}\"><text x=\"70\" y=\"{y}\" dy=\"5\" text-anchor=\"end\">{}</text>\
-         <path d=\"M{from} {y}H{to}m{back} -5L{to} {y}l{back} 5\"/><text x=\"{TEXT_X}\" y=\"{y}\" dy=\"5\">{}</text></g>\n",
+         <path d=\"M{from} {y}H{to}m{back} -5L{to} {y}l{back} 5\"/><text x=\"{text_x}\" y=\"{y}\" dy=\"5\">{}</text></g>\n",
         text::seconds(moment),
         escaped(&moment.text)
     )
@@ -115,10 +130,10 @@ fn middle_of_row(index: usize) -> usize {
     ROW_HEIGHT * index + ROW_HEIGHT / 2
 }
 
-fn lifeline_x(actor: Actor) -> usize {
-    match actor {
-        Actor::Kraft => 110,
-        Actor::Application => 210,
-        Actor::Brokers => 310,
-    }
+fn lifeline_x(lanes: &[(Actor, &str)], actor: Actor) -> usize {
+    FIRST_LIFELINE_X + LANE_WIDTH * lanes.iter().take_while(|(other, _)| *other != actor).count()
+}
+
+fn text_x(lanes: &[(Actor, &str)]) -> usize {
+    FIRST_LIFELINE_X + LANE_WIDTH * lanes.len() - LANE_WIDTH / 2
 }

@@ -21,6 +21,7 @@ use serde_json::json;
 use crate::report::write_file;
 pub use args::CrashTestArgs;
 use host::CommandHost;
+pub use kraft_crash::sweep_after_test;
 
 pub fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     if args.list {
@@ -40,9 +41,9 @@ pub fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     host.finish();
 
     write_reports(args, &summary)?;
-    // Without a scenario, the text would say no more than the failure does.
-    let is_shown = args.output.output == Format::Json || !summary.scenarios.is_empty();
-    let printed = if is_shown { args.output.answer(&summary, text::summary) } else { Ok(()) };
+    // The verdict is the last line, so the reason why there is none comes before it.
+    let failure = failure.map(Failure::printed);
+    let printed = args.output.answer(&summary, text::summary);
     match (summary.verdict, failure) {
         (Verdict::Broken, _) => Err(Failure::Violation),
         (_, Some(failure)) => Err(failure),
@@ -70,7 +71,11 @@ fn list_scenarios(args: &CrashTestArgs) -> Result<(), Failure> {
 
 /// The reports are written before the input is read, so they must not have its path.
 fn refuse_overwriting(args: &CrashTestArgs) -> Result<(), Failure> {
-    let mut taken = Vec::new();
+    let mut taken = Vec::from_iter(args.requests.as_deref().and_then(real_path));
+    for template in &args.template {
+        let files = template.splitn(2, '=').chain([template.as_str()]);
+        taken.extend(files.filter_map(|file| real_path(Path::new(file))));
+    }
     for input in &args.input {
         taken.extend(real_path(Path::new(input)));
         if let Some((_topic, file)) = input.split_once('=') {

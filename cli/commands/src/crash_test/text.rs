@@ -80,15 +80,23 @@ pub(super) fn errors(summary: &Summary) -> Vec<String> {
     lines
 }
 
-/// Returns a line for the scenarios that have passed, and one for each reason to skip some.
+/// Returns a line for the scenarios that have passed, and one for those that were skipped.
 fn uneventful_scenarios(summary: &Summary) -> Vec<String> {
+    let has_failed = |scenario: &Scenario| {
+        summary
+            .scenarios
+            .iter()
+            .any(|entry| entry.scenario == *scenario && entry.outcome == Outcome::Failed)
+    };
     let mut passed = Vec::new();
     let mut skipped_by_reason = BTreeMap::<&str, Vec<String>>::new();
     for entry in &summary.scenarios {
         let name = entry.scenario.to_string();
         match entry.outcome {
-            // The undisturbed scenario runs twice, and is named once.
-            Outcome::Passed if !passed.contains(&name) => passed.push(name),
+            // The undisturbed scenario runs twice, and is named once if both runs have passed.
+            Outcome::Passed if !passed.contains(&name) && !has_failed(&entry.scenario) => {
+                passed.push(name)
+            }
             Outcome::Skipped => skipped_by_reason.entry(&entry.reason).or_default().push(name),
             _ => {}
         }
@@ -97,8 +105,10 @@ fn uneventful_scenarios(summary: &Summary) -> Vec<String> {
     if !passed.is_empty() {
         lines.push(format!("passed: {}", listed(&passed)));
     }
-    for (reason, names) in skipped_by_reason {
-        lines.push(format!("did not apply: {} ({reason})", listed(&names)));
+    let skipped =
+        skipped_by_reason.iter().map(|(reason, names)| format!("{} ({reason})", listed(names)));
+    if !skipped_by_reason.is_empty() {
+        lines.push(format!("did not apply: {}", Vec::from_iter(skipped).join("; ")));
     }
     lines
 }
@@ -117,6 +127,9 @@ pub(super) fn remarks(summary: &Summary) -> Vec<String> {
         lines.push(format!("ignored, because they vary by themselves: {fields}"));
     }
     lines.extend(summary.notes.iter().map(|note| format!("note: {note}")));
+    if summary.verdict == Verdict::Held {
+        lines.extend(summary.untested.iter().map(|what| format!("not tested: {what}")));
+    }
     lines
 }
 

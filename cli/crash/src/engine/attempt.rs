@@ -10,16 +10,21 @@ use kraft_client::Client;
 use kraft_local::cluster::{Ephemeral, NewCluster};
 use kraft_local::program::this_binary;
 use kraft_output::Failure;
+use tokio::task::LocalSet;
 
 use super::input::Input;
 use super::script::{Script, Variant};
+use super::setup::Setup;
 use super::trial::Trial;
 use crate::judge::{Judge, Run, Scenario};
-use crate::plan::{Content, Host, Plan};
+use crate::plan::{Content, Host};
 
 /// Each cluster has these settings, unless `--set` has one of the same family. Old timestamps in
-/// the input must not delete records, and nobody should have to wait for a heartbeat.
-const SETTINGS: [(&str, &str); 5] = [
+/// the input must not delete records, and nobody should have to wait for a heartbeat, or for 150
+/// replicas of an internal topic.
+const SETTINGS: [(&str, &str); 7] = [
+    ("offsets.topic.num.partitions", "3"),
+    ("transaction.state.log.num.partitions", "3"),
     ("log.retention.ms", "-1"),
     ("group.share.heartbeat.interval.ms", "500"),
     ("group.share.min.heartbeat.interval.ms", "500"),
@@ -41,8 +46,10 @@ pub(super) struct Attempt {
     /// The time that the job has taken, rounded to a tenth.
     pub seconds: f64,
     /// With `--keep`, the directory of the cluster still exists.
-    pub kept_dir: Option<PathBuf>,
+    pub kept_dir: KeptDir,
 }
+
+pub(super) struct KeptDir(pub Option<PathBuf>);
 
 impl Job {
     pub(super) fn undisturbed(variant: Variant) -> Job {
@@ -50,13 +57,8 @@ impl Job {
     }
 
     /// Runs the scenario on this thread.
-    pub(super) fn attempt(
-        &self,
-        plan: &Plan<'_>,
-        host: &dyn Host,
-        input: &Input,
-        judge: &Judge,
-    ) -> Attempt {
+    pub(super) fn attempt(&self, setup: &Setup<'_>, judge: &Judge) -> Attempt {
+        let Setup { plan, host, input, .. } = setup;
         let began = Instant::now();
         let settings = with_own_settings(plan.cluster.settings);
         let wanted = NewCluster { settings: &settings, ..plan.cluster };
@@ -67,17 +69,17 @@ impl Job {
                 kept_dir = Some(cluster.dir.clone());
             }
             let script = async {
-                populate(&cluster, host, input).await?;
-                let trial = Trial::open(plan, &cluster, input, self.scenario.clone()).await?;
+                populate(&cluster, *host, input).await?;
+                let trial = Trial::open(setup, judge, &cluster, self.scenario.clone()).await?;
                 Script::new(trial, judge, self.variant).play().await
             };
-            let run = script.await;
+            let run = LocalSet::new().run_until(script).await;
             // The cluster must end even if the script has failed.
             cluster.end()?;
             run
         });
         let seconds = (began.elapsed().as_secs_f64() * 10.0).round() / 10.0;
-        Attempt { scenario: self.scenario.clone(), run, seconds, kept_dir }
+        Attempt { scenario: self.scenario.clone(), run, seconds, kept_dir: KeptDir(kept_dir) }
     }
 }
 
@@ -89,10 +91,12 @@ impl Attempt {
             Err(_) => true,
         }
     }
+}
 
-    /// Removes a kept directory that nobody needs. If that fails, it only takes some space.
-    pub(super) fn remove_dir(&self) {
-        if let Some(dir) = &self.kept_dir {
+impl KeptDir {
+    /// Removes a directory that nobody needs. If that fails, it only takes some space.
+    pub(super) fn remove(&self) {
+        if let Some(dir) = &self.0 {
             drop(std::fs::remove_dir_all(dir));
         }
     }

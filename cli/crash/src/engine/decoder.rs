@@ -10,7 +10,7 @@ use kraft_formats::records::FileRecord;
 use kraft_output::Failure;
 use kraft_schemas::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 
-use crate::judge::{Position, Record};
+use crate::judge::{Position, Record, Side};
 
 /// A scenario kills brokers, and so their registry may fail for this long.
 const LONGEST_OUTAGE: Duration = Duration::from_secs(60);
@@ -48,12 +48,13 @@ impl Decoder {
     }
 
     /// Decodes a record whose schemas were learnt. What cannot be decoded stays as it is.
-    pub(super) fn decode(&self, position: Position, record: &FileRecord) -> Record {
+    pub(super) fn decode(&self, side: Side, position: Position, record: &FileRecord) -> Record {
         let [key, value] = framed_parts(record).map(|framed| self.decode_part(&framed?));
         let has_schema_id = |header: &[u8]| {
             header == KEY_HEADER && key.is_some() || header == VALUE_HEADER && value.is_some()
         };
         Record::of_topic(
+            side,
             position,
             key.as_deref().or(record.key.as_deref()),
             value.as_deref().or(record.value.as_deref()),

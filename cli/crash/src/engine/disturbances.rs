@@ -3,7 +3,7 @@
 //!
 //! When a disturbance begins, the first copy runs and has done some work, and the disturbance's
 //! share of the input flows at a fading pace. It must leave the first copy running, no second one,
-//! and no fault in force. If its moment never comes, it says why in `Run::unreached`.
+//! and no fault in force. If its moment never comes, it says why in `Script::unreached`.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use super::feeder::Pace;
 use super::script::HoldPoint::{self, AfterEffect, BeforeEffect};
 use super::script::{Joining, MidBatch, Refusal, Requests, SECOND, Script};
 use super::trial::AppCopy::{First, Second};
-use crate::judge::{Actor, Disturbance, Partition};
+use crate::judge::{Actor, CallFate, Disturbance, Partition};
 
 /// An application gets this time to react to what has just happened.
 const REACTION: Duration = Duration::from_millis(400);
@@ -45,6 +45,16 @@ impl Script<'_> {
             KillBeforeTransactionEnd => self.kill_at(HeldApi::EndTxn, BeforeEffect).await,
             KillAfterTransactionEnd => self.kill_at(HeldApi::EndTxn, AfterEffect).await,
             KillAtSlowPartition => self.kill_at_slow_partition().await,
+            KillBeforeCall => self.disturb_each_call(CallFate::Held).await,
+            KillAfterCall => self.disturb_each_call(CallFate::ReplyHeld).await,
+            CallBroken => self.disturb_each_call(CallFate::Broken).await,
+            CallReplyLost => self.disturb_each_call(CallFate::ReplyLost).await,
+            CallOutage => {
+                self.interrupt_services(&self.profile.called_services, CallFate::CutOff).await
+            }
+            CallUnavailable => {
+                self.interrupt_services(&self.profile.http_services, CallFate::Unavailable).await
+            }
             KillUnderLoad => self.kill_under_load().await,
             SigtermUnderLoad => self.terminate_under_load().await,
             // These two happen before the first start and after the end, so `Script::play` has them.
@@ -73,7 +83,7 @@ impl Script<'_> {
         let slow = written.first().or(self.profile.written_partitions.first());
         let hold = slow.map(|Partition { topic, index }| Hold {
             api: HeldApi::Produce,
-            name: Some(topic.clone()),
+            name: Some(topic.to_string()),
             partition: Some(*index),
             is_executed: false,
         });
@@ -269,12 +279,15 @@ impl Script<'_> {
         // The chaos must end, and the cluster must heal, even if the trial has failed meanwhile.
         let passed = self.trial.pass(CLUSTER_FAULTS).await;
         if chaos.end().faults == 0 {
-            self.trial.run.unreached = Some("no fault has found a target".to_owned());
+            self.unreached = Some("no fault has found a target".to_owned());
         }
         heal(dir, cluster)?;
         if !wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
             return Err(Failure::new("the cluster has not recovered from its faults"));
         }
-        passed
+        passed?;
+        self.trial.pass(Duration::ZERO).await?;
+        self.trial.run.activity.forget_working_connections();
+        Ok(())
     }
 }

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The script allows a part of the input for each of its phases. Each record goes to the same
-//! partition in every scenario, and so has the same offset.
+//! partition in every scenario, and so has the same offset. A request goes to the caller instead.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -21,10 +21,11 @@ use kraft_formats::records::FileRecord;
 use kraft_output::{Context, Failure};
 use kraft_records::NewRecord;
 
+use super::caller::Caller;
 use super::decoder::Decoder;
 use super::input::{Input, InputRecord, encoded};
 use super::now_ms;
-use crate::judge::{Partition, Position, Record};
+use crate::judge::{Partition, Position, Record, Side};
 use crate::plan::Plan;
 
 /// At a steady pace, the whole input takes so long.
@@ -52,6 +53,7 @@ pub(super) struct Feeder<'a> {
     /// The number of partitions of each topic of the input.
     partition_counts: BTreeMap<String, usize>,
     producers: BTreeMap<Partition, Producer>,
+    pub caller: Option<Caller<'a>>,
     pub pace: Pace,
     /// The number of records that were fed.
     fed: usize,
@@ -69,10 +71,13 @@ impl<'a> Feeder<'a> {
         registry: Option<&Registry>,
         plan: &Plan<'_>,
         input: &'a Input,
+        caller: Option<Caller<'a>>,
     ) -> Result<Feeder<'a>, Failure> {
         let partition_counts = create_topics(client, input).await?;
-        for record in input.records.iter().chain(&input.aborted) {
-            check_partition(record, partition_counts[&record.topic])?;
+        for record in
+            input.records.iter().chain(&input.aborted).filter(|record| !record.is_request())
+        {
+            check_partition(record, partition_counts[&*record.topic])?;
         }
         let mut encoders = Vec::new();
         for encoding in &input.encodings {
@@ -85,6 +90,7 @@ impl<'a> Feeder<'a> {
             decoder: Decoder::new(registry),
             partition_counts,
             producers: BTreeMap::new(),
+            caller,
             pace: Pace::Stopped,
             fed: 0,
             allowed: 0,
@@ -103,6 +109,32 @@ impl<'a> Feeder<'a> {
     pub(super) fn allow(&mut self, fraction: f64) {
         let records = (self.input.records.len() as f64 * fraction).round() as usize;
         self.allowed = self.allowed.max(records).max(1);
+    }
+
+    /// Returns the fraction of the whole that is allowed.
+    pub(super) fn allowed_fraction(&self) -> f64 {
+        self.allowed as f64 / self.input.records.len() as f64
+    }
+
+    /// Keeps all that is not yet fed for later, so that records come only one by one.
+    pub(super) fn withhold(&mut self) {
+        self.allowed = self.fed;
+    }
+
+    /// Feeds one record, also beyond what is allowed. Returns false if only the last one is left,
+    /// which the end of the scenario needs.
+    pub(super) async fn feed_one(&mut self) -> Result<bool, Failure> {
+        if self.fed + 1 >= self.input.records.len() {
+            return Ok(false);
+        }
+        self.allowed = self.allowed.max(self.fed + 1);
+        self.feed(1).await?;
+        Ok(true)
+    }
+
+    /// Whether the caller still expects an answer to a request that was fed.
+    pub(super) fn awaits_responses(&self) -> bool {
+        self.caller.as_ref().is_some_and(Caller::awaits_responses)
     }
 
     /// Whether all that is allowed was fed.
@@ -129,10 +161,12 @@ impl<'a> Feeder<'a> {
         self.feed((self.waiting() as f64 * fraction).ceil() as usize).await
     }
 
-    /// Feeds the last tenth of what was fed once more, and returns the number of its records.
+    /// Feeds the last tenth of what was written to topics once more, and returns its size.
     pub(super) async fn repeat(&mut self) -> Result<usize, Failure> {
-        let count = self.fed.div_ceil(10);
-        for index in self.fed - count..self.fed {
+        let written =
+            Vec::from_iter((0..self.fed).filter(|index| !self.input.records[*index].is_request()));
+        let count = written.len().div_ceil(10);
+        for &index in &written[written.len() - count..] {
             self.send(index).await?;
         }
         Ok(count)
@@ -148,9 +182,9 @@ impl<'a> Feeder<'a> {
                 .write_aborted(TRANSACTIONAL_ID, (&partition.topic, partition.index), new)
                 .await
         };
-        content.send(now_ms(), write).await.doing(|| format!("cannot feed {}", record.origin))?;
+        content.send(now_ms(), write).await.doing(|| format!("cannot feed {}", record.origin()))?;
         self.decoder.learn_patiently(&content).await?;
-        Ok(self.decoder.decode(Position::without_offset(partition), &content))
+        Ok(self.decoder.decode(Side::Input, Position::without_offset(partition), &content))
     }
 
     /// Waits until the brokers have acknowledged all that was fed.
@@ -176,8 +210,12 @@ impl<'a> Feeder<'a> {
 
     async fn send(&mut self, index: usize) -> Result<(), Failure> {
         let record = &self.input.records[index];
+        if let Some(caller) = self.caller.as_mut().filter(|_| record.is_request()) {
+            caller.release(&record.content);
+            return Ok(());
+        }
         // A producer sends in the background, so its error may be that of an earlier record.
-        let failed = || format!("cannot feed '{}', at or before {}", record.topic, record.origin);
+        let failed = || format!("cannot feed '{}', at or before {}", record.topic, record.origin());
         let content = self.content(record)?;
         let partition = self.partition(&record.topic, &content, index);
         let config =
@@ -195,7 +233,7 @@ impl<'a> Feeder<'a> {
         let Some(encoding) = record.encoding else { return Ok(Cow::Borrowed(&record.content)) };
         match encoded(&record.content, &self.encoders[encoding]) {
             Ok(content) => Ok(Cow::Owned(content)),
-            Err(why) => Err(Failure::new(format!("cannot feed {}", record.origin)).because(why)),
+            Err(why) => Err(Failure::new(format!("cannot feed {}", record.origin())).because(why)),
         }
     }
 
@@ -226,10 +264,10 @@ async fn create_topics(client: &Client, input: &Input) -> Result<BTreeMap<String
 }
 
 fn check_partition(record: &InputRecord, count: usize) -> Result<(), Failure> {
-    let InputRecord { topic, origin, content, .. } = record;
+    let InputRecord { topic, content, .. } = record;
     if content.partition.is_some_and(|index| index as usize >= count) {
         return Err(Failure::new(format!("cannot feed '{topic}'"))
-            .because(format!("{origin} names a partition beyond its {count}"))
+            .because(format!("{} names a partition beyond its {count}", record.origin()))
             .next(format!("raise the number in --topic {topic}:{count}")));
     }
     Ok(())

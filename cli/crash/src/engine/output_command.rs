@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use kraft_output::Failure;
 
 use super::shell::{Environment, Finished, ShellCommand};
-use crate::judge::Record;
+use crate::judge::{Record, RecordPool};
 
 const OPTION: &str = "--output-command";
 /// Between two runs the command pauses for twice its own time, within these bounds.
@@ -17,6 +17,7 @@ const ATTEMPTS: usize = 5;
 
 pub(super) struct OutputCommand<'a> {
     script: &'a str,
+    pool: &'a RecordPool,
     running: Option<ShellCommand>,
     next_run: Instant,
     /// What the command has printed for the current results.
@@ -24,9 +25,10 @@ pub(super) struct OutputCommand<'a> {
 }
 
 impl<'a> OutputCommand<'a> {
-    pub(super) fn new(script: &'a str) -> OutputCommand<'a> {
+    pub(super) fn new(script: &'a str, pool: &'a RecordPool) -> OutputCommand<'a> {
         OutputCommand {
             script,
+            pool,
             running: None,
             next_run: Instant::now(),
             last_output: String::new(),
@@ -39,12 +41,12 @@ impl<'a> OutputCommand<'a> {
     /// While the application runs, the command may fail, and its last line may be incomplete.
     pub(super) fn poll(
         &mut self,
-        environment: &Environment,
+        environment: &Environment<'_>,
         results: &mut Vec<Record>,
     ) -> Result<bool, Failure> {
         let Some(running) = &mut self.running else {
             if self.next_run <= Instant::now() {
-                self.running = Some(environment.start(OPTION, self.script)?);
+                self.running = Some(environment.start(OPTION, self.script, None)?);
             }
             return Ok(false);
         };
@@ -63,7 +65,7 @@ impl<'a> OutputCommand<'a> {
     /// because its file or its table does not exist yet.
     pub(super) async fn read_old(
         &mut self,
-        environment: &Environment,
+        environment: &Environment<'_>,
         results: &mut Vec<Record>,
     ) -> Result<(), Failure> {
         let finished = environment.run(OPTION, self.script).await?;
@@ -76,7 +78,7 @@ impl<'a> OutputCommand<'a> {
     /// Reads all results that exist now, and fails if the command does not succeed.
     pub(super) async fn read_all(
         &mut self,
-        environment: &Environment,
+        environment: &Environment<'_>,
         results: &mut Vec<Record>,
     ) -> Result<(), Failure> {
         // A command that has begun earlier may miss the last results.
@@ -96,13 +98,15 @@ impl<'a> OutputCommand<'a> {
         }
     }
 
-    /// Replaces the results with the lines of `output`, and returns whether they have changed.
+    /// Replaces the lines among the results with those of `output`, and returns whether they have changed.
     fn take(&mut self, output: String, results: &mut Vec<Record>) -> bool {
         if output.trim_end() == self.last_output.trim_end() {
             return false;
         }
         let lines = output.lines().filter(|line| !line.trim().is_empty());
-        *results = lines.map(Record::of_line).collect();
+        results.retain(|result| !result.is_line());
+        results.extend(lines.map(|line| self.pool.share(Record::of_line(line))));
+        self.pool.prune();
         self.last_output = output;
         true
     }

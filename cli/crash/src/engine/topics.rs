@@ -5,6 +5,7 @@
 //! yet. So a reading of what has arrived puts such trouble off, and only one to the end insists.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kraft_admin::registry::Registry;
@@ -13,7 +14,7 @@ use kraft_formats::records::FileRecord;
 use kraft_output::{Context, Failure};
 
 use super::decoder::Decoder;
-use crate::judge::{Partition, Position, Record};
+use crate::judge::{Partition, Position, Record, RecordPool, Side};
 
 /// A topic that does not exist is looked for again after this time.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
@@ -37,7 +38,9 @@ pub(super) struct RawRecord {
 }
 
 /// Follows some topics from their beginning.
-pub(super) struct TopicReader {
+pub(super) struct TopicReader<'a> {
+    side: Side,
+    pool: &'a RecordPool,
     client: Client,
     topics: Vec<FollowedTopic>,
     next_search: Instant,
@@ -54,23 +57,36 @@ struct FollowedTopic {
 
 /// A consumer of the committed records of one topic.
 pub(super) struct TopicConsumer {
-    topic: String,
+    topic: Arc<str>,
     consumer: Consumer,
 }
 
-impl TopicReader {
+impl<'a> TopicReader<'a> {
     pub(super) fn new(
         client: &Client,
         registry: Option<&Registry>,
         names: Vec<String>,
-    ) -> TopicReader {
+        side: Side,
+        pool: &'a RecordPool,
+    ) -> TopicReader<'a> {
         TopicReader {
+            side,
+            pool,
             client: client.clone(),
             topics: names.into_iter().map(|name| FollowedTopic { name, consumer: None }).collect(),
             next_search: Instant::now(),
             decoder: Decoder::new(registry),
             undecoded: VecDeque::new(),
         }
+    }
+
+    /// Follows a further topic, and returns whether it is a new one.
+    pub(super) fn follow(&mut self, name: &str) -> bool {
+        let is_new = self.topics.iter().all(|topic| topic.name != name);
+        if is_new {
+            self.topics.push(FollowedTopic { name: name.to_owned(), consumer: None });
+        }
+        is_new
     }
 
     /// Appends the new records to `records`, and returns whether there were any.
@@ -90,9 +106,14 @@ impl TopicReader {
                     }
                 }
             }
-            records.push(self.decoder.decode(position.clone(), content));
+            records.push(self.pool.share(self.decoder.decode(
+                self.side,
+                position.clone(),
+                content,
+            )));
             self.undecoded.pop_front();
         }
+        self.undecoded.shrink_to_fit();
         Ok(records.len() > count_before)
     }
 
@@ -138,7 +159,7 @@ impl TopicConsumer {
     pub(super) async fn open(client: &Client, topic: &str) -> Result<TopicConsumer, ClientError> {
         let config = ConsumerConfig { committed_only: true, ..ConsumerConfig::default() };
         let consumer = Consumer::open(client, topic, &[], Start::Earliest, config).await?;
-        Ok(TopicConsumer { topic: topic.to_owned(), consumer })
+        Ok(TopicConsumer { topic: topic.into(), consumer })
     }
 
     pub(super) async fn read_to_end(
@@ -181,7 +202,7 @@ impl TopicConsumer {
 }
 
 impl RawRecord {
-    fn new(topic: &str, partition: i32, record: &kraft_records::Record<'_>) -> RawRecord {
+    fn new(topic: &Arc<str>, partition: i32, record: &kraft_records::Record<'_>) -> RawRecord {
         let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);
         let content = FileRecord {
             key: owned(record.key),
@@ -191,7 +212,7 @@ impl RawRecord {
             partition: Some(partition),
             ..FileRecord::default()
         };
-        let partition = Partition::new(topic, partition);
+        let partition = Partition { topic: Arc::clone(topic), index: partition };
         RawRecord { position: Position { partition, offset: record.offset.0 }, content }
     }
 }

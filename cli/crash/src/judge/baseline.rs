@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fields::Field;
-use super::record::{IdRule, Record};
+use super::id::IdRule;
+use super::record::Record;
 
 /// With more fields than these, the search for those that agree together would take too long.
 const MOST_FIELDS: usize = 200;
@@ -122,7 +123,7 @@ impl Agreement {
             }
         }
         if !agree_together(runs, &stable) {
-            stable = largest_agreeing_part(runs, stable, input);
+            stable = largest_agreeing_part(runs, stable, input, id);
         }
         let mut stable_fields = BTreeSet::new();
         stable_fields.extend(stable.iter().map(|name| (*name).to_owned()));
@@ -146,7 +147,7 @@ impl Agreement {
 
     /// Returns the stable fields of a result.
     pub(super) fn project<'a>(&self, result: &'a Record) -> Projection<'a> {
-        result.fields.iter().filter(|field| self.stable_fields.contains(field.name)).collect()
+        result.fields().iter().filter(|field| self.stable_fields.contains(field.name)).collect()
     }
 
     /// Whether no two results are the same in their stable fields.
@@ -191,7 +192,7 @@ fn last_of_each<'a>(run: &'a [Record], id: Option<&IdRule>) -> Vec<&'a Record> {
 
 fn values_by_field<'a>(run: &[&'a Record]) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     let mut values = BTreeMap::<_, BTreeSet<_>>::new();
-    for field in run.iter().flat_map(|result| result.fields.iter()) {
+    for field in run.iter().flat_map(|result| result.fields().iter()) {
         values.entry(field.name).or_default().insert(field.value);
     }
     values
@@ -215,7 +216,7 @@ fn agree_together(runs: &[Vec<&Record>], names: &[&str]) -> bool {
     for run in runs {
         let mut combinations = BTreeSet::<Projection<'_>>::new();
         for result in run {
-            let fields = result.fields.iter().filter(|field| wanted.contains(field.name));
+            let fields = result.fields().iter().filter(|field| wanted.contains(field.name));
             combinations.insert(fields.collect());
         }
         combinations_of_runs.push(combinations);
@@ -224,15 +225,18 @@ fn agree_together(runs: &[Vec<&Record>], names: &[&str]) -> bool {
 }
 
 /// Chooses among fields that agree one by one, but not together. A serial number has the same
-/// values in each run, but not beside the same ids. The fields that the input has are tried first,
-/// so that the id stays and the serial number goes.
+/// values in each run, but not beside the same ids. The id and the fields that the input has are
+/// tried first, so that the id stays and the serial number goes.
 fn largest_agreeing_part<'a>(
     runs: &[Vec<&Record>],
     candidates: Vec<&'a str>,
     input: &[Record],
+    id: Option<&IdRule>,
 ) -> Vec<&'a str> {
-    let (of_input, others): (Vec<&str>, Vec<&str>) =
-        candidates.into_iter().partition(|name| has_field(input, name));
+    let is_id = |name: &str| id.is_some_and(|rule| rule.is_field_of_results(name));
+    let (mut of_input, others): (Vec<&str>, Vec<&str>) =
+        candidates.into_iter().partition(|name| is_id(name) || has_field(input, name));
+    of_input.sort_by_key(|name| !is_id(name));
     let mut agreeing = Vec::new();
     for name in of_input.into_iter().chain(others).take(MOST_FIELDS) {
         agreeing.push(name);

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::baseline::{Agreement, Baseline, Projection};
-use super::record::{IdRule, Record};
+use super::id::IdRule;
+use super::record::Record;
 
 /// A finding shows at most so many characters of a field's value.
 const SHOWN_CHARACTERS: usize = 60;

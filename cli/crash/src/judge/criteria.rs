@@ -4,7 +4,7 @@
 use kraft_verdict::Kind;
 use serde::Serialize;
 
-use super::record::IdRule;
+use super::id::IdRule;
 use super::scenario::{Scenario, Selection};
 use super::table::Disturbance;
 
@@ -19,16 +19,15 @@ pub enum Promise {
     ExactlyOnce,
 }
 
-/// Where the results of the application are.
+/// Where the results of the application are. Without any of these, only `--check` judges them.
 #[derive(Clone, Debug, Default)]
-pub enum Output {
-    /// `--output-topic`: the results are the committed records of these topics.
-    Topics(Vec<String>),
-    /// `--output-command`: the results are the lines that this shell command prints.
-    Command(String),
-    /// kraft sees no results. Only the command of `--check` judges them.
-    #[default]
-    Unseen,
+pub struct Output {
+    /// `--output-topic`: the committed records of these topics are results.
+    pub topics: Vec<String>,
+    /// `--output-command`: the lines that this shell command prints are results.
+    pub command: Option<String>,
+    /// `--stub`: each of these variables gets an HTTP server, whose requests are results.
+    pub stubs: Vec<String>,
 }
 
 /// The options of a crash test on which its verdict depends.
@@ -42,6 +41,8 @@ pub struct Criteria {
     /// `--ignore`: these fields of the results, and those inside them, are never compared.
     pub ignored_fields: Vec<String>,
     pub output: Output,
+    /// `--via`: the application reaches the address in each of these variables through a proxy.
+    pub via: Vec<String>,
     /// `--check`: this shell command runs after each scenario, and fails if the results are wrong.
     pub check: Option<String>,
     pub selection: Selection,
@@ -62,17 +63,9 @@ impl Promise {
 }
 
 impl Output {
-    /// Returns the topics of the results. There are none unless the results are records.
-    pub(crate) fn topics(&self) -> &[String] {
-        match self {
-            Output::Topics(topics) => topics,
-            Output::Command(_) | Output::Unseen => &[],
-        }
-    }
-
     /// Whether kraft itself reads the results.
     pub(crate) fn is_seen(&self) -> bool {
-        !matches!(self, Output::Unseen)
+        !self.topics.is_empty() || self.command.is_some() || !self.stubs.is_empty()
     }
 }
 

@@ -13,19 +13,19 @@ pub(super) struct Field<'a> {
 }
 
 /// The fields of one record, sorted by their names.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Fields {
     /// Each name is followed by its value.
     text: Box<str>,
     spans: Box<[Span]>,
 }
 
-/// The place of a field in the text.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The place of a field in the text. The limits of files and requests keep a record below 4 GiB.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Span {
-    name_start: usize,
-    value_start: usize,
-    end: usize,
+    name_start: u32,
+    value_start: u32,
+    end: u32,
 }
 
 impl Fields {
@@ -34,9 +34,10 @@ impl Fields {
         let mut text = String::with_capacity(bytes);
         let mut spans = Vec::with_capacity(map.len());
         for (name, value) in map {
-            let name_start = text.len();
+            let name_start = text.len() as u32;
             text.extend([name.as_str(), value]);
-            spans.push(Span { name_start, value_start: name_start + name.len(), end: text.len() });
+            let value_start = name_start + name.len() as u32;
+            spans.push(Span { name_start, value_start, end: text.len() as u32 });
         }
         Fields { text: text.into(), spans: spans.into() }
     }
@@ -51,11 +52,11 @@ impl Fields {
     }
 
     fn name(&self, span: &Span) -> &str {
-        &self.text[span.name_start..span.value_start]
+        &self.text[span.name_start as usize..span.value_start as usize]
     }
 
     fn value(&self, span: &Span) -> &str {
-        &self.text[span.value_start..span.end]
+        &self.text[span.value_start as usize..span.end as usize]
     }
 }
 

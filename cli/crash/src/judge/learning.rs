@@ -6,13 +6,19 @@ use kraft_output::Failure;
 use kraft_text::counted;
 
 use super::baseline::Baseline;
-use super::criteria::Output;
+use super::history::MomentKind;
 use super::oracles::Judge;
 use super::profile::AppProfile;
+use super::record::Record;
 use super::run::Run;
+use super::scenario::Scenario;
+use super::table::Disturbance;
 
 /// With fewer records, an application is seldom in the middle of its work when it is disturbed.
 const ENOUGH_INPUT: usize = 100;
+/// The APIs on the way of a record of which old clients send versions that Kafka has dropped.
+const ESSENTIAL_APIS: [&str; 6] =
+    ["Produce", "Fetch", "ListOffsets", "OffsetCommit", "OffsetFetch", "JoinGroup"];
 
 /// The numbers of records in the user's input.
 #[derive(Clone, Copy)]
@@ -31,12 +37,24 @@ impl Judge {
         input: InputSize,
         notes: &mut Vec<String>,
     ) -> Result<(), Failure> {
+        require_accepted_request(undisturbed)?;
         self.require_work(undisturbed)?;
         self.require_matching_id(undisturbed)?;
         self.baseline = self.baseline_of(undisturbed);
         self.profile = self.profile_of(undisturbed, input);
+        self.require_calls()?;
 
-        for topic in self.criteria.output.topics() {
+        for why in undisturbed[0].activity.refused_versions.values() {
+            notes.push(format!("the brokers refuse a request of the application: {why}"));
+        }
+        if !self.profile.rejected_requests.is_empty() {
+            let requests = counted(self.profile.rejected_requests.len(), "request");
+            let example = undisturbed.iter().find_map(|run| last_refusal(run)).unwrap_or_default();
+            notes.push(format!(
+                "no result is expected of {requests} that it rejects without any fault ({example})"
+            ));
+        }
+        for topic in &self.criteria.output.topics {
             if !undisturbed.iter().any(|run| run.has_result_in(topic)) {
                 notes.push(format!("the undisturbed runs have no result in '{topic}'"));
             }
@@ -56,21 +74,78 @@ impl Judge {
         Ok(())
     }
 
-    /// Whether a run has values that look wrong, which must be confirmed before they count.
-    ///
-    /// Two undisturbed runs at the same time do not show that a time in minutes varies, or the name
-    /// of a copy. So the engine then makes a further one, as the second copy, for [`Self::confirm`].
-    pub(crate) fn wants_confirmation(&self, runs: &[&Run]) -> bool {
-        let mut violations = runs.iter().flat_map(|run| self.violations(run));
-        violations.any(|violation| violation.kind.is_of_values())
+    /// Returns a phrase for each thing that no scenario disturbs.
+    pub(super) fn untested(&self) -> Vec<String> {
+        let Judge { criteria, profile, .. } = self;
+        let mut untested = Vec::new();
+        for (address, variable) in &profile.other_servers {
+            untested.push(match variable {
+                Some(name) => format!("failures of its connection to {address}: add --via {name}"),
+                None => {
+                    format!("failures of its connection to {address}: name its variable with --via")
+                }
+            });
+        }
+        // A connection may be too short to be seen, or go through a Unix socket.
+        if untested.is_empty() && profile.called_services.is_empty() {
+            untested
+                .push("failures of a database or a service, if it calls one: see --via".to_owned());
+        }
+        let chosen = criteria.selection.scenarios(profile);
+        let is_left_out = |disturbance: &&Disturbance| {
+            disturbance.obstacle(profile).is_none()
+                && !chosen.iter().any(|scenario: &Scenario| scenario.has(**disturbance))
+        };
+        let left_out = Disturbance::ALL.iter().filter(is_left_out).count();
+        if left_out > 0 {
+            untested.push(format!(
+                "{} that --scenario or --skip leaves out",
+                counted(left_out, "scenario")
+            ));
+        }
+        untested
+    }
+
+    /// Fails if a second undisturbed run has done worse than a flawless first one, and may have met
+    /// that one's data. It then takes its input for duplicates, which is no mistake.
+    pub(crate) fn require_fresh_storage(&self, first: &Run, second: &Run) -> Result<(), Failure> {
+        let has_less = second.output.len() < first.output.len() / 2;
+        if !has_less || !first.activity.has_storage() || !self.is_flawless(first) {
+            return Ok(());
+        }
+        // An aggregation has fewer results when its input comes at once.
+        let has_done_all = self.is_flawless(second) && second.input.len() == first.input.len();
+        if has_done_all && !second.output.is_empty() {
+            return Ok(());
+        }
+        let counts = [first, second].map(|run| counted(run.output.len(), "result"));
+        Err(Failure::new("the second undisturbed run has not repeated the first one")
+            .because(format!("they have {}", counts.join(" and ")))
+            .next("if the application remembers its input in a database, empty all its tables with --reset CMD"))
+    }
+
+    /// Fails if the application has not used one of its proxies, whose faults would then be void.
+    fn require_calls(&self) -> Result<(), Failure> {
+        let mut names = self.criteria.via.iter().chain(&self.criteria.output.stubs);
+        let Some(name) = names.find(|name| !self.profile.called_services.contains(*name)) else {
+            return Ok(());
+        };
+        let mut failure =
+            Failure::new(format!("the application has made no call to the address in {name}"));
+        if let Some(address) = self.profile.other_servers.keys().next() {
+            failure = failure
+                .because(format!("it is connected to {address}, which is no proxy of kraft"));
+        }
+        Err(failure
+            .next("name the variable that it reads. If the address is in a file, use --template"))
     }
 
     /// Learns the baseline again, from the undisturbed ones among `runs` and from the `further` one.
     /// That one is left out if more than its values is wrong, and the old baseline stays if the
     /// runs no longer agree on anything.
     ///
-    /// No scenario runs again. The judge keeps no violations, and finds them anew whenever it is
-    /// asked. So a field that has turned out to vary no longer counts against any run.
+    /// No scenario runs again. The engine keeps the runs that want a confirmation, and has them
+    /// judged anew. So a field that has turned out to vary no longer counts against any run.
     pub(crate) fn confirm(&mut self, runs: &[&Run], further: Option<&Run>) {
         let mut undisturbed = runs.to_vec();
         undisturbed.retain(|run| run.scenario.is_undisturbed());
@@ -91,14 +166,20 @@ impl Judge {
     }
 
     fn profile_of(&self, undisturbed: &[&Run], input: InputSize) -> AppProfile {
-        let mut profile =
-            AppProfile { has_aborted_input: input.aborted > 0, ..AppProfile::default() };
+        let mut profile = AppProfile {
+            has_aborted_input: input.aborted > 0,
+            result_delay: self.profile.result_delay,
+            ..AppProfile::default()
+        };
         for run in undisturbed {
             profile.merge(&run.activity.profile());
         }
         // If the results are in topics, the writes of results are the ones to disturb.
-        if let Output::Topics(topics) = &self.criteria.output {
-            profile.written_partitions.retain(|partition| topics.contains(&partition.topic));
+        let topics = &self.criteria.output.topics;
+        if !topics.is_empty() {
+            profile
+                .written_partitions
+                .retain(|partition| topics.iter().any(|topic| **topic == *partition.topic));
         }
         profile
     }
@@ -118,11 +199,14 @@ impl Judge {
     }
 
     fn where_to_find_results(&self, run: &Run) -> String {
-        if matches!(self.criteria.output, Output::Command(_)) {
+        if let Some(name) = self.criteria.output.stubs.first() {
+            return format!("it must send its calls to the address in {name}");
+        }
+        if self.criteria.output.command.is_some() {
             return "--output-command must print a line for each result; KRAFT_SCRATCH is set there, too".to_owned();
         }
         let written = run.activity.written_ends.keys();
-        let mut topics: Vec<&str> = written.map(|partition| partition.topic.as_str()).collect();
+        let mut topics: Vec<&str> = written.map(|partition| &*partition.topic).collect();
         topics.dedup();
         if topics.is_empty() {
             return "it writes to no topic: for a file or a database, use --output-command"
@@ -141,12 +225,15 @@ impl Judge {
         let results = || undisturbed.iter().flat_map(|run| &run.output);
         let Some(first) = results().next() else { return Ok(()) };
         let input_ids = self.ids_of(&undisturbed[0].input);
-        if results().filter_map(|result| rule.id_of(result)).any(|id| input_ids.contains(id)) {
+        if results()
+            .filter_map(|result| rule.id_of_usual_result(result))
+            .any(|id| input_ids.contains(id))
+        {
             return Ok(());
         }
         Err(Failure::new(format!("no result has the id '{rule}' of an input"))
             .because(format!("the first one is {first}"))
-            .next("name what input and result have in common, or leave --id out"))
+            .next("name what input and result have in common, as in --id /id=/order/id, or leave --id out"))
     }
 
     /// Returns the note for a test that goes on without a baseline, if it needs one. Fails if
@@ -175,10 +262,45 @@ impl Judge {
     }
 }
 
-fn failure_with_log(what: &str, run: &Run) -> Failure {
-    let failure = Failure::new(what);
-    if run.log.is_empty() {
-        return failure;
+impl Run {
+    /// Fails if the brokers refuse the version of a request without which no client works. What
+    /// follows from that is no mistake of the application.
+    pub(crate) fn require_supported_versions(&self) -> Result<(), Failure> {
+        let mut refusals =
+            ESSENTIAL_APIS.iter().filter_map(|api| self.activity.refused_versions.get(*api));
+        let Some(why) = refusals.next() else { return Ok(()) };
+        Err(Failure::new("the brokers refuse a request of the application, and close its connection")
+            .because(why)
+            .next("kraft has the versions of Apache Kafka 4. Upgrade the client, or set its Kafka version to 2.1 or later"))
     }
-    failure.because(format!("it has printed\n        | {}", run.log.join("\n        | ")))
+}
+
+fn require_accepted_request(undisturbed: &[&Run]) -> Result<(), Failure> {
+    let has_accepted = |run: &&Run| run.input.iter().any(Record::is_request);
+    let first = undisturbed[0];
+    if undisturbed.iter().any(has_accepted)
+        || last_refusal(first).is_none() && first.open_requests.is_empty()
+    {
+        return Ok(());
+    }
+    Err(failure_with_log("the application has accepted no request", first)
+        .next("check --url, --method, --header or --send, and the values in --requests"))
+}
+
+fn last_refusal(run: &Run) -> Option<&str> {
+    let mut moments = run.activity.moments().iter();
+    Some(&moments.rfind(|moment| matches!(moment.kind, MomentKind::Refusal(_)))?.text)
+}
+
+/// What the brokers or the caller have seen go wrong comes first, and then the application's output.
+fn failure_with_log(what: &str, run: &Run) -> Failure {
+    let failed_write = run.activity.moments().iter().rfind(|moment| moment.kind.is_failure());
+    let mut reasons = Vec::new();
+    reasons.extend(last_refusal(run).map(str::to_owned));
+    reasons.extend(failed_write.map(|moment| moment.text.clone()));
+    if !run.log.is_empty() {
+        reasons.push(format!("it has printed\n        | {}", run.log.join("\n        | ")));
+    }
+    let failure = Failure::new(what);
+    if reasons.is_empty() { failure } else { failure.because(reasons.join("\n        ")) }
 }

@@ -12,24 +12,29 @@
 //!
 //! | module | question |
 //! |---|---|
-//! | `criteria` | What has the user promised, and where are the results? |
+//! | `criteria`, `id` | What has the user promised, and where are the results? |
 //! | `table`, `scenario`, `profile` | Which scenarios exist, and which apply to this application? |
 //! | `record`, `fields`, `run`, `activity`, `history` | What has happened in one run? |
 //! | `settling` | Is the application done, or does it stand still? |
 //! | `learning`, `baseline`, `comparison` | What do the undisturbed runs show, and how does a run differ? |
 //! | `oracles`, `violation` | What has gone wrong in a run? |
-//! | `diagnosis`, `timeline`, `summary` | What is the user told? |
+//! | `diagnosis`, `loss`, `causes` | Which mistake does the run have evidence of? |
+//! | `timeline`, `judgement`, `summary` | What is the user told? |
 //!
 //! Read [`Run`] and [`Judge`] first, and then [`Summary`].
 
 mod activity;
 mod baseline;
+mod causes;
 mod comparison;
 mod criteria;
 mod diagnosis;
 mod fields;
 mod history;
+mod id;
+mod judgement;
 mod learning;
+mod loss;
 mod oracles;
 mod profile;
 mod record;
@@ -43,17 +48,21 @@ mod tests;
 mod timeline;
 mod violation;
 
-pub(crate) use activity::Activity;
+pub(crate) use activity::{Activity, Call, CallFate, RequestStep, Traffic};
+pub use causes::Cause;
 pub use criteria::{Criteria, Output, Promise};
+pub(crate) use history::Action;
 pub use history::{Actor, Moment};
+pub use id::IdRule;
+pub(crate) use judgement::Judgement;
+pub use judgement::{Finding, Outcome};
 pub(crate) use learning::InputSize;
 pub(crate) use oracles::Judge;
 pub(crate) use profile::AppProfile;
-pub use record::IdRule;
-pub(crate) use record::{Partition, Position, Record};
-pub(crate) use run::{Reread, Run};
+pub(crate) use record::{Partition, Position, REQUESTS, Record, RecordPool, Side};
+pub(crate) use run::{Reread, Run, Unreached};
 pub use scenario::{Scenario, Selection};
-pub(crate) use settling::{Ending, Progress, SettleDetector, SettlesOn};
-pub use summary::{Finding, Outcome, ScenarioSummary, Summary, Verdict};
+pub(crate) use settling::{Ending, LateResults, Progress, SettleDetector, SettlesOn};
+pub use summary::{ScenarioSummary, Summary, Verdict};
 pub use table::Disturbance;
 pub use violation::ViolationKind;

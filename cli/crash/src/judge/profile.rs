@@ -1,7 +1,8 @@
-//! How an application uses Kafka. The profile decides which scenarios apply to it, and tells the
+//! How an application uses Kafka and other services. The profile decides which scenarios apply to it, and tells the
 //! engine which requests to disturb and how long to wait for them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::record::Partition;
@@ -25,6 +26,24 @@ pub(crate) struct AppProfile {
     pub uses_classic_protocol: bool,
     /// Whether its input has lines for aborted transactions.
     pub has_aborted_input: bool,
+    /// Whether it gets input from a topic, and not only by requests.
+    pub has_topic_input: bool,
+    /// For each of its groups, the offsets at which it has begun to read what it has committed.
+    pub first_offsets: BTreeMap<String, BTreeMap<Partition, i64>>,
+    /// The longest time that its next result has taken, from the first input on.
+    pub result_delay: Duration,
+    /// The variables of `--via` and `--stub` whose services it calls.
+    pub called_services: BTreeSet<String>,
+    /// Those of them that it calls with HTTP/1 and without TLS.
+    pub http_services: BTreeSet<String>,
+    /// The servers to which it is connected without a proxy, each with a variable that names it.
+    pub other_servers: BTreeMap<SocketAddr, Option<String>>,
+    /// Whether it has a database or files, from which it could take up unfinished work much later.
+    pub has_storage: bool,
+    /// The numbers of the requests that it rejects without any fault.
+    pub rejected_requests: BTreeSet<usize>,
+    /// All topics that it writes to, whether they have results or not.
+    pub usual_topics: BTreeSet<String>,
 }
 
 impl AppProfile {
@@ -38,12 +57,22 @@ impl AppProfile {
         self.is_member |= other.is_member;
         self.uses_classic_protocol |= other.uses_classic_protocol;
         self.has_aborted_input |= other.has_aborted_input;
+        self.has_topic_input |= other.has_topic_input;
+        self.first_offsets.extend(other.first_offsets.clone());
+        self.result_delay = self.result_delay.max(other.result_delay);
+        self.called_services.extend(other.called_services.iter().cloned());
+        self.http_services.extend(other.http_services.iter().cloned());
+        self.other_servers.extend(other.other_servers.clone());
+        self.has_storage |= other.has_storage;
+        self.rejected_requests.extend(&other.rejected_requests);
+        self.usual_topics.extend(other.usual_topics.iter().cloned());
     }
 
     /// Returns the topics of the written partitions, each once.
     pub(crate) fn written_topics(&self) -> Vec<String> {
         let partitions = self.written_partitions.iter();
-        let mut topics: Vec<String> = partitions.map(|partition| partition.topic.clone()).collect();
+        let mut topics: Vec<String> =
+            partitions.map(|partition| partition.topic.to_string()).collect();
         topics.dedup();
         topics
     }

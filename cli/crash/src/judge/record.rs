@@ -1,61 +1,101 @@
 //! A record of the input, or a result. The judge sees both as named fields, so that it can compare
 //! JSON, rows of a database and plain bytes in the same way, and can leave out single fields.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt::{self, Write};
-use std::str::FromStr;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value;
 
 use super::fields::Fields;
 
-const KEY: &str = "key";
-const FIRST_COLUMN: &str = "column 1";
+pub(super) const KEY: &str = "key";
+pub(super) const FIRST_COLUMN: &str = "column 1";
+/// The fields of the response to a request have this before their names.
+pub(super) const RESPONSE: &str = "response:";
+/// The requests of `--requests` count as the records of a topic with this name, which no real one
+/// can have. To send one is to deliver it, and to accept it is to commit it. So the same oracles
+/// and timelines serve both kinds of input.
+pub(crate) const REQUESTS: &str = "(requests)";
 /// A finding shows at most so many characters of a record.
 const SHOWN_CHARACTERS: usize = 160;
 
 /// A partition of a topic. It is displayed as `orders/0`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Partition {
-    pub topic: String,
+    pub topic: Arc<str>,
     pub index: i32,
 }
 
-/// The place of a record in Kafka.
+/// The place of a record in Kafka, or the number of a request.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Position {
     pub partition: Partition,
     pub offset: i64,
 }
 
-/// A record of a topic, or a line of `--output-command`.
+/// A record of a topic, a request to the application or to a stub, or a line of `--output-command`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Record {
     /// A line has no position.
     pub position: Option<Position>,
-    /// The value or the line, as a finding shows it.
-    text: String,
-    /// A record of a topic has the fields `topic`, `key` and `header NAME`. The parts of a JSON
-    /// value are named by their pointers, and those of other text `column N`. A value that is no
-    /// text is the one field `value`.
-    pub(super) fields: Fields,
+    content: Arc<Content>,
 }
 
-/// `--id`: what a record of the input and its result have in common.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum IdRule {
-    Key,
-    /// A JSON pointer into the value, such as `/order/id`.
-    Pointer(String),
+/// Input and results may have their ids in different places.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Side {
+    Input,
+    Result,
+}
+
+#[derive(PartialEq, Eq, Hash, Debug)]
+struct Content {
+    side: Side,
+    /// The beginning of the value or the line, as a finding shows it.
+    text: Box<str>,
+    fields: Fields,
+}
+
+/// All runs have the same input, and mostly the same results. The pool lets them share the memory.
+#[derive(Default)]
+pub(crate) struct RecordPool {
+    contents: Mutex<HashSet<Arc<Content>>>,
+}
+
+impl RecordPool {
+    pub(crate) fn share(&self, mut record: Record) -> Record {
+        let mut contents = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        match contents.get(&record.content) {
+            Some(known) => record.content = Arc::clone(known),
+            None => drop(contents.insert(Arc::clone(&record.content))),
+        }
+        record
+    }
+
+    /// Frees the contents that no run has any more.
+    pub(crate) fn prune(&self) {
+        let mut contents = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        contents.retain(|content| Arc::strong_count(content) > 1);
+    }
 }
 
 impl Partition {
     pub(crate) fn new(topic: &str, index: i32) -> Partition {
-        Partition { topic: topic.to_owned(), index }
+        Partition { topic: topic.into(), index }
+    }
+
+    pub(super) fn is_of_requests(&self) -> bool {
+        &*self.topic == REQUESTS
     }
 }
 
 impl Position {
+    /// Requests are numbered from 1 on, in the order of their file.
+    pub(crate) fn of_request(number: usize) -> Position {
+        Position { partition: Partition::new(REQUESTS, 0), offset: number as i64 }
+    }
+
     /// Returns a position that names only its partition: no fetch and no commit covers its offset.
     pub(crate) fn without_offset(partition: Partition) -> Position {
         Position { partition, offset: -1 }
@@ -63,7 +103,19 @@ impl Position {
 }
 
 impl Record {
+    fn new(
+        side: Side,
+        position: Option<Position>,
+        text: &str,
+        fields: &BTreeMap<String, String>,
+    ) -> Record {
+        // One more character than is shown says that the text goes on.
+        let text = text.chars().take(SHOWN_CHARACTERS + 1).collect();
+        Record { position, content: Arc::new(Content { side, text, fields: Fields::of(fields) }) }
+    }
+
     pub(crate) fn of_topic<'a>(
+        side: Side,
         position: Position,
         key: Option<&[u8]>,
         value: Option<&[u8]>,
@@ -83,14 +135,69 @@ impl Record {
         if key.is_some() {
             fields.insert(KEY.to_owned(), readable(key));
         }
-        fields.insert("topic".to_owned(), position.partition.topic.clone());
-        Record { position: Some(position), text, fields: Fields::of(&fields) }
+        fields.insert("topic".to_owned(), position.partition.topic.to_string());
+        Record::new(side, Some(position), &text, &fields)
     }
 
     pub(crate) fn of_line(text: &str) -> Record {
         let mut fields = BTreeMap::new();
         add_fields_of_text(text, &mut fields);
-        Record { position: None, text: text.to_owned(), fields: Fields::of(&fields) }
+        Record::new(Side::Result, None, text, &fields)
+    }
+
+    /// Makes a result of a request that a stub has got. Its key is the last segment of its path,
+    /// and the `parameters` of its query or its form are fields like those of its body.
+    pub(crate) fn of_call(
+        position: Position,
+        method: &str,
+        path: &str,
+        parameters: &[(String, String)],
+        body: &[u8],
+    ) -> Record {
+        let mut text = format!("{method} {path}");
+        let mut fields = BTreeMap::new();
+        for (name, value) in parameters {
+            text += &format!(" {name}={value}");
+            fields.insert(format!("/{name}"), value.clone());
+        }
+        let body = readable(Some(body));
+        add_fields_of_text(&body, &mut fields);
+        let key = path.rsplit('/').find(|segment| !segment.is_empty()).unwrap_or("/");
+        let topic = &*position.partition.topic;
+        for (name, value) in [("method", method), ("path", path), (KEY, key), ("topic", topic)] {
+            fields.insert(name.to_owned(), value.to_owned());
+        }
+        Record::new(Side::Result, Some(position), format!("{text} {body}").trim_end(), &fields)
+    }
+
+    /// Returns a request with the fields of its response, which may have an id that the
+    /// application has chosen.
+    pub(crate) fn with_response(&self, response: &str) -> Record {
+        let mut answered = BTreeMap::new();
+        add_fields_of_text(response, &mut answered);
+        let mut fields = BTreeMap::new();
+        for (name, value) in answered {
+            fields.insert(format!("{RESPONSE}{name}"), value);
+        }
+        for field in self.fields().iter() {
+            fields.insert(field.name.to_owned(), field.value.to_owned());
+        }
+        Record::new(Side::Input, self.position.clone(), &self.content.text, &fields)
+    }
+
+    pub(super) fn side(&self) -> Side {
+        self.content.side
+    }
+
+    /// A record of a topic has the fields `topic`, `key` and `header NAME`. The parts of a JSON
+    /// value are named by their pointers, and those of other text `column N`. A value that is no
+    /// text is the one field `value`.
+    pub(super) fn fields(&self) -> &Fields {
+        &self.content.fields
+    }
+
+    pub(super) fn is_request(&self) -> bool {
+        self.partition().is_some_and(Partition::is_of_requests)
     }
 
     pub(super) fn partition(&self) -> Option<&Partition> {
@@ -115,10 +222,10 @@ impl Record {
     }
 
     pub(super) fn field(&self, name: &str) -> Option<&str> {
-        self.fields.get(name)
+        self.fields().get(name)
     }
 
-    fn is_line(&self) -> bool {
+    pub(crate) fn is_line(&self) -> bool {
         self.position.is_none()
     }
 }
@@ -126,9 +233,15 @@ impl Record {
 /// Returns text as it is, other bytes in hexadecimal, and `null` for none.
 fn readable(bytes: Option<&[u8]>) -> String {
     let Some(bytes) = bytes else { return "null".to_owned() };
-    if let Ok(text) = str::from_utf8(bytes) {
-        return text.to_owned();
-    }
+    str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes), str::to_owned)
+}
+
+/// The bytes of a binary number are often valid UTF-8, and still no text for a reader.
+fn shown(text: &str) -> String {
+    if text.contains('\0') { hexadecimal(text.as_bytes()) } else { text.to_owned() }
+}
+
+fn hexadecimal(bytes: &[u8]) -> String {
     let mut hexadecimal = "0x".to_owned();
     for byte in bytes {
         // Writing to a String cannot fail.
@@ -183,41 +296,6 @@ fn add_leaves(pointer: String, json: Value, fields: &mut BTreeMap<String, String
     }
 }
 
-impl IdRule {
-    /// Returns the id of a record. The number 7 and the string "7" are the same id. The id of a
-    /// line that is not JSON is its first column.
-    pub(crate) fn id_of<'a>(&self, record: &'a Record) -> Option<&'a str> {
-        match self {
-            IdRule::Key => record.key(),
-            IdRule::Pointer(pointer) if record.is_line() => {
-                record.field(pointer).or_else(|| record.field(FIRST_COLUMN))
-            }
-            IdRule::Pointer(pointer) => record.field(pointer),
-        }
-    }
-}
-
-impl FromStr for IdRule {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<IdRule, String> {
-        match text {
-            KEY => Ok(IdRule::Key),
-            _ if text.starts_with('/') => Ok(IdRule::Pointer(text.to_owned())),
-            _ => Err("it is 'key', or a JSON pointer such as /id or /order/number".to_owned()),
-        }
-    }
-}
-
-impl fmt::Display for IdRule {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            IdRule::Key => KEY,
-            IdRule::Pointer(pointer) => pointer,
-        })
-    }
-}
-
 impl fmt::Display for Partition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.topic, self.index)
@@ -227,8 +305,9 @@ impl fmt::Display for Partition {
 /// A record is displayed as `key: value`, and a long one is cut short.
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let prefix = self.field(KEY).map(|key| format!("{key}: ")).unwrap_or_default();
-        let mut characters = prefix.chars().chain(self.text.chars());
+        let prefix = self.field(KEY).map(|key| shown(key) + ": ").unwrap_or_default();
+        let text = shown(&self.content.text);
+        let mut characters = prefix.chars().chain(text.chars());
         let shown: String = characters.by_ref().take(SHOWN_CHARACTERS).collect();
         let ellipsis = if characters.next().is_some() { "..." } else { "" };
         write!(f, "{shown}{ellipsis}")

@@ -10,13 +10,17 @@ use super::activity::Activity;
 use super::record::{Partition, Position, Record};
 use super::scenario::Scenario;
 use super::settling::Ending;
+use super::table::Disturbance;
 
 /// All that is known of one run of the application through one scenario.
 #[derive(Default)]
 pub(crate) struct Run {
     pub scenario: Scenario,
-    /// The committed records of the input's topics, as they were read back from the cluster.
+    /// The committed records of the input's topics, as they were read back from the cluster, and
+    /// the requests that the application has accepted.
     pub input: Vec<Record>,
+    /// The requests that were sent, and that the caller still repeats.
+    pub open_requests: Vec<Record>,
     /// The records that were written to the input's topics in aborted transactions.
     pub aborted_input: Vec<Record>,
     /// The results of the application, in the order in which kraft has seen them.
@@ -37,8 +41,17 @@ pub(crate) struct Run {
     pub report: Vec<Finding>,
     /// The last lines that the application has printed.
     pub log: Vec<String>,
-    /// Why a disturbance could not be carried out. Such a run proves nothing if it passes.
-    pub unreached: Option<String>,
+    /// The last lines before it has first ended by itself.
+    pub log_at_exit: Vec<String>,
+    /// The disturbances that could not be carried out. A pass proves nothing about them.
+    pub unreached: Vec<Unreached>,
+    /// What the user should know about this run, even if it passes.
+    pub notes: Vec<String>,
+}
+
+pub(crate) struct Unreached {
+    pub disturbance: Disturbance,
+    pub why: String,
 }
 
 /// What an application has done that was restarted when its work was done, and has read again.
@@ -67,7 +80,8 @@ impl Run {
         let ends =
             if self.committed.is_empty() { &self.activity.fetched_ends } else { &self.committed };
         let is_beyond = |position: &Position| {
-            ends.get(&position.partition).is_none_or(|end| position.offset >= *end)
+            !position.partition.is_of_requests()
+                && ends.get(&position.partition).is_none_or(|end| position.offset >= *end)
         };
         self.input.iter().filter(|record| record.position.as_ref().is_some_and(is_beyond)).collect()
     }
@@ -101,11 +115,11 @@ impl Run {
     }
 
     /// Returns the sum of its committed offsets, and of the offsets up to which it has fetched the
-    /// input. The sum grows whenever the application gets further.
+    /// input, and of the requests that it has finished. The sum grows whenever it gets further.
     pub(crate) fn sum_of_offsets(&self) -> i64 {
         let partitions = self.input_ends().into_keys();
         let fetched = partitions.filter_map(|partition| self.activity.fetched_ends.get(partition));
-        self.committed.values().chain(fetched).sum()
+        self.committed.values().chain(fetched).sum::<i64>() + self.activity.finished_requests as i64
     }
 
     /// Returns the offset after the last record of each partition of the input.
@@ -114,6 +128,7 @@ impl Run {
         for position in self.input.iter().flat_map(|record| &record.position) {
             ends.insert(&position.partition, position.offset + 1);
         }
+        ends.retain(|partition, _| !partition.is_of_requests());
         ends
     }
 }

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use serde::{Serialize, Serializer};
 
 use super::profile::AppProfile;
-use super::table::{Disturbance, Impact};
+use super::table::{Company, Disturbance, Impact};
 
 const UNDISTURBED: &str = "undisturbed";
 
@@ -30,7 +30,7 @@ pub struct Selection {
 }
 
 impl Scenario {
-    pub(super) fn single(disturbance: Disturbance) -> Scenario {
+    pub(crate) fn single(disturbance: Disturbance) -> Scenario {
         Scenario { disturbances: vec![disturbance] }
     }
 
@@ -63,6 +63,24 @@ impl Scenario {
     /// Whether the input is that of the undisturbed runs, with the same offsets.
     pub(super) fn has_usual_input(&self) -> bool {
         !self.has_impact(Impact::ExtraInput)
+    }
+
+    /// Whether calls to a database or a service fail in it, while the application lives.
+    pub(crate) fn has_failing_calls(&self) -> bool {
+        let mut companies = self.disturbances.iter().map(|one| one.definition().company);
+        companies.any(|company| company == Company::CallErrors)
+    }
+
+    /// Appends a scenario of one disturbance if it can share this one's run, and returns whether.
+    pub(crate) fn take_along(&mut self, other: &Scenario) -> bool {
+        let [added] = other.disturbances[..] else { return false };
+        let company = added.definition().company;
+        let fits = |known: &Disturbance| *known != added && known.definition().company == company;
+        let can_share = company != Company::Alone && self.disturbances.iter().all(fits);
+        if can_share {
+            self.disturbances.push(added);
+        }
+        can_share
     }
 
     fn has_impact(&self, impact: Impact) -> bool {

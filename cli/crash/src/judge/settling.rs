@@ -1,8 +1,8 @@
 //! Each scenario ends with a phase without disturbances. This module decides when the application
 //! is done in that phase, and when it stands still.
 //!
-//! A short silence ends a run only if the results are complete or the input is committed. So a slow
-//! machine makes a run longer, and accuses nobody.
+//! A short silence ends a run only if the results are complete. So a slow machine makes a run longer,
+//! and accuses nobody. Missing results of committed input are awaited as [`LateResults`] says.
 //!
 //! A *silence* is a time without a change of the results and without a delivery of input, and it
 //! leads to `Settled`. *Progress* is a new low of the missing results or a new high of the offsets,
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Complete results end the phase after this silence, because repeats can follow the last new one.
 const SILENCE_AFTER_RESULTS: Duration = Duration::from_millis(700);
-/// Committed input ends the phase after this silence, because results can follow their commit.
+/// Committed input ends the phase after at least this silence, because results can follow their commit.
 const SILENCE_AFTER_COMMITS: Duration = Duration::from_secs(2);
 /// A commit is awaited for so long, which is more than the usual `auto.commit.interval.ms`.
 const SILENCE_WITHOUT_COMMITS: Duration = Duration::from_secs(6);
@@ -40,6 +40,22 @@ pub(crate) struct Progress {
     pub exits: u32,
     /// Whether it has not asked for the input since its last start, and still has time for that.
     pub is_starting: bool,
+    /// Whether the caller still expects an answer to one of its requests.
+    pub awaits_responses: bool,
+    /// Whether the last input has not been followed by a result, although kraft would see one.
+    pub owes_result: bool,
+    /// The longest time that a result has taken in an undisturbed run, which may be this one.
+    pub result_delay: Duration,
+}
+
+/// How long missing results are awaited, although the application has said that it is done. An
+/// outbox, for example, commits a record when it is stored, and publishes it later.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LateResults {
+    /// They get the whole patience.
+    Unknown,
+    /// They get a multiple of [`Progress::result_delay`].
+    AsLearnt,
 }
 
 /// How the last phase of a run has ended.
@@ -70,6 +86,7 @@ pub(crate) struct SettleDetector {
     /// `--patience`: after so long without progress, the application counts as stuck.
     patience: Duration,
     settles_on: SettlesOn,
+    late_results: LateResults,
     /// The fewest missing results and the highest offsets so far, with the other counters as they
     /// were when one of these two last improved.
     best: Progress,
@@ -86,11 +103,13 @@ impl SettleDetector {
     pub(crate) fn new(
         patience: Duration,
         settles_on: SettlesOn,
+        late_results: LateResults,
         first: Progress,
     ) -> SettleDetector {
         SettleDetector {
             patience,
             settles_on,
+            late_results,
             best: first,
             latest: first,
             progressed_at: Duration::ZERO,
@@ -118,7 +137,7 @@ impl SettleDetector {
         }
         if self.is_looping() && progress.output_changes > self.best.output_changes + 1 {
             Some(Ending::Endless)
-        } else if progress.missing_results == Some(0) {
+        } else if progress.missing_results == Some(0) || progress.has_committed_all {
             Some(Ending::Settled)
         } else {
             Some(Ending::Stalled)
@@ -153,6 +172,9 @@ impl SettleDetector {
     /// Returns the silence after which the application is done, or `None` if it has work left.
     fn silence_needed(&self) -> Option<Duration> {
         let latest = &self.latest;
+        if latest.awaits_responses {
+            return None;
+        }
         if latest.missing_results == Some(0) {
             let awaits_commit =
                 self.settles_on == SettlesOn::ResultsAndCommits && !latest.has_committed_all;
@@ -165,13 +187,19 @@ impl SettleDetector {
         if latest.is_starting {
             return None;
         }
+        let lacks_results = latest.missing_results.is_some() || latest.owes_result;
+        let for_results = if lacks_results && self.late_results == LateResults::Unknown {
+            self.patience
+        } else {
+            (SILENCE_AFTER_COMMITS + 2 * latest.result_delay).min(self.patience)
+        };
         if latest.has_committed_all {
-            return Some(SILENCE_AFTER_COMMITS);
+            return Some(for_results);
         }
         // Nobody knows which results to expect, and the application may never commit.
         let may_be_done =
             latest.missing_results.is_none() && latest.has_fetched_all && latest.output_changes > 0;
-        may_be_done.then_some(SILENCE_WITHOUT_COMMITS)
+        may_be_done.then_some(for_results.max(SILENCE_WITHOUT_COMMITS))
     }
 
     fn is_looping(&self) -> bool {

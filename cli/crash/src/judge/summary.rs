@@ -1,21 +1,17 @@
 //! The summary is the result of a whole crash test, and its fields are the command's JSON.
 //!
-//! Runs are added one by one. The violations of one kind become a single finding, which is
+//! Runs are added one by one. Findings that resemble each other become a single one, which is
 //! explained with the first scenario that shows it. [`Summary::conclude`] then gives the verdict.
 
 use kraft_output::Failure;
-use kraft_verdict::{Finding as ReportFinding, Kind, Level, Subject};
-use serde::{Serialize, Serializer};
+use kraft_verdict::{Finding as ReportFinding, Kind};
+use serde::Serialize;
 
+use super::causes::Cause;
 use super::criteria::{Criteria, Promise};
-use super::diagnosis::{Diagnosis, diagnose};
-use super::history::Moment;
+use super::judgement::{Finding, Judgement, Outcome};
 use super::oracles::Judge;
-use super::run::Run;
 use super::scenario::Scenario;
-use super::table::Disturbance;
-use super::timeline::timeline;
-use super::violation::{Violation, ViolationKind};
 
 /// Whether the application has kept its promise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
@@ -25,19 +21,6 @@ pub enum Verdict {
     Broken,
     #[default]
     NotJudged,
-}
-
-/// How one scenario has ended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Outcome {
-    Passed,
-    Failed,
-    /// It has violations, but they do not break the promise.
-    Warned,
-    /// It does not apply to the application, or its moment has not come.
-    Skipped,
-    /// It could not be run.
-    Error,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -56,6 +39,8 @@ pub struct Summary {
     pub ignored_fields: Vec<String>,
     /// Sentences about what weakens the test, and about directories that were kept.
     pub notes: Vec<String>,
+    /// What was never disturbed, so that a pass says nothing about it.
+    pub untested: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -70,68 +55,6 @@ pub struct ScenarioSummary {
     pub seconds: f64,
 }
 
-/// One kind of violation, explained for the user.
-#[derive(Debug, Serialize)]
-pub struct Finding {
-    pub kind: ViolationKind,
-    /// Whether it leaves the promise unbroken.
-    pub warning: bool,
-    /// The scenario from which the example and the timeline are taken.
-    pub scenario: Scenario,
-    /// A sentence that says what has happened to which records.
-    pub what: String,
-    pub example: Option<String>,
-    pub timeline: Vec<Moment>,
-    /// The end of the application's own output, if that may say why it makes no progress.
-    pub log: Vec<String>,
-    /// The likely mistake in the application.
-    pub mistake: &'static str,
-    pub cure: &'static str,
-    /// The command that runs this scenario again.
-    pub repeat: String,
-    /// The other scenarios that have a violation of this kind.
-    pub also_in: Vec<Scenario>,
-}
-
-impl Outcome {
-    /// Returns the name that the JSON and the HTML page have for it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Outcome::Passed => "passed",
-            Outcome::Failed => "failed",
-            Outcome::Warned => "warned",
-            Outcome::Skipped => "skipped",
-            Outcome::Error => "error",
-        }
-    }
-}
-
-impl Serialize for Outcome {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
-    }
-}
-
-impl Finding {
-    fn new(violation: Violation, run: &Run, outcome: Outcome, repeat_command: &str) -> Finding {
-        let kind = violation.kind;
-        let Diagnosis { mistake, cure } = diagnose(kind, run);
-        Finding {
-            kind,
-            warning: outcome == Outcome::Warned,
-            scenario: run.scenario.clone(),
-            timeline: timeline(run.activity.moments(), &violation),
-            what: violation.what,
-            example: violation.example,
-            log: if kind.is_lack_of_progress() { run.log.clone() } else { Vec::new() },
-            mistake,
-            cure,
-            repeat: repeat_command.to_owned(),
-            also_in: Vec::new(),
-        }
-    }
-}
-
 impl Summary {
     /// Returns the summary of a test that has not got as far as its first run.
     pub fn not_judged(criteria: &Criteria, error: String) -> Summary {
@@ -144,6 +67,7 @@ impl Summary {
         if let Some(baseline) = &judge.baseline {
             summary.ignored_fields = baseline.varying_fields();
         }
+        summary.untested = judge.untested();
         summary
     }
 
@@ -167,53 +91,41 @@ impl Summary {
         });
     }
 
-    /// Judges a run that has taken so many `seconds`, and adds it with its findings.
-    pub(crate) fn add(
-        &mut self,
-        judge: &Judge,
-        run: &Run,
-        seconds: f64,
-        repeat_command: &str,
-    ) -> Outcome {
-        let violations = judge.violations(run);
-        let (outcome, reason) = match (violations.first(), &run.unreached) {
-            (Some(worst), _) if judge.only_warns(run, &violations) => {
-                (Outcome::Warned, worst.what.clone())
-            }
-            (Some(worst), _) => (Outcome::Failed, worst.what.clone()),
-            (None, Some(why)) => (Outcome::Skipped, why.clone()),
-            (None, None) => (Outcome::Passed, String::new()),
-        };
-        for violation in violations {
-            self.add_violation(violation, run, outcome, repeat_command);
+    /// Adds a scenario that has taken so many `seconds`, with its findings.
+    pub(crate) fn add(&mut self, scenario: Scenario, judgement: Judgement, seconds: f64) {
+        let Judgement { outcome, reason, repeats, findings, report, notes } = judgement;
+        for finding in findings {
+            self.add_finding(finding);
         }
-        self.findings.sort_by_key(|finding| (finding.warning, finding.kind));
-        for finding in &run.report {
-            let is_new = self.report.iter().all(|known| known.kind != finding.kind);
-            if is_new && is_worth_reporting(finding, run, &judge.criteria) {
-                self.report.push(finding.clone());
+        // A group that begins at the end loses records only once in its life.
+        self.findings.sort_by_key(|finding| {
+            (finding.warning, finding.cause == Cause::StartsAtEnd, finding.kind)
+        });
+        for finding in report {
+            if self.report.iter().all(|known| known.kind != finding.kind) {
+                self.report.push(finding);
             }
         }
-        let (scenario, repeats) = (run.scenario.clone(), judge.repeats(run));
+        for note in notes {
+            if !self.notes.contains(&note) {
+                self.notes.push(note);
+            }
+        }
         self.scenarios.push(ScenarioSummary { scenario, outcome, reason, repeats, seconds });
-        outcome
     }
 
-    fn add_violation(
-        &mut self,
-        violation: Violation,
-        run: &Run,
-        outcome: Outcome,
-        repeat_command: &str,
-    ) {
-        match self.findings.iter_mut().find(|known| known.kind == violation.kind) {
-            None => self.findings.push(Finding::new(violation, run, outcome, repeat_command)),
-            // A violation that breaks the promise takes the place of a warning.
-            Some(known) if known.warning && outcome == Outcome::Failed => {
-                *known = Finding::new(violation, run, outcome, repeat_command);
-            }
-            Some(known) if known.scenario == run.scenario => {}
-            Some(known) => known.also_in.push(run.scenario.clone()),
+    fn add_finding(&mut self, mut finding: Finding) {
+        let Some(known) = self.findings.iter_mut().find(|known| known.resembles(&finding)) else {
+            return self.findings.push(finding);
+        };
+        // The example should break the promise, and then it should show a cause.
+        let weakness = |finding: &Finding| (finding.warning, finding.cause.is_vague());
+        if weakness(&finding) < weakness(known) {
+            std::mem::swap(known, &mut finding);
+            known.also_in.append(&mut finding.also_in);
+        }
+        if known.scenario != finding.scenario {
+            known.also_in.push(finding.scenario);
         }
     }
 
@@ -260,36 +172,4 @@ impl Summary {
         }
         Ok(())
     }
-}
-
-/// Whether a finding of the report is neither kraft's own doing, nor allowed by the promise, nor a
-/// violation already.
-fn is_worth_reporting(finding: &ReportFinding, run: &Run, criteria: &Criteria) -> bool {
-    use Kind::*;
-    if finding.level == Level::Note {
-        return false;
-    }
-    let is_exactly_once = criteria.promise == Promise::ExactlyOnce;
-    match finding.kind {
-        DuplicateRecords => is_exactly_once,
-        ReorderedRecords => criteria.is_ordered,
-        NoIdempotence => is_exactly_once || criteria.is_ordered,
-        // Only in this scenario is the application stopped in order, and started again.
-        NoLeave | NoCommit | ReadAgainUncommitted | OpenTransaction => {
-            run.scenario.is_only(Disturbance::Restart)
-        }
-        SlowMember | PollInterval | RewoundOffsets | DeliveryLimit | CommitOneShort => {
-            !run.scenario.interrupts()
-        }
-        // The report does not see that kraft reads the results, so their topics seem unread.
-        AccidentalTopic => {
-            !finding.subjects.iter().all(|subject| is_topic_of_results(subject, run))
-        }
-        ForeignCommit | SharedTransactionalId => false,
-        _ => true,
-    }
-}
-
-fn is_topic_of_results(subject: &Subject, run: &Run) -> bool {
-    matches!(subject, Subject::Topic(topic) if run.has_result_in(topic))
 }

@@ -13,6 +13,21 @@ pub(super) struct Definition {
     /// The scenario is skipped unless the application meets all of these.
     needs: &'static [Need],
     pub impact: Impact,
+    pub company: Company,
+}
+
+/// Where starts are expensive, the disturbances of one company share a run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Company {
+    /// It needs all the input, or other input, or rules of its own, so it shares with none.
+    Alone,
+    /// The first copy stays alive while brokers or its group disturb it.
+    Errors,
+    /// The first copy stays alive while its calls fail.
+    CallErrors,
+    /// The restart that ends one of them is the start of the next one.
+    Kills,
+    CallKills,
 }
 
 /// What a disturbance may do to a correct application. It decides which oracles apply to a run,
@@ -40,6 +55,9 @@ enum Need {
     Transactions,
     Membership,
     AbortedInput,
+    TopicInput,
+    Calls,
+    HttpCalls,
 }
 
 /// Makes the enum and its definitions from one list, so that no variant can lack its row.
@@ -66,132 +84,196 @@ table! {
         description: "kill -9 while a write is on its way",
         needs: &[Need::Writes],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillAfterWrite => Definition {
         name: "kill-after-write",
         description: "kill -9 after a write, before its response",
         needs: &[Need::Writes],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillBeforeCommit => Definition {
         name: "kill-before-commit",
         description: "kill -9 while a commit of offsets is on its way",
         needs: &[Need::Commits],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillAfterCommit => Definition {
         name: "kill-after-commit",
         description: "kill -9 after a commit of offsets, before its response",
         needs: &[Need::Commits],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillBeforeAcknowledgement => Definition {
         name: "kill-before-acknowledgement",
         description: "kill -9 while an acknowledgement of a share group is on its way",
         needs: &[Need::ShareGroup],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillAfterAcknowledgement => Definition {
         name: "kill-after-acknowledgement",
         description: "kill -9 after an acknowledgement, before its response",
         needs: &[Need::ShareGroup],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillBeforeTransactionEnd => Definition {
         name: "kill-before-transaction-end",
         description: "kill -9 while the end of a transaction is on its way",
         needs: &[Need::Transactions],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillAfterTransactionEnd => Definition {
         name: "kill-after-transaction-end",
         description: "kill -9 after the end of a transaction, before its response",
         needs: &[Need::Transactions],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     KillAtSlowPartition => Definition {
         name: "kill-at-slow-partition",
         description: "kill -9 while the writes to one partition wait, and the others go on",
         needs: &[Need::Writes, Need::WritesToSeveralPartitions],
         impact: Impact::Interruption,
+        company: Company::Kills,
+    },
+    KillBeforeCall => Definition {
+        name: "kill-before-call",
+        description: "kill -9 while a call is on its way, for each call that a record causes",
+        needs: &[Need::Calls],
+        impact: Impact::Interruption,
+        company: Company::CallKills,
+    },
+    KillAfterCall => Definition {
+        name: "kill-after-call",
+        description: "kill -9 after a call, before its reply, for each call that a record causes",
+        needs: &[Need::Calls],
+        impact: Impact::Interruption,
+        company: Company::CallKills,
+    },
+    CallOutage => Definition {
+        name: "call-outage",
+        description: "a database or service is away for 3 s",
+        needs: &[Need::Calls],
+        impact: Impact::Interruption,
+        company: Company::CallErrors,
+    },
+    CallBroken => Definition {
+        name: "call-broken",
+        description: "a connection breaks before a call takes effect, for each call that a record causes",
+        needs: &[Need::Calls],
+        impact: Impact::Interruption,
+        company: Company::CallErrors,
+    },
+    CallReplyLost => Definition {
+        name: "call-reply-lost",
+        description: "a connection breaks after a call, before its reply, for each call that a record causes",
+        needs: &[Need::Calls],
+        impact: Impact::Interruption,
+        company: Company::CallErrors,
+    },
+    CallUnavailable => Definition {
+        name: "call-503",
+        description: "an HTTP service answers 503 for 3 s",
+        needs: &[Need::Calls, Need::HttpCalls],
+        impact: Impact::Interruption,
+        company: Company::CallErrors,
     },
     KillUnderLoad => Definition {
         name: "kill-under-load",
         description: "kill -9 twice, in the middle of a batch",
         needs: &[],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     SigtermUnderLoad => Definition {
         name: "sigterm-under-load",
         description: "SIGTERM twice, in the middle of a batch and with slow writes",
         needs: &[],
         impact: Impact::Interruption,
+        company: Company::Kills,
     },
     Restart => Definition {
         name: "restart",
         description: "SIGTERM when all is done, and a new start",
         needs: &[],
         impact: Impact::Harmless,
+        company: Company::Alone,
     },
     Backlog => Definition {
         name: "backlog",
         description: "the input is there before the first start",
-        needs: &[],
+        needs: &[Need::TopicInput],
         impact: Impact::Harmless,
+        company: Company::Alone,
     },
     SecondCopy => Definition {
         name: "second-copy",
         description: "a second copy joins the group, works, and leaves",
         needs: &[Need::Membership],
         impact: Impact::Interruption,
+        company: Company::Errors,
     },
     FrozenCopy => Definition {
         name: "frozen-copy",
         description: "a copy is frozen past its session, is replaced, and wakes up",
         needs: &[Need::Membership],
         impact: Impact::Interruption,
+        company: Company::Alone,
     },
     WriteRetried => Definition {
         name: "write-retried",
         description: "a write fails ahead of later ones, and an acknowledgement is lost",
         needs: &[Need::Writes],
         impact: Impact::Interruption,
+        company: Company::Errors,
     },
     WriteOutage => Definition {
         name: "write-outage",
         description: "all writes fail for 3.5 s with NOT_ENOUGH_REPLICAS",
         needs: &[Need::Writes],
         impact: Impact::Interruption,
+        company: Company::Errors,
     },
     WriteError => Definition {
         name: "write-error",
         description: "writes fail with UNKNOWN_SERVER_ERROR, which clients do not retry",
         needs: &[Need::Writes],
         impact: Impact::Interruption,
+        company: Company::Alone,
     },
     CommitRefused => Definition {
         name: "commit-refused",
         description: "a commit fails as in a rebalance, and then all do for 2 s",
         needs: &[Need::Commits, Need::CommitsOutsideTransactions],
         impact: Impact::Interruption,
+        company: Company::Errors,
     },
     RepeatedInput => Definition {
         name: "repeated-input",
         description: "some of the input is written twice",
-        needs: &[],
+        needs: &[Need::TopicInput],
         impact: Impact::ExtraInput,
+        company: Company::Alone,
     },
     AbortedInput => Definition {
         name: "aborted-input",
         description: "the lines with \"aborted\": true are written in aborted transactions",
         needs: &[Need::AbortedInput],
         impact: Impact::ExtraInput,
+        company: Company::Alone,
     },
     ClusterFaults => Definition {
         name: "cluster-faults",
         description: "the faults of 'kraft run --chaos'",
         needs: &[],
         impact: Impact::Interruption,
+        company: Company::Alone,
     },
 }
 
@@ -222,6 +304,9 @@ impl Need {
             Need::Transactions => profile.has_transactions,
             Need::Membership => profile.is_member,
             Need::AbortedInput => profile.has_aborted_input,
+            Need::TopicInput => profile.has_topic_input,
+            Need::Calls => !profile.called_services.is_empty(),
+            Need::HttpCalls => !profile.http_services.is_empty(),
         }
     }
 
@@ -235,6 +320,9 @@ impl Need {
             Need::ShareGroup => "it has no share group",
             Need::Transactions => "it has no transactions",
             Need::Membership => "it joins no group",
+            Need::TopicInput => "it has no --input",
+            Need::Calls => "it has no --via or --stub",
+            Need::HttpCalls => "it makes no calls in plain HTTP/1",
             Need::AbortedInput => "no line of the input has \"aborted\": true",
         }
     }

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::history::{Actor, Moment, MomentKind, Offsets};
+use super::causes::Cause;
+use super::history::{Action, Actor, Moment, MomentKind, Offsets};
 use super::record::{Partition, Position};
 use super::violation::{Violation, ViolationKind};
 
@@ -15,9 +16,11 @@ const MOST_READS: usize = 3;
 /// A timeline without actions shows at most so many troubles.
 const MOST_TROUBLES: usize = 3;
 const MOST_ACTIONS: usize = 10;
+/// A timeline shows at most so many of the calls that lead up to a disturbed one, or follow a repeat.
+const MOST_CALLS: usize = 3;
 
 /// Returns the moments that explain a violation, in their order.
-pub(super) fn timeline(moments: &[Moment], violation: &Violation) -> Vec<Moment> {
+pub(super) fn timeline(moments: &[Moment], violation: &Violation, cause: Cause) -> Vec<Moment> {
     let partition = match &violation.input {
         Some(input) => Some(&input.partition),
         None => first_read_partition(moments),
@@ -27,7 +30,9 @@ pub(super) fn timeline(moments: &[Moment], violation: &Violation) -> Vec<Moment>
         partition,
         is_of_loss: violation.kind == ViolationKind::LostResults,
         shown: BTreeSet::new(),
+        begin: 0,
         end: moments.len(),
+        cause,
     };
     if let Some(input) = &violation.input {
         timeline.show_way_of_input(input);
@@ -37,6 +42,7 @@ pub(super) fn timeline(moments: &[Moment], violation: &Violation) -> Vec<Moment>
     }
     timeline.show_first_rewind();
     timeline.show_actions();
+    timeline.show_calls_before_faults();
     timeline.shown.into_iter().map(|index| moments[index].clone()).collect()
 }
 
@@ -49,6 +55,9 @@ struct Timeline<'a> {
     /// the last commit before each start says from where the application reads again.
     is_of_loss: bool,
     shown: BTreeSet<usize>,
+    cause: Cause,
+    /// The actions before this index were over when the record came.
+    begin: usize,
     /// The actions from this index on come too late to have caused the violation.
     end: usize,
 }
@@ -58,7 +67,7 @@ impl Timeline<'_> {
     fn show_way_of_input(&mut self, input: &Position) {
         let all = 0..self.moments.len();
         let deliveries = self.find(all.clone(), &|kind| kind.delivers(input));
-        self.shown.extend(deliveries.iter().take(MOST_READS));
+        self.show_attempts(input, &deliveries);
         if deliveries.is_empty() {
             // The record was skipped, which the first read beyond it shows.
             let is_beyond = |kind: &MomentKind| {
@@ -67,14 +76,16 @@ impl Timeline<'_> {
             let beyond = self.first(all.clone(), &is_beyond);
             self.shown.extend(beyond);
         }
-        let passes =
-            |kind: &MomentKind| self.commit(kind).is_some_and(|offsets| offsets.contains(input));
-        let Some(passing_commit) = self.first(all.clone(), &passes) else {
+        let Some(passing_commit) = self.first(all.clone(), &|kind| kind.passes(input)) else {
             self.show_last_commit(all);
             return;
         };
-        if self.is_of_loss {
+        if self.is_of_loss || input.partition.is_of_requests() {
             self.shown.insert(passing_commit);
+        }
+        if matches!(self.cause, Cause::SkippedRepeat | Cause::RepeatedRequest) {
+            self.end = passing_commit;
+            return;
         }
         // What happens after the next start has read again cannot have harmed this record.
         if let Some(&last) = self.shown.last()
@@ -82,6 +93,52 @@ impl Timeline<'_> {
             && let Some(read) = self.first_read(start..all.end)
         {
             self.end = read + 1;
+        }
+    }
+
+    /// Shows the first deliveries and the last one, each with the first thing that then fails.
+    fn show_attempts(&mut self, input: &Position, deliveries: &[usize]) {
+        let refuses = |kind: &MomentKind| matches!(kind, MomentKind::Refusal(request) if request.contains(input));
+        for (number, &delivery) in deliveries.iter().enumerate() {
+            let next = deliveries.get(number + 1).copied();
+            if number + 1 >= MOST_READS && next.is_some() {
+                continue;
+            }
+            let mut attempt = delivery..next.unwrap_or(self.moments.len());
+            self.shown.insert(delivery);
+            self.shown.extend(self.first(attempt.clone(), &refuses));
+            if number > 0 {
+                let ends = |kind: &MomentKind| kind.passes(input) || refuses(kind);
+                attempt.end = self.first(attempt.clone(), &ends).unwrap_or(attempt.end);
+                let calls = self.find(attempt.clone(), &|kind| *kind == MomentKind::Call);
+                // More calls are those of a whole batch, and say nothing about this record.
+                if calls.len() <= 2 * MOST_CALLS {
+                    self.shown.extend(calls);
+                }
+            }
+            self.shown.extend(self.first(attempt, &MomentKind::is_failure));
+        }
+        // Earlier processes have never had the record, so they matter only if their state does.
+        if let Some(&first) = deliveries.first()
+            && !matches!(self.cause, Cause::Unknown | Cause::LostState)
+        {
+            let is_fresh = |kind: &MomentKind| {
+                matches!(kind, MomentKind::Start | MomentKind::Action(Action::OutageEnds))
+            };
+            self.begin = self.find(0..first, &is_fresh).pop().unwrap_or(0);
+        }
+    }
+
+    /// Shows how far the application had got with its calls when a request or a call was disturbed.
+    fn show_calls_before_faults(&mut self) {
+        for fault in self.shown.clone() {
+            let kind = &self.moments[fault].kind;
+            if *kind == MomentKind::Held || kind.is_failure() {
+                let earlier = (0..fault).rev().take(MOST_CALLS);
+                let moments = self.moments;
+                self.shown
+                    .extend(earlier.take_while(|index| moments[*index].kind == MomentKind::Call));
+            }
         }
     }
 
@@ -121,17 +178,19 @@ impl Timeline<'_> {
     /// moment that is shown already.
     fn show_actions(&mut self) {
         // The first moment is the first start, which every run has.
-        let actions = self.find(1..self.end, &MomentKind::is_start_or_action);
+        let actions = self.find(self.begin + 1..self.end, &MomentKind::is_start_or_action);
         if actions.is_empty() {
-            let troubles = self.find(0..self.moments.len(), &|kind| *kind == MomentKind::Trouble);
-            self.shown.extend(troubles.into_iter().take(MOST_TROUBLES));
+            if !self.shown.iter().any(|index| self.moments[*index].kind.is_failure()) {
+                let troubles = self.find(0..self.moments.len(), &MomentKind::is_trouble);
+                self.shown.extend(troubles.into_iter().take(MOST_TROUBLES));
+            }
             return;
         }
         let first_shown = self.shown.first().copied().unwrap_or(0);
         let earlier = actions.partition_point(|action| *action < first_shown);
         let surplus = actions.len().saturating_sub(MOST_ACTIONS);
         let left_out = earlier.saturating_sub(MOST_ACTIONS / 2).min(surplus);
-        let mut previous = 0;
+        let mut previous = self.begin;
         for (number, &action) in actions.iter().enumerate().skip(left_out).take(MOST_ACTIONS) {
             let next = actions.get(number + 1).copied().unwrap_or(self.end);
             self.show_action(action, previous..next);
@@ -144,11 +203,14 @@ impl Timeline<'_> {
         let (before, after) = (between.start..action, action..between.end);
         let moment = &self.moments[action];
         self.shown.insert(action);
-        if moment.kind == MomentKind::Action && moment.from == Actor::Kraft {
+        if moment.kind != MomentKind::Start && moment.from == Actor::Kraft {
             self.shown.extend(self.first(before, &|kind| *kind == MomentKind::Held));
         }
-        self.shown.extend(self.first(after.clone(), &|kind| *kind == MomentKind::Trouble));
-        if moment.kind == MomentKind::Start {
+        self.shown.extend(self.first(after.clone(), &MomentKind::is_trouble));
+        // A new process reads on from a commit, whereas its caller just sends the next request.
+        if moment.kind == MomentKind::Start
+            && !self.partition.is_some_and(Partition::is_of_requests)
+        {
             self.shown.extend(self.first_read(after));
             if !self.is_of_loss {
                 self.show_last_commit(0..action);

@@ -7,6 +7,7 @@ use kraft_text::counted;
 use kraft_verdict::{Finding, Ranges};
 use serde::{Serialize, Serializer};
 
+use super::causes::Diagnosis;
 use super::record::{Partition, Position, Record};
 
 /// A sentence names the offsets of at most so many partitions.
@@ -22,6 +23,7 @@ pub enum ViolationKind {
     CrashLoop,
     DeadConsumer,
     StalledPartition,
+    RefusedRequests,
     EndlessRepeats,
     AbortedResults,
     DuplicateResults,
@@ -46,6 +48,8 @@ pub(super) struct Violation {
     pub input: Option<Position>,
     /// The results whose writes the timeline shows.
     pub results: Vec<Position>,
+    /// The cause, if the oracle has chosen its example for showing it.
+    pub diagnosis: Option<Diagnosis>,
 }
 
 impl ViolationKind {
@@ -58,6 +62,7 @@ impl ViolationKind {
             CrashLoop => "crash-loop",
             DeadConsumer => "dead-consumer",
             StalledPartition => "stalled-partition",
+            RefusedRequests => "refused-requests",
             EndlessRepeats => "endless-repeats",
             AbortedResults => "aborted-results",
             DuplicateResults => "duplicate-results",
@@ -75,7 +80,10 @@ impl ViolationKind {
     /// Whether the application does not get on, rather than having wrong results.
     pub(super) fn is_lack_of_progress(self) -> bool {
         use ViolationKind::*;
-        matches!(self, CrashLoop | DeadConsumer | StalledPartition | EndlessRepeats)
+        matches!(
+            self,
+            CrashLoop | DeadConsumer | StalledPartition | RefusedRequests | EndlessRepeats
+        )
     }
 
     /// Whether it rests only on values that differ from those of the undisturbed runs.
@@ -92,7 +100,7 @@ impl Serialize for ViolationKind {
 
 impl Violation {
     pub(super) fn new(kind: ViolationKind, what: String) -> Violation {
-        Violation { kind, what, example: None, input: None, results: Vec::new() }
+        Violation { kind, what, example: None, input: None, results: Vec::new(), diagnosis: None }
     }
 
     /// Makes a violation of a finding of the report, in the report's words.
@@ -122,7 +130,7 @@ impl Violation {
     }
 }
 
-/// Returns a text such as `in/0 offsets 41-57; in/1 offset 40`.
+/// Returns a text such as `in/0 offsets 41-57; in/1 offset 40` or `requests 7-9`.
 pub(super) fn positions_of(records: &[&Record]) -> String {
     let mut by_partition = BTreeMap::<&Partition, Ranges>::new();
     for Position { partition, offset } in records.iter().flat_map(|record| &record.position) {
@@ -130,7 +138,11 @@ pub(super) fn positions_of(records: &[&Record]) -> String {
     }
     let mut parts = Vec::new();
     for (partition, offsets) in by_partition.iter().take(SHOWN_PARTITIONS) {
-        parts.push(format!("{partition} {offsets}"));
+        parts.push(if partition.is_of_requests() {
+            offsets.described_as("request")
+        } else {
+            format!("{partition} {offsets}")
+        });
     }
     if by_partition.len() > SHOWN_PARTITIONS {
         parts.push("...".to_owned());

@@ -135,6 +135,7 @@ impl Observer {
             | Event::Acknowledged { .. }
             | Event::Exchange(_)
             | Event::Held { .. }
+            | Event::VersionRefused { .. }
             | Event::Ended { .. } => {}
         }
     }

@@ -146,6 +146,11 @@ pub enum Event {
         has_unknown_id: bool,
         why: String,
     },
+    /// The node closes the connection, because it does not support this version of the API.
+    VersionRefused {
+        api: String,
+        why: String,
+    },
 }
 
 /// A partition with the name of its topic.

@@ -1,19 +1,20 @@
 //! The input of a test is read and checked once, before the first scenario, and stays in memory. So
 //! a mistake in a file shows at once, and each scenario gets the same records in the same order.
 //!
-//! `sources` reads the files of `--input`, and `encoding` finds the schemas of their lines.
+//! `sources` reads the files of `--input` and `--requests`, and `encoding` finds their schemas.
 
 mod encoding;
 mod sources;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use kraft_formats::records::FileRecord;
 use kraft_output::Failure;
 
 use super::decoder::{Decoder, names_a_schema};
-use crate::judge::{IdRule, InputSize, Position};
+use crate::judge::{IdRule, InputSize, Position, REQUESTS, Side};
 use crate::plan::{Host, Plan};
 use encoding::Encoding;
 pub(super) use encoding::encoded;
@@ -22,10 +23,12 @@ pub(super) use encoding::encoded;
 const FEWEST_RECORDS: usize = 3;
 
 pub(super) struct InputRecord {
-    pub topic: String,
+    /// It is [`REQUESTS`] for a request.
+    pub topic: Arc<str>,
     pub content: FileRecord,
-    /// Errors name the record by this text, such as "line 3 of 'orders.jsonl'".
-    pub origin: String,
+    source: Arc<Path>,
+    /// A record of a saved fixture has an offset, and any other one a line.
+    offset: Option<i64>,
     /// If the content is plain JSON for a schema, this is an index into [`Input::encodings`].
     pub encoding: Option<usize>,
 }
@@ -46,12 +49,32 @@ pub(super) struct Input {
     pub fixtures_with_schemas: Vec<PathBuf>,
 }
 
+impl InputRecord {
+    pub(super) fn is_request(&self) -> bool {
+        &*self.topic == REQUESTS
+    }
+
+    /// Returns what errors call the record, such as "line 3 of 'orders.jsonl'".
+    pub(super) fn origin(&self) -> String {
+        let place = match (self.content.partition, self.offset) {
+            (Some(partition), Some(offset)) => {
+                format!("{}/{partition} offset {offset}", self.topic)
+            }
+            _ => format!("line {}", self.content.line),
+        };
+        format!("{place} of '{}'", self.source.display())
+    }
+}
+
 impl Input {
     pub(super) fn read(plan: &Plan<'_>, host: &dyn Host) -> Result<Input, Failure> {
         let mut input = Input::default();
         let mut sequences = Vec::new();
         for argument in plan.inputs {
             sequences.extend(input.read_source(argument, plan, host)?);
+        }
+        if let Some(requests) = &plan.requests {
+            sequences.push(input.read_requests(requests.file, plan)?);
         }
         for record in interleaved(sequences) {
             input.add(record);
@@ -69,7 +92,10 @@ impl Input {
     }
 
     fn add(&mut self, record: InputRecord) {
-        let needed_partitions = self.topics.entry(record.topic.clone()).or_default();
+        if record.is_request() {
+            return self.records.push(record);
+        }
+        let needed_partitions = self.topics.entry(record.topic.to_string()).or_default();
         if let Some(index) = record.content.partition {
             *needed_partitions = Some(index + 1).max(*needed_partitions);
         }
@@ -89,7 +115,7 @@ impl Input {
                 ))
                 .next("a few hundred keep an application busy"));
         }
-        for topic in plan.criteria.output.topics() {
+        for topic in &plan.criteria.output.topics {
             if self.topics.contains_key(topic) {
                 return Err(Failure::usage(format!("'{topic}' is both input and output"))
                     .next("name the topic that the application writes"));
@@ -104,14 +130,18 @@ impl Input {
     /// Fails if it is certain that no record has the id.
     fn check_id(&self, rule: &IdRule, plan: &Plan<'_>) -> Result<(), Failure> {
         if !plan.criteria.output.is_seen() {
-            return Err(
-                Failure::usage("--id needs results").next("add --output-topic or --output-command")
-            );
+            return Err(Failure::usage("--id needs results")
+                .next("add --output-topic, --output-command or --stub"));
+        }
+        if rule.is_in_response() {
+            let lack = Failure::usage(format!("--id {rule} needs --requests"));
+            return plan.requests.as_ref().map(drop).ok_or(lack);
         }
         let may_have_schemas =
             !self.fixtures_with_schemas.is_empty() || !plan.schemas.is_empty() || plan.has_fixture;
-        let as_it_is =
-            |record: &InputRecord| Decoder::new(None).decode(Position::default(), &record.content);
+        let as_it_is = |record: &InputRecord| {
+            Decoder::new(None).decode(Side::Input, Position::default(), &record.content)
+        };
         for record in &self.records {
             // The fields of a record with a schema show only in a scenario, which has a registry.
             let has_schema =
@@ -122,7 +152,7 @@ impl Input {
         }
         let first = &self.records[0];
         Err(Failure::new(format!("no record of the input has the id '{rule}'"))
-            .because(format!("{} is {}", first.origin, as_it_is(first)))
+            .because(format!("{} is {}", first.origin(), as_it_is(first)))
             .next("--id is 'key', or a JSON pointer to a string or a number in the value, such as /id"))
     }
 }

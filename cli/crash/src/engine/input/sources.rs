@@ -1,8 +1,9 @@
 //! This module reads the three forms of `--input`: `TOPIC=FILE`, a fixture's directory, and a saved
-//! fixture.
+//! fixture. `--requests` is like the first one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
+use std::sync::Arc;
 
 use kraft_admin::block_on;
 use kraft_admin::fixture::lines;
@@ -18,7 +19,7 @@ use kraft_output::{Context, Failure};
 use super::encoding::{Encoding, encoded};
 use super::{Input, InputRecord, Sequence};
 use crate::engine::topics::{RawRecord, TopicConsumer};
-use crate::judge::Position;
+use crate::judge::{Position, REQUESTS};
 use crate::plan::{Host, Plan};
 
 /// The records of a file are kept in memory, so their size has a limit.
@@ -80,7 +81,7 @@ impl Input {
             Source::Directory(dir) => {
                 let mut sequences = Vec::new();
                 for (topic, path) in block_on(lines::files(dir, Purpose::CrashTest))? {
-                    if !plan.criteria.output.topics().contains(&topic) {
+                    if !plan.criteria.output.topics.contains(&topic) {
                         let encoding = Encoding { topic, fixture_dir: Some(dir.to_owned()) };
                         sequences.push(block_on(self.read_file(&path, encoding, plan))?);
                     }
@@ -91,6 +92,23 @@ impl Input {
         }
     }
 
+    pub(super) fn read_requests(
+        &mut self,
+        path: &Path,
+        plan: &Plan<'_>,
+    ) -> Result<Sequence, Failure> {
+        let encoding = Encoding { topic: REQUESTS.to_owned(), fixture_dir: None };
+        let requests = block_on(self.read_file(path, encoding, plan))?;
+        let why = match requests.iter().find(|request| request.content.is_aborted) {
+            Some(aborted) => {
+                format!("line {} is \"aborted\", which a request cannot be", aborted.content.line)
+            }
+            None if requests.is_empty() => "it has no request".to_owned(),
+            None => return Ok(requests),
+        };
+        Err(Failure::new(cannot_read(path)).because(why))
+    }
+
     async fn read_file(
         &mut self,
         path: &Path,
@@ -98,7 +116,7 @@ impl Input {
         plan: &Plan<'_>,
     ) -> Result<Sequence, Failure> {
         let failed = || cannot_read(path);
-        let topic = encoding.topic.clone();
+        let (topic, source) = (Arc::<str>::from(&*encoding.topic), Arc::<Path>::from(path));
         let schema_files = encoding.schema_files(plan)?;
         let mut encoding_index = None;
         if schema_files.iter().any(Option::is_some) {
@@ -111,14 +129,14 @@ impl Input {
         let mut records = Vec::new();
         let mut bytes = 0;
         while let Some(content) = reader.next().await? {
-            let origin = format!("line {} of '{}'", content.line, path.display());
-            bytes += (content.size() + origin.len()) as u64;
+            bytes += content.size() as u64;
             LIMIT.check(bytes).doing(failed)?;
             encoded(&content, &encoder).map_err(|why| Failure::new(failed()).because(why))?;
             records.push(InputRecord {
-                topic: topic.clone(),
+                topic: Arc::clone(&topic),
                 content,
-                origin,
+                source: Arc::clone(&source),
+                offset: None,
                 encoding: encoding_index,
             });
         }
@@ -143,7 +161,7 @@ impl Input {
         let client = Client::new(temporary.cluster.client_options());
         let mut sequences = Vec::new();
         for topic in &loaded.topics {
-            let is_output = plan.criteria.output.topics().contains(&topic.name);
+            let is_output = plan.criteria.output.topics.contains(&topic.name);
             if !is_output && topic.name != SCHEMAS_TOPIC && topic.records > 0 {
                 self.topics.insert(topic.name.clone(), Some(topic.partitions as i32));
                 sequences.extend(read_partitions(&client, &topic.name, path).await?);
@@ -163,10 +181,16 @@ async fn read_partitions(
     let mut consumer = TopicConsumer::open(client, topic).await.doing(|| cannot_read(fixture))?;
     let mut records = VecDeque::new();
     consumer.read_to_end(&mut records).await?;
+    let source = Arc::<Path>::from(fixture);
     let mut by_partition = BTreeMap::<i32, Sequence>::new();
     for RawRecord { position: Position { partition, offset }, content } in records {
-        let origin = format!("{partition} offset {offset} of '{}'", fixture.display());
-        let record = InputRecord { topic: partition.topic, content, origin, encoding: None };
+        let record = InputRecord {
+            topic: partition.topic,
+            content,
+            source: Arc::clone(&source),
+            offset: Some(offset),
+            encoding: None,
+        };
         by_partition.entry(partition.index).or_default().push(record);
     }
     Ok(by_partition.into_values().collect())

@@ -6,9 +6,10 @@
 //! ```
 //!
 //! The warm-up gives the application something to lose, and the last records show whether it still
-//! works. `settling` has that last phase. `steps` has what several disturbances have in common;
-//! the disturbances themselves are in `engine/disturbances.rs`.
+//! works. `settling` has that last phase. `steps` has what several disturbances have in common, and
+//! `calls` the same for calls to services. The disturbances themselves are in `engine/disturbances.rs`.
 
+mod calls;
 mod settling;
 mod steps;
 
@@ -19,7 +20,7 @@ use kraft_output::{Failure, duration};
 use super::feeder::Pace;
 use super::process::how_it_ends;
 use super::trial::{AppCopy, Trial};
-use crate::judge::{AppProfile, Disturbance, Ending, Judge, Run};
+use crate::judge::{AppProfile, Disturbance, Ending, Judge, Run, Unreached};
 pub(super) use steps::{HoldPoint, Joining, MidBatch, Refusal, Requests};
 
 /// These fractions of the input come before the first disturbance, and after the last one.
@@ -35,7 +36,7 @@ const LONGEST_COMMIT_PERIOD: Duration = Duration::from_secs(7);
 pub(super) enum Variant {
     /// The input flows steadily. All disturbed runs are like this.
     Steady,
-    /// All input comes at once.
+    /// All input comes at once, and the first request is overtaken.
     Burst,
     /// The input flows steadily, and `KRAFT_COPY` is 2.
     AsSecondCopy,
@@ -47,6 +48,8 @@ pub(super) struct Script<'a> {
     pub profile: &'a AppProfile,
     judge: &'a Judge,
     variant: Variant,
+    /// Why the disturbance that is under way cannot be carried out.
+    pub unreached: Option<String>,
 }
 
 impl<'a> Script<'a> {
@@ -54,7 +57,10 @@ impl<'a> Script<'a> {
         if variant == Variant::AsSecondCopy {
             trial.copies.first_number = 2;
         }
-        Script { trial, profile: &judge.profile, judge, variant }
+        if let Some(caller) = &mut trial.feeder.caller {
+            caller.is_first_late = variant == Variant::Burst;
+        }
+        Script { trial, profile: &judge.profile, judge, variant, unreached: None }
     }
 
     /// Plays the trial's scenario from the first start of the application to its last stop.
@@ -67,19 +73,50 @@ impl<'a> Script<'a> {
         if !scenario.is_undisturbed() {
             self.warm_up().await?;
         }
-        let count = scenario.disturbances().len();
-        for (index, &disturbance) in scenario.disturbances().iter().enumerate() {
-            let share = (1.0 - INPUT_BEFORE - INPUT_AFTER) * (index + 1) as f64 / count as f64;
-            self.trial.feeder.allow(INPUT_BEFORE + share);
-            self.trial.feeder.pace = Pace::Fading(2 * SECOND + self.commit_period() / 2);
-            self.disturb(disturbance).await?;
-        }
+        self.disturb_in_turn(scenario.disturbances()).await?;
         self.feed_rest_and_settle().await?;
+        if scenario.is_undisturbed() {
+            self.trial.require_reach().await?;
+        }
         if scenario.has(Disturbance::Restart) && self.trial.run.ending == Ending::Settled {
             self.restart_when_done().await?;
         }
         self.end_application().await?;
         self.trial.finish().await
+    }
+
+    async fn disturb_in_turn(&mut self, disturbances: &[Disturbance]) -> Result<(), Failure> {
+        let mut has_recovered = true;
+        for (index, &disturbance) in disturbances.iter().enumerate() {
+            has_recovered = has_recovered && (index == 0 || self.recover().await?);
+            if has_recovered {
+                let before = self.trial.feeder.allowed_fraction();
+                let share = (1.0 - INPUT_AFTER - before) / (disturbances.len() - index) as f64;
+                self.trial.feeder.allow(before + share);
+                self.trial.feeder.pace = Pace::Fading(2 * SECOND + self.commit_period() / 2);
+                self.disturb(disturbance).await?;
+            } else {
+                self.unreached =
+                    Some("it has not recovered from the disturbance before".to_owned());
+            }
+            self.trial
+                .run
+                .unreached
+                .extend(self.unreached.take().map(|why| Unreached { disturbance, why }));
+        }
+        Ok(())
+    }
+
+    /// Lets the application get back to work between two disturbances, and returns whether it does.
+    /// It gets the time to commit, because a replay after the next one could hide what it has lost.
+    async fn recover(&mut self) -> Result<bool, Failure> {
+        self.trial.feeder.withhold();
+        let commits_before = self.trial.run.activity.commits;
+        let is_up = self.resume_work().await?;
+        self.trial
+            .wait(self.commit_period(), &|trial| trial.run.activity.commits > commits_before)
+            .await?;
+        Ok(is_up)
     }
 
     /// Returns the time within which the application should commit what it has got.
@@ -113,9 +150,11 @@ impl<'a> Script<'a> {
         trial.wait_until(&|trial| trial.feeder.is_idle()).await?;
         // The start time shows how slow the machine is. It is no mistake if the wait ends without a
         // result, because an application with a cache may have none for long.
-        let limit = 3 * SECOND + 2 * trial.run.start_time;
-        trial.wait(limit, &|trial| trial.output_changes > 0).await?;
-        Ok(())
+        let limit = 3 * SECOND + 2 * trial.run.start_time + self.profile.result_delay;
+        trial
+            .wait(limit, &|trial| trial.output_changes > 0 && !trial.feeder.awaits_responses())
+            .await?;
+        trial.require_reach().await
     }
 
     /// Stops the application with SIGTERM if that can still change the verdict, and else kills it,
@@ -128,6 +167,7 @@ impl<'a> Script<'a> {
         let stop_matters = !is_complete || self.are_commits_judged();
         let has_settled = run.ending == Ending::Settled;
         self.trial.run.activity.close();
+        self.trial.feeder.caller = None;
         if has_settled && stop_matters {
             return self.trial.stop(AppCopy::First).await;
         }
@@ -144,8 +184,21 @@ impl<'a> Script<'a> {
     /// Explains why the application has never asked for the input.
     fn failure_to_read(&self) -> Failure {
         let trial = &self.trial;
+        let listener = trial.feeder.caller.as_ref().and_then(|caller| caller.listener.as_ref());
         let mut why = match trial.copies.last_exit {
             Some(status) => format!("it {}", how_it_ends(status)),
+            None if trial.reads_topics() => {
+                let ports = trial
+                    .copies
+                    .survey()
+                    .map(|survey| survey.listening_ports())
+                    .unwrap_or_default();
+                let waited = duration(trial.copies.started_at.elapsed());
+                match ports.first() {
+                    Some(port) => format!("after {waited} it listens at port {port}"),
+                    None => format!("it has opened no port within {waited}"),
+                }
+            }
             None if trial.run.activity.has_new_connection() => {
                 "it is connected, but asks for no partition of it".to_owned()
             }
@@ -157,9 +210,19 @@ impl<'a> Script<'a> {
         for line in trial.last_log_lines() {
             why += &format!("\n        | {line}");
         }
+        if trial.reads_topics() {
+            let Some(listener) = listener else {
+                return Failure::new("the application does not start")
+                    .because(why)
+                    .next("it must run until SIGTERM");
+            };
+            return Failure::new(format!("the application does not listen at port {} of --url", listener.port))
+                .because(why)
+                .next("give it the port in the variable that it reads, as in --env 'PORT=$KRAFT_PORT', or write its own port into --url");
+        }
         let topics = trial.input.topic_names().join("' and '");
         Failure::new("the application has read no record of the input").because(why).next(format!(
-            "it must run until SIGTERM, find the brokers in KAFKA_BOOTSTRAP_SERVERS, and read '{topics}'"
+            "it must run until SIGTERM, find the brokers in KAFKA_BOOTSTRAP_SERVERS, and read '{topics}'. For another variable add --env 'NAME=$KRAFT_BROKER', and for an address in its code --port 9092"
         ))
     }
 }

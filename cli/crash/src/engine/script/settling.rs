@@ -9,7 +9,9 @@ use kraft_output::Failure;
 use super::{SECOND, Script, Variant};
 use crate::engine::feeder::Pace;
 use crate::engine::trial::{AppCopy, Trial};
-use crate::judge::{Disturbance, Ending, Reread, SettleDetector, SettlesOn};
+use crate::judge::{
+    Disturbance, Ending, LateResults, Reread, SettleDetector, SettlesOn, Unreached,
+};
 
 /// Between two looks at the progress, the script pauses for three times as long as the last look
 /// has taken, within these bounds. So comparing many results leaves the processor to the application.
@@ -37,26 +39,54 @@ impl Script<'_> {
         } else {
             SettlesOn::Results
         };
-        let mut ending = self.settle(patience, settles_on).await?;
+        let mut ending = self.settle_fully(patience, settles_on).await?;
         // A transaction that a living process has abandoned hides results until its timeout, which
         // may be longer than the patience.
         if ending == Ending::Stalled && self.trial.skip_open_transactions().await {
-            ending = self.settle(patience, settles_on).await?;
+            ending = self.settle_fully(patience, settles_on).await?;
         }
         self.trial.run.ending = ending;
         Ok(())
+    }
+
+    /// Settles, and gives missing results the whole patience wherever they may still come: in the
+    /// undisturbed runs, and if the application has storage, from which a timer may take them up.
+    async fn settle_fully(
+        &mut self,
+        patience: Duration,
+        settles_on: SettlesOn,
+    ) -> Result<Ending, Failure> {
+        if self.trial.run.scenario.is_undisturbed() {
+            return self.settle(patience, settles_on, LateResults::Unknown).await;
+        }
+        let mut ending = self.settle(patience, settles_on, LateResults::AsLearnt).await?;
+        if ending != Ending::Settled
+            || !self.profile.has_storage && self.trial.run.open_requests.is_empty()
+        {
+            return Ok(ending);
+        }
+        let setup = self.trial.setup;
+        self.trial.update_report();
+        if let Some(cause) = self.judge.cause_of_missing_results(&self.trial.run)
+            && !cause.is_proven_by(&setup.proven_causes())
+        {
+            ending = self.settle(patience, settles_on, LateResults::Unknown).await?;
+            setup.proven_causes().extend(self.judge.cause_of_missing_results(&self.trial.run));
+        }
+        Ok(ending)
     }
 
     async fn settle(
         &mut self,
         patience: Duration,
         settles_on: SettlesOn,
+        late_results: LateResults,
     ) -> Result<Ending, Failure> {
         let trial = &mut self.trial;
         trial.run.activity.forget_deliveries();
         let mut progress = trial.progress().await?;
         progress.missing_results = self.judge.missing_results(&trial.run);
-        let mut detector = SettleDetector::new(patience, settles_on, progress);
+        let mut detector = SettleDetector::new(patience, settles_on, late_results, progress);
         let began = Instant::now();
         let mut skipped_at = began;
         let mut pause = SHORTEST_PAUSE;
@@ -64,8 +94,12 @@ impl Script<'_> {
             trial.pass(pause).await?;
             let look_began = Instant::now();
             let previous = progress;
+            trial.follow_dead_letters();
             progress = trial.progress().await?;
-            progress.missing_results = if progress.output_changes == previous.output_changes {
+            // A request that is accepted or rejected changes the sum, and what is missing.
+            let is_same = progress.output_changes == previous.output_changes
+                && progress.sum_of_offsets == previous.sum_of_offsets;
+            progress.missing_results = if is_same {
                 previous.missing_results
             } else {
                 self.judge.missing_results(&trial.run)
@@ -93,7 +127,18 @@ impl Script<'_> {
         let had_committed_all = self.trial.has_committed_all().await?;
         let results_before = self.trial.run.output.len();
         let deliveries_before = self.trial.run.activity.deliveries;
+        let exits_before = self.trial.run.exits;
         self.replace_application().await?;
+        if !self.trial.is_up() {
+            let run = &mut self.trial.run;
+            if run.exits > exits_before + 1 {
+                run.ending = Ending::CrashLoop;
+            } else {
+                let why = "it has not become ready after the restart".to_owned();
+                run.unreached.push(Unreached { disturbance: Disturbance::Restart, why });
+            }
+            return Ok(());
+        }
         let reads_again = |trial: &Trial<'_>| trial.run.activity.deliveries > deliveries_before;
         if !self.trial.wait(SECOND, &reads_again).await? {
             return Ok(());
@@ -104,7 +149,7 @@ impl Script<'_> {
         let has_committed = |trial: &Trial<'_>| trial.run.activity.commits > commits_before;
         let has_added = |trial: &Trial<'_>| trial.run.output.len() > results_before;
         self.trial.wait(3 * SECOND, &|trial| has_committed(trial) || has_added(trial)).await?;
-        self.settle(patience, SettlesOn::ResultsAndCommits).await?;
+        self.settle(patience, SettlesOn::ResultsAndCommits, LateResults::AsLearnt).await?;
         // The application may commit seldom, and not at its end. It gets the time for one commit
         // before it is accused.
         let may_be_accused = has_added(&self.trial) || !self.trial.run.committed.is_empty();
@@ -112,7 +157,7 @@ impl Script<'_> {
             && !self.trial.has_committed_all().await?
             && self.trial.wait(patience, &has_committed).await?
         {
-            self.settle(patience, SettlesOn::ResultsAndCommits).await?;
+            self.settle(patience, SettlesOn::ResultsAndCommits, LateResults::AsLearnt).await?;
         }
         let has_caught_up = has_committed(&self.trial) && self.trial.has_committed_all().await?;
         self.trial.run.reread = Some(Reread {

@@ -93,7 +93,7 @@ impl Script<'_> {
         let (api, name, partition) = match requests {
             Requests::WritesToTopic(topic) => (FaultyApi::Produce, topic, None),
             Requests::WritesToPartition(Partition { topic, index }) => {
-                (FaultyApi::Produce, topic, Some(index))
+                (FaultyApi::Produce, topic.to_string(), Some(index))
             }
             Requests::CommitsOfGroup(group) => (FaultyApi::OffsetCommit, group, None),
         };
@@ -128,23 +128,33 @@ impl Script<'_> {
     /// commit has had time to follow it.
     async fn await_request(&mut self, has_come: Condition<'_>) -> Result<bool, Failure> {
         let patience = self.trial.plan.patience;
-        let last_chance = 2 * (self.commit_period() + 2 * SECOND);
+        let last_chance = 2 * (self.commit_period() + 2 * SECOND + self.profile.result_delay);
         self.trial.feeder.burst(0.05).await?;
         self.trial.wait(patience, &|trial| has_come(trial) || trial.feeder.is_idle()).await?;
         if self.trial.wait(last_chance, has_come).await? {
             return Ok(true);
         }
-        self.trial.run.unreached = Some("the request that it waits for has not come".to_owned());
+        self.unreached = Some("the request that it waits for has not come".to_owned());
         Ok(false)
     }
 
     /// Gives the application many records at once, and waits until it is in the middle of them.
-    /// If that moment does not come in time, this still returns, and notes nothing in the run.
+    /// If that moment does not come in time, this notes that the disturbance was not reached.
     pub(in crate::engine) async fn await_load(&mut self, moment: MidBatch) -> Result<(), Failure> {
         let trial = &mut self.trial;
+        trial.feeder.feed_one().await?;
         trial.feeder.burst(0.3).await?;
-        let deliveries_before = trial.run.activity.deliveries;
-        trial.wait(2 * SECOND, &|trial| trial.run.activity.deliveries > deliveries_before).await?;
+        let (deliveries_before, changes_before) =
+            (trial.run.activity.deliveries, trial.output_changes);
+        let gets_input = |trial: &Trial<'_>| trial.run.activity.deliveries > deliveries_before;
+        // An application that is busy with earlier records fetches no new ones.
+        let is_busy =
+            |trial: &Trial<'_>| gets_input(trial) || trial.output_changes > changes_before;
+        if !trial.wait(2 * SECOND, &gets_input).await?
+            && !trial.wait(trial.plan.patience / 4, &is_busy).await?
+        {
+            self.unreached = Some("it was not at work when the signal was due".to_owned());
+        }
         match moment {
             MidBatch::AfterDelivery => trial.pass(INTO_THE_BATCH).await,
             MidBatch::AfterResult => self.await_result(SECOND).await,
@@ -179,6 +189,7 @@ impl Script<'_> {
     /// caller that needs more input must make a burst or set a pace.
     pub(in crate::engine) async fn replace_application(&mut self) -> Result<(), Failure> {
         let trial = &mut self.trial;
+        trial.require_end().await?;
         // A held request would take effect if its broker did not know yet that its client has gone.
         trial.wait(2 * SECOND, &|trial| trial.run.activity.held_connections.is_empty()).await?;
         trial.heal()?;
@@ -227,12 +238,12 @@ impl Script<'_> {
         }
         let why = match trial.copies.last_exit {
             Some(status) if has_failed(trial) => format!(
-                "a second copy {}: do both need the same port or file? KRAFT_COPY tells them apart",
+                "a second copy {}: do both need the same port or file? KRAFT_PORT and KRAFT_COPY tell them apart",
                 how_it_ends(status)
             ),
             _ => "a second copy has got no partition".to_owned(),
         };
-        trial.run.unreached = Some(why);
+        self.unreached = Some(why);
         Ok(false)
     }
 }

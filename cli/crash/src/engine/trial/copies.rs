@@ -19,8 +19,10 @@ use kraft_output::{Context, Failure, duration};
 
 use super::Trial;
 use crate::engine::now_ms;
-use crate::engine::process::{ProcessGroup, how_it_ends};
-use crate::judge::Actor;
+use crate::engine::process::{Family, Mark, OwnPorts, Survey, how_it_ends};
+use crate::engine::shell;
+use crate::engine::wiring::Variables;
+use crate::judge::{Action, Actor};
 
 /// A copy is killed if it has not ended so long after SIGTERM.
 const GRACE: Duration = Duration::from_secs(15);
@@ -38,10 +40,10 @@ pub(in crate::engine) enum AppCopy {
 enum State {
     #[default]
     Stopped,
-    Running(ProcessGroup),
+    Running(Family),
     /// The copy has got SIGTERM.
     Stopping {
-        group: ProcessGroup,
+        family: Family,
         since: Instant,
     },
     /// The copy has ended by itself.
@@ -53,6 +55,10 @@ enum State {
 pub(in crate::engine) struct Copies {
     first: State,
     second: State,
+    /// It is dropped after the copies, and ends the daemons that they have left.
+    mark: Mark,
+    /// Whether the first copy has been ready for the caller since its last start.
+    pub(super) takes_requests: bool,
     /// The first copy has this number in `KRAFT_COPY`, and the second one the next.
     pub first_number: usize,
     /// When a copy was last started.
@@ -77,10 +83,12 @@ impl AppCopy {
 }
 
 impl Copies {
-    pub(super) fn new() -> Copies {
+    pub(super) fn new(mark: Mark) -> Copies {
         Copies {
             first: State::Stopped,
             second: State::Stopped,
+            mark,
+            takes_requests: false,
             first_number: 1,
             started_at: Instant::now(),
             ended_at_ms: None,
@@ -96,6 +104,16 @@ impl Copies {
     pub(super) fn is_any_alive(&self) -> bool {
         let is_alive = |state: &State| matches!(state, State::Running(_) | State::Stopping { .. });
         is_alive(&self.first) || is_alive(&self.second)
+    }
+
+    /// Looks at the processes of the first copy, if it runs and the system shows them.
+    pub(in crate::engine) fn survey(&self) -> Option<Survey> {
+        let State::Running(family) = &self.first else { return None };
+        family.survey().ok()
+    }
+
+    pub(super) fn is_running(&self, copy: AppCopy) -> bool {
+        matches!(self.state(copy), State::Running(_))
     }
 
     fn state(&self, copy: AppCopy) -> &State {
@@ -121,8 +139,8 @@ impl Copies {
     }
 
     fn signal(&mut self, copy: AppCopy, signal: Signal) {
-        if let State::Running(group) | State::Stopping { group, .. } = self.state_mut(copy)
-            && let Err(failure) = group.signal(signal)
+        if let State::Running(family) | State::Stopping { family, .. } = self.state_mut(copy)
+            && let Err(failure) = family.signal(signal)
         {
             self.undelivered_signal = Some(failure);
         }
@@ -139,38 +157,47 @@ impl Trial<'_> {
         let program = &self.plan.command[0];
         let failed = || format!("cannot run '{}'", program.display());
         let text = format!("kraft starts {}", copy.name());
-        let mut command = self.command(copy, &text).doing(failed)?;
-        self.read_tap()?;
+        let (number, port) = (self.copies.number(copy), self.environment.copy_ports[copy as usize]);
+        let variables = self.environment.prepare_copy(number, port)?;
+        let mut ports = OwnPorts { servers: self.environment.server_ports.clone(), listener: port };
+        let mut command = self.command(number, &variables, &text).doing(failed)?;
+        self.read_journal()?;
         // A second copy works beside the first one, which goes on with its partitions.
         if copy == AppCopy::First {
             self.run.activity.forget_partitions();
+            self.copies.takes_requests = false;
+            if let Some(caller) = &mut self.feeder.caller {
+                caller.note_start();
+                ports.listener = caller.listener.as_ref().map_or(port, |listener| listener.port);
+            }
         }
         self.run.activity.note_start(now_ms(), text);
-        let group = ProcessGroup::spawn(&mut command).doing(failed)?;
-        *self.copies.state_mut(copy) = State::Running(group);
+        let family =
+            Family::spawn(&mut command, self.copies.mark.of_copy(number), ports).doing(failed)?;
+        *self.copies.state_mut(copy) = State::Running(family);
         self.copies.started_at = Instant::now();
         Ok(())
     }
 
     /// Prepares the start of a copy. In the log, `heading` sets its output off from earlier output.
-    fn command(&self, copy: AppCopy, heading: &str) -> io::Result<Command> {
+    fn command(&self, number: usize, variables: &Variables, heading: &str) -> io::Result<Command> {
         let mut log = File::options().create(true).append(true).open(self.log_path())?;
         if log.metadata()?.len() > 0 {
             writeln!(log, "--- {heading}")?;
         }
         // Kafka Streams keeps its state in Java's temporary directory, and locks it. Each copy gets
         // its own, as on a machine of its own.
-        let number = self.copies.number(copy);
         let java_dir = self.environment.dir.join(format!("java-{number}"));
         fs::create_dir_all(&java_dir)?;
-        let inherited = std::env::var("JAVA_TOOL_OPTIONS").unwrap_or_default();
-        let java_options = format!("-Djava.io.tmpdir='{}' {inherited}", java_dir.display());
+        let inherited = variables.inherited("JAVA_TOOL_OPTIONS").unwrap_or_default();
+        // No JVM lives long enough here to gain from its second compiler, which slows each start.
+        let java_options = format!(
+            "-Djava.io.tmpdir='{}' -XX:TieredStopAtLevel=1 {inherited}",
+            java_dir.display()
+        );
 
-        let mut command = self.environment.command(&self.plan.command[0]);
-        command
-            .args(&self.plan.command[1..])
-            .env("KRAFT_COPY", number.to_string())
-            .env("JAVA_TOOL_OPTIONS", java_options.trim_end());
+        let mut command = shell::command(&self.plan.command[0], variables);
+        command.args(&self.plan.command[1..]).env("JAVA_TOOL_OPTIONS", java_options.trim_end());
         // Some programs run until their standard input ends, so it is a pipe that stays open.
         command.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
         Ok(command)
@@ -181,15 +208,19 @@ impl Trial<'_> {
     pub(in crate::engine) fn kill(&mut self, copy: AppCopy) {
         self.copies.signal(copy, Signal::KILL);
         *self.copies.state_mut(copy) = State::Stopped;
-        self.note(Actor::Application, &format!("kraft kills {}: kill -9", copy.name()));
+        self.note_as(
+            Action::End,
+            Actor::Application,
+            &format!("kraft kills {}: kill -9", copy.name()),
+        );
         self.copies.ended_at_ms = Some(now_ms());
     }
 
     /// Sends SIGTERM to a running copy, and does not wait. Any other copy is stopped at once.
     pub(in crate::engine) fn terminate(&mut self, copy: AppCopy) {
         let state = self.copies.state_mut(copy);
-        if let State::Running(group) = std::mem::take(state) {
-            *state = State::Stopping { group, since: Instant::now() };
+        if let State::Running(family) = std::mem::take(state) {
+            *state = State::Stopping { family, since: Instant::now() };
             self.copies.signal(copy, Signal::TERM);
             self.note(Actor::Application, &format!("kraft stops {}: SIGTERM", copy.name()));
         }
@@ -211,7 +242,7 @@ impl Trial<'_> {
     }
 
     fn signal_if_running(&mut self, copy: AppCopy, signal: Signal, text: &str) {
-        if matches!(self.copies.state(copy), State::Running(_)) {
+        if self.copies.is_running(copy) {
             self.copies.signal(copy, signal);
             self.note(Actor::Application, text);
         }
@@ -228,9 +259,12 @@ impl Trial<'_> {
 
     async fn supervise_copy(&mut self, copy: AppCopy) -> Result<(), Failure> {
         match self.copies.state_mut(copy) {
-            State::Running(group) => {
-                if let Some(status) = group.status() {
+            State::Running(family) => {
+                if let Some(status) = family.status() {
                     self.run.exits += 1;
+                    if self.run.exits == 1 {
+                        self.run.log_at_exit = self.last_log_lines();
+                    }
                     let restart_at = Instant::now() + RESTART_PAUSE;
                     self.note_end(copy, status, State::Exited { restart_at })?;
                 }
@@ -240,8 +274,8 @@ impl Trial<'_> {
                 self.note(Actor::Application, &text);
                 self.kill(copy);
             }
-            State::Stopping { group, .. } => {
-                if let Some(status) = group.status_when_gone() {
+            State::Stopping { family, .. } => {
+                if let Some(status) = family.status_when_gone()? {
                     self.note_end(copy, status, State::Stopped)?;
                 }
             }
@@ -256,11 +290,17 @@ impl Trial<'_> {
 
     fn note_end(&mut self, copy: AppCopy, status: ExitStatus, next: State) -> Result<(), Failure> {
         *self.copies.state_mut(copy) = next;
-        self.read_tap()?;
+        self.read_journal()?;
         self.copies.ended_at_ms = Some(now_ms());
         self.copies.last_exit = Some(status);
         let text = format!("{} {}", copy.name(), how_it_ends(status));
-        self.run.activity.note_action(now_ms(), Actor::Application, Actor::Kraft, text);
+        self.run.activity.note_action(
+            now_ms(),
+            Actor::Application,
+            Actor::Kraft,
+            Action::End,
+            text,
+        );
         Ok(())
     }
 }

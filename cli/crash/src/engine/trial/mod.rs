@@ -1,34 +1,42 @@
 //! A trial is one scenario while it runs: its cluster, the copies of the application, the feeder,
-//! and the readers of results and of the tap. It collects what they see in a [`Run`].
+//! and the readers of results and of the journal. It collects what they see in a [`Run`].
 //!
-//! None of these parts has a task of its own. They all move in [`Trial::wait`], so between two waits
-//! a script sees a state that stands still.
+//! All these parts move in [`Trial::wait`], so between two waits a script sees a state that
+//! stands still.
 //!
-//! `copies` starts and signals the application, `progress` measures how far it has got, and
-//! `time_skips` spares it the timeouts of dead copies.
+//! `copies` starts and signals the application, and `reach` checks that the signals have an effect.
+//! `progress` measures how far it has got, `results` collects what it has made, and `time_skips`
+//! spares it the timeouts of dead copies.
 
 mod copies;
 mod progress;
+mod reach;
+mod results;
 mod time_skips;
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use kraft_base::faults::Orders;
-use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, TapKind, TapReader};
+use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, TapKind};
 use kraft_client::{Client, ClientOptions};
 use kraft_local::cluster::{Ephemeral, REPORT_TAP, open_tap, order};
 use kraft_output::{Context, Failure};
 use kraft_verdict::Observer;
 
+use super::caller::Caller;
 use super::feeder::Feeder;
 use super::input::Input;
+use super::journal::{Journal, Observation};
 use super::now_ms;
 use super::output_command::OutputCommand;
 use super::process::{last_lines, last_lines_of};
+use super::services::Services;
+use super::setup::Setup;
 use super::shell::Environment;
 use super::topics::{Reach, TopicReader};
-use crate::judge::{Activity, Actor, Output, Run, Scenario};
+use crate::judge::{Action, Activity, Actor, AppProfile, Judge, Run, Scenario, Side};
 use crate::plan::Plan;
 pub(super) use copies::AppCopy;
 use copies::Copies;
@@ -40,36 +48,50 @@ const TICK: Duration = Duration::from_millis(15);
 pub(super) type Condition<'a> = &'a dyn Fn(&Trial<'_>) -> bool;
 
 pub(super) struct Trial<'a> {
+    pub setup: &'a Setup<'a>,
     pub plan: &'a Plan<'a>,
+    profile: &'a AppProfile,
     pub input: &'a Input,
     pub cluster: &'a Ephemeral,
     /// The facts so far.
     pub run: Run,
     pub feeder: Feeder<'a>,
     pub copies: Copies,
+    pub services: Services,
     /// How often the results have changed.
     pub output_changes: usize,
-    environment: Environment,
+    /// When kraft has last looked at the application's sockets.
+    surveyed_at: Instant,
+    environment: Rc<Environment<'a>>,
     /// kraft's own client, whose requests the tap's readers leave out.
     client: Client,
-    tap: TapReader,
+    journal: Rc<Journal>,
     /// It makes the report from the same entries as the run's activity.
     observer: Observer,
-    input_reader: TopicReader,
+    input_reader: TopicReader<'a>,
     /// It has no topics unless the results are records.
-    output_reader: TopicReader,
+    output_reader: TopicReader<'a>,
     output_command: Option<OutputCommand<'a>>,
 }
 
 impl<'a> Trial<'a> {
     /// Runs `--reset`, and prepares all but the application.
     pub(super) async fn open(
-        plan: &'a Plan<'a>,
+        setup: &'a Setup<'a>,
+        judge: &'a Judge,
         cluster: &'a Ephemeral,
-        input: &'a Input,
         scenario: Scenario,
     ) -> Result<Trial<'a>, Failure> {
-        let environment = Environment::create(cluster, plan.start_limit())?;
+        let Setup { plan, input, wiring, pool, .. } = setup;
+        let tap = open_tap(&cluster.dir, &cluster.cluster, REPORT_TAP, TapKind::Conduct)?;
+        let journal = Rc::new(Journal::new(tap));
+        let services = Services::start(&wiring.services, &journal).await?;
+        let environment = Rc::new(Environment::create(
+            cluster,
+            wiring,
+            &services.proxy_ports,
+            plan.start_limit(),
+        )?);
         if let Some(script) = plan.reset {
             let reset = environment.run("--reset", script).await?;
             if !reset.status.success() {
@@ -80,11 +102,19 @@ impl<'a> Trial<'a> {
         let client = Client::new(ClientOptions { client_id: LOOKING_CLIENT.to_owned(), ..options });
         let registry = cluster.cluster.own_registry(&cluster.dir)?;
         let registry = registry.as_ref();
-        let feeder = Feeder::open(&client, registry, plan, input).await?;
+        let rejected =
+            Some(&judge.profile.rejected_requests).filter(|_| !scenario.is_undisturbed());
+        let caller = |delivery| {
+            Caller::new(plan, delivery, Rc::clone(&environment), Rc::clone(&journal), rejected)
+        };
+        let caller = plan.delivery().map(caller).transpose()?;
+        let feeder = Feeder::open(&client, registry, plan, input, caller).await?;
         let mut input_topics = BTreeSet::new();
         input_topics.extend(input.topic_names());
         let output = &plan.criteria.output;
         let mut trial = Trial {
+            setup,
+            profile: &judge.profile,
             plan,
             input,
             cluster,
@@ -94,39 +124,38 @@ impl<'a> Trial<'a> {
                 ..Run::default()
             },
             feeder,
-            copies: Copies::new(),
+            copies: Copies::new(setup.sweeper.new_mark()),
+            services,
+            surveyed_at: Instant::now(),
             output_changes: 0,
             environment,
-            tap: open_tap(&cluster.dir, &cluster.cluster, REPORT_TAP, TapKind::Conduct)?,
+            journal,
             observer: Observer::default(),
-            input_reader: TopicReader::new(&client, registry, input.topic_names()),
-            output_reader: TopicReader::new(&client, registry, output.topics().to_vec()),
-            output_command: match output {
-                Output::Command(script) => Some(OutputCommand::new(script)),
-                Output::Topics(_) | Output::Unseen => None,
-            },
+            input_reader: TopicReader::new(
+                &client,
+                registry,
+                input.topic_names(),
+                Side::Input,
+                pool,
+            ),
+            output_reader: TopicReader::new(
+                &client,
+                registry,
+                output.topics.clone(),
+                Side::Result,
+                pool,
+            ),
+            output_command: output
+                .command
+                .as_deref()
+                .map(|script| OutputCommand::new(script, pool)),
             client,
         };
         trial.refuse_old_results().await?;
+        trial.give_groups_offsets().await?;
+        // What the brokers have seen so far is no work of the application.
+        drop(trial.journal.take());
         Ok(trial)
-    }
-
-    /// The results of an earlier scenario would hide those that this one loses. What is left after
-    /// `--reset` is there on purpose.
-    async fn refuse_old_results(&mut self) -> Result<(), Failure> {
-        let Some(command) = &mut self.output_command else { return Ok(()) };
-        command.read_old(&self.environment, &mut self.run.output).await?;
-        if self.plan.reset.is_some() {
-            return Ok(());
-        }
-        let Some(mut example) = self.run.output.first() else { return Ok(()) };
-        if let Some(rule) = &self.plan.criteria.id {
-            let with_id = self.run.output.iter().find(|line| rule.id_of(line).is_some());
-            example = with_id.unwrap_or(example);
-        }
-        Err(Failure::new("there are results before the application has started")
-            .because(format!("--output-command prints {example}"))
-            .next("print no header (psql -At). Let the application write into $KRAFT_SCRATCH, or remove its results with --reset CMD"))
     }
 
     /// Keeps all parts going until the condition holds. Returns false if `limit` comes first.
@@ -137,19 +166,34 @@ impl<'a> Trial<'a> {
     ) -> Result<bool, Failure> {
         let began = Instant::now();
         loop {
-            self.read_tap()?;
+            self.read_journal()?;
             if condition(self) {
                 return Ok(true);
             }
             if began.elapsed() >= limit {
                 return Ok(false);
             }
-            tokio::time::sleep(TICK).await;
-            self.read_tap()?;
-            self.supervise().await?;
-            self.feeder.flow().await?;
-            self.poll_output().await?;
+            self.tick().await?;
         }
+    }
+
+    async fn tick(&mut self) -> Result<(), Failure> {
+        match &mut self.feeder.caller {
+            Some(caller) => {
+                for request in caller.work(TICK).await? {
+                    self.run.input.push(self.setup.pool.share(request));
+                }
+            }
+            None => tokio::time::sleep(TICK).await,
+        }
+        self.read_journal()?;
+        self.run.require_supported_versions()?;
+        self.services.check()?;
+        self.supervise().await?;
+        self.probe_listener().await;
+        self.look_for_other_servers();
+        self.feeder.flow().await?;
+        self.poll_output().await
     }
 
     /// Waits without a limit, for a condition that kraft itself brings about.
@@ -164,33 +208,31 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    async fn poll_output(&mut self) -> Result<(), Failure> {
-        let results = &mut self.run.output;
-        let has_changed = match &mut self.output_command {
-            Some(command) => command.poll(&self.environment, results)?,
-            None => self.output_reader.read(Reach::Arrived, results).await?,
-        };
-        self.output_changes += usize::from(has_changed);
-        Ok(())
-    }
-
-    fn read_tap(&mut self) -> Result<(), Failure> {
-        loop {
-            for entry in self.tap.read().doing(|| "cannot observe the cluster".to_owned())? {
-                self.observer.see(&entry);
-                self.run.activity.see(&entry);
-            }
-            if self.tap.is_at_end() {
-                return Ok(());
+    fn read_journal(&mut self) -> Result<(), Failure> {
+        for observation in self.journal.take().doing(|| "cannot observe the cluster".to_owned())? {
+            match observation {
+                Observation::OfBroker(entry) => {
+                    self.observer.see(&entry);
+                    self.run.activity.see(&entry);
+                }
+                Observation::OfKraft { at_ms, traffic } => {
+                    self.run.activity.see_traffic(at_ms, traffic)
+                }
             }
         }
+        Ok(())
     }
 
     /// Notes for the timeline what kraft does to the application or to the brokers.
     pub(super) fn note(&mut self, target: Actor, text: &str) {
+        self.note_as(Action::Other, target, text);
+    }
+
+    /// Does the same for an action that can be evidence of a cause.
+    pub(super) fn note_as(&mut self, action: Action, target: Actor, text: &str) {
         // What has happened before must come first. An error of the tap shows at the next wait.
-        let _ = self.read_tap();
-        self.run.activity.note_action(now_ms(), Actor::Kraft, target, text.to_owned());
+        let _ = self.read_journal();
+        self.run.activity.note_action(now_ms(), Actor::Kraft, target, action, text.to_owned());
     }
 
     /// Changes the faults that the brokers inject, such as held requests and errors. The change is
@@ -211,15 +253,6 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    /// Reads all results that exist now.
-    pub(super) async fn read_all_output(&mut self) -> Result<(), Failure> {
-        let results = &mut self.run.output;
-        match &mut self.output_command {
-            Some(command) => command.read_all(&self.environment, results).await,
-            None => self.output_reader.read(Reach::End, results).await.map(drop),
-        }
-    }
-
     /// Returns the last lines that the application has printed.
     pub(super) fn last_log_lines(&self) -> Vec<String> {
         last_lines_of(&self.log_path())
@@ -229,9 +262,13 @@ impl<'a> Trial<'a> {
     pub(super) async fn finish(mut self) -> Result<Run, Failure> {
         self.skip_time_of_dead().await;
         self.read_committed_offsets().await?;
-        self.read_tap()?;
+        self.read_journal()?;
         self.read_all_output().await?;
         self.make_report();
+        let has_database = self.plan.reset.is_some() || !self.plan.criteria.via.is_empty();
+        if has_database || self.environment.has_scratch_files() {
+            self.run.activity.note_storage();
+        }
         self.run.log = self.last_log_lines();
         self.run_check().await?;
         Ok(self.run)
@@ -242,7 +279,11 @@ impl<'a> Trial<'a> {
         let at_ms = now_ms();
         let event = Event::Question { number: 0, has_ended: true };
         self.observer.see(&Entry { at_ms, node: -1, connection: 0, client: String::new(), event });
-        self.run.report = self.observer.report(at_ms).findings;
+        self.update_report();
+    }
+
+    pub(super) fn update_report(&mut self) {
+        self.run.report = self.observer.report(now_ms()).findings;
     }
 
     async fn run_check(&mut self) -> Result<(), Failure> {

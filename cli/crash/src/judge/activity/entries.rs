@@ -12,7 +12,7 @@ use kraft_model::group::{CommitOffsets, Request, Response};
 use kraft_model::share::{Acknowledgement, Verdict};
 
 use super::{Activity, Connection, Membership};
-use crate::judge::history::{Actor, MomentKind, Offsets};
+use crate::judge::history::{Action, Actor, MomentKind, Offsets, Trouble};
 use crate::judge::record::{Partition, Position};
 
 /// An entry has this number as its connection if no client has caused it.
@@ -32,7 +32,7 @@ impl Activity {
             return;
         }
         if entry.connection != NO_CONNECTION {
-            let new = Connection { is_open: true, is_new: true };
+            let new = Connection { is_open: true, is_new: true, is_working: false };
             self.connections.entry(entry.connection).or_insert(new);
         }
         self.see_event(entry);
@@ -70,18 +70,25 @@ impl Activity {
             }
             Event::Initialized { .. } => self.profile.has_transactions = true,
             Event::Ended { commits: false, result: Ok(()), .. } => {
-                self.note_request(entry, MomentKind::Trouble, "it aborts a transaction".to_owned());
+                self.note_request(
+                    entry,
+                    MomentKind::Trouble(Trouble::AbortedTransaction),
+                    "it aborts a transaction".to_owned(),
+                );
             }
             Event::Expired { member, group } => {
                 self.member_has_gone(member);
                 let text = format!("the group '{group}' removes a member");
-                self.note_response(entry, MomentKind::Trouble, text);
+                self.note_response(entry, MomentKind::Trouble(Trouble::InGroup), text);
             }
             &Event::Held { api, is_executed, .. } => self.held(entry, api, is_executed),
             Event::Injected(_) => self.injected_errors += 1,
             Event::Fault(what) => {
                 let text = format!("kraft breaks broker {}: {what}", entry.node);
-                self.note_action(entry.at_ms, Actor::Kraft, Actor::Brokers, text);
+                self.note_action(entry.at_ms, Actor::Kraft, Actor::Brokers, Action::Other, text);
+            }
+            Event::VersionRefused { api, why } => {
+                self.refused_versions.insert(api.clone(), why.clone());
             }
             _ => {}
         }
@@ -100,8 +107,15 @@ impl Activity {
     fn asked(&mut self, entry: &Entry, place: &NamedPartition) {
         let connection = self.connections.get(&entry.connection);
         let is_new = connection.is_some_and(|connection| connection.is_new);
+        self.has_fetched |= is_new;
         if is_new && self.input_topics.contains(&place.topic) {
             self.asked_partitions.insert(partition_of(place));
+        }
+    }
+
+    fn note_work(&mut self, entry: &Entry) {
+        if let Some(connection) = self.connections.get_mut(&entry.connection) {
+            connection.is_working = true;
         }
     }
 
@@ -109,11 +123,20 @@ impl Activity {
         self.asked(entry, place);
         let fetched_end = self.fetched_ends.entry(partition_of(place)).or_default();
         *fetched_end = range.end.max(*fetched_end);
-        if range.is_empty() || !self.input_topics.contains(&place.topic) {
+        self.fetched_starts.entry(partition_of(place)).or_insert(range.start);
+        if range.is_empty() {
             return;
         }
-        self.deliveries += 1;
-        self.uncommitted_since_ms.get_or_insert(entry.at_ms);
+        // A service that takes requests may have a consumer for the records that it makes of them.
+        let is_input = self.input_topics.contains(&place.topic);
+        if is_input || self.input_topics.is_empty() {
+            self.uncommitted_since_ms.get_or_insert(entry.at_ms);
+        }
+        if !is_input {
+            return;
+        }
+        self.count_delivery(entry.at_ms);
+        self.note_work(entry);
         let start = Position { partition: partition_of(place), offset: range.start };
         let deliveries = self.deliveries_by_start.entry(start).or_default();
         *deliveries += 1;
@@ -131,7 +154,7 @@ impl Activity {
         let (verb, kind) = match part.verdict {
             Verdict::Accept => ("accepts", MomentKind::Commit(offsets)),
             Verdict::Reject => ("rejects", MomentKind::Commit(offsets)),
-            Verdict::Release => ("releases", MomentKind::Trouble),
+            Verdict::Release => ("releases", MomentKind::Trouble(Trouble::InGroup)),
             Verdict::Gap | Verdict::Renew => return,
         };
         self.note_request(entry, kind, format!("it {verb} {records}"));
@@ -142,12 +165,13 @@ impl Activity {
             Ok(base) => base..base + batch.records,
             Err(error) => {
                 let text = format!("its write to {} gets {}", batch.place, error.name());
-                return self.note_response(entry, MomentKind::Trouble, text);
+                return self.note_response(entry, MomentKind::Trouble(Trouble::FailedWrite), text);
             }
         };
         let partition = partition_of(&batch.place);
         let written_end = self.written_ends.entry(partition.clone()).or_default();
         *written_end = range.end.max(*written_end);
+        self.note_work(entry);
         self.lately_written.insert(partition.clone());
         let offsets = Offsets { partition, range };
         let text = format!("it writes {}", described(&offsets));
@@ -183,10 +207,11 @@ impl Activity {
             self.member_has_gone(member_id);
             if response.is_none() {
                 let text = format!("it leaves the group '{group_id}'");
-                self.note_request(entry, MomentKind::Trouble, text);
+                self.note_request(entry, MomentKind::Trouble(Trouble::InGroup), text);
             }
             return;
         }
+        self.has_begun_to_join = true;
         let Some(response) = response else { return };
         match (request, response) {
             (Request::CommitOffsets(commit), _) => {
@@ -226,7 +251,7 @@ impl Activity {
             Ok(Response::CommitOffsets(Ok(results))) => results,
             Ok(Response::CommitOffsets(Err(error))) | Err(error) => {
                 let text = format!("its commit gets {}", error.name());
-                return self.note_response(entry, MomentKind::Trouble, text);
+                return self.note_response(entry, MomentKind::Trouble(Trouble::InGroup), text);
             }
             Ok(_) => return,
         };
@@ -242,6 +267,10 @@ impl Activity {
                 continue;
             }
             let partition = Partition::new(&committed.topic, committed.partition);
+            if let Some(&start) = self.fetched_starts.get(&partition) {
+                let of_group = self.profile.first_offsets.entry(commit.caller.group.clone());
+                of_group.or_default().insert(partition.clone(), start);
+            }
             let offset = committed.offset.0;
             let text = format!("it commits {partition} at offset {offset}{text_suffix}");
             let passed = Offsets { partition, range: 0..offset };

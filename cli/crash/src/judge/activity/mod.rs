@@ -1,16 +1,21 @@
-//! What the application has done so far in one run, as the brokers have seen it.
+//! What the application has done so far in one run, as the brokers and kraft have seen it.
 //!
-//! The engine passes on each entry of the cluster's tap (`entries`), and notes its own actions. It
-//! watches the counters here to choose the moment of a disturbance. After the run, the judge learns
-//! from the same facts how far the application has got, and makes timelines from the history.
+//! The engine passes on each entry of the cluster's tap (`entries`) and each request and call
+//! (`traffic`), and notes its own actions. It watches the counters here to choose the moment of a
+//! disturbance. After the run, the judge learns from the same facts how far the application has
+//! got, and makes timelines from the history.
 
 mod entries;
+mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
 
-use super::history::{Actor, History, Moment, MomentKind};
+use super::history::{Action, Actor, History, Moment, MomentKind};
 use super::profile::AppProfile;
 use super::record::{Partition, Position};
+pub(crate) use traffic::{Call, CallFate, RequestStep, Traffic};
 
 #[derive(Default)]
 pub(crate) struct Activity {
@@ -25,8 +30,19 @@ pub(crate) struct Activity {
     pub asked_partitions: BTreeSet<Partition>,
     /// For each partition, the offset after the last record that was delivered to it.
     pub(super) fetched_ends: BTreeMap<Partition, i64>,
-    /// The number of responses that have brought it records of the input.
+    /// For each partition, the offset at which it has first fetched.
+    fetched_starts: BTreeMap<Partition, i64>,
+    /// How often it has got input: records in a response, or a new request.
     pub deliveries: usize,
+    /// When it has last got input.
+    delivered_at_ms: Option<i64>,
+    /// When its results have last changed, or before that, when it has first got input.
+    awaits_result_since_ms: Option<i64>,
+    /// The number of requests that it has accepted, or has rejected for good.
+    pub finished_requests: usize,
+    /// The number of its calls through the proxies, and of those that kraft has made fail.
+    pub calls: usize,
+    pub failed_calls: usize,
     /// How many of these responses have begun at each position.
     deliveries_by_start: BTreeMap<Position, u32>,
     /// How often, at most, it has fetched the same records.
@@ -44,6 +60,9 @@ pub(crate) struct Activity {
     /// The groups for which it has tried to commit offsets.
     pub groups: BTreeSet<String>,
     pub share_groups: BTreeSet<String>,
+    /// Whether it has asked to join a group since its last start, and whether it has fetched since.
+    has_begun_to_join: bool,
+    has_fetched: bool,
     /// By member id: the members that have had partitions, or have completed a rebalance.
     members: BTreeMap<String, Membership>,
 
@@ -53,6 +72,8 @@ pub(crate) struct Activity {
     pub held_connections: BTreeSet<u64>,
     /// The number of its requests that have got an error on kraft's order.
     pub injected_errors: usize,
+    /// By API, why the brokers have refused the version of its requests.
+    pub(super) refused_versions: BTreeMap<String, String>,
 
     /// Whether it had left all its groups, or closed all its connections, when the scenario ended.
     pub(super) consumer_had_gone: bool,
@@ -62,6 +83,9 @@ struct Connection {
     is_open: bool,
     /// Whether it was opened after the last start of a copy.
     is_new: bool,
+    /// Whether it has fetched input or written results. Then it belongs to a copy, and not to a
+    /// shell command.
+    is_working: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -80,12 +104,97 @@ impl Activity {
         for connection in self.connections.values_mut() {
             connection.is_new = false;
         }
+        (self.has_begun_to_join, self.has_fetched) = (false, false);
         self.history.add(now_ms, Actor::Kraft, Actor::Application, MomentKind::Start, text);
     }
 
     /// Notes a signal, a fault or an exit.
-    pub(crate) fn note_action(&mut self, now_ms: i64, from: Actor, to: Actor, text: String) {
-        self.history.add(now_ms, from, to, MomentKind::Action, text);
+    pub(crate) fn note_action(
+        &mut self,
+        now_ms: i64,
+        from: Actor,
+        to: Actor,
+        action: Action,
+        text: String,
+    ) {
+        self.history.add(now_ms, from, to, MomentKind::Action(action), text);
+    }
+
+    fn count_delivery(&mut self, at_ms: i64) {
+        self.deliveries += 1;
+        self.delivered_at_ms = Some(at_ms);
+        self.awaits_result_since_ms.get_or_insert(at_ms);
+    }
+
+    /// Notes that kraft has seen the results change.
+    pub(crate) fn note_result(&mut self, now_ms: i64) {
+        if let Some(since_ms) = &mut self.awaits_result_since_ms {
+            let waited = Duration::from_millis(now_ms.abs_diff(*since_ms));
+            self.profile.result_delay = self.profile.result_delay.max(waited);
+            *since_ms = now_ms;
+        }
+    }
+
+    /// Whether a result has followed the last input.
+    pub(crate) fn has_answered_last_input(&self) -> bool {
+        self.awaits_result_since_ms > self.delivered_at_ms
+    }
+
+    pub(crate) fn result_delay(&self) -> Duration {
+        self.profile.result_delay
+    }
+
+    /// Notes a connection that goes through no proxy, and the variable that has its address.
+    pub(crate) fn note_other_server(&mut self, address: SocketAddr, variable: Option<String>) {
+        self.profile.other_servers.insert(address, variable);
+        self.note_storage();
+    }
+
+    pub(crate) fn note_storage(&mut self) {
+        self.profile.has_storage = true;
+    }
+
+    pub(crate) fn has_other_servers(&self) -> bool {
+        !self.profile.other_servers.is_empty()
+    }
+
+    pub(super) fn has_storage(&self) -> bool {
+        self.profile.has_storage
+    }
+
+    /// Whether a process that has done the application's work is connected to a broker.
+    pub(crate) fn has_working_connection(&self) -> bool {
+        self.connections.values().any(|connection| connection.is_open && connection.is_working)
+    }
+
+    /// Forgets which connections work, because a broker that was killed reports no ends.
+    pub(crate) fn forget_working_connections(&mut self) {
+        for connection in self.connections.values_mut() {
+            connection.is_working = false;
+        }
+    }
+
+    /// Whether it has begun to join a group since its last start, and does not read yet.
+    pub(crate) fn is_joining(&self) -> bool {
+        self.has_begun_to_join && !self.has_fetched
+    }
+
+    /// Returns the topics that it has written to, apart from those of the input.
+    pub(crate) fn written_topics(&self) -> BTreeSet<String> {
+        let mut topics = BTreeSet::new();
+        topics.extend(self.written_ends.keys().map(|partition| partition.topic.to_string()));
+        topics.retain(|topic| !self.input_topics.contains(topic));
+        topics
+    }
+
+    /// Whether it reads records that it has written itself, so that a result takes several stages.
+    pub(super) fn reads_own_records(&self) -> bool {
+        self.written_ends.keys().any(|partition| self.fetched_ends.contains_key(partition))
+    }
+
+    /// Whether its history has all moments that can be evidence.
+    pub(super) fn is_complete(&self) -> bool {
+        !self.history.is_full()
     }
 
     /// Forgets which partitions the application has asked for and written to, because the copy that
@@ -137,8 +246,10 @@ impl Activity {
     /// count, because the feeder has made them.
     pub(super) fn profile(&self) -> AppProfile {
         let mut profile = self.profile.clone();
+        profile.has_topic_input = !self.input_topics.is_empty();
+        profile.usual_topics = self.written_topics();
         for partition in self.written_ends.keys() {
-            if !self.input_topics.contains(&partition.topic) {
+            if !self.input_topics.contains(&*partition.topic) {
                 profile.written_partitions.insert(partition.clone());
             }
         }

@@ -16,8 +16,10 @@ use std::collections::BTreeSet;
 use kraft_verdict::{Kind, Subject};
 
 use super::baseline::Baseline;
+use super::causes::Cause;
 use super::comparison::{Comparison, Repeat};
 use super::criteria::Criteria;
+use super::diagnosis::diagnose;
 use super::profile::AppProfile;
 use super::record::{Partition, Position, Record};
 use super::run::Run;
@@ -44,6 +46,10 @@ impl Judge {
         if let Some(standstill) = self.standstill(run) {
             // The results of an application that has not finished are no evidence.
             violations.push(standstill);
+        } else if let Some(refused) = self.refused_requests(run) {
+            // The baseline expects results of the refused requests, so only ids can show a loss.
+            violations.push(refused);
+            violations.extend(self.lost_results(run, &Comparison::default()));
         } else {
             let comparison = self.compare(run).unwrap_or_default();
             violations.extend(self.lost_results(run, &comparison));
@@ -66,10 +72,23 @@ impl Judge {
         self.violations(run).is_empty()
     }
 
-    /// Whether the run has a violation that is more than a warning.
-    pub(crate) fn breaks_promise(&self, run: &Run) -> bool {
+    /// Returns the cause of the worst violation, if later results could still take that back.
+    pub(crate) fn cause_of_missing_results(&self, run: &Run) -> Option<Cause> {
         let violations = self.violations(run);
-        !violations.is_empty() && !self.only_warns(run, &violations)
+        let worst = violations.first().filter(|worst| {
+            matches!(
+                worst.kind,
+                ViolationKind::LostResults
+                    | ViolationKind::WrongResults
+                    | ViolationKind::RefusedRequests
+            )
+        })?;
+        Some(diagnose(worst, run).cause)
+    }
+
+    /// Whether `--check` alone has judged the results, and has failed. It may have come too early.
+    pub(crate) fn may_have_checked_early(&self, run: &Run) -> bool {
+        !self.criteria.output.is_seen() && run.failed_check.is_some()
     }
 
     /// Whether these violations of a run are only warnings. A lack of progress never is one.
@@ -86,7 +105,10 @@ impl Judge {
         if !self.criteria.output.is_seen() {
             return None;
         }
-        let by_id = self.criteria.id.is_some().then(|| self.input_without_result(run).len());
+        let by_id = self.criteria.id.is_some().then(|| {
+            self.input_without_result(run).len()
+                + self.without_result(run, &run.open_requests).len()
+        });
         // A wrong result may be a total that has not reached its last value yet.
         let by_baseline = self.compare(run).map(|found| found.missing.len() + found.wrong.len());
         by_id.max(by_baseline)
@@ -121,18 +143,32 @@ impl Judge {
 
     /// Returns the records of the input whose ids no result has. One without an id needs no result.
     fn input_without_result<'a>(&self, run: &'a Run) -> Vec<&'a Record> {
+        self.without_result(run, &run.input)
+    }
+
+    fn without_result<'a>(&self, run: &Run, records: &'a [Record]) -> Vec<&'a Record> {
+        if records.is_empty() {
+            return Vec::new();
+        }
         let done = self.ids_of(&run.output);
         let lacks_result =
             |record: &&Record| self.id_of(record).is_some_and(|id| !done.contains(id));
-        run.input.iter().filter(lacks_result).collect()
+        records.iter().filter(lacks_result).collect()
     }
 
     /// Returns the record of the input from which a result was made, if only one has its id.
+    /// Without `--id`, any field of JSON serves whose value only one record of the input has.
     fn input_of<'a>(&self, run: &'a Run, result: &Record) -> Option<&'a Record> {
-        let id = self.id_of(result)?;
-        let mut candidates = run.input.iter().filter(|record| self.id_of(record) == Some(id));
-        let first = candidates.next()?;
-        if candidates.next().is_some() { None } else { Some(first) }
+        let only = |matches: &dyn Fn(&Record) -> bool| {
+            let mut candidates = run.input.iter().filter(|record| matches(record));
+            candidates.next().filter(|_| candidates.next().is_none())
+        };
+        if self.criteria.id.is_some() {
+            let id = self.id_of(result)?;
+            return only(&|record| self.id_of(record) == Some(id));
+        }
+        let mut fields = result.fields().iter().filter(|field| field.name.starts_with('/'));
+        fields.find_map(|field| only(&|record| record.field(field.name) == Some(field.value)))
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use super::Judge;
 use crate::judge::baseline::{Agreement, Projection};
-use crate::judge::record::{IdRule, Partition, Record};
+use crate::judge::id::IdRule;
+use crate::judge::record::{Partition, Record};
 use crate::judge::run::Run;
 use crate::judge::violation::{Violation, ViolationKind, positions_of, so_many_are};
 

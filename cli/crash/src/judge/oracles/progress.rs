@@ -5,6 +5,7 @@ use kraft_text::counted;
 use kraft_verdict::Kind;
 
 use super::Judge;
+use crate::judge::id::IdRule;
 use crate::judge::record::Record;
 use crate::judge::run::Run;
 use crate::judge::settling::Ending;
@@ -43,6 +44,24 @@ impl Judge {
         };
         let obstacle = self.first_without_id(&lag).or(unfinished.first().copied());
         Some(Violation::new(kind, format!("{symptom}, and {rest}")).with_input(obstacle))
+    }
+
+    /// Finds the requests that the caller has repeated in vain for the whole patience.
+    pub(super) fn refused_requests(&self, run: &Run) -> Option<Violation> {
+        if self.missing_results(run) == Some(0) {
+            return None;
+        }
+        let mut refused = self.without_result(run, &run.open_requests);
+        if self.criteria.id.as_ref().is_none_or(IdRule::is_in_response) {
+            refused = run.open_requests.iter().collect();
+        }
+        let first = *refused.first()?;
+        let what = format!(
+            "{} never accepted, however often the caller tries: {}",
+            so_many_are(refused.len(), "request"),
+            positions_of(&refused)
+        );
+        Some(Violation::new(ViolationKind::RefusedRequests, what).with_input(Some(first)))
     }
 
     /// A record without an id needs no result, but it is likely the malformed one at which its

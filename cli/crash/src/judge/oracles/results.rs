@@ -12,33 +12,43 @@ use kraft_verdict::Kind;
 use super::Judge;
 use crate::judge::comparison::{Comparison, Deviation, Repeat};
 use crate::judge::criteria::Promise;
+use crate::judge::loss::{self, Explanation};
 use crate::judge::record::Record;
 use crate::judge::run::Run;
 use crate::judge::violation::{Violation, ViolationKind, is_or_are, positions_of, so_many_are};
 
 /// Without any fault, so many times the expected copies of a result are no accident.
 const ENDLESS_FACTOR: usize = 3;
+/// The input of at most so many missing results is searched for.
+const MOST_TRACED: usize = 100;
 
 impl Judge {
     pub(super) fn lost_results(&self, run: &Run, comparison: &Comparison<'_>) -> Option<Violation> {
         // The ids come first, because they can name the records of the input.
         let lost = self.input_without_result(run);
-        if let Some(&first) = lost.first() {
+        if !lost.is_empty() {
+            let noun = if run.input.iter().all(Record::is_request) {
+                "accepted request"
+            } else {
+                "record"
+            };
             let what = format!(
                 "{} of {} {} no result: {}",
                 grouped(lost.len() as u64),
-                counted(run.input.len(), "record"),
+                counted(run.input.len(), noun),
                 if lost.len() == 1 { "has" } else { "have" },
                 positions_of(&lost)
             );
-            return Some(Violation::new(ViolationKind::LostResults, what).with_input(Some(first)));
+            return Some(explained(Violation::new(ViolationKind::LostResults, what), run, &lost));
         }
         let first = comparison.missing.first()?;
         let count = comparison.missing.len();
         let results = counted(count, "result");
         let what = format!("{results} of the undisturbed runs {} missing", is_or_are(count));
         let violation = Violation::new(ViolationKind::LostResults, what);
-        Some(violation.with_example(first.to_string()).with_input(self.input_of(run, first)))
+        let traced = comparison.missing.iter().take(MOST_TRACED);
+        let origins: Vec<_> = traced.filter_map(|result| self.input_of(run, result)).collect();
+        Some(explained(violation.with_example(first.to_string()), run, &origins))
     }
 
     pub(super) fn wrong_results(
@@ -110,7 +120,7 @@ impl Judge {
         let mut identical = BTreeMap::<_, Vec<&Record>>::new();
         for result in &run.output {
             if let Some(id) = self.id_of(result) {
-                identical.entry((id, &result.fields)).or_default().push(result);
+                identical.entry((id, result.fields())).or_default().push(result);
             }
         }
         let mut repeats = Vec::new();
@@ -166,5 +176,15 @@ impl Judge {
             Some(difference) => format!("{result}, whose {difference}"),
             None => format!("{result}, after other values on the way"),
         }
+    }
+}
+
+/// Gives a violation the lost record whose way shows a cause, or else the first one.
+fn explained(violation: Violation, run: &Run, lost: &[&Record]) -> Violation {
+    match loss::explain(run, lost) {
+        Some(Explanation { diagnosis, record }) => {
+            Violation { diagnosis: Some(diagnosis), ..violation.with_input(Some(record)) }
+        }
+        None => violation.with_input(lost.first().copied()),
     }
 }

@@ -11,6 +11,7 @@ mod transactions;
 mod words;
 
 use std::cell::Cell;
+use std::fmt::Display;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::IoSlice;
 use std::time::Duration;
@@ -42,6 +43,13 @@ impl Context {
 
     pub(crate) fn is_observed(&self) -> bool {
         self.tap(TapKind::Conduct).or_else(|| self.tap(TapKind::Exchanges)).is_some()
+    }
+
+    pub(crate) fn observe_refused_version(&self, api: &str, why: &dyn Display) {
+        if let Some(tap) = self.tap(TapKind::Conduct) {
+            let event = Event::VersionRefused { api: api.to_owned(), why: why.to_string() };
+            tap.note(Sender { connection: self.origin.number, client: "" }, &event);
+        }
     }
 
     pub(super) fn observe_end(&self) {

@@ -1,0 +1,202 @@
+//! The steps of the disturbances that hit the application's calls to databases and other services.
+//!
+//! One record may cause several calls, such as BEGIN, two INSERTs and COMMIT, and a mistake may show
+//! only between two of them. So these steps let the application come to rest, feed it one record,
+//! and catch its first call. With the next record they catch the second one, and so on.
+
+use std::time::{Duration, Instant};
+
+use kraft_output::Failure;
+
+use super::{SECOND, Script};
+use crate::engine::services::{Outage, Trap};
+use crate::engine::trial::{AppCopy, Condition, Trial};
+use crate::judge::{Action, Actor, CallFate};
+
+const OUTAGE: Duration = Duration::from_secs(3);
+/// Of more calls for one record, so many are chosen.
+const MOST_CALLS: usize = 12;
+/// An application is at rest after this time without a call.
+const REST: Duration = Duration::from_millis(80);
+/// One that polls its database never is, so this time without a new result is enough.
+const REST_OF_RESULTS: Duration = Duration::from_millis(600);
+/// While a call is held, the application gets this time to commit or accept what is not yet safe.
+const REACTION: Duration = Duration::from_millis(300);
+/// If a record does not cause the awaited call, up to so many more follow, with this pause.
+const FURTHER_RECORDS: usize = 12;
+const FURTHER_PAUSE: Duration = Duration::from_millis(150);
+
+impl Script<'_> {
+    /// Gives this fate to each of the consecutive calls that a record causes, one after the other.
+    /// The application is killed while a call or its reply is held.
+    pub(in crate::engine) async fn disturb_each_call(
+        &mut self,
+        fate: CallFate,
+    ) -> Result<(), Failure> {
+        self.trial.feeder.withhold();
+        let calls = self.count_calls_of_a_record().await?;
+        let steps = calls.min(MOST_CALLS);
+        if steps < calls {
+            self.trial.run.notes.push(format!("a record causes more than {MOST_CALLS} calls, and only so many of them were disturbed"));
+        }
+        let mut has_caught_any = false;
+        for step in 1..=steps {
+            if step > 1 && !self.resume_work().await? {
+                break;
+            }
+            match self.catch_call(step * calls / steps, fate).await? {
+                Trap::Sprung => has_caught_any = true,
+                Trap::WithoutReply | Trap::AwaitsReply => continue,
+                Trap::Set { .. } | Trap::Off => {
+                    self.unreached =
+                        Some(format!("call {step} of a record has not come; more input may help"));
+                    return Ok(());
+                }
+            }
+            // A periodic commit that is early for any call is so for the last one.
+            if fate == CallFate::Held {
+                self.await_early_commit(if step == steps {
+                    self.commit_period() * 5 / 4
+                } else {
+                    Duration::ZERO
+                })
+                .await?;
+            }
+            if matches!(fate, CallFate::Held | CallFate::ReplyHeld) {
+                self.trial.kill(AppCopy::First);
+                self.replace_application().await?;
+            }
+        }
+        if !has_caught_any {
+            self.unreached = Some("its calls have no replies".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Lets all calls to each of these services fail for a while, one service after the other.
+    pub(in crate::engine) async fn interrupt_services(
+        &mut self,
+        services: impl IntoIterator<Item = &String>,
+        fate: CallFate,
+    ) -> Result<(), Failure> {
+        for (index, service) in services.into_iter().enumerate() {
+            if index > 0 {
+                self.resume_work().await?;
+            }
+            let what = if fate == CallFate::CutOff {
+                "cuts the application off from"
+            } else {
+                "answers 503 in the place of"
+            };
+            self.trial.note_as(
+                Action::OutageBegins,
+                Actor::Service,
+                &format!("kraft {what} {service}"),
+            );
+            let failed_before = self.trial.run.activity.failed_calls;
+            self.trial.services.faults.set_outage(Some(Outage { service: service.clone(), fate }));
+            if self.feed_until(&|trial| trial.run.activity.failed_calls > failed_before).await? {
+                self.trial.pass(OUTAGE).await?;
+            } else {
+                self.unreached = Some(format!("it has not called {service} during the outage"));
+            }
+            self.trial.services.faults.set_outage(None);
+            self.trial.note_as(Action::OutageEnds, Actor::Service, &format!("{service} is back"));
+        }
+        Ok(())
+    }
+
+    /// Waits until the application has made a result, with its new connections and statements, and
+    /// has come to rest. Returns false if it does not even run.
+    pub(super) async fn resume_work(&mut self) -> Result<bool, Failure> {
+        self.process_one_record().await?;
+        if self.trial.is_up() {
+            return Ok(true);
+        }
+        // It has exited after a failure, as it may, and is started again.
+        if !self.trial.wait(self.trial.plan.start_limit(), &|trial| trial.is_up()).await? {
+            return Ok(false);
+        }
+        self.process_one_record().await?;
+        Ok(true)
+    }
+
+    /// Records differ, so this takes the higher count of two. It is at least 1.
+    async fn count_calls_of_a_record(&mut self) -> Result<usize, Failure> {
+        self.await_rest().await?;
+        let mut most = 1;
+        for _ in 0..2 {
+            let calls_before = self.trial.run.activity.calls;
+            self.process_one_record().await?;
+            most = most.max(self.trial.run.activity.calls - calls_before);
+        }
+        Ok(most)
+    }
+
+    async fn process_one_record(&mut self) -> Result<(), Failure> {
+        let (changes_before, exits_before) = (self.trial.output_changes, self.trial.run.exits);
+        self.trial.feeder.feed_one().await?;
+        let has_reacted = |trial: &Trial<'_>| {
+            trial.output_changes > changes_before && !trial.feeder.awaits_responses()
+                || trial.run.exits > exits_before
+        };
+        self.trial.wait(self.result_limit(), &has_reacted).await?;
+        self.await_rest().await
+    }
+
+    async fn await_rest(&mut self) -> Result<(), Failure> {
+        let trial = &mut self.trial;
+        let began = Instant::now();
+        let mut changed_at = began;
+        while changed_at.elapsed() < REST_OF_RESULTS && began.elapsed() < trial.plan.patience {
+            let (calls_before, changes_before) = (trial.run.activity.calls, trial.output_changes);
+            trial.pass(REST).await?;
+            if trial.output_changes > changes_before {
+                changed_at = Instant::now();
+            } else if trial.run.activity.calls == calls_before {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets a trap for the call with this number, from 1 on, and returns what has become of it.
+    async fn catch_call(&mut self, number: usize, fate: CallFate) -> Result<Trap, Failure> {
+        self.trial.services.faults.trap.set(Trap::Set { calls_to_pass: number - 1, fate });
+        self.feed_until(&|trial| {
+            matches!(trial.services.faults.trap.get(), Trap::Sprung | Trap::WithoutReply)
+        })
+        .await?;
+        Ok(self.trial.services.faults.trap.take())
+    }
+
+    /// Feeds one record, and more if the condition does not come of it. Returns whether it has come.
+    async fn feed_until(&mut self, has_come: Condition<'_>) -> Result<bool, Failure> {
+        let mut pause = FURTHER_PAUSE + self.profile.result_delay;
+        for _ in 0..=FURTHER_RECORDS {
+            if !self.trial.feeder.feed_one().await? || self.trial.wait(pause, has_come).await? {
+                break;
+            }
+            pause = FURTHER_PAUSE;
+        }
+        self.trial.wait(self.result_limit().max(self.trial.plan.patience / 4), has_come).await
+    }
+
+    /// Feeds a record for each partition behind the held one, whose commit may overtake it.
+    async fn await_early_commit(&mut self, period: Duration) -> Result<(), Failure> {
+        for _ in 0..self.trial.feeder.partition_count().min(3) {
+            self.trial.feeder.feed_one().await?;
+        }
+        self.trial.pass(REACTION).await?;
+        let commits_before = self.trial.run.activity.commits;
+        self.trial
+            .wait(period, &|trial| trial.run.activity.commits > commits_before)
+            .await
+            .map(drop)
+    }
+
+    /// Returns the time within which a record should have its result, also after a short backoff.
+    fn result_limit(&self) -> Duration {
+        3 * SECOND + 2 * self.profile.result_delay
+    }
+}

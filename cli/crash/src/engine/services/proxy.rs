@@ -1,0 +1,181 @@
+//! A proxy passes the bytes of each connection on, and sees *calls* in them: what the application
+//! sends until the service replies. That needs no protocol, and so works through TLS, too.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::spawn_local;
+
+use super::faults::{CallFaults, Trap};
+use super::label;
+use crate::engine::journal::Journal;
+use crate::judge::{Call, CallFate, Traffic};
+
+const BUFFER_BYTES: usize = 16 << 10;
+/// The first bytes from a service may be only a ticket of TLS, or the first of several replies. So
+/// the rest of a caught call gets this time to take effect.
+const REST_OF_CALL: Duration = Duration::from_millis(30);
+const UNAVAILABLE: &[u8] =
+    b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+
+pub(super) struct Proxy {
+    pub service: String,
+    pub target: SocketAddr,
+    pub faults: Rc<CallFaults>,
+    pub journal: Rc<Journal>,
+    /// Why the application could not reach the service, although no fault was in force.
+    pub breakdown: Cell<Option<io::Error>>,
+}
+
+/// One connection of the application. Its two directions move independently.
+struct Relay<'a> {
+    proxy: &'a Proxy,
+    /// Whether the application has sent something since the last reply.
+    is_in_call: Cell<bool>,
+    /// The call whose reply a trap waits for.
+    caught: RefCell<Option<(Call, CallFate)>>,
+}
+
+/// What happens to the application's connection at the end.
+enum End {
+    Close,
+    Reset,
+    /// It gets nothing more, and stays open for as long as the application wants.
+    Silence,
+    Unavailable,
+}
+
+impl Proxy {
+    pub(super) async fn serve(self: Rc<Self>, listener: TcpListener) {
+        loop {
+            match listener.accept().await {
+                Ok((application, _)) => drop(spawn_local(Rc::clone(&self).connect(application))),
+                Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+                Err(error) => return self.breakdown.set(Some(error)),
+            }
+        }
+    }
+
+    async fn connect(self: Rc<Self>, mut application: TcpStream) -> io::Result<()> {
+        let relay =
+            Relay { proxy: &self, is_in_call: Cell::new(false), caught: RefCell::new(None) };
+        let end = tokio::select! {
+            biased;
+            () = self.faults.cut_off(&self.service) => {
+                self.note(self.call_of(&[]), CallFate::CutOff);
+                End::Reset
+            }
+            end = relay.run(&mut application) => end.unwrap_or(End::Reset),
+        };
+        if relay.caught.take().is_some() {
+            self.faults.end_wait(Trap::WithoutReply);
+        }
+        match end {
+            End::Close => return Ok(()),
+            End::Reset => return application.set_zero_linger(),
+            End::Silence => {}
+            End::Unavailable => {
+                application.write_all(UNAVAILABLE).await?;
+                application.shutdown().await?;
+            }
+        }
+        // Closing with unread bytes would reset the connection.
+        tokio::io::copy(&mut application, &mut tokio::io::sink()).await.map(drop)
+    }
+
+    fn call_of(&self, first_bytes: &[u8]) -> Call {
+        let of_http = label::of_http(first_bytes);
+        Call {
+            service: self.service.clone(),
+            is_http: of_http.is_some(),
+            label: of_http.or_else(|| label::of_database(first_bytes)),
+        }
+    }
+
+    fn note(&self, call: Call, fate: CallFate) {
+        self.journal.note(Traffic::Call(call, fate));
+    }
+}
+
+impl Relay<'_> {
+    async fn run(&self, application: &mut TcpStream) -> io::Result<End> {
+        let mut service = match TcpStream::connect(self.proxy.target).await {
+            Ok(service) => service,
+            Err(error) => {
+                self.proxy.breakdown.set(Some(error));
+                return Ok(End::Reset);
+            }
+        };
+        application.set_nodelay(true)?;
+        service.set_nodelay(true)?;
+        let (from_application, to_application) = application.split();
+        let (from_service, to_service) = service.split();
+        tokio::select! {
+            end = self.pass_calls(from_application, to_service) => end,
+            end = self.pass_replies(from_service, to_application) => end,
+        }
+    }
+
+    async fn pass_calls(&self, mut from: ReadHalf<'_>, mut to: WriteHalf<'_>) -> io::Result<End> {
+        let mut buffer = vec![0; BUFFER_BYTES];
+        loop {
+            let length = from.read(&mut buffer).await?;
+            if length == 0 {
+                // The application may still read a reply.
+                to.shutdown().await?;
+                return std::future::pending().await;
+            }
+            if !self.is_in_call.replace(true)
+                && let Some(end) = self.begin_call(&buffer[..length])
+            {
+                return Ok(end);
+            }
+            to.write_all(&buffer[..length]).await?;
+        }
+    }
+
+    /// Returns the end of the connection, unless the call goes on to the service.
+    fn begin_call(&self, first_bytes: &[u8]) -> Option<End> {
+        let call = self.proxy.call_of(first_bytes);
+        let fate = self.proxy.faults.fate_of(&call);
+        let end = match fate {
+            CallFate::ReplyHeld | CallFate::ReplyLost => {
+                self.caught.replace(Some((call, fate)));
+                return None;
+            }
+            CallFate::Forwarded => None,
+            CallFate::Held => Some(End::Silence),
+            CallFate::Broken | CallFate::CutOff => Some(End::Reset),
+            CallFate::Unavailable => Some(End::Unavailable),
+        };
+        self.proxy.note(call, fate);
+        end
+    }
+
+    async fn pass_replies(&self, mut from: ReadHalf<'_>, mut to: WriteHalf<'_>) -> io::Result<End> {
+        let mut buffer = vec![0; BUFFER_BYTES];
+        loop {
+            let length = from.read(&mut buffer).await?;
+            if length == 0 {
+                return Ok(End::Close);
+            }
+            if self.caught.borrow().is_some() {
+                tokio::time::sleep(REST_OF_CALL).await;
+            }
+            if let Some((call, fate)) = self.caught.take()
+                && self.proxy.faults.end_wait(Trap::Sprung)
+            {
+                self.proxy.note(call, fate);
+                return Ok(if fate == CallFate::ReplyLost { End::Reset } else { End::Silence });
+            }
+            self.is_in_call.set(false);
+            to.write_all(&buffer[..length]).await?;
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! A signal that has not reached the application proves nothing. This module compares the processes
+//! that kraft has found with the connections that the brokers see, and ends the trial if they differ.
+//! It also notes the connections that no scenario can disturb.
+
+use std::time::{Duration, Instant};
+
+use kraft_output::Failure;
+
+use super::Trial;
+
+/// The brokers notice within this time that a process has closed its connections.
+const CLOSING_LIMIT: Duration = Duration::from_secs(10);
+const SURVEY_PAUSE: Duration = Duration::from_millis(400);
+const ADVICE: &str = "start the application directly, as in 'java -jar app.jar': not in a container, as another user, or through a daemon that clears its environment";
+
+impl Trial<'_> {
+    /// Fails if the work is done by a process that is not among those of the first copy.
+    pub(in crate::engine) async fn require_reach(&mut self) -> Result<(), Failure> {
+        // If the system hides its processes, only the effect of a kill can be checked.
+        let is_in_reach = |trial: &Trial<'_>| {
+            !trial.run.activity.has_working_connection()
+                || trial.copies.survey().is_none_or(|survey| survey.has_application())
+        };
+        if self.wait(CLOSING_LIMIT, &is_in_reach).await? {
+            return Ok(());
+        }
+        Err(Failure::new("kill -9 would not reach the application")
+            .because(
+                "it is connected to the brokers, but no process that the command has started is",
+            )
+            .next(ADVICE))
+    }
+
+    /// Waits until the brokers have seen the end of all copies, and fails if they do not.
+    pub(in crate::engine) async fn require_end(&mut self) -> Result<(), Failure> {
+        if self.wait(CLOSING_LIMIT, &|trial| !trial.run.activity.has_working_connection()).await? {
+            return Ok(());
+        }
+        Err(Failure::new("the application has survived kill -9")
+            .because("its connections to the brokers are still open")
+            .next(format!("end it yourself, and {ADVICE}")))
+    }
+
+    /// Looks at the application's sockets now and then, while it works in an undisturbed run.
+    pub(super) fn look_for_other_servers(&mut self) {
+        let is_working = self.run.scenario.is_undisturbed() && self.run.activity.deliveries > 0;
+        if !is_working || self.surveyed_at.elapsed() < SURVEY_PAUSE {
+            return;
+        }
+        for address in self.copies.survey().iter().flat_map(|survey| survey.other_servers()) {
+            let variable = self.setup.wiring.variable_with_port(address.port());
+            self.run.activity.note_other_server(address, variable);
+        }
+        self.surveyed_at = Instant::now();
+    }
+}

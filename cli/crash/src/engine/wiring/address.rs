@@ -1,0 +1,240 @@
+//! This module finds the host and the port in the value of a variable, and puts those of a proxy in
+//! their place. All else stays as it is. No error quotes the value, which may have a password.
+
+use std::ops::Range;
+
+const DEFAULT_PORTS: [(&str, u16); 15] = [
+    ("http", 80),
+    ("https", 443),
+    ("postgres", 5432),
+    ("postgresql", 5432),
+    ("mysql", 3306),
+    ("mariadb", 3306),
+    ("sqlserver", 1433),
+    ("redis", 6379),
+    ("rediss", 6379),
+    ("valkey", 6379),
+    ("mongodb", 27017),
+    ("amqp", 5672),
+    ("amqps", 5671),
+    ("smtp", 25),
+    ("nats", 4222),
+];
+const NO_ADDRESS: &str = "its value has no host and port";
+const SEVERAL_HOSTS: &str = "its value has several hosts, and a proxy stands for one";
+
+/// The address in a text.
+pub(in crate::engine) struct Address<'a> {
+    text: &'a str,
+    /// It is empty if the text is only a port.
+    host: Range<usize>,
+    pub port: u16,
+    port_place: PortPlace,
+}
+
+enum PortPlace {
+    At(Range<usize>),
+    /// The text relies on a default. Another port follows the host, after this prefix.
+    Missing {
+        prefix: &'static str,
+    },
+}
+
+impl<'a> Address<'a> {
+    pub(in crate::engine) fn find(text: &'a str) -> Result<Address<'a>, &'static str> {
+        if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
+            return Address::with_port(text, 0..0, 0..text.len());
+        }
+        // Go's driver for MySQL has `user:password@tcp(host:port)/database`.
+        if let Some(start) = text.find("tcp(").map(|at| at + "tcp(".len()) {
+            return Address::in_authority(text, start..end_at(text, start, &[')']), Some(3306));
+        }
+        if let Some((scheme, _)) = text.split_once("//")
+            && scheme.ends_with([':', '@'])
+            && !scheme.contains('=')
+        {
+            return Address::in_url(text, scheme);
+        }
+        if let Some(host) = value_of(text, &["host", "server"]) {
+            return Address::in_keywords(text, host);
+        }
+        Address::in_authority(text, 0..end_at(text, 0, &['/', '?']), None)
+    }
+
+    fn in_url(text: &'a str, scheme: &str) -> Result<Address<'a>, &'static str> {
+        // A scheme may have several words, as `jdbc:postgresql` and `postgresql+asyncpg` do.
+        let has_word =
+            |word: &str| scheme.split([':', '+']).any(|own| own.eq_ignore_ascii_case(word));
+        if has_word("srv") {
+            return Err(SEVERAL_HOSTS);
+        }
+        let mut start = scheme.len() + "//".len();
+        let ends: &[char] = if has_word("sqlserver") { &['/', '?', ';'] } else { &['/', '?'] };
+        let end = end_at(text, start, ends);
+        start += text[start..end].rfind('@').map_or(0, |login| login + 1);
+        let default = DEFAULT_PORTS.iter().find(|(name, _)| has_word(name)).map(|(_, port)| *port);
+        Address::in_authority(text, start..end, default)
+    }
+
+    /// Reads `host=db port=5432` of libpq, and `Host=db;Port=5432` of .NET.
+    fn in_keywords(text: &'a str, host: Range<usize>) -> Result<Address<'a>, &'static str> {
+        check_host(&text[host.clone()])?;
+        match value_of(text, &["port"]) {
+            Some(port) => Address::with_port(text, host, port),
+            None if text.contains(';') => Address::in_authority(text, host, None),
+            None => Ok(Address {
+                text,
+                host,
+                port: 5432,
+                port_place: PortPlace::Missing { prefix: " port=" },
+            }),
+        }
+    }
+
+    fn in_authority(
+        text: &'a str,
+        place: Range<usize>,
+        default_port: Option<u16>,
+    ) -> Result<Address<'a>, &'static str> {
+        let authority = &text[place.clone()];
+        check_host(authority)?;
+        match authority.rfind(':').filter(|_| !authority.ends_with(']')) {
+            Some(colon) => {
+                let colon = place.start + colon;
+                Address::with_port(text, place.start..colon, colon + 1..place.end)
+            }
+            None => {
+                let port = default_port.ok_or("its value has no port")?;
+                Ok(Address {
+                    text,
+                    host: place,
+                    port,
+                    port_place: PortPlace::Missing { prefix: ":" },
+                })
+            }
+        }
+    }
+
+    fn with_port(
+        text: &'a str,
+        host: Range<usize>,
+        place: Range<usize>,
+    ) -> Result<Address<'a>, &'static str> {
+        match text[place.clone()].parse() {
+            Ok(port @ 1..) => Ok(Address { text, host, port, port_place: PortPlace::At(place) }),
+            _ => Err("its value has no port from 1 to 65535"),
+        }
+    }
+
+    pub(in crate::engine) fn host(&self) -> Option<&'a str> {
+        Some(self.text[self.host.clone()].trim_matches(['[', ']'])).filter(|host| !host.is_empty())
+    }
+
+    /// Returns the text with this port on loopback in the place of its own address.
+    pub(in crate::engine) fn redirected(&self, port: u16) -> String {
+        let new_port = match &self.port_place {
+            PortPlace::At(place) => (place.clone(), port.to_string()),
+            PortPlace::Missing { prefix } => {
+                (self.host.end..self.host.end, format!("{prefix}{port}"))
+            }
+        };
+        let mut edits = vec![new_port];
+        edits.extend(self.host().map(|host| (self.host.clone(), loopback_for(host).to_owned())));
+        edits.sort_by_key(|(place, _)| place.start);
+        let mut text = self.text.to_owned();
+        for (place, replacement) in edits.into_iter().rev() {
+            text.replace_range(place, &replacement);
+        }
+        text
+    }
+}
+
+/// The name `localhost` stays, because the server's certificate may have it.
+pub(super) fn loopback_for(host: &str) -> &'static str {
+    if host == "localhost" { "localhost" } else { "127.0.0.1" }
+}
+
+pub(super) fn check_host(host: &str) -> Result<(), &'static str> {
+    let is_allowed = |letter: char| letter.is_alphanumeric() || "-_.:[]".contains(letter);
+    if host.contains(',') {
+        Err(SEVERAL_HOSTS)
+    } else if host.starts_with('/') || host.starts_with("%2F") {
+        Err("its host is a Unix socket, and the proxy needs TCP")
+    } else if host.is_empty() || !host.chars().all(is_allowed) {
+        Err(NO_ADDRESS)
+    } else {
+        Ok(())
+    }
+}
+
+fn end_at(text: &str, start: usize, ends: &[char]) -> usize {
+    text[start..].find(ends).map_or(text.len(), |length| start + length)
+}
+
+/// Returns the place of the first value in a list of `key=value` that has one of these keys.
+fn value_of(text: &str, keys: &[&str]) -> Option<Range<usize>> {
+    let mut start = 0;
+    for pair in text.split([' ', ';']) {
+        if let Some((key, value)) = pair.split_once('=')
+            && keys.iter().any(|wanted| wanted.eq_ignore_ascii_case(key))
+        {
+            let quote =
+                usize::from(value.len() > 1 && value.starts_with('\'') && value.ends_with('\''));
+            return Some(start + key.len() + 1 + quote..start + pair.len() - quote);
+        }
+        start += pair.len() + 1;
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_host_and_the_port_are_replaced() {
+        for (text, host, port, redirected) in [
+            ("db:5432", "db", 5432, "127.0.0.1:7"),
+            ("[::1]:6379/0", "::1", 6379, "127.0.0.1:7/0"),
+            ("https://localhost/a?to=b@c", "localhost", 443, "https://localhost:7/a?to=b@c"),
+            (
+                "postgresql+asyncpg://u:p@w;@db/x",
+                "db",
+                5432,
+                "postgresql+asyncpg://u:p@w;@127.0.0.1:7/x",
+            ),
+            ("jdbc:postgresql://db:1/x?user=u", "db", 1, "jdbc:postgresql://127.0.0.1:7/x?user=u"),
+            (
+                "jdbc:sqlserver://db;password=a@b",
+                "db",
+                1433,
+                "jdbc:sqlserver://127.0.0.1:7;password=a@b",
+            ),
+            ("jdbc:oracle:thin:@//db:1521/x", "db", 1521, "jdbc:oracle:thin:@//127.0.0.1:7/x"),
+            ("u:p@tcp(db:3307)/x", "db", 3307, "u:p@tcp(127.0.0.1:7)/x"),
+            ("port=1 user=u host='db'", "db", 1, "port=7 user=u host='127.0.0.1'"),
+            ("host=db user=u", "db", 5432, "host=127.0.0.1 port=7 user=u"),
+            ("Host=db;Port=1;Database=x", "db", 1, "Host=127.0.0.1;Port=7;Database=x"),
+            ("5432", "", 5432, "7"),
+        ] {
+            let address = Address::find(text).expect(text);
+            assert_eq!((address.host().unwrap_or_default(), address.port), (host, port), "{text}");
+            assert_eq!(address.redirected(7), redirected);
+        }
+    }
+
+    #[test]
+    fn what_no_proxy_can_stand_for_is_refused() {
+        for (text, why) in [
+            ("", "no host"),
+            ("db", "no port"),
+            ("db:65536", "1 to 65535"),
+            ("sqlite:///orders.db", "no host"),
+            ("host=/run/postgresql", "Unix socket"),
+            ("postgres://a:1,b:2/x", "several hosts"),
+            ("mongodb+srv://cluster/x", "several hosts"),
+        ] {
+            assert!(Address::find(text).is_err_and(|error| error.contains(why)), "{text}");
+        }
+    }
+}

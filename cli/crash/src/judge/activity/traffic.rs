@@ -1,0 +1,129 @@
+//! This module notes what no broker sees: the requests that the application gets, and the calls
+//! that it makes to databases and other services.
+
+use super::Activity;
+use crate::judge::history::{Actor, MomentKind, Offsets, Trouble};
+use crate::judge::record::Position;
+
+/// One event at the caller, at a proxy or at a stub.
+pub(crate) enum Traffic {
+    Request {
+        number: usize,
+        step: RequestStep,
+    },
+    Call(Call, CallFate),
+    /// A stub has taken a call for the result with this position.
+    Stubbed(Position),
+}
+
+/// The texts are the application's answers, such as `503` or `exit code 1`.
+pub(crate) enum RequestStep {
+    Sent,
+    SentAgain,
+    Accepted(String),
+    /// The caller will send it again.
+    Failed(String),
+    /// The caller gives it up, and it needs no result.
+    Rejected(String),
+}
+
+/// What the application sends on a connection, until the service replies.
+#[derive(Clone)]
+pub(crate) struct Call {
+    /// The variable of `--via` or `--stub`.
+    pub service: String,
+    /// Its first words, such as `INSERT INTO orders`, if they can be read.
+    pub label: Option<String>,
+    pub is_http: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum CallFate {
+    Forwarded,
+    /// It waits until the application is dead, and has no effect.
+    Held,
+    /// It takes effect, and its reply waits until the application is dead.
+    ReplyHeld,
+    /// Its connection is reset, and it has no effect.
+    Broken,
+    /// It takes effect, and its connection is reset before the reply.
+    ReplyLost,
+    /// It gets HTTP's status 503, and has no effect.
+    Unavailable,
+    /// Its connection is reset, because the service is away.
+    CutOff,
+}
+
+impl Activity {
+    pub(crate) fn see_traffic(&mut self, at_ms: i64, traffic: Traffic) {
+        match traffic {
+            Traffic::Request { number, step } => self.see_request(at_ms, number, step),
+            Traffic::Call(call, fate) => self.see_call(at_ms, call, fate),
+            Traffic::Stubbed(position) => {
+                let text = format!("{} gets the result", position.partition.topic);
+                let kind = MomentKind::Write(Offsets::of(position));
+                self.history.add(at_ms, Actor::Application, Actor::Service, kind, text);
+            }
+        }
+    }
+
+    fn see_request(&mut self, at_ms: i64, number: usize, step: RequestStep) {
+        let request = Offsets::of(Position::of_request(number));
+        let (kind, text) = match step {
+            RequestStep::Sent => {
+                self.count_delivery(at_ms);
+                (MomentKind::Read(request), format!("the caller sends request {number}"))
+            }
+            RequestStep::SentAgain => {
+                (MomentKind::Read(request), format!("the caller repeats request {number}"))
+            }
+            RequestStep::Accepted(answer) => {
+                self.finished_requests += 1;
+                (MomentKind::Commit(request), format!("request {number} is accepted: {answer}"))
+            }
+            RequestStep::Failed(answer) => {
+                (MomentKind::Refusal(request), format!("request {number} fails: {answer}"))
+            }
+            RequestStep::Rejected(answer) => {
+                self.finished_requests += 1;
+                self.profile.rejected_requests.insert(number);
+                (MomentKind::Refusal(request), format!("request {number} is rejected: {answer}"))
+            }
+        };
+        let (from, to) = match kind {
+            MomentKind::Read(_) => (Actor::Caller, Actor::Application),
+            _ => (Actor::Application, Actor::Caller),
+        };
+        self.history.add(at_ms, from, to, kind, text);
+    }
+
+    fn see_call(&mut self, at_ms: i64, Call { service, label, is_http }: Call, fate: CallFate) {
+        let named = label.map_or(service.clone(), |label| format!("{service} ({label})"));
+        let failed = MomentKind::Trouble(Trouble::FailedCall);
+        let (kind, text) = match fate {
+            CallFate::Forwarded => (MomentKind::Call, format!("it calls {named}")),
+            CallFate::Held => {
+                (MomentKind::Held, format!("its call to {named} is held, without effect"))
+            }
+            CallFate::ReplyHeld => {
+                (MomentKind::Held, format!("its call to {named} takes effect, and gets no reply"))
+            }
+            CallFate::Broken => {
+                (failed, format!("kraft breaks its call to {named}, without effect"))
+            }
+            CallFate::ReplyLost => (
+                MomentKind::Trouble(Trouble::LostReply),
+                format!("its call to {named} takes effect, and kraft loses the reply"),
+            ),
+            CallFate::Unavailable => (failed, format!("its call to {named} gets 503")),
+            CallFate::CutOff => (failed, format!("its connection to {named} is reset")),
+        };
+        self.calls += 1;
+        self.failed_calls += usize::from(kind.is_trouble());
+        if is_http {
+            self.profile.http_services.insert(service.clone());
+        }
+        self.profile.called_services.insert(service);
+        self.history.add(at_ms, Actor::Application, Actor::Service, kind, text);
+    }
+}

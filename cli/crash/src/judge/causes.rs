@@ -1,0 +1,234 @@
+//! The mistakes that a finding can name, each with its cure. `diagnosis` and `loss` say which
+//! evidence each one needs.
+
+use serde::Serialize;
+
+/// The name of a mistake, for programs. Lost results get a finding for each cause.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Cause {
+    EarlyCommit,
+    EarlyResponse,
+    SkippedRepeat,
+    RefusedRepeat,
+    IgnoredWriteError,
+    IgnoredCallError,
+    LostReply,
+    WeakAcks,
+    StartsAtEnd,
+    NoOffsets,
+    SeeksAhead,
+    NotAtomic,
+    RepeatedRequest,
+    RepeatedCall,
+    Zombie,
+    NoIdempotence,
+    SlowPoll,
+    NeverAccepts,
+    OpenTransaction,
+    LostState,
+    PoisonRecord,
+    FailedStart,
+    DeadConsumer,
+    ReadUncommitted,
+    IgnoredKey,
+    ForeignCommit,
+    SharedTransactionalId,
+    ShortCommit,
+    IgnoredOffsets,
+    /// The run has no evidence for any of the others.
+    Unknown,
+}
+
+/// Both texts are for the user, and "it" in them is the application.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Diagnosis {
+    pub cause: Cause,
+    pub mistake: &'static str,
+    pub cure: &'static str,
+}
+
+impl Cause {
+    /// Whether it may well be another cause, seen in a scenario that shows less of it.
+    pub(super) fn is_vague(self) -> bool {
+        matches!(self, Cause::Unknown | Cause::LostReply)
+    }
+
+    /// Whether results that are missing for this cause can no longer come, given the causes for
+    /// which they have not come within the whole patience. Records that were never fetched cannot.
+    pub(crate) fn is_proven_by(self, proven: &[Cause]) -> bool {
+        self == Cause::StartsAtEnd || proven.iter().any(|known| *known == self || self.is_vague())
+    }
+}
+
+/// Names no cause. In the place of a cure, `advice` says where to look.
+pub(super) fn unknown(advice: &'static str) -> Diagnosis {
+    let mistake = "kraft does not know: the timeline has no evidence of a cause";
+    Diagnosis { cause: Cause::Unknown, mistake, cure: advice }
+}
+
+pub(super) const EARLY_COMMIT: Diagnosis = Diagnosis {
+    cause: Cause::EarlyCommit,
+    mistake: "it commits or acknowledges records before their results are safe",
+    cure: "commit after the results are acknowledged; with auto-commit, finish all records before the next poll",
+};
+pub(super) const COMMIT_AT_SIGTERM: Diagnosis = Diagnosis {
+    cause: Cause::EarlyCommit,
+    mistake: "it commits records whose results are not yet written, and does not finish them at SIGTERM",
+    cure: "finish the records in flight and flush the producer, then commit and close the consumer",
+};
+pub(super) const COMMIT_BEFORE_PARTNER: Diagnosis = Diagnosis {
+    cause: Cause::EarlyCommit,
+    mistake: "it commits a record that waits in memory for its partner, or before its result is safe",
+    cure: "store what waits before its commit, and commit after the results are acknowledged",
+};
+pub(super) const EARLY_RESPONSE: Diagnosis = Diagnosis {
+    cause: Cause::EarlyResponse,
+    mistake: "it accepts a request before its result is safe",
+    cure: "respond after the write is acknowledged, or store the event in an outbox, in the same transaction as the data. A relay marks a row as sent after the acknowledgement",
+};
+pub(super) const SKIPPED_REPEAT: Diagnosis = Diagnosis {
+    cause: Cause::SkippedRepeat,
+    mistake: "it gets the input again after an interrupted attempt, and takes it for done, as in a dual write",
+    cure: "make all steps one transaction, with an outbox for records to Kafka; or do the remaining steps for a duplicate, too",
+};
+pub(super) const REFUSED_REPEAT: Diagnosis = Diagnosis {
+    cause: Cause::RefusedRepeat,
+    mistake: "an interrupted request is left half done, and each repeat of it fails, as in a dual write",
+    cure: "make all steps one transaction, with an outbox for records to Kafka; or let a repeat do the remaining steps",
+};
+pub(super) const IGNORED_WRITE_ERROR: Diagnosis = Diagnosis {
+    cause: Cause::IgnoredWriteError,
+    mistake: "it ignores failed writes, and commits or accepts their input",
+    cure: "check the result of each write, and send it again or stop before the commit",
+};
+pub(super) const IGNORED_ABORT: Diagnosis = Diagnosis {
+    cause: Cause::IgnoredWriteError,
+    mistake: "after an aborted transaction it goes on with the next records",
+    cure: "after an aborted transaction, seek back to the committed offsets",
+};
+pub(super) const IGNORED_CALL_ERROR: Diagnosis = Diagnosis {
+    cause: Cause::IgnoredCallError,
+    mistake: "it ignores a failed call or gives it up, and commits or accepts its input",
+    cure: "try the call again until it succeeds, write a dead letter, or stop before the commit",
+};
+pub(super) const LOST_REPLY: Diagnosis = Diagnosis {
+    cause: Cause::LostReply,
+    mistake: "after a call whose reply is lost, it leaves the remaining steps out",
+    cure: "make the steps one transaction, or make each one idempotent and repeat them all",
+};
+pub(super) const WEAK_ACKS: Diagnosis = Diagnosis {
+    cause: Cause::WeakAcks,
+    mistake: "it writes with acks=0 or acks=1, and a failover has lost these records",
+    cure: "set acks=all",
+};
+pub(super) const STARTS_AT_END: Diagnosis = Diagnosis {
+    cause: Cause::StartsAtEnd,
+    mistake: "without a committed offset it begins at the end, and skips what is there",
+    cure: "set auto.offset.reset=earliest. If a new group is meant to begin at the end, add --skip backlog",
+};
+pub(super) const NO_OFFSETS: Diagnosis = Diagnosis {
+    cause: Cause::NoOffsets,
+    mistake: "it keeps no offsets, and each start begins at the end of the topic",
+    cure: "use a fixed group.id with auto.offset.reset=earliest, and commit after the processing",
+};
+pub(super) const SEEKS_AHEAD: Diagnosis = Diagnosis {
+    cause: Cause::SeeksAhead,
+    mistake: "it seeks or commits beyond the records that it has processed",
+    cure: "commit the offset of the last processed record plus one, and do not seek to the end at a start",
+};
+pub(super) const NOT_ATOMIC: Diagnosis = Diagnosis {
+    cause: Cause::NotAtomic,
+    mistake: "a result and the commit of its input are two steps, and whatever comes between them repeats the result",
+    cure: "write results and offsets in one transaction, or make the write idempotent by the record's id",
+};
+pub(super) const REPEATED_REQUEST: Diagnosis = Diagnosis {
+    cause: Cause::RepeatedRequest,
+    mistake: "the caller has repeated a request whose outcome it did not know, and both attempts have a result",
+    cure: "recognise a repeated request by its id, for example with a unique key in the database",
+};
+pub(super) const REPEATED_CALL: Diagnosis = Diagnosis {
+    cause: Cause::RepeatedCall,
+    mistake: "it repeats work after a call whose reply was lost, although that call has taken effect",
+    cure: "make the call idempotent: an upsert by the record's id, or an Idempotency-Key",
+};
+pub(super) const ZOMBIE: Diagnosis = Diagnosis {
+    cause: Cause::Zombie,
+    mistake: "a copy that has lost its partitions can still write results",
+    cure: "send the offsets with the group's metadata to the transaction, or make the write idempotent",
+};
+pub(super) const NO_IDEMPOTENCE: Diagnosis = Diagnosis {
+    cause: Cause::NoIdempotence,
+    mistake: "its producer retries without idempotence",
+    cure: "set enable.idempotence=true",
+};
+pub(super) const SLOW_POLL: Diagnosis = Diagnosis {
+    cause: Cause::SlowPoll,
+    mistake: "it takes more records than it can process within max.poll.interval.ms, so it loses them before their commit",
+    cure: "lower max.poll.records, or raise max.poll.interval.ms",
+};
+pub(super) const NEVER_ACCEPTS: Diagnosis = Diagnosis {
+    cause: Cause::NeverAccepts,
+    mistake: "it releases the records of its share group, or never acknowledges them",
+    cure: "acknowledge with ACCEPT after the processing, and with REJECT what can never succeed",
+};
+pub(super) const OPEN_TRANSACTION: Diagnosis = Diagnosis {
+    cause: Cause::OpenTransaction,
+    mistake: "it leaves a transaction open, which hides all later results",
+    cure: "commit or abort on every path",
+};
+pub(super) const LOST_STATE: Diagnosis = Diagnosis {
+    cause: Cause::LostState,
+    mistake: "its results depend on state that is lost or stale after a restart or a rebalance",
+    cure: "store the state together with the offsets, and load it whenever a partition is assigned. If the field may vary, --ignore it",
+};
+pub(super) const POISON_RECORD: Diagnosis = Diagnosis {
+    cause: Cause::PoisonRecord,
+    mistake: "it gets the same record again and again, and never gets past it",
+    cure: "catch the error and limit the attempts, then skip the record or write it to a dead-letter topic",
+};
+pub(super) const FAILED_START: Diagnosis = Diagnosis {
+    cause: Cause::FailedStart,
+    mistake: "it cannot start again: it exits before it gets any input",
+    cure: "see its output. A start must cope with the files, locks and tables of an earlier one",
+};
+pub(super) const DEAD_CONSUMER: Diagnosis = Diagnosis {
+    cause: Cause::DeadConsumer,
+    mistake: "its consumer has ended, and its process has not",
+    cure: "handle the error in the poll loop, or exit, so that it is restarted",
+};
+pub(super) const READ_UNCOMMITTED: Diagnosis = Diagnosis {
+    cause: Cause::ReadUncommitted,
+    mistake: "it reads with isolation.level=read_uncommitted",
+    cure: "set isolation.level=read_committed",
+};
+pub(super) const IGNORED_KEY: Diagnosis = Diagnosis {
+    cause: Cause::IgnoredKey,
+    mistake: "its producer ignores the key, or writes none, so consumers get these results in any order",
+    cure: "write each result with its key, and choose a partitioner that hashes it",
+};
+pub(super) const FOREIGN_COMMIT: Diagnosis = Diagnosis {
+    cause: Cause::ForeignCommit,
+    mistake: "it goes on committing the offsets of partitions that it has lost",
+    cure: "forget the offsets of a partition when it is revoked",
+};
+pub(super) const SHARED_TRANSACTIONAL_ID: Diagnosis = Diagnosis {
+    cause: Cause::SharedTransactionalId,
+    mistake: "all its copies have the same transactional.id, and fence each other",
+    cure: "give each copy an id of its own; here KRAFT_COPY is 1 or 2",
+};
+pub(super) const SHORT_COMMIT: Diagnosis = Diagnosis {
+    cause: Cause::ShortCommit,
+    mistake: "it commits the offset of the last record instead of the next one, or never commits its last batch",
+    cure: "commit the offset of the last processed record plus one, also when no more records come",
+};
+pub(super) const NEVER_COMMITS: Diagnosis = Diagnosis {
+    cause: Cause::NoOffsets,
+    mistake: "it never commits, so each start begins at the beginning",
+    cure: "commit offsets after the processing, under a fixed group.id",
+};
+pub(super) const IGNORED_OFFSETS: Diagnosis = Diagnosis {
+    cause: Cause::IgnoredOffsets,
+    mistake: "it commits offsets, and does not begin there: it has a new group.id each time, or seeks to the beginning",
+    cure: "use a fixed group.id, and do not seek at a start",
+};

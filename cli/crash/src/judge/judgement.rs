@@ -1,0 +1,186 @@
+//! A judgement is all that the summary needs of one run: its outcome, and its violations as findings
+//! for the user. It is small, so the records of the run need not stay in memory.
+
+use kraft_verdict::{Finding as ReportFinding, Kind, Level, Subject};
+use serde::{Serialize, Serializer};
+
+use super::causes::{Cause, Diagnosis};
+use super::criteria::{Criteria, Promise};
+use super::diagnosis::diagnose;
+use super::history::Moment;
+use super::oracles::Judge;
+use super::run::Run;
+use super::scenario::Scenario;
+use super::table::Disturbance;
+use super::timeline::timeline;
+use super::violation::{Violation, ViolationKind};
+
+#[derive(Clone)]
+pub(crate) struct Judgement {
+    pub outcome: Outcome,
+    /// Why the run has not passed. It is empty if it has.
+    pub(super) reason: String,
+    /// The number of results that are repeated or too high.
+    pub(super) repeats: usize,
+    pub(super) findings: Vec<Finding>,
+    pub(super) report: Vec<ReportFinding>,
+    pub(super) notes: Vec<String>,
+}
+
+/// How one scenario has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    Passed,
+    Failed,
+    /// It has violations, but they do not break the promise.
+    Warned,
+    /// It does not apply to the application, or its moment has not come.
+    Skipped,
+    /// It could not be run.
+    Error,
+}
+
+/// One kind of violation, explained for the user.
+#[derive(Clone, Debug, Serialize)]
+pub struct Finding {
+    pub kind: ViolationKind,
+    /// Whether it leaves the promise unbroken.
+    pub warning: bool,
+    /// The scenario from which the example and the timeline are taken.
+    pub scenario: Scenario,
+    /// A sentence that says what has happened to which records.
+    pub what: String,
+    pub example: Option<String>,
+    pub timeline: Vec<Moment>,
+    /// The end of the application's own output, if it has exited or makes no progress.
+    pub log: Vec<String>,
+    pub cause: Cause,
+    /// The cause in words.
+    pub mistake: &'static str,
+    pub cure: &'static str,
+    /// The command that runs this scenario again.
+    pub repeat: String,
+    /// The other scenarios that have a violation of this kind.
+    pub also_in: Vec<Scenario>,
+}
+
+impl Outcome {
+    /// Returns the name that the JSON and the HTML page have for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Outcome::Passed => "passed",
+            Outcome::Failed => "failed",
+            Outcome::Warned => "warned",
+            Outcome::Skipped => "skipped",
+            Outcome::Error => "error",
+        }
+    }
+}
+
+impl Serialize for Outcome {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+impl Finding {
+    fn new(violation: Violation, run: &Run, outcome: Outcome, repeat_command: &str) -> Finding {
+        let kind = violation.kind;
+        let Diagnosis { cause, mistake, cure } = diagnose(&violation, run);
+        let log = if kind.is_lack_of_progress() { &run.log } else { &run.log_at_exit };
+        Finding {
+            kind,
+            warning: outcome == Outcome::Warned,
+            scenario: run.scenario.clone(),
+            timeline: timeline(run.activity.moments(), &violation, cause),
+            what: violation.what,
+            example: violation.example,
+            log: log.clone(),
+            cause,
+            mistake,
+            cure,
+            repeat: repeat_command.to_owned(),
+            also_in: Vec::new(),
+        }
+    }
+
+    /// Whether one finding can stand for both. Losses with different causes need different cures,
+    /// so none of them may hide another one.
+    pub(super) fn resembles(&self, other: &Finding) -> bool {
+        let causes = [self.cause, other.cause];
+        let may_be_one =
+            self.kind != ViolationKind::LostResults || causes.iter().any(|cause| cause.is_vague());
+        self.kind == other.kind
+            && (self.cause == other.cause || may_be_one && !causes.contains(&Cause::StartsAtEnd))
+    }
+}
+
+impl Judge {
+    pub(crate) fn judgement(&self, run: &Run, repeat_command: &str) -> Judgement {
+        let violations = self.violations(run);
+        let (outcome, reason) = match (violations.first(), run.unreached.first()) {
+            (Some(worst), _) if self.only_warns(run, &violations) => {
+                (Outcome::Warned, worst.what.clone())
+            }
+            (Some(worst), _) => (Outcome::Failed, worst.what.clone()),
+            (None, Some(unreached)) => (Outcome::Skipped, unreached.why.clone()),
+            (None, None) => (Outcome::Passed, String::new()),
+        };
+        let explained = |violation| Finding::new(violation, run, outcome, repeat_command);
+        let findings = violations.into_iter().map(explained).collect();
+        let mut report = run.report.clone();
+        report.retain(|finding| is_worth_reporting(finding, run, &self.criteria));
+        let (repeats, notes) = (self.repeats(run), run.notes.clone());
+        Judgement { outcome, reason, repeats, findings, report, notes }
+    }
+}
+
+impl Judgement {
+    /// Whether it has values that look wrong, which must be confirmed before they count.
+    ///
+    /// Two undisturbed runs at the same time do not show that a time in minutes varies, or the name
+    /// of a copy. So the engine then makes a further one, as the second copy, for [`Judge::confirm`].
+    pub(crate) fn wants_confirmation(&self) -> bool {
+        self.findings.iter().any(|finding| finding.kind.is_of_values())
+    }
+
+    /// Returns the judgement of one disturbance that was carried out in this run, if the run as a
+    /// whole has no finding.
+    pub(crate) fn for_each_part(&self) -> Option<Judgement> {
+        let passed = Judgement { outcome: Outcome::Passed, reason: String::new(), ..self.clone() };
+        self.findings.is_empty().then_some(passed)
+    }
+}
+
+/// Whether a finding of the report is neither kraft's own doing, nor allowed by the promise, nor a
+/// violation already.
+fn is_worth_reporting(finding: &ReportFinding, run: &Run, criteria: &Criteria) -> bool {
+    use Kind::*;
+    if finding.level == Level::Note {
+        return false;
+    }
+    let is_exactly_once = criteria.promise == Promise::ExactlyOnce;
+    match finding.kind {
+        DuplicateRecords => is_exactly_once,
+        ReorderedRecords => criteria.is_ordered,
+        NoIdempotence => is_exactly_once || criteria.is_ordered,
+        // Only in this scenario is the application stopped in order, and started again.
+        NoLeave | NoCommit | ReadAgainUncommitted | OpenTransaction => {
+            run.scenario.is_only(Disturbance::Restart)
+        }
+        SlowMember | PollInterval | RewoundOffsets | DeliveryLimit | CommitOneShort => {
+            !run.scenario.interrupts()
+        }
+        // The report does not see that kraft reads the results, so their topics seem unread.
+        AccidentalTopic => {
+            !finding.subjects.iter().all(|subject| is_topic_of_results(subject, run, criteria))
+        }
+        ForeignCommit | SharedTransactionalId => false,
+        _ => true,
+    }
+}
+
+fn is_topic_of_results(subject: &Subject, run: &Run, criteria: &Criteria) -> bool {
+    let Subject::Topic(topic) = subject else { return false };
+    criteria.output.topics.contains(topic) || run.has_result_in(topic)
+}
