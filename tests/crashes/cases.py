@@ -1,18 +1,28 @@
 """The applications, what they promise, and which harm their mistake must cause."""
 
 import json
+import shutil
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass
-from pathlib import Path
+from functools import cache, partial
 
 from applications import jvm
 from harness import CACHE, ROOT, kafka_libraries, run
+from surroundings import BUILT, GRADLE, HERE, VENV, launcher_project, plain, postgres, postgres_for_spring, redis
 
-HERE = Path(__file__).resolve().parent
-BUILT = ROOT / "target/crashes/built"
 FILE = 'cat "$KRAFT_SCRATCH/out.jsonl"'
 IGNORE_FAILED_WRITES = ["price_relay", "PriceRelay"]
 ONCE = ("--promise", "exactly-once")
+LOST = ("lost-results",)
+
+PSQL = 'psql -XAtq -v ON_ERROR_STOP=1 "$DATABASE_URL"'
+INVOICES = f'{PSQL} -c "select id, amount from invoices"'
+RESET = ("--reset", f"{PSQL} -f services/reset.sql")
+VIA_POSTGRES = ("--via", "DATABASE_URL", *RESET)
+VIA_REDIS = ("--via", "REDIS_URL", "--reset", 'redis-cli -u "$REDIS_URL" del invoices')
+BY_HTTP = ("--url", "http://127.0.0.1:$KRAFT_PORT/orders", "--env", "PORT=$KRAFT_PORT")
+BY_INSERT = ("--send", f'{PSQL} -c "copy outbox (event) from stdin"')
 
 
 @dataclass(frozen=True)
@@ -24,16 +34,25 @@ class Case:
     prepare: Callable
     set: str
     promise: tuple = ()
-    # For --output-command. Without it the results are in the topic `out`.
+    # For --output-command. Without it the results are in the topic `out`, unless `options` has --stub.
     output: str = ""
     id: str = "/id"
     # "poison": one record is no JSON. "tombstone": it is null. "aborted": some lines are those of aborted transactions.
     input: str = "plain"
     # Its harm is only a warning.
     warns: bool = False
-    # The last arguments.
+    # The last arguments. `twin` is None if there is no twin.
     mistake: tuple = ()
-    twin: tuple = ("--fixed",)
+    twin: tuple | None = ("--fixed",)
+    # The harm must be put down to one of these causes, and to no other. If there are none, any cause will do.
+    causes: tuple = ()
+    # kraft gets these options, too.
+    options: tuple = ()
+    # These options say how the orders are sent as requests. Without them the orders are in the topic `in`.
+    requests: tuple = ()
+    records: int = 600
+    # Each run is inside this context manager of surroundings.py.
+    surroundings: Callable = plain
 
 
 def python_libraries():
@@ -59,9 +78,13 @@ def java(name, jars, source, *arguments, twin=(), **more):
     return {name: Case(command, more.pop("harms", ()), build, "frameworks", mistake=arguments, twin=twin, **more)}
 
 
-def spring_jars():
-    return jvm.jars("copier", "org.slf4j:slf4j-api:2.0.17", "org.springframework.boot:spring-boot-starter:3.5.6",
-                    "org.springframework.kafka:spring-kafka:3.3.10")
+def spring_jars(name="copier", *more):
+    return jvm.jars(name, "org.slf4j:slf4j-api:2.0.17", "org.springframework.boot:spring-boot-starter:3.5.6",
+                    "org.springframework.kafka:spring-kafka:3.3.10", *more)
+
+
+def spring_jdbc_jars():
+    return spring_jars("invoices", "org.springframework.boot:spring-boot-starter-jdbc:3.5.6", "org.postgresql:postgresql:42.7.7")
 
 
 SPRING = ("--spring.kafka.consumer.auto-offset-reset=earliest",)
@@ -87,6 +110,49 @@ def unseen(language, step, command):
     cases = json.loads((HERE / "unseen" / language / "cases.json").read_text())
     return {name: Case(command(name), ("",), step, "unseen", ("--promise", it["promise"], *["--ordered"] * it["ordered"]),
                        it["output"], it["id"], it["input"], name in IGNORE_FAILED_WRITES) for name, it in cases.items()}
+
+
+@cache
+def service_libraries():
+    if not (VENV / "bin/pip").exists():
+        run(sys.executable, "-m", "venv", VENV)
+    run(VENV / "bin/pip", "install", "--requirement", HERE / "services/requirements.txt")
+
+
+def service(name, *causes, program=None, **more):
+    """A program of `services`. It loses results for one of these causes. Without any, it has no mistake."""
+    command = (VENV / "bin/python", "-B", f"services/{program or name}.py")
+    return {name: Case(command, LOST if causes else (), service_libraries, "services", causes=causes, records=300, **more)}
+
+
+def database_service(name, *causes, tls=False, **more):
+    return service(name, *causes, options=VIA_POSTGRES, surroundings=partial(postgres, tls), **more)
+
+
+def install_gradle():
+    if not shutil.which("gradle") and not (GRADLE / "bin/gradle").exists():
+        run("micromamba", "create", "--yes", "--prefix", GRADLE, "--channel", "conda-forge", "--no-deps", "gradle=9.3.1",
+            timeout=900)
+
+
+def install_exec_plugin():
+    run("mvn", "--batch-mode", "--file", HERE / "launchers/pom.xml", "exec:exec", "-Dexec.skip", timeout=900)
+
+
+def install_uv():
+    run(VENV / "bin/pip", "install", "uv==0.14.0")
+
+
+def launcher(name, command, install=None, options=()):
+    """The faulty launchers/application.py, which this command starts."""
+    def install_all():
+        service_libraries()
+        if install:
+            install()
+
+    scenarios = ("--scenario", "kill-before-write", "--scenario", "sigterm-under-load")
+    return {name: Case(tuple(command.split()), LOST, install_all, "launchers", twin=None, causes=("early-commit",),
+                       options=(*scenarios, *options), records=300, surroundings=launcher_project)}
 
 
 def prepare(cases):
@@ -127,6 +193,27 @@ for row in sqlite3.connect(os.environ["KRAFT_SCRATCH"] + "/out.jsonl.sqlite").ex
     **java("spring_exactly_once", spring_jars, "copier/SpringCopier", *SPRING, twin=SPRING_ONCE, promise=ONCE,
            harms=("duplicate-results",)),
     **java("spring_at_least_once", spring_jars, "copier/SpringCopier", twin=SPRING),
+    **java("spring_database", spring_jdbc_jars, "invoices/SpringInvoices", twin=SPRING, output=INVOICES, records=300,
+           options=("--via", "SPRING_DATASOURCE_URL", *RESET), surroundings=postgres_for_spring),
+    **database_service("database_error_skipped", "ignored-call-error", output=INVOICES),
+    **database_service("database_behind_tls", "ignored-call-error", output=INVOICES, program="database_error_skipped", tls=True),
+    # These two also skip an order when they repeat an insert whose reply was lost.
+    **database_service("marked_before_done", "skipped-repeat", "lost-reply", output=INVOICES),
+    **database_service("dual_write", "skipped-repeat", "lost-reply"),
+    **database_service("outbox_relay", "early-response", requests=BY_INSERT),
+    **database_service("outbox_with_sweeper", requests=BY_HTTP),
+    **service("calls_in_background", "early-commit", options=("--stub", "SERVICE_URL")),
+    **service("accepted_before_written", "early-response", requests=BY_HTTP),
+    **service("redis_write_behind", "early-commit", output='redis-cli -u "$REDIS_URL" hvals invoices', options=VIA_REDIS,
+              surroundings=redis),
+    **service("late_results"),
+    **service("no_group", "no-offsets"),
+    **service("starts_at_end", "starts-at-end"),
+    **launcher("gradle", "gradle --offline --quiet run", install_gradle, options=("--patience", "120s")),
+    **launcher("maven", "mvn --offline --quiet exec:exec", install_exec_plugin),
+    **launcher("npm", "npm --no-update-notifier start"),
+    **launcher("uv_run", "uv run --offline --no-project application.py", install_uv),
+    **launcher("go_run", "go run ."),
     **unseen("python", python_libraries, lambda name: (CACHE / "venv/bin/python", "-B", f"unseen/python/{name}.py")),
     **unseen("javascript", kafkajs,
              lambda name: ("env", f"NODE_PATH={CACHE}/kafkajs/node_modules", "node", f"unseen/javascript/{name}.js")),

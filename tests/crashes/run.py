@@ -6,13 +6,14 @@ Environment: KRAFT (the program, by default target/release/kraft), INTEROP_CACHE
 
 import argparse
 import json
+import os
 import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from cases import CASES, HERE, Case, prepare
+from cases import CASES, Case, prepare
 from harness import KRAFT, ROOT, run_main
 from harness.paths import existing
 
@@ -29,8 +30,8 @@ class Outcome:
 
 
 def orders(case: Case):
-    """600 orders of 12 customers."""
-    for number in range(1, 601):
+    """The lines of the input: orders of 12 customers."""
+    for number in range(1, case.records + 1):
         line = {"key": f"k{number % 12}", "value": {"id": number, "amount": number % 7 + 1}}
         if case.input in ("poison", "tombstone") and number == 100:
             line["value"] = "<order>" if case.input == "poison" else None
@@ -39,24 +40,52 @@ def orders(case: Case):
         yield json.dumps(line) + "\n"
 
 
+def case_options(case: Case, lines):
+    """The options that tell kraft about the application. `lines` is the file of its orders."""
+    source = ["--requests", lines, *case.requests] if case.requests else ["--topic", "in:3", "--input", f"in={lines}"]
+    if case.output:
+        results = ["--output-command", case.output]
+    elif "--stub" in case.options:
+        results = []
+    else:
+        results = ["--output-topic", "out"]
+    return [*source, "--topic", "out:3", *results, *case.promise, *(["--id", case.id] if case.id else []), *case.options]
+
+
+def is_found(case: Case, code, findings):
+    """Whether the verdict has the mistake's harm and cause. Beside that cause, kraft may only say that it knows none."""
+    causes = {finding.get("cause") for finding in findings if finding["kind"].startswith(case.harms)}
+    if code != (0 if case.warns else BROKEN) or not causes:
+        return False
+    return not case.causes or (causes - {"unknown"} or causes) <= set(case.causes)
+
+
+def run_count(case: Case, is_twin, options):
+    if is_twin:
+        return 0 if case.twin is None else options.twin_runs
+    return options.runs if case.harms else 0
+
+
 def attempt(name, is_twin, number, options):
     """Runs one application. Its output and verdict are kept if the outcome is unexpected."""
     case, label = CASES[name], f"{name}-{'twin' if is_twin else 'mistake'}-{number}"
     log, verdict, lines = (OUTPUT / f"{label}.{ending}" for ending in ["log", "json", "jsonl"])
     lines.write_text("".join(orders(case)))
-    output = ["--output-command", case.output] if case.output else ["--output-topic", "out"]
-    command = [KRAFT, "crash-test", "--topic", "in:3", "--topic", "out:3", "--input", f"in={lines}", *output,
-               *case.promise, *(["--id", case.id] if case.id else []), "--report-json", verdict, *options.more,
-               *([] if is_twin or options.all else ["--fail-fast"]), "--", *case.command, *(case.twin if is_twin else case.mistake)]
-    began = time.monotonic()
-    with log.open("w") as file:
-        code = subprocess.call([*map(str, command)], stdin=subprocess.DEVNULL, stdout=file, stderr=file, cwd=HERE)
-    seconds = time.monotonic() - began
+    verdict.unlink(missing_ok=True)
+    runs_all = is_twin or options.all or "--scenario" in case.options
+    command = [KRAFT, "crash-test", *case_options(case, lines), "--report-json", verdict, *options.more,
+               *([] if runs_all else ["--fail-fast"]), "--", *case.command, *(case.twin if is_twin else case.mistake)]
+    with case.surroundings() as surroundings, log.open("w") as file:
+        began = time.monotonic()
+        code = subprocess.call([*map(str, command)], stdin=subprocess.DEVNULL, stdout=file, stderr=file,
+                               cwd=surroundings.directory, env=os.environ | surroundings.variables)
+        seconds = time.monotonic() - began
     findings = json.loads(verdict.read_text() or "{}").get("findings", []) if verdict.exists() else []
-    found = {f"{it['kind']} in {it['scenario']}" for it in findings if it["warning"] == case.warns}
-    is_expected = code == 0 if is_twin else code == BROKEN * (not case.warns) and any(it.startswith(case.harms) for it in found)
-    print(f"{label}: exit code {code} after {seconds:.0f} s", *found, *[f"UNEXPECTED, see {log}"] * (not is_expected),
-          sep=", ", file=sys.stderr, flush=True)
+    findings = [finding for finding in findings if finding["warning"] == case.warns]
+    found = {f"{finding['kind']} ({finding.get('cause')}) in {finding['scenario']}" for finding in findings}
+    is_expected = (code == 0 if is_twin else is_found(case, code, findings)) and not surroundings.complaints
+    print(f"{label}: exit code {code} after {seconds:.0f} s", *found, *surroundings.complaints,
+          *[f"UNEXPECTED, see {log}"] * (not is_expected), sep=", ", file=sys.stderr, flush=True)
     for path in [log, verdict, lines] * (is_expected and not options.keep):
         path.unlink()
     return Outcome(name, is_twin, is_expected, seconds)
@@ -108,7 +137,7 @@ def main():
     OUTPUT.mkdir(parents=True, exist_ok=True)
     prepare([CASES[name] for name in options.names])
     runs = [(name, is_twin, number) for number in range(max(options.runs, options.twin_runs)) for name in options.names
-            for is_twin in [False, True] if number < (options.twin_runs if is_twin else options.runs * bool(CASES[name].harms))]
+            for is_twin in [False, True] if number < run_count(CASES[name], is_twin, options)]
     with ThreadPoolExecutor(options.jobs) as pool:
         outcomes = list(pool.map(lambda run: attempts(*run, options), runs))
     rows, passes = zip(*(judge(name, outcomes) for name in options.names))

@@ -1,0 +1,3 @@
+module kraft.tests/launcher
+
+go 1.21
