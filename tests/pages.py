@@ -6,6 +6,7 @@ again as if it were pasted into zsh. KRAFT is the program, by default that of th
 command line parse all other `kraft` commands of the pages.
 page_blocks.py describes how a page shows files, failures and output."""
 
+import contextlib
 import fnmatch
 import os
 import pathlib
@@ -16,7 +17,7 @@ import tempfile
 
 import page_blocks
 import shells
-from harness import enter_venv
+from harness import databases, enter_venv
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md", "node/simulation/defects/README.md"]
@@ -71,6 +72,9 @@ BEFORE = {
         sed s,/var/lib/kraft/1,data, {ROOT}/dist/deb/1.properties > node.properties""",
 }
 
+# These pages assume a scratch PostgreSQL in DATABASE_URL.
+WITH_DATABASE = ["docs/crash-test-database.md", "docs/crash-test-outbox.md"]
+
 # The checks that must pass afterwards.
 AFTER = {
     "README.md": """
@@ -121,13 +125,15 @@ def script(page, used):
 
 
 def run(page, lines, shell):
-    with tempfile.TemporaryDirectory() as work:
+    with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as servers:
         bin = pathlib.Path(work, ".local/bin")
         bin.mkdir(parents=True)
         (bin / "kraft").symlink_to(os.environ.get("KRAFT", ROOT / "target/debug/kraft"))
         pathlib.Path(work, "target").symlink_to(ROOT / "target")
         clean = {key: value for key, value in os.environ.items() if not key.startswith("KRAFT")}
         environment = clean | {"HOME": work, shells.VARIABLE: shell, "PATH": f"{bin}:{sys.prefix}/bin:{os.environ['PATH']}"}
+        if page in WITH_DATABASE:
+            environment["DATABASE_URL"] = servers.enter_context(databases.postgres())
         whole = "\n".join([BEFORE.get(page, ""), *lines, AFTER.get(page, "")])
         try:
             shells.run(shell, whole, cwd=work, env=environment).check_returncode()
@@ -136,7 +142,7 @@ def run(page, lines, shell):
 
 
 def main():
-    enter_venv("pages", "pytest", "-r", ROOT / "tests/interop/clients/confluent-kafka/requirements.txt")
+    enter_venv("pages", "pytest", "-r", ROOT / "tests/crashes/services/requirements.txt")
     every = sorted(str(page.relative_to(ROOT)) for pattern in PAGES for page in ROOT.glob(pattern))
     used, count = set(), 0
     for page in every:
