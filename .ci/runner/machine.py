@@ -14,6 +14,7 @@ NEEDS = {
     "rustup's llvm-tools": '[ -x "$(rustc --print target-libdir)/../bin/llvm-profdata" ]',
     "aarch64-linux-gnu-gcc": "type aarch64-linux-gnu-gcc",
     "cargo-zigbuild": "type cargo-zigbuild",
+    "redis-server": "type redis-server",
     "podman": "type podman",
     "micromamba": "type micromamba",
 }

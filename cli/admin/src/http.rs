@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
 use futures_util::future::{BoxFuture, Either, select};
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1;
 use hyper::http::request;
 use hyper::{Request, Response, header};
@@ -86,8 +87,7 @@ impl Server {
         if let Some(login) = &self.login {
             request = request.header(header::AUTHORIZATION, login.expose());
         }
-        let response =
-            send(self.connect().await?, request, body.to_owned(), REGISTRY_RESPONSE).await?;
+        let response = send(self.connect().await?, request, body.into(), REGISTRY_RESPONSE).await?;
         Ok((response.status().as_u16(), response.into_body()))
     }
 }
@@ -98,13 +98,13 @@ impl Server {
 pub fn send(
     stream: Connection,
     request: request::Builder,
-    body: String,
+    body: Vec<u8>,
     limit: FileLimit,
 ) -> BoxFuture<'static, io::Result<Response<Vec<u8>>>> {
     Box::pin(async move {
         // hyper leaves the length out if it is 0, and some proxies refuse such a POST.
         let length = body.len().into();
-        let mut request = request.body(body).map_err(io::Error::other)?;
+        let mut request = request.body(Full::new(Bytes::from(body))).map_err(io::Error::other)?;
         request.headers_mut().insert(header::CONTENT_LENGTH, length);
         let mut options = http1::Builder::new();
         let handshake = options.title_case_headers(true).handshake(TokioIo::new(stream));
@@ -168,7 +168,7 @@ mod tests {
                 server.write_all(answer.as_bytes()).await
             };
             let limit = FileLimit { mebibytes: 1, of: "a test" };
-            tokio::join!(send(client.into(), Request::get("/"), String::new(), limit), serving).0
+            tokio::join!(send(client.into(), Request::get("/"), Vec::new(), limit), serving).0
         };
         let response = crate::block_on(async { Ok(exchange.await) }).expect("it has a runtime");
         let body = response.map_err(|error| error.to_string())?.into_body();

@@ -41,7 +41,7 @@ async fn scrape(file: Option<PathBuf>) -> Option<String> {
         std::fs::read_to_string(file?).ok()?.strip_suffix('\n')?.parse().ok()?;
     let stream = TcpStream::connect(address).await.ok()?;
     let request = Request::get("/metrics").header(header::HOST, address.to_string());
-    let response = http::send(stream.into(), request, String::new(), SCRAPE).await.ok()?;
+    let response = http::send(stream.into(), request, Vec::new(), SCRAPE).await.ok()?;
     Some(str::from_utf8(response.body()).ok()?.strip_suffix("# EOF\n")?.to_owned())
 }
 

@@ -11,8 +11,9 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
 
 /// It prints a record before it commits it, so the file has each one at least once.
-const WRITER: &str = "exec kraft consume in --group g --from-beginning >> $KRAFT_SCRATCH/out";
-const LINES: &str = "--input in=orders.jsonl --output-command 'cat $KRAFT_SCRATCH/out' --id /id";
+pub const WRITER: &str = "exec kraft consume in --group g --from-beginning >> $KRAFT_SCRATCH/out";
+pub const LINES: &str =
+    "--input in=orders.jsonl --output-command 'cat $KRAFT_SCRATCH/out' --id /id";
 
 /// A shell in a directory with 200 orders, whose temporary directories are there, too.
 fn shell(local: &Local, script: &str) -> Command {
@@ -29,7 +30,7 @@ fn shell(local: &Local, script: &str) -> Command {
 }
 
 /// The exit code, and all that it has printed.
-fn outcome(local: &Local, script: &str) -> (Option<i32>, String) {
+pub fn outcome(local: &Local, script: &str) -> (Option<i32>, String) {
     let output = shell(local, script).output().expect("it runs");
     (
         output.status.code(),
@@ -37,15 +38,15 @@ fn outcome(local: &Local, script: &str) -> (Option<i32>, String) {
     )
 }
 
-fn crash_test(local: &Local, options: &str, application: &str) -> (Option<i32>, String) {
+pub fn crash_test(local: &Local, options: &str, application: &str) -> (Option<i32>, String) {
     outcome(local, &format!("kraft crash-test --combined 1 {options} -- sh -c '{application}'"))
 }
 
 #[test]
-fn the_crash_test_in_the_readme_finds_the_early_commit() {
-    let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md"))
+fn the_first_crash_test_in_the_manual_finds_the_early_commit() {
+    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/crash-test.md"))
         .expect("it exists");
-    let section = readme.split_once("## Find your application's mistakes").expect("it has that").1;
+    let section = page.split_once("## A first test").expect("it has that").1;
     let block = |start| {
         section.split_once(start).and_then(|it| it.1.split_once("```")).expect("it has that").0
     };
@@ -59,6 +60,20 @@ fn the_crash_test_in_the_readme_finds_the_early_commit() {
         |line: &str| line.replace("offsets", "offset").replace(|it: char| !it.is_alphabetic(), "");
     for shown in block("```text\n").lines().map(words) {
         assert!(printed.lines().any(|it| words(it).starts_with(&shown)), "{shown}: {printed}");
+    }
+}
+
+#[test]
+fn the_crash_test_in_the_readme_is_that_of_a_page_which_runs() {
+    let read = |name: &str| {
+        fs::read_to_string(format!("{}/../{name}", env!("CARGO_MANIFEST_DIR"))).expect("it exists")
+    };
+    let (readme, page) = (read("README.md"), read("docs/crash-test-outbox.md"));
+    let section = readme.split_once("## Find your application's mistakes").expect("it has that").1;
+    for start in ["```sh\n", "```text\n"] {
+        let block = section.split_once(start).expect("it has that").1;
+        let block = block.split_once("```").expect("the block ends").0;
+        assert!(page.contains(block), "{block}");
     }
 }
 
@@ -128,7 +143,7 @@ fn nothing_passes_without_a_test() {
     let to_topic = "--input in=orders.jsonl --output-topic out";
     for (options, application, cause) in [
         (to_topic, "echo no luck", "| no luck"),
-        (to_topic, WRITER, "there is no result"),
+        (&format!("{to_topic} --patience 10s"), WRITER, "there is no result"),
         ("--input in=bad.jsonl --output-topic out", WRITER, "line 2 is not a record"),
         (
             &format!("{to_topic} --id /number"),
@@ -164,10 +179,13 @@ fn no_process_and_no_directory_outlives_a_signal() {
     for signal in [Signal::INT, Signal::KILL] {
         let local = Local::empty();
         // The kernel sends SIGHUP to a stopped group whose parent has died, which would do kraft's work.
-        let application = "trap \"\" HUP; sleep 600 & echo $! $$ > $KRAFT_SCRATCH/pids; \
+        let application = "trap \"\" HUP; setsid sleep 600 & daemon=$!; \
+                           env -i sleep 600 & echo $daemon $! $$ > $KRAFT_SCRATCH/pids; \
                            mv $KRAFT_SCRATCH/pids .; kill -STOP 0";
-        let script =
-            format!("exec kraft crash-test --combined 1 --jobs 1 {LINES} -- sh -c '{application}'");
+        let script = format!(
+            "echo '$KRAFT_BROKER' > a.in; \
+             exec kraft crash-test --combined 1 --template a.in=kraft-a {LINES} -- sh -c '{application}'"
+        );
         let mut test = shell(&local, &script).process_group(0).spawn().expect("it runs");
         let pids = eventually("the application runs", || {
             fs::read_to_string(local.dir.path().join("pids")).ok()

@@ -5,6 +5,7 @@ mod bad_input;
 mod clients;
 mod clock;
 mod crash_test;
+mod crash_test_services;
 mod damage;
 mod differing_files;
 mod disks;

@@ -85,7 +85,12 @@ pub(super) const COMMIT_BEFORE_PARTNER: Diagnosis = Diagnosis {
 pub(super) const EARLY_RESPONSE: Diagnosis = Diagnosis {
     cause: Cause::EarlyResponse,
     mistake: "it accepts a request before its result is safe",
-    cure: "respond after the write is acknowledged, or store the event in an outbox, in the same transaction as the data. A relay marks a row as sent after the acknowledgement",
+    cure: "respond after the write is acknowledged, or store the event in an outbox, in the same transaction as the data",
+};
+pub(super) const EARLY_RESPONSE_OR_RELAY: Diagnosis = Diagnosis {
+    cause: Cause::EarlyResponse,
+    mistake: "the result of an accepted request is only in memory: the response does not wait for it, or a relay drops its row before the write is acknowledged",
+    cure: "store the event in an outbox, in the same transaction as the data, and mark it as sent only after the acknowledgement",
 };
 pub(super) const SKIPPED_REPEAT: Diagnosis = Diagnosis {
     cause: Cause::SkippedRepeat,

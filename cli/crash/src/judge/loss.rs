@@ -14,13 +14,15 @@ use std::ops::Range;
 use kraft_verdict::Kind;
 
 use super::causes::*;
-use super::history::{Action, Moment, MomentKind, Trouble};
+use super::history::{Action, Actor, Moment, MomentKind, Trouble};
 use super::record::{Position, Record};
 use super::run::Run;
 use super::table::Disturbance;
 
 /// At most so many lost records are followed, because each takes a pass over the history.
 const MOST_WAYS: usize = 40;
+/// A process that exits within this time after a commit has not gone on with its work.
+const EXIT_MS: i64 = 1_000;
 
 /// A cause, and a lost record whose way shows it.
 pub(super) struct Explanation<'a> {
@@ -107,11 +109,14 @@ impl<'a> Way<'a> {
             return self.read_as_passed_over();
         }
 
-        // Clients retry some errors by themselves, so a kill at a held request weighs more.
+        // Clients retry some errors by themselves, so a kill at a held request weighs more. And a
+        // process that exits has not ignored the failure, but has learnt of it too late.
         let is_held = self.first(delivery..end, &|kind| *kind == MomentKind::Held).is_some();
-        if !(is_held && end < all)
-            && let Some(diagnosis) = self.ignored_failure(delivery..commit.min(end))
-        {
+        let is_cut_short = self.moments.get(end).is_some_and(|last| {
+            let committed_ms = self.moments.get(commit).map_or(last.ms, |moment| moment.ms);
+            is_held || last.from == Actor::Application && last.ms - committed_ms < EXIT_MS
+        });
+        if !is_cut_short && let Some(diagnosis) = self.ignored_failure(delivery..commit.min(end)) {
             return Reading::Certain(diagnosis);
         }
         let interrupts = |kind: &MomentKind| kind.is_end() || kind.is_failure();
@@ -134,10 +139,14 @@ impl<'a> Way<'a> {
         if !activity.share_groups.is_empty() {
             return Reading::Unknown;
         }
-        Reading::Certain(if self.run.reported(Kind::SkippedByReset).is_some() {
-            // Only in `backlog` does a group with a fixed id lack offsets.
-            if self.run.scenario.has(Disturbance::Backlog) { STARTS_AT_END } else { NO_OFFSETS }
-        } else if activity.groups.is_empty() {
+        // Only in `backlog` does a group with a fixed id lack offsets.
+        let is_before_first_fetch =
+            activity.fetched_starts.get(&self.position.partition) > Some(&self.position.offset);
+        let is_new_group = self.run.scenario.has(Disturbance::Backlog)
+            && (activity.members_ever() > 0 || !activity.groups.is_empty());
+        Reading::Certain(if is_new_group && is_before_first_fetch {
+            STARTS_AT_END
+        } else if activity.groups.is_empty() || self.run.reported(Kind::SkippedByReset).is_some() {
             NO_OFFSETS
         } else {
             SEEKS_AHEAD
@@ -174,7 +183,9 @@ impl<'a> Way<'a> {
         let is_of_other_topic = |record: &Record| {
             !record.is_request() && record.topic() != Some(&self.position.partition.topic)
         };
-        Reading::Certain(if self.is_request() {
+        Reading::Certain(if self.is_request() && activity.calls > 0 {
+            EARLY_RESPONSE_OR_RELAY
+        } else if self.is_request() {
             EARLY_RESPONSE
         } else if input.iter().any(is_of_other_topic) {
             COMMIT_BEFORE_PARTNER

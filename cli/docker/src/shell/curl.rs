@@ -68,7 +68,8 @@ fn exchange(
     server.set_nonblocking(true)?;
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let server = tokio::net::TcpStream::from_std(server)?;
-        tokio::time::timeout(limit, http::send(server.into(), request, body, RESPONSE)).await?
+        tokio::time::timeout(limit, http::send(server.into(), request, body.into(), RESPONSE))
+            .await?
     })
 }
 

@@ -208,6 +208,8 @@ fn records_are_skipped_until_they_are_fetched() {
     let mut story = Story::default();
     story.resume(None);
     story.see(Event::Listed { place: place(), offset: 4 });
+    // sarama also asks for the oldest offset.
+    story.see(Event::Listed { place: place(), offset: 0 });
     story.fetch(4..6);
     story.commit(9);
     story.fetch(9..10);

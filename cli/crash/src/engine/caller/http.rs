@@ -19,7 +19,7 @@ const RESPONSE: FileLimit = FileLimit { mebibytes: 64, of: "a response of the ap
 pub(super) struct HttpRequest {
     pub listener: Listener,
     head: hyper::http::request::Builder,
-    body: String,
+    body: Vec<u8>,
 }
 
 /// Where the application takes its requests.
@@ -97,8 +97,7 @@ impl HttpRequest {
         for (name, value) in &headers {
             head = head.header(name, value);
         }
-        let body = String::from_utf8(record.value.clone().unwrap_or_default())
-            .map_err(|_| "its value is not text. For other bytes, use --send")?;
+        let body = record.value.clone().unwrap_or_default();
         Ok(HttpRequest { listener, head, body })
     }
 

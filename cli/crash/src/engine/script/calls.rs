@@ -26,6 +26,13 @@ const REACTION: Duration = Duration::from_millis(300);
 const FURTHER_RECORDS: usize = 12;
 const FURTHER_PAUSE: Duration = Duration::from_millis(150);
 
+/// What the earlier disturbances of a run have found out and covered.
+#[derive(Default)]
+pub(super) struct KnownCalls {
+    of_a_record: Option<usize>,
+    has_killed_before_each: bool,
+}
+
 impl Script<'_> {
     /// Gives this fate to each of the consecutive calls that a record causes, one after the other.
     /// The application is killed while a call or its reply is held.
@@ -40,9 +47,13 @@ impl Script<'_> {
             self.trial.run.notes.push(format!("a record causes more than {MOST_CALLS} calls, and only so many of them were disturbed"));
         }
         let mut has_caught_any = false;
-        for step in 1..=steps {
-            if step > 1 && !self.resume_work().await? {
-                break;
+        // A kill after one call leaves the services as a kill before the next one does.
+        let is_last_enough = fate == CallFate::ReplyHeld && self.calls.has_killed_before_each;
+        let first_step = if is_last_enough { steps } else { 1 };
+        for step in first_step..=steps {
+            if step > first_step && !self.resume_work().await? {
+                self.unreached = Some("it has not become ready again".to_owned());
+                return Ok(());
             }
             match self.catch_call(step * calls / steps, fate).await? {
                 Trap::Sprung => has_caught_any = true,
@@ -67,7 +78,8 @@ impl Script<'_> {
                 self.replace_application().await?;
             }
         }
-        if !has_caught_any {
+        self.calls.has_killed_before_each |= fate == CallFate::Held;
+        if !has_caught_any && !is_last_enough {
             self.unreached = Some("its calls have no replies".to_owned());
         }
         Ok(())
@@ -123,13 +135,18 @@ impl Script<'_> {
 
     /// Records differ, so this takes the higher count of two. It is at least 1.
     async fn count_calls_of_a_record(&mut self) -> Result<usize, Failure> {
-        self.await_rest().await?;
+        if let Some(known) = self.calls.of_a_record {
+            return Ok(known);
+        }
+        // The work of the warm-up must not be counted.
+        self.process_one_record().await?;
         let mut most = 1;
         for _ in 0..2 {
             let calls_before = self.trial.run.activity.calls;
             self.process_one_record().await?;
             most = most.max(self.trial.run.activity.calls - calls_before);
         }
+        self.calls.of_a_record = Some(most);
         Ok(most)
     }
 

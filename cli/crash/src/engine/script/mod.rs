@@ -21,6 +21,7 @@ use super::feeder::Pace;
 use super::process::how_it_ends;
 use super::trial::{AppCopy, Trial};
 use crate::judge::{AppProfile, Disturbance, Ending, Judge, Run, Unreached};
+use calls::KnownCalls;
 pub(super) use steps::{HoldPoint, Joining, MidBatch, Refusal, Requests};
 
 /// These fractions of the input come before the first disturbance, and after the last one.
@@ -50,6 +51,7 @@ pub(super) struct Script<'a> {
     variant: Variant,
     /// Why the disturbance that is under way cannot be carried out.
     pub unreached: Option<String>,
+    calls: KnownCalls,
 }
 
 impl<'a> Script<'a> {
@@ -60,7 +62,14 @@ impl<'a> Script<'a> {
         if let Some(caller) = &mut trial.feeder.caller {
             caller.is_first_late = variant == Variant::Burst;
         }
-        Script { trial, profile: &judge.profile, judge, variant, unreached: None }
+        Script {
+            trial,
+            profile: &judge.profile,
+            judge,
+            variant,
+            unreached: None,
+            calls: KnownCalls::default(),
+        }
     }
 
     /// Plays the trial's scenario from the first start of the application to its last stop.

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_output::Failure;
+use kraft_output::{Failure, duration};
 
 use super::{SECOND, Script, Variant};
 use crate::engine::feeder::Pace;
@@ -71,7 +71,11 @@ impl Script<'_> {
             && !cause.is_proven_by(&setup.proven_causes())
         {
             ending = self.settle(patience, settles_on, LateResults::Unknown).await?;
-            setup.proven_causes().extend(self.judge.cause_of_missing_results(&self.trial.run));
+            if let Some(cause) = self.judge.cause_of_missing_results(&self.trial.run) {
+                setup.proven_causes().push(cause);
+                let patience = duration(setup.plan.patience);
+                self.trial.run.notes.push(format!("missing results were awaited for {patience}. If a longer timer or lease recovers them, raise --patience"));
+            }
         }
         Ok(ending)
     }

@@ -48,7 +48,7 @@ impl Trial<'_> {
         self.input.topics.is_empty() || !self.run.activity.asked_partitions.is_empty()
     }
 
-    fn is_ready(&self) -> bool {
+    pub(super) fn is_ready(&self) -> bool {
         self.reads_topics() && (self.plan.requests.is_none() || self.copies.takes_requests)
     }
 

@@ -33,6 +33,8 @@ impl Trial<'_> {
 
     /// Waits until the brokers have seen the end of all copies, and fails if they do not.
     pub(in crate::engine) async fn require_end(&mut self) -> Result<(), Failure> {
+        // The caller learns of its broken connections before the next start.
+        self.tick().await?;
         if self.wait(CLOSING_LIMIT, &|trial| !trial.run.activity.has_working_connection()).await? {
             return Ok(());
         }

@@ -30,7 +30,10 @@ impl Trial<'_> {
     pub(super) async fn poll_output(&mut self) -> Result<(), Failure> {
         let mut has_changed = self.take_results_of_stubs();
         has_changed |= self.output_reader.read(Reach::Arrived, &mut self.run.output).await?;
-        if let Some(command) = &mut self.output_command {
+        // While the application starts, it needs the processor more than the command does.
+        if self.is_ready()
+            && let Some(command) = &mut self.output_command
+        {
             has_changed |= command.poll(&self.environment, &mut self.run.output)?;
         }
         if has_changed {

@@ -20,7 +20,7 @@ pub(crate) use traffic::{Call, CallFate, RequestStep, Traffic};
 #[derive(Default)]
 pub(crate) struct Activity {
     input_topics: BTreeSet<String>,
-    history: History,
+    pub(super) history: History,
     /// The application's connections by their numbers, also the closed ones.
     connections: BTreeMap<u64, Connection>,
     /// What it has done in this run. Its written partitions are in `written_ends` instead.
@@ -31,7 +31,7 @@ pub(crate) struct Activity {
     /// For each partition, the offset after the last record that was delivered to it.
     pub(super) fetched_ends: BTreeMap<Partition, i64>,
     /// For each partition, the offset at which it has first fetched.
-    fetched_starts: BTreeMap<Partition, i64>,
+    pub(super) fetched_starts: BTreeMap<Partition, i64>,
     /// How often it has got input: records in a response, or a new request.
     pub deliveries: usize,
     /// When it has last got input.

@@ -1,5 +1,6 @@
 //! The judge's tests give it made-up runs, without a cluster. This file has the records for them.
 
+mod causes;
 mod oracles;
 mod scenarios;
 mod settling;
@@ -16,7 +17,14 @@ const NONE: [&str; 0] = [];
 
 fn record(topic: &str, offset: usize, key: &str, value: &str) -> Record {
     let position = Position { partition: Partition::new(topic, 0), offset: offset as i64 };
-    Record::of_topic(position, Some(key.as_bytes()), Some(value.as_bytes()), std::iter::empty())
+    let side = if topic == "in" { Side::Input } else { Side::Result };
+    Record::of_topic(
+        side,
+        position,
+        Some(key.as_bytes()),
+        Some(value.as_bytes()),
+        std::iter::empty(),
+    )
 }
 
 /// Returns a record for each id. Even and odd ids have different keys.
@@ -52,7 +60,7 @@ fn killed(output: Vec<Record>) -> Run {
 }
 
 fn judge_of(promise: Promise) -> Judge {
-    let output = Output::Topics(vec!["out".to_owned()]);
+    let output = Output { topics: vec!["out".to_owned()], ..Output::default() };
     Judge::new(Criteria { promise, output, ..Criteria::default() })
 }
 
@@ -66,6 +74,15 @@ fn by_baseline(promise: Promise, [first, second]: [Vec<Record>; 2]) -> Judge {
     let mut judge = judge_of(promise);
     judge.baseline = Baseline::learn(&[&first, &second], &orders("in", ALL), None, &[]);
     judge
+}
+
+fn conclusion(judge: &Judge, runs: &[Run]) -> Summary {
+    let mut summary = Summary::new(judge);
+    for run in runs {
+        summary.add(run.scenario.clone(), judge.judgement(run, "kraft crash-test"), 1.0);
+    }
+    summary.conclude(&judge.criteria, None);
+    summary
 }
 
 /// Returns the kinds of the violations of a run with a kill and these results.

@@ -144,3 +144,20 @@ fn a_restart_may_repeat_the_work_only_if_it_has_come_before_a_periodic_commit() 
         assert_eq!(found, if is_excused { None } else { Some(ViolationKind::ReadsAllAgain) });
     }
 }
+
+#[test]
+fn input_and_result_may_have_the_id_in_different_places() {
+    let mut judge = judge_of(Promise::AtLeastOnce);
+    judge.criteria.id = "/id=/order/id".parse().ok();
+    let nested = |ids| records("out", ids, |id| format!(r#"{{"id": 0, "order": {{"id": {id}}}}}"#));
+    assert_eq!(kinds(&judge, nested(ALL)), NONE);
+    assert_eq!(kinds(&judge, nested(1..10)), ["lost-results"]);
+
+    let id_by = |rule: &str| {
+        let request = record("in", 0, "k", r#"{"a=b": 1}"#).with_response(r#"{"id": 2}"#);
+        rule.parse::<IdRule>().ok()?.id_of(&request).map(str::to_owned)
+    };
+    assert_eq!(id_by("/a=b").as_deref(), Some("1"));
+    assert_eq!(id_by("response:/id=key").as_deref(), Some("2"));
+    assert_eq!(id_by("key=response:/id"), None);
+}

@@ -6,8 +6,12 @@ use super::*;
 
 /// Returns the second at which the last phase ends, and how.
 fn end_of(progress_at: impl Fn(usize) -> Progress) -> (usize, Ending) {
+    end_with(LateResults::AsLearnt, progress_at)
+}
+
+fn end_with(late: LateResults, progress_at: impl Fn(usize) -> Progress) -> (usize, Ending) {
     let patience = Duration::from_secs(40);
-    let mut detector = SettleDetector::new(patience, SettlesOn::Results, progress_at(0));
+    let mut detector = SettleDetector::new(patience, SettlesOn::Results, late, progress_at(0));
     for second in 1..1_000 {
         let now = Duration::from_secs(second as u64);
         if let Some(ending) = detector.observe(now, progress_at(second)) {
@@ -38,11 +42,14 @@ fn the_patience_begins_after_the_start() {
 }
 
 #[test]
-fn missing_results_are_not_waited_for_when_their_input_is_committed() {
-    assert_eq!(
-        end_of(|_| Progress { has_committed_all: true, ..missing(3) }),
-        (2, Ending::Settled)
-    );
+fn missing_results_of_committed_input_get_the_whole_patience_until_their_delay_is_learnt() {
+    let committed = Progress { has_committed_all: true, ..missing(3) };
+    let without_id = Progress { missing_results: None, owes_result: true, ..committed };
+    let late = Progress { result_delay: Duration::from_secs(5), ..committed };
+    assert_eq!(end_with(LateResults::Unknown, |_| committed), (40, Ending::Settled));
+    assert_eq!(end_with(LateResults::Unknown, |_| without_id), (40, Ending::Settled));
+    assert_eq!(end_of(|_| committed), (2, Ending::Settled));
+    assert_eq!(end_of(|_| late), (12, Ending::Settled));
 }
 
 #[test]

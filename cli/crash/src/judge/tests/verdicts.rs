@@ -26,15 +26,6 @@ fn reported(kind: Kind, subjects: Vec<Subject>, evidence: &str) -> ReportFinding
     }
 }
 
-fn conclusion(judge: &Judge, runs: &[Run]) -> Summary {
-    let mut summary = Summary::new(judge);
-    for run in runs {
-        summary.add(judge, run, 1.0, "kraft crash-test");
-    }
-    summary.conclude(&judge.criteria, None);
-    summary
-}
-
 /// Whether the summary shows that these topics were created automatically and never read, when the
 /// results are in `out` and in `dead`.
 fn shows_unread(topics: &[&str]) -> bool {
@@ -93,7 +84,8 @@ fn a_test_whose_chosen_scenarios_are_all_skipped_has_no_verdict() {
     let mut runs = [undisturbed(orders("out", ALL)), killed(orders("out", ALL))];
     judge.criteria.selection.only = vec![runs[1].scenario.clone()];
     assert_eq!(conclusion(&judge, &runs).verdict, Verdict::Held);
-    runs[1].unreached = Some("its moment has not come".to_owned());
+    let why = "its moment has not come".to_owned();
+    runs[1].unreached.push(Unreached { disturbance: Disturbance::KillUnderLoad, why });
     assert_eq!(conclusion(&judge, &runs).verdict, Verdict::NotJudged);
 }
 
@@ -122,8 +114,27 @@ fn a_value_is_not_wrong_if_a_further_undisturbed_run_shows_that_it_varies() {
     for (further_minute, is_cleared) in [(1, false), (3, true)] {
         let mut judge = by_id(Promise::AtLeastOnce);
         judge.learn(&runs[..2], INPUT, &mut Vec::new()).expect("the runs agree");
-        assert!(judge.wants_confirmation(&runs));
+        assert!(judge.judgement(&later, "").wants_confirmation());
         judge.confirm(&runs, Some(&undisturbed(stamped(further_minute))));
         assert_eq!(judge.is_flawless(&later), is_cleared);
     }
+}
+
+#[test]
+fn a_pass_names_the_connections_that_were_never_disturbed() {
+    let (mut judge, mut run) = (by_id(Promise::AtLeastOnce), undisturbed(orders("out", ALL)));
+    run.activity.note_other_server(([127, 0, 0, 1], 5432).into(), Some("DB".to_owned()));
+    judge.learn(&[&run], INPUT, &mut Vec::new()).expect("it has results");
+    let expected = "failures of its connection to 127.0.0.1:5432: add --via DB";
+    assert_eq!(Summary::new(&judge).untested, [expected]);
+}
+
+#[test]
+fn an_application_that_remembers_the_first_run_is_not_accused() {
+    let judge = by_id(Promise::AtLeastOnce);
+    let (mut first, second) = (undisturbed(orders("out", ALL)), undisturbed(Vec::new()));
+    assert!(judge.require_fresh_storage(&first, &second).is_ok());
+    first.activity.note_storage();
+    assert!(judge.require_fresh_storage(&first, &second).is_err());
+    assert!(judge.require_fresh_storage(&first, &first).is_ok());
 }
