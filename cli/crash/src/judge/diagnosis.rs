@@ -62,7 +62,9 @@ fn by_history(violation: &Violation, run: &Run) -> Option<Diagnosis> {
     // A total has no single record of the input, so any second delivery may have raised it.
     let is_repeated = deliveries > 1 || violation.input.is_none() && has_second_delivery(run);
     Some(match violation.kind {
-        WrongResults if kinds().any(MomentKind::is_end) => LOST_STATE,
+        WrongResults if kinds().any(MomentKind::is_end) && has_result_for_each_input(run) => {
+            LOST_STATE
+        }
         CrashLoop if exits_without_input(run) => FAILED_START,
         CrashLoop | StalledPartition | EndlessRepeats
             if deliveries >= FUTILE_DELIVERIES && !run.scenario.interrupts() =>
@@ -94,6 +96,11 @@ fn by_history(violation: &Violation, run: &Run) -> Option<Diagnosis> {
         LastingLag => SHORT_COMMIT,
         _ => return None,
     })
+}
+
+/// Without that, a total may be too low because a record was lost, and not because state was.
+fn has_result_for_each_input(run: &Run) -> bool {
+    run.output.len() >= run.input.len()
 }
 
 /// Whether the application has got more input than there is.
@@ -140,7 +147,7 @@ fn advice(violation: &Violation, run: &Run) -> &'static str {
             "add --id, so that kraft can follow a lost record"
         }
         WrongResults => {
-            "look for state that threads or records share. If the field may vary, --ignore it"
+            "look for state that a restart loses, and for a record that is committed or marked as done before it is counted. If the field may vary, --ignore it"
         }
         StalledPartition | EndlessRepeats | RefusedRequests => {
             "look for a dead thread, a record that is tried for ever, or a client that never connects again. If it is only slow, raise --patience"

@@ -32,6 +32,8 @@ pub(super) const SECOND: Duration = Duration::from_secs(1);
 /// No scenario waits longer than this for a periodic commit.
 const LONGEST_COMMIT_PERIOD: Duration = Duration::from_secs(7);
 
+const SLOW_START: &str = "if it is still starting, raise --patience";
+
 /// Undisturbed runs differ in all that must not matter, to show the fields that depend on it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Variant {
@@ -205,7 +207,7 @@ impl<'a> Script<'a> {
                 let waited = duration(trial.copies.started_at.elapsed());
                 match ports.first() {
                     Some(port) => format!("after {waited} it listens at port {port}"),
-                    None => format!("it has opened no port within {waited}"),
+                    None => format!("it has opened no port within {waited}; {SLOW_START}"),
                 }
             }
             None if trial.run.activity.has_new_connection() => {
@@ -213,7 +215,7 @@ impl<'a> Script<'a> {
             }
             None => {
                 let waited = duration(trial.copies.started_at.elapsed());
-                format!("it has not connected within {waited}")
+                format!("it has not connected within {waited}; {SLOW_START}")
             }
         };
         for line in trial.last_log_lines() {

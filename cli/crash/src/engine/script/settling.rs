@@ -143,6 +143,11 @@ impl Script<'_> {
             }
             return Ok(());
         }
+        self.trial
+            .wait(self.trial.plan.patience, &|trial| {
+                trial.input.topics.is_empty() || trial.run.activity.has_fetched
+            })
+            .await?;
         let reads_again = |trial: &Trial<'_>| trial.run.activity.deliveries > deliveries_before;
         if !self.trial.wait(SECOND, &reads_again).await? {
             return Ok(());

@@ -8,7 +8,7 @@ use kraft_base::faults::HeldApi;
 use kraft_base::tap::{Entry, Event, LOOKING_CLIENT, NamedPartition, Offer, group};
 use kraft_model::ErrorCode;
 use kraft_model::group::share::ShareResponse;
-use kraft_model::group::{CommitOffsets, Request, Response};
+use kraft_model::group::{CommitOffsets, FetchedTopic, Request, Response};
 use kraft_model::share::{Acknowledgement, Verdict};
 
 use super::{Activity, Connection, Membership};
@@ -221,6 +221,12 @@ impl Activity {
             (Request::CommitInTransaction(transactional), _) => {
                 self.committed(entry, &transactional.commit, response, ", in a transaction");
             }
+            // Administrators ask for the offsets of all topics.
+            (Request::FetchOffsets(asked), Ok(Response::FetchOffsets(Ok(topics))))
+                if asked.topics.is_some() =>
+            {
+                self.resumed(topics)
+            }
             (_, Ok(response)) if puts_member_to_work(response) => {
                 self.profile.is_member = true;
                 self.profile.uses_classic_protocol |= matches!(response, Response::Sync(_));
@@ -229,6 +235,20 @@ impl Activity {
                 self.members.insert(member_id.to_owned(), Membership::Present);
             }
             _ => {}
+        }
+    }
+
+    /// A consumer that has got its offset will miss no record, and so is ready. Its first fetch would
+    /// show that only after the whole `fetch.max.wait.ms`, which some clients set to 10 s.
+    fn resumed(&mut self, topics: &[FetchedTopic]) {
+        for FetchedTopic { topic, partitions } in topics {
+            for fetched in partitions {
+                let has_offset =
+                    matches!(&fetched.committed, Ok(Some(committed)) if committed.offset.0 >= 0);
+                if has_offset && self.input_topics.contains(topic) {
+                    self.asked_partitions.insert(Partition::new(topic, fetched.partition));
+                }
+            }
         }
     }
 

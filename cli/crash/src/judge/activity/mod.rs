@@ -62,7 +62,7 @@ pub(crate) struct Activity {
     pub share_groups: BTreeSet<String>,
     /// Whether it has asked to join a group since its last start, and whether it has fetched since.
     has_begun_to_join: bool,
-    has_fetched: bool,
+    pub has_fetched: bool,
     /// By member id: the members that have had partitions, or have completed a rebalance.
     members: BTreeMap<String, Membership>,
 

@@ -93,3 +93,14 @@ fn a_request_that_is_never_accepted_counts_only_if_it_has_no_result() {
     assert!(judge.is_flawless(&with_results(0..11)));
     assert_eq!(judge.violations(&with_results(ALL))[0].kind, ViolationKind::RefusedRequests);
 }
+
+#[test]
+fn a_low_total_shows_lost_state_only_if_no_record_can_be_missing_from_it() {
+    let cause = |right: &[i64], wrong: &[i64]| {
+        let judge = by_baseline(Promise::AtLeastOnce, [totals(right), totals(right)]);
+        let run = Run { output: totals(wrong), ..run_with("start read commit kill start") };
+        conclusion(&judge, &[run]).findings[0].cause
+    };
+    assert_eq!(cause(&[10], &[9]), Cause::Unknown);
+    assert_eq!(cause(&Vec::from_iter(1..=10), &[1, 2, 3, 4, 5].repeat(2)), Cause::LostState);
+}
