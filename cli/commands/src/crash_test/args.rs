@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
 use kraft_crash::{
     Criteria, Delivery, HttpTarget, IdRule, Output, Plan, Promise, Requests, Scenario, Selection,
 };
@@ -57,7 +57,7 @@ pub struct CrashTestArgs {
     header: Vec<(String, String)>,
     /// Give each value to this shell command on its standard input, for gRPC or rows of an outbox. Exit
     /// code 0 accepts it
-    #[arg(long, value_name = "CMD", group = "delivery", requires = "requests")]
+    #[arg(long, value_name = "CMD", group = "delivery", requires = "requests", value_parser = NonEmptyStringValueParser::new())]
     send: Option<String>,
     /// Disturb the database or service whose address is in this variable: HOST:PORT, a URL or a JDBC URL.
     /// The application gets a proxy instead. Sets --jobs to 1; may be repeated
@@ -158,7 +158,7 @@ pub struct CrashTestArgs {
         value_name = "COMMAND",
         help_heading = "Arguments"
     )]
-    command: Vec<OsString>,
+    pub(super) command: Vec<OsString>,
 }
 
 fn promise() -> impl TypedValueParser<Value = Promise> {
@@ -174,6 +174,9 @@ fn promise() -> impl TypedValueParser<Value = Promise> {
 
 fn header(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once(':').ok_or("write 'NAME: VALUE', as for curl")?;
+    if name.trim().eq_ignore_ascii_case("content-length") {
+        return Err("kraft sets this header by the length of each value".to_owned());
+    }
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 

@@ -72,6 +72,12 @@ fn list_scenarios(args: &CrashTestArgs) -> Result<(), Failure> {
 /// The reports are written before the input is read, so they must not have its path.
 fn refuse_overwriting(args: &CrashTestArgs) -> Result<(), Failure> {
     let mut taken = Vec::from_iter(args.requests.as_deref().and_then(real_path));
+    taken.extend(
+        args.command
+            .iter()
+            .filter_map(|word| Path::new(word).canonicalize().ok())
+            .filter(|path| path.is_file()),
+    );
     for template in &args.template {
         let files = template.splitn(2, '=').chain([template.as_str()]);
         taken.extend(files.filter_map(|file| real_path(Path::new(file))));
@@ -85,7 +91,10 @@ fn refuse_overwriting(args: &CrashTestArgs) -> Result<(), Failure> {
     for report in [&args.report_json, &args.report_junit, &args.report_html].into_iter().flatten() {
         let Some(path) = real_path(report) else { continue };
         if taken.contains(&path) {
-            let what = format!("'{}' is also the input, or another report", report.display());
+            let what = format!(
+                "'{}' is also the input, a part of the command, or another report",
+                report.display()
+            );
             return Err(Failure::usage(what).next("give each report a file of its own"));
         }
         taken.push(path);

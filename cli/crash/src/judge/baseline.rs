@@ -175,6 +175,24 @@ impl Agreement {
     }
 }
 
+/// Returns the names of the fields, apart from the id, that number the results consecutively.
+pub(super) fn serial_fields(results: &[Record], id: &IdRule) -> Vec<String> {
+    let Some(first) = results.first() else { return Vec::new() };
+    let is_id = |field: &Field<'_>| id.id_of(first).is_some_and(|id| std::ptr::eq(id, field.value));
+    let is_serial = |field: &Field<'_>| {
+        let mut numbers = BTreeSet::<u64>::new();
+        numbers.extend(
+            results.iter().map_while(|result| result.field(field.name)?.parse::<u64>().ok()),
+        );
+        let span = numbers.last().zip(numbers.first()).map(|(last, first)| last - first);
+        results.len() > 1
+            && numbers.len() == results.len()
+            && span == Some(results.len() as u64 - 1)
+    };
+    let serial = first.fields().iter().filter(|field| !is_id(field) && is_serial(field));
+    serial.map(|field| field.name.to_owned()).collect()
+}
+
 /// Returns the last result of each id in each topic, or without an `id` that of each key.
 fn last_of_each<'a>(run: &'a [Record], id: Option<&IdRule>) -> Vec<&'a Record> {
     let mut last = BTreeMap::new();

@@ -170,7 +170,8 @@ impl Agreement {
                 routed.usual.push(result);
                 continue;
             }
-            let excuses_its_id = id.is_some_and(|id| routed.excused_ids.insert(id));
+            let excuses_its_id =
+                id.is_some_and(|id| topics_by_id.contains_key(id) && routed.excused_ids.insert(id));
             if !excuses_its_id {
                 routed.other_dead_letters += 1;
             }
@@ -179,8 +180,9 @@ impl Agreement {
     }
 
     fn entity_of<'a>(&self, result: &'a Record) -> Entity<'a> {
+        // The field itself must be stable. Another one may have the same value by chance.
         if let Some(name) = id_of(self.id.as_ref(), result).or(result.key())
-            && self.project(result).iter().any(|stable| stable.value == name)
+            && self.project(result).iter().any(|stable| std::ptr::eq(stable.value, name))
         {
             return Entity::Named { topic: result.topic(), name };
         }

@@ -75,6 +75,9 @@ impl FromStr for IdRule {
             let in_input = Place::parse(input, Side::Input)?;
             Some(IdRule { in_input, in_result: Place::parse(result, Side::Result)? })
         };
+        if text.split_once('=').is_some_and(|(_, result)| result.starts_with(RESPONSE)) {
+            return Err("a response belongs to the input, on the left: response:/id=/id".to_owned());
+        }
         // The name of a field may contain '=', too.
         text.split_once('=').and_then(rule).or_else(|| rule((text, text))).ok_or_else(|| {
             "it is 'key', a JSON pointer such as /order/number, 'header NAME' or 'column N'. \

@@ -5,7 +5,7 @@
 use kraft_output::Failure;
 use kraft_text::counted;
 
-use super::baseline::Baseline;
+use super::baseline::{Baseline, serial_fields};
 use super::history::MomentKind;
 use super::oracles::Judge;
 use super::profile::AppProfile;
@@ -91,6 +91,12 @@ impl Judge {
             untested
                 .push("failures of a database or a service, if it calls one: see --via".to_owned());
         }
+        if profile.writes_to_input {
+            untested.push(
+                "failures of its writes to a topic of --input, which kraft itself writes to"
+                    .to_owned(),
+            );
+        }
         let chosen = criteria.selection.scenarios(profile);
         let is_left_out = |disturbance: &&Disturbance| {
             disturbance.obstacle(profile).is_none()
@@ -162,7 +168,21 @@ impl Judge {
     fn baseline_of(&self, undisturbed: &[&Run]) -> Option<Baseline> {
         let input = &undisturbed.first()?.input;
         let outputs: Vec<_> = undisturbed.iter().map(|run| run.output.as_slice()).collect();
-        Baseline::learn(&outputs, input, self.criteria.id.as_ref(), &self.criteria.ignored_fields)
+        let (mut id, mut ignored) =
+            (self.criteria.id.as_ref(), self.criteria.ignored_fields.clone());
+        // An id that the application chooses is another one after a fault, even if it is not without.
+        if let Some(rule) = id.take_if(|rule| rule.is_in_response()) {
+            let results = outputs[0];
+            let has_id =
+                |name: &&str| results.iter().all(|result| result.field(name) == rule.id_of(result));
+            let names = results.first()?.fields().iter().map(|field| field.name);
+            ignored.extend(names.filter(has_id).map(str::to_owned));
+        }
+        // A failed insert leaves a gap in a database's sequence.
+        if let Some(rule) = id.filter(|_| !self.criteria.via.is_empty()) {
+            ignored.extend(serial_fields(outputs[0], rule));
+        }
+        Baseline::learn(&outputs, input, id, &ignored)
     }
 
     fn profile_of(&self, undisturbed: &[&Run], input: InputSize) -> AppProfile {
@@ -225,6 +245,12 @@ impl Judge {
         let results = || undisturbed.iter().flat_map(|run| &run.output);
         let Some(first) = results().next() else { return Ok(()) };
         let input_ids = self.ids_of(&undisturbed[0].input);
+        if let Some(request) = undisturbed[0].input.iter().find(|record| record.is_request())
+            && input_ids.is_empty()
+        {
+            return Err(Failure::new(format!("no accepted request has the id '{rule}'"))
+                .because(format!("the first one is {request}")));
+        }
         if results()
             .filter_map(|result| rule.id_of_usual_result(result))
             .any(|id| input_ids.contains(id))

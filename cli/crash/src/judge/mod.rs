@@ -19,7 +19,7 @@
 //! | `learning`, `baseline`, `comparison` | What do the undisturbed runs show, and how does a run differ? |
 //! | `oracles`, `violation` | What has gone wrong in a run? |
 //! | `diagnosis`, `loss`, `causes` | Which mistake does the run have evidence of? |
-//! | `timeline`, `judgement`, `summary` | What is the user told? |
+//! | `timeline`, `judgement`, `summary`, `secrets` | What is the user told? |
 //!
 //! Read [`Run`] and [`Judge`] first, and then [`Summary`].
 
@@ -40,6 +40,7 @@ mod profile;
 mod record;
 mod run;
 mod scenario;
+mod secrets;
 mod settling;
 mod summary;
 mod table;
@@ -62,6 +63,7 @@ pub(crate) use profile::AppProfile;
 pub(crate) use record::{Partition, Position, REQUESTS, Record, RecordPool, Side};
 pub(crate) use run::{Reread, Run, Unreached};
 pub use scenario::{Scenario, Selection};
+pub(crate) use secrets::masked;
 pub(crate) use settling::{Ending, LateResults, Progress, SettleDetector, SettlesOn};
 pub use summary::{ScenarioSummary, Summary, Verdict};
 pub use table::Disturbance;

@@ -28,6 +28,8 @@ pub(crate) struct AppProfile {
     pub has_aborted_input: bool,
     /// Whether it gets input from a topic, and not only by requests.
     pub has_topic_input: bool,
+    /// Whether it writes to a topic of the input, where a fault would hit the feeder, too.
+    pub writes_to_input: bool,
     /// For each of its groups, the offsets at which it has begun to read what it has committed.
     pub first_offsets: BTreeMap<String, BTreeMap<Partition, i64>>,
     /// The longest time that its next result has taken, from the first input on.
@@ -58,6 +60,7 @@ impl AppProfile {
         self.uses_classic_protocol |= other.uses_classic_protocol;
         self.has_aborted_input |= other.has_aborted_input;
         self.has_topic_input |= other.has_topic_input;
+        self.writes_to_input |= other.writes_to_input;
         self.first_offsets.extend(other.first_offsets.clone());
         self.result_delay = self.result_delay.max(other.result_delay);
         self.called_services.extend(other.called_services.iter().cloned());

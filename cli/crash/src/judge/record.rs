@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde_json::Value;
 
 use super::fields::Fields;
+use super::secrets::masked;
 
 pub(super) const KEY: &str = "key";
 pub(super) const FIRST_COLUMN: &str = "column 1";
@@ -167,7 +168,12 @@ impl Record {
         for (name, value) in [("method", method), ("path", path), (KEY, key), ("topic", topic)] {
             fields.insert(name.to_owned(), value.to_owned());
         }
-        Record::new(Side::Result, Some(position), format!("{text} {body}").trim_end(), &fields)
+        Record::new(
+            Side::Result,
+            Some(position),
+            format!("{} {body}", masked(&text)).trim_end(),
+            &fields,
+        )
     }
 
     /// Returns a request with the fields of its response, which may have an id that the
@@ -182,7 +188,8 @@ impl Record {
         for field in self.fields().iter() {
             fields.insert(field.name.to_owned(), field.value.to_owned());
         }
-        Record::new(Side::Input, self.position.clone(), &self.content.text, &fields)
+        let text = format!("{}, with the response '{}'", self.content.text, response.trim());
+        Record::new(Side::Input, self.position.clone(), &text, &fields)
     }
 
     pub(super) fn side(&self) -> Side {

@@ -289,7 +289,7 @@ impl Disturbance {
     /// Returns why it does not apply to this application, or `None` if it applies.
     pub(super) fn obstacle(self, profile: &AppProfile) -> Option<&'static str> {
         let unmet = self.definition().needs.iter().find(|need| !need.is_met_by(profile))?;
-        Some(unmet.lack())
+        Some(unmet.lack(profile))
     }
 }
 
@@ -311,8 +311,9 @@ impl Need {
     }
 
     /// Returns what the summary says of an application that does not meet the need.
-    fn lack(self) -> &'static str {
+    fn lack(self, profile: &AppProfile) -> &'static str {
         match self {
+            Need::Writes if profile.writes_to_input => "it writes only to a topic of --input",
             Need::Writes => "it writes to no topic",
             Need::WritesToSeveralPartitions => "it writes to only one partition",
             Need::Commits => "it committed no offset while it ran",

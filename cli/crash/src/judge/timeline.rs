@@ -107,7 +107,7 @@ impl Timeline<'_> {
             let mut attempt = delivery..next.unwrap_or(self.moments.len());
             self.shown.insert(delivery);
             self.shown.extend(self.first(attempt.clone(), &refuses));
-            if number > 0 {
+            if number > 0 || input.partition.is_of_requests() {
                 let ends = |kind: &MomentKind| kind.passes(input) || refuses(kind);
                 attempt.end = self.first(attempt.clone(), &ends).unwrap_or(attempt.end);
                 let calls = self.find(attempt.clone(), &|kind| *kind == MomentKind::Call);

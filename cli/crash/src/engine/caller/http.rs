@@ -52,7 +52,7 @@ impl Listener {
         let port = match authority.port_u16() {
             Some(port @ 1..) => port,
             None if authority.as_str() == authority.host() => 80,
-            _ => return Err("the URL has no valid port. Put it in single quotes, so that the shell leaves $KRAFT_PORT alone".to_owned()),
+            _ => return Err("the URL needs a port from 1 to 65535, or $KRAFT_PORT in single quotes, which keep it from the shell".to_owned()),
         };
         Ok(Listener { host: host.to_owned(), port })
     }
@@ -67,10 +67,9 @@ impl HttpRequest {
         let key = String::from_utf8_lossy(record.key.as_deref().unwrap_or_default());
         let mut variables = variables.clone();
         variables.set("KRAFT_KEY", percent::encode(&key));
-        let url: Uri = variables
-            .expand(target.url)?
-            .parse()
-            .map_err(|why| format!("the URL is not valid: {why}"))?;
+        let url: Uri = variables.expand(target.url)?.parse().map_err(|why| {
+            format!("the URL is not like http://127.0.0.1:$KRAFT_PORT/orders: {why}")
+        })?;
         let listener = Listener::of(&url)?;
         let method = Method::from_bytes(target.method.to_uppercase().as_bytes())
             .map_err(|_| format!("'{}' is no method of HTTP", target.method))?;

@@ -127,6 +127,13 @@ impl<'a> Ledger<'a> {
         fate
     }
 
+    /// Makes a request due now, if it waits.
+    pub(super) fn hasten(&mut self, number: usize, now: Instant) {
+        if let Some(OpenRequest { due_at: Some(due_at), .. }) = self.open.get_mut(&number) {
+            *due_at = now;
+        }
+    }
+
     pub(super) fn has_failed(&self, number: usize) -> bool {
         self.open.get(&number).is_some_and(|request| request.failures > 0)
     }

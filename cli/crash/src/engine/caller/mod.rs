@@ -31,8 +31,8 @@ use ledger::{Answer, Fate, Ledger};
 /// At most so many requests are in flight. Each command is a process, so there are fewer of them.
 const MOST_CONNECTIONS: usize = 32;
 const MOST_COMMANDS: usize = 4;
-/// A first request that is late lets others overtake it for this time.
-const LATENESS: Duration = Duration::from_millis(100);
+/// A first request that is late waits for another one to overtake it, at most for this time.
+const LATENESS: Duration = Duration::from_secs(2);
 
 pub(super) struct Caller<'a> {
     channel: Rc<Channel<'a>>,
@@ -139,6 +139,9 @@ impl<'a> Caller<'a> {
         self.channel.journal.note(Traffic::Request { number, step });
         if fate != Fate::Accepted {
             return None;
+        }
+        if std::mem::take(&mut self.is_first_late) {
+            self.ledger.hasten(1, Instant::now());
         }
         let request = self.record(number);
         let needs_response = self.criteria.id.as_ref().is_some_and(IdRule::is_in_response);

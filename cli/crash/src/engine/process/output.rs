@@ -6,6 +6,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::ExitStatus;
 
+use crate::judge::masked;
+
 /// A finding shows so many lines of a process's output, and so many characters of each.
 const SHOWN_LINES: usize = 8;
 const SHOWN_CHARACTERS: usize = 240;
@@ -29,7 +31,15 @@ pub(in crate::engine) fn last_lines(text: &str) -> Vec<String> {
         lines.truncate(panic + SHOWN_LINES / 2);
     }
     let last = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
-    last.iter().map(|line| without_colours(line).chars().take(SHOWN_CHARACTERS).collect()).collect()
+    last.iter()
+        .map(|line| {
+            masked(&without_colours(line))
+                .replace('\t', "    ")
+                .chars()
+                .take(SHOWN_CHARACTERS)
+                .collect()
+        })
+        .collect()
 }
 
 /// Removes the escape sequences of terminals, each of which ends with its first letter.

@@ -4,6 +4,7 @@
 //! only between two of them. So these steps let the application come to rest, feed it one record,
 //! and catch its first call. With the next record they catch the second one, and so on.
 
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use kraft_output::Failure;
@@ -140,11 +141,23 @@ impl Script<'_> {
         }
         // The work of the warm-up must not be counted.
         self.process_one_record().await?;
-        let mut most = 1;
+        let (faults, calls_at_rest) =
+            (Rc::clone(&self.trial.services.faults), self.trial.run.activity.calls);
+        let polls = self
+            .trial
+            .wait(REST_OF_RESULTS, &|trial| trial.run.activity.calls > calls_at_rest)
+            .await?;
+        faults.ignores_polling.set(polls);
+        let mut most = 0;
         for _ in 0..2 {
-            let calls_before = self.trial.run.activity.calls;
+            let calls_before = faults.counted_calls.get();
             self.process_one_record().await?;
-            most = most.max(self.trial.run.activity.calls - calls_before);
+            most = most.max(faults.counted_calls.get() - calls_before);
+        }
+        if most == 0 {
+            // Its calls are all alike, or it makes them only for larger batches.
+            faults.ignores_polling.set(false);
+            most = 1;
         }
         self.calls.of_a_record = Some(most);
         Ok(most)

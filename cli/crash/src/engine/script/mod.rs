@@ -222,7 +222,7 @@ impl<'a> Script<'a> {
             why += &format!("\n        | {line}");
         }
         if trial.reads_topics() {
-            let Some(listener) = listener else {
+            let Some(listener) = listener.filter(|_| trial.copies.last_exit.is_none()) else {
                 return Failure::new("the application does not start")
                     .because(why)
                     .next("it must run until SIGTERM");

@@ -38,6 +38,8 @@ struct Relay<'a> {
     proxy: &'a Proxy,
     /// Whether the application has sent something since the last reply.
     is_in_call: Cell<bool>,
+    /// Whether the last call had bytes that no call has had before.
+    was_new: Cell<bool>,
     /// The call whose reply a trap waits for.
     caught: RefCell<Option<(Call, CallFate)>>,
 }
@@ -63,8 +65,12 @@ impl Proxy {
     }
 
     async fn connect(self: Rc<Self>, mut application: TcpStream) -> io::Result<()> {
-        let relay =
-            Relay { proxy: &self, is_in_call: Cell::new(false), caught: RefCell::new(None) };
+        let relay = Relay {
+            proxy: &self,
+            is_in_call: Cell::new(false),
+            was_new: Cell::new(false),
+            caught: RefCell::new(None),
+        };
         let end = tokio::select! {
             biased;
             () = self.faults.cut_off(&self.service) => {
@@ -143,7 +149,10 @@ impl Relay<'_> {
     /// Returns the end of the connection, unless the call goes on to the service.
     fn begin_call(&self, first_bytes: &[u8]) -> Option<End> {
         let call = self.proxy.call_of(first_bytes);
-        let fate = self.proxy.faults.fate_of(&call);
+        // A request of HTTP may send its head apart from its values.
+        let is_new = call.is_http || self.proxy.faults.is_new(first_bytes);
+        let may_be_polling = !self.was_new.replace(is_new) && !is_new;
+        let fate = self.proxy.faults.fate_of(&call, may_be_polling);
         let end = match fate {
             CallFate::ReplyHeld | CallFate::ReplyLost => {
                 self.caught.replace(Some((call, fate)));

@@ -1,8 +1,8 @@
 //! A stub stands in for an HTTP service that the application calls. It accepts every request, and
 //! takes it for a result.
 //!
-//! It recognises a repeat as a good service would: by its `Idempotency-Key`, or by a method that
-//! changes nothing. So a periodic health check is one result, however long a run takes.
+//! It recognises a repeat as a good service would: by its `Idempotency-Key`, or as the same request
+//! with an idempotent method. So a periodic health check is one result, however long a run takes.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
@@ -27,7 +27,7 @@ pub(super) struct Stub {
     partition: Partition,
     next_offset: Cell<i64>,
     /// The identities of the requests that count only once.
-    seen: RefCell<HashSet<String>>,
+    seen: RefCell<HashSet<Vec<u8>>>,
     journal: Rc<Journal>,
     pub new_results: RefCell<Vec<Record>>,
 }
@@ -57,9 +57,13 @@ impl Stub {
 
     fn take(&self, head: &Parts, mut body: &[u8]) {
         let key = head.headers.get("idempotency-key");
-        let counts_once = key.is_some() || head.method.is_safe() && body.is_empty();
+        let content = key.map_or(body, HeaderValue::as_bytes);
+        let counts_once = key.is_some() || head.method.is_idempotent();
         if counts_once
-            && !self.seen.borrow_mut().insert(format!("{} {} {key:?}", head.method, head.uri))
+            && !self
+                .seen
+                .borrow_mut()
+                .insert([format!("{} {} ", head.method, head.uri).as_bytes(), content].concat())
         {
             return;
         }

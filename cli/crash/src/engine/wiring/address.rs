@@ -45,6 +45,14 @@ impl<'a> Address<'a> {
         if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
             return Address::with_port(text, 0..0, 0..text.len());
         }
+        // A driver prefers these to the host of a URL, which may then be missing.
+        let is_http = text.starts_with("http://") || text.starts_with("https://");
+        if !is_http && let Some(host) = value_of(text, &["host", "server"]) {
+            return Address::in_keywords(text, host);
+        }
+        if !is_http && value_of(text, &["port"]).is_some() {
+            return Err("its value has port=, but no host=");
+        }
         // Go's driver for MySQL has `user:password@tcp(host:port)/database`.
         if let Some(start) = text.find("tcp(").map(|at| at + "tcp(".len()) {
             return Address::in_authority(text, start..end_at(text, start, &[')']), Some(3306));
@@ -55,10 +63,10 @@ impl<'a> Address<'a> {
         {
             return Address::in_url(text, scheme);
         }
-        if let Some(host) = value_of(text, &["host", "server"]) {
-            return Address::in_keywords(text, host);
-        }
-        Address::in_authority(text, 0..end_at(text, 0, &['/', '?']), None)
+        // StackExchange.Redis has `host:port,password=secret`.
+        let has_options = text.split(',').skip(1).all(|part| part.contains('='));
+        let ends: &[char] = if has_options { &['/', '?', ','] } else { &['/', '?'] };
+        Address::in_authority(text, 0..end_at(text, 0, ends), None)
     }
 
     fn in_url(text: &'a str, scheme: &str) -> Result<Address<'a>, &'static str> {
@@ -71,6 +79,12 @@ impl<'a> Address<'a> {
         let mut start = scheme.len() + "//".len();
         let ends: &[char] = if has_word("sqlserver") { &['/', '?', ';'] } else { &['/', '?'] };
         let end = end_at(text, start, ends);
+        let after_host = &text[end..end_at(text, end, &['='])];
+        if after_host.contains('@') && !scheme.starts_with("http") {
+            return Err(
+                "its password seems to have a '/' or a '?', which must be written as %2F and %3F",
+            );
+        }
         start += text[start..end].rfind('@').map_or(0, |login| login + 1);
         let default = DEFAULT_PORTS.iter().find(|(name, _)| has_word(name)).map(|(_, port)| *port);
         Address::in_authority(text, start..end, default)
@@ -78,10 +92,22 @@ impl<'a> Address<'a> {
 
     /// Reads `host=db port=5432` of libpq, and `Host=db;Port=5432` of .NET.
     fn in_keywords(text: &'a str, host: Range<usize>) -> Result<Address<'a>, &'static str> {
-        check_host(&text[host.clone()])?;
+        // SQL Server has `Server=tcp:db,1433`.
+        let value = text[host.clone()].trim_start_matches("tcp:");
+        let host = host.end - value.len()..host.end;
+        if let Some((name, port)) = value.split_once(',')
+            && port.parse::<u16>().is_ok()
+        {
+            return Address::with_port(
+                text,
+                host.start..host.start + name.len(),
+                host.end - port.len()..host.end,
+            );
+        }
+        check_host(value)?;
         match value_of(text, &["port"]) {
             Some(port) => Address::with_port(text, host, port),
-            None if text.contains(';') => Address::in_authority(text, host, None),
+            None if text.contains([';', '?', ':']) => Address::in_authority(text, host, None),
             None => Ok(Address {
                 text,
                 host,
@@ -174,9 +200,11 @@ fn end_at(text: &str, start: usize, ends: &[char]) -> usize {
 /// Returns the place of the first value in a list of `key=value` that has one of these keys.
 fn value_of(text: &str, keys: &[&str]) -> Option<Range<usize>> {
     let mut start = 0;
-    for pair in text.split([' ', ';']) {
+    for pair in text.split([' ', ';', '?', '&']) {
         if let Some((key, value)) = pair.split_once('=')
-            && keys.iter().any(|wanted| wanted.eq_ignore_ascii_case(key))
+            // PDO has its driver before the first key: `pgsql:host=db`.
+            && let Some(name) = key.rsplit(':').next()
+            && keys.iter().any(|wanted| wanted.eq_ignore_ascii_case(name))
         {
             let quote =
                 usize::from(value.len() > 1 && value.starts_with('\'') && value.ends_with('\''));
@@ -215,6 +243,10 @@ mod tests {
             ("port=1 user=u host='db'", "db", 1, "port=7 user=u host='127.0.0.1'"),
             ("host=db user=u", "db", 5432, "host=127.0.0.1 port=7 user=u"),
             ("Host=db;Port=1;Database=x", "db", 1, "Host=127.0.0.1;Port=7;Database=x"),
+            ("Server=tcp:db,1;Password=p", "db", 1, "Server=tcp:127.0.0.1,7;Password=p"),
+            ("db:1,password=p,ssl=false", "db", 1, "127.0.0.1:7,password=p,ssl=false"),
+            ("pgsql:host=db;port=1", "db", 1, "pgsql:host=127.0.0.1;port=7"),
+            ("postgres:///x?host=db&port=1", "db", 1, "postgres:///x?host=127.0.0.1&port=7"),
             ("5432", "", 5432, "7"),
         ] {
             let address = Address::find(text).expect(text);
@@ -228,6 +260,9 @@ mod tests {
         for (text, why) in [
             ("", "no host"),
             ("db", "no port"),
+            ("a:1,b:2", "several hosts"),
+            ("postgres://db:1/x?port=2", "no host="),
+            ("postgres://u:se@cr/et@db/x", "%2F"),
             ("db:65536", "1 to 65535"),
             ("sqlite:///orders.db", "no host"),
             ("host=/run/postgresql", "Unix socket"),

@@ -10,7 +10,9 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io::Write;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -154,7 +156,7 @@ impl Wiring {
         let dir = setting.template_dir();
         for template in &self.templates {
             let (path, text) = (template.path(&dir), template.expanded(variables)?);
-            let written = fs::create_dir_all(&dir).and_then(|()| fs::write(&path, text));
+            let written = fs::create_dir_all(&dir).and_then(|()| write_privately(&path, &text));
             written.doing(|| format!("cannot write '{}'", path.display()))?;
         }
         Ok(())
@@ -198,6 +200,13 @@ impl Setting<'_> {
     fn template_dir(&self) -> PathBuf {
         self.dir.join(format!("templates-{}", self.copy_number))
     }
+}
+
+/// Only the user may read the file, because an expanded address may have a password.
+fn write_privately(path: &Path, text: &str) -> std::io::Result<()> {
+    let mut file =
+        fs::File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+    file.write_all(text.as_bytes())
 }
 
 /// Returns the directory of `KRAFT_SCRATCH`.

@@ -23,6 +23,11 @@ impl Template {
             Some((source, target)) if !Path::new(argument).exists() => (source, Some(target)),
             _ => (argument, None),
         };
+        if source.is_empty() || target == Some("") {
+            return Err(Failure::usage(format!(
+                "--template {argument} is neither FILE nor FILE=TARGET"
+            )));
+        }
         let failed = || format!("cannot use the template '{source}'");
         let bytes = FileLimit::SETTINGS.read(source).doing(failed)?;
         let Some(text) = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) else {

@@ -44,16 +44,15 @@ impl Variables {
     }
 }
 
-/// Splits what follows a `$` into a name and the rest. `${NAME:default}` has no name for kraft.
+/// Splits what follows a `$` into a name and the rest. The default in `${NAME:default}` is
+/// dropped, because kraft expands only names that have a value.
 fn split_name(text: &str) -> (&str, &str) {
     let ends_name = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
-    match text.strip_prefix('{') {
-        Some(inner) => inner
-            .split_once('}')
-            .filter(|(name, _)| !name.contains(ends_name))
-            .unwrap_or(("", text)),
-        None => text.split_at(text.find(ends_name).unwrap_or(text.len())),
-    }
+    let Some(braced) = text.strip_prefix('{') else {
+        return text.split_at(text.find(ends_name).unwrap_or(text.len()));
+    };
+    let (inner, rest) = braced.split_once('}').unwrap_or(("", text));
+    (inner.split(':').next().unwrap_or_default(), rest)
 }
 
 #[cfg(test)]
@@ -64,8 +63,8 @@ mod tests {
     fn only_known_names_are_expanded_and_a_misspelt_one_is_an_error() {
         let mut variables = Variables::default();
         variables.set("KRAFT_PORT", 7);
-        let others = "pa$$word $HOME ${KRAFT_PORT:80} ${ $";
-        assert_eq!(variables.expand(":$KRAFT_PORT/${KRAFT_PORT}0").as_deref(), Ok(":7/70"));
+        let others = "pa$$word $HOME ${PORT:80} ${ $";
+        assert_eq!(variables.expand(":$KRAFT_PORT/${KRAFT_PORT:-80}0").as_deref(), Ok(":7/70"));
         assert_eq!(variables.expand(others).as_deref(), Ok(others));
         assert!(variables.expand("$KRAFT_PROT").is_err_and(|why| why.contains("only KRAFT_PORT")));
     }

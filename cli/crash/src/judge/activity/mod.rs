@@ -242,14 +242,15 @@ impl Activity {
         self.history.moments()
     }
 
-    /// Returns what the application has done in this run. Writes to the input's topics do not
-    /// count, because the feeder has made them.
+    /// Returns what the application has done in this run.
     pub(super) fn profile(&self) -> AppProfile {
         let mut profile = self.profile.clone();
         profile.has_topic_input = !self.input_topics.is_empty();
         profile.usual_topics = self.written_topics();
         for partition in self.written_ends.keys() {
-            if !self.input_topics.contains(&*partition.topic) {
+            if self.input_topics.contains(&*partition.topic) {
+                profile.writes_to_input = true;
+            } else {
                 profile.written_partitions.insert(partition.clone());
             }
         }

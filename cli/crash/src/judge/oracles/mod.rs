@@ -143,7 +143,26 @@ impl Judge {
 
     /// Returns the records of the input whose ids no result has. One without an id needs no result.
     fn input_without_result<'a>(&self, run: &'a Run) -> Vec<&'a Record> {
-        self.without_result(run, &run.input)
+        let lacking = self.without_result(run, &run.input);
+        if lacking.len() <= self.wrapped_dead_letters(run) { Vec::new() } else { lacking }
+    }
+
+    /// Returns the number of dead letters that have no id of the input, such as those in an envelope.
+    /// Each one may stand for any record. Their topic is one that only faults make it write to.
+    fn wrapped_dead_letters(&self, run: &Run) -> usize {
+        let mut topics = run.activity.written_topics();
+        topics.retain(|topic| !self.profile.usual_topics.contains(topic));
+        if topics.is_empty() || run.scenario.is_undisturbed() {
+            return 0;
+        }
+        let input_ids = self.ids_of(&run.input);
+        let dead_letters = run
+            .output
+            .iter()
+            .filter(|result| result.topic().is_some_and(|topic| topics.contains(topic)));
+        dead_letters
+            .filter(|letter| self.id_of(letter).is_none_or(|id| !input_ids.contains(id)))
+            .count()
     }
 
     fn without_result<'a>(&self, run: &Run, records: &'a [Record]) -> Vec<&'a Record> {

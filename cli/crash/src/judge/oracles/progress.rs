@@ -48,12 +48,19 @@ impl Judge {
 
     /// Finds the requests that the caller has repeated in vain for the whole patience.
     pub(super) fn refused_requests(&self, run: &Run) -> Option<Violation> {
-        if self.missing_results(run) == Some(0) {
+        if run.open_requests.is_empty() || self.missing_results(run) == Some(0) {
             return None;
         }
         let mut refused = self.without_result(run, &run.open_requests);
         if self.criteria.id.as_ref().is_none_or(IdRule::is_in_response) {
             refused = run.open_requests.iter().collect();
+        } else if refused.is_empty() {
+            // A request may have only some of its results, such as its row without its event.
+            let missing = self.compare(run).unwrap_or_default().missing;
+            let lacks_one = |request: &&Record| {
+                missing.iter().any(|result| self.id_of(result) == self.id_of(request))
+            };
+            refused = run.open_requests.iter().filter(lacks_one).collect();
         }
         let first = *refused.first()?;
         let what = format!(

@@ -138,3 +138,56 @@ fn an_application_that_remembers_the_first_run_is_not_accused() {
     assert!(judge.require_fresh_storage(&first, &second).is_err());
     assert!(judge.require_fresh_storage(&first, &first).is_ok());
 }
+
+#[test]
+fn a_serial_id_from_a_response_may_be_another_one_after_a_fault() {
+    let with_ids = |ids: Range<i64>| {
+        let mut run = undisturbed(orders("out", ids.clone()));
+        for (request, id) in run.input.iter_mut().zip(ids) {
+            *request = request.with_response(&format!(r#"{{"id": {id}}}"#));
+        }
+        run
+    };
+    let mut judge = judge_of(Promise::ExactlyOnce);
+    judge.criteria.id = "response:/id=/id".parse().ok();
+    judge.learn(&[&with_ids(ALL), &with_ids(ALL)], INPUT, &mut Vec::new()).expect("they agree");
+    assert!(judge.is_flawless(&with_ids(2..12)));
+    assert!(!judge.is_flawless(&Run { output: orders("out", ALL), ..with_ids(2..12) }));
+}
+
+#[test]
+fn a_dead_letter_in_an_envelope_stands_for_one_record() {
+    let (mut judge, usual) = (by_id(Promise::AtLeastOnce), undisturbed(orders("out", ALL)));
+    judge.learn(&[&usual], INPUT, &mut Vec::new()).expect("it has results");
+    for (first_result, is_flawless) in [(1, true), (2, false)] {
+        let mut run = killed(orders("out", first_result..10));
+        run.output.push(record("dead", 0, "k", r#"{"id": "error-1", "record": {"id": 0}}"#));
+        run.activity.written_ends.insert(Partition::new("dead", 0), 1);
+        assert_eq!(judge.is_flawless(&run), is_flawless);
+    }
+}
+
+#[test]
+fn a_gap_in_the_sequence_of_a_database_is_no_wrong_value() {
+    let rows = |first_serial: i64, price: i64| {
+        let row = |id| Record::of_line(&format!("{id}|{}|{}", id * price, id + first_serial));
+        undisturbed(ALL.map(row).collect())
+    };
+    let (mut judge, mut usual) = (by_id(Promise::ExactlyOnce), rows(0, 5));
+    judge.criteria.via = vec!["DB".to_owned()];
+    let call = Call { service: "DB".to_owned(), label: None, is_http: false };
+    usual.activity.see_traffic(0, Traffic::Call(call, CallFate::Forwarded));
+    judge.learn(&[&usual], INPUT, &mut Vec::new()).expect("it has results");
+    assert!(judge.is_flawless(&rows(1, 5)) && !judge.is_flawless(&rows(0, 6)));
+}
+
+#[test]
+fn a_varying_key_may_equal_a_stable_value_by_chance() {
+    let keyed = |first: i64| {
+        Vec::from_iter(
+            ALL.map(|id| record("out", 0, &(first + 2 * id).to_string(), &format!("{}", id + 100))),
+        )
+    };
+    let judge = by_baseline(Promise::AtLeastOnce, [keyed(0), keyed(20)]);
+    assert_eq!(kinds(&judge, keyed(95)), NONE);
+}
