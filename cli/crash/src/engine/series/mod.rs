@@ -199,11 +199,15 @@ impl<'a> Series<'a> {
         outcomes.into_iter().flatten().collect()
     }
 
-    /// The summary has the scenarios in the order in which they were `chosen`.
+    /// The summary has the scenarios in the order in which they were `chosen`. A shared run comes
+    /// last, because any other one is a better example.
     fn conclude(mut self, mut all: Vec<Judged>, chosen: &[Scenario]) -> Conclusion {
         let mut summary = Summary::new(&self.judge);
         let mut first_failure = None;
-        all.sort_by_key(|judged| chosen.iter().position(|scenario| *scenario == judged.scenario));
+        all.sort_by_key(|judged| {
+            let place = chosen.iter().position(|scenario| *scenario == judged.scenario);
+            (!judged.scenario.is_undisturbed(), place.unwrap_or(chosen.len()))
+        });
         for judged in all {
             if judged.outcome() == Outcome::Passed {
                 judged.kept_dir.remove();

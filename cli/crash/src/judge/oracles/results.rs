@@ -146,7 +146,7 @@ impl Judge {
         Violation::new(kind, format!("{} there more than once", so_many_are(count, "result")))
             .with_example(format!("{}, {} times", copies[0], copies.len()))
             .with_results(copies)
-            .with_input(self.input_of(run, copies[0]))
+            .with_input(copies.iter().find_map(|copy| self.input_of(run, copy)))
     }
 
     /// Describes the results that are wrong or too high, as the `adjective` says, if there are any.
