@@ -73,8 +73,12 @@ impl Script<'_> {
 
     /// Kills the application while a broker holds its next request of this API.
     async fn kill_at(&mut self, api: HeldApi, point: HoldPoint) -> Result<(), Failure> {
+        // Other threads go on while a response is held, so the kill must follow it at once.
+        if point == AfterEffect {
+            self.trial.copies.take_aim();
+        }
         self.hold(api, point)?;
-        self.kill_when_held(api, point).await
+        self.kill_when_held(api, point, Duration::ZERO).await
     }
 
     /// Finds an application that commits a later record while an earlier one is unfinished.
@@ -88,10 +92,16 @@ impl Script<'_> {
             is_executed: false,
         });
         self.trial.order(|orders| orders.holds = Vec::from_iter(hold))?;
-        self.kill_when_held(HeldApi::Produce, BeforeEffect).await
+        // Only a commit after later records have overtaken the held one shows the mistake.
+        self.kill_when_held(HeldApi::Produce, BeforeEffect, REACTION).await
     }
 
-    async fn kill_when_held(&mut self, api: HeldApi, point: HoldPoint) -> Result<(), Failure> {
+    async fn kill_when_held(
+        &mut self,
+        api: HeldApi,
+        point: HoldPoint,
+        head_start: Duration,
+    ) -> Result<(), Failure> {
         if !self.await_hold(self.trial.run.activity.holds).await? {
             return self.trial.heal();
         }
@@ -102,6 +112,7 @@ impl Script<'_> {
             if api == HeldApi::Produce {
                 limit += self.commit_period() * 5 / 4;
             }
+            self.trial.pass(head_start).await?;
             let commits_before = self.trial.run.activity.commits;
             self.trial.wait(limit, &|trial| trial.run.activity.commits > commits_before).await?;
         }

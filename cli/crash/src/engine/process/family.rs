@@ -24,6 +24,8 @@ use super::table::{self, MARK_VARIABLE, Process};
 
 /// After the application's end, its launchers get this time to end by themselves.
 const LAUNCHER_GRACE: Duration = Duration::from_millis(500);
+/// After this time the application may have other processes than those that were aimed at.
+const AIM_LIFE: Duration = Duration::from_secs(5);
 
 /// The ports on loopback by which a process shows that it is the application.
 #[derive(Clone, Default)]
@@ -41,6 +43,14 @@ pub(in crate::engine) struct Family {
     ports: OwnPorts,
     launchers: Launchers,
     is_killed: bool,
+    aim: Option<Aim>,
+}
+
+/// The targets of the next signal. Finding them takes time, in which its moment would pass.
+struct Aim {
+    /// It is empty if the command is a single process, or if none is connected.
+    application: Vec<ProcessId>,
+    taken_at: Instant,
 }
 
 /// Launchers get SIGTERM only when they can no longer pass it on.
@@ -64,24 +74,46 @@ impl Family {
         ports: OwnPorts,
     ) -> io::Result<Family> {
         let group = ProcessGroup::spawn(command.env(MARK_VARIABLE, &mark))?;
-        Ok(Family { group, mark, ports, launchers: Launchers::NeedNoSignal, is_killed: false })
+        Ok(Family {
+            group,
+            mark,
+            ports,
+            launchers: Launchers::NeedNoSignal,
+            is_killed: false,
+            aim: None,
+        })
     }
 
     pub(in crate::engine) fn survey(&self) -> io::Result<Survey> {
         self.survey_of(self.members()?)
     }
 
+    /// Prepares a signal that must come at an exact moment.
+    pub(in crate::engine) fn take_aim(&mut self) {
+        self.aim = Some(Aim { application: self.find_application(), taken_at: Instant::now() });
+    }
+
+    /// If the system hides its processes, the group gets the signal, and the trial checks its effect.
+    fn find_application(&self) -> Vec<ProcessId> {
+        let members = self.members().unwrap_or_default();
+        if members.iter().all(|member| member.pid == self.group.number()) {
+            return Vec::new();
+        }
+        let pids = self.survey_of(members).map(|survey| survey.application()).unwrap_or_default();
+        pids.into_iter().map(ProcessId::of).collect()
+    }
+
     /// Sends a signal to each process of the application, once.
     pub(in crate::engine) fn signal(&mut self, signal: Signal) -> Result<(), Failure> {
         self.is_killed |= signal == Signal::KILL;
-        // If the system hides its processes, the group gets the signal, and the trial checks its effect.
-        let members = self.members().unwrap_or_default();
-        let is_one_group = members.iter().all(|member| member.group == self.group.number());
-        if is_one_group && (signal != Signal::TERM || members.len() <= 1) {
-            return self.group.signal(signal);
+        let application = match self.aim.take() {
+            Some(aim) if aim.taken_at.elapsed() < AIM_LIFE => aim.application,
+            _ => self.find_application(),
+        };
+        // One part of a pipeline must not see another one die, and flush what it has.
+        if signal == Signal::KILL && application.len() > 1 {
+            self.group.signal(Signal::STOP)?;
         }
-        let pids = self.survey_of(members).map(|survey| survey.application()).unwrap_or_default();
-        let application: Vec<ProcessId> = pids.into_iter().map(ProcessId::of).collect();
         for process in &application {
             process.send(signal)?;
         }

@@ -165,7 +165,7 @@ impl<'a> Script<'a> {
         trial
             .wait(limit, &|trial| trial.output_changes > 0 && !trial.feeder.awaits_responses())
             .await?;
-        trial.require_reach().await
+        Ok(())
     }
 
     /// Stops the application with SIGTERM if that can still change the verdict, and else kills it,

@@ -142,7 +142,10 @@ impl Script<'_> {
     /// If that moment does not come in time, this notes that the disturbance was not reached.
     pub(in crate::engine) async fn await_load(&mut self, moment: MidBatch) -> Result<(), Failure> {
         let trial = &mut self.trial;
-        trial.feeder.feed_one().await?;
+        trial.copies.take_aim();
+        if trial.feeder.is_idle() {
+            trial.feeder.feed_one().await?;
+        }
         trial.feeder.burst(0.3).await?;
         let (deliveries_before, changes_before) =
             (trial.run.activity.deliveries, trial.output_changes);

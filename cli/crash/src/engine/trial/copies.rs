@@ -112,6 +112,13 @@ impl Copies {
         family.survey().ok()
     }
 
+    /// Finds the processes of the first copy now, so that the next signal comes without delay.
+    pub(in crate::engine) fn take_aim(&mut self) {
+        if let State::Running(family) = &mut self.first {
+            family.take_aim();
+        }
+    }
+
     pub(super) fn is_running(&self, copy: AppCopy) -> bool {
         matches!(self.state(copy), State::Running(_))
     }
