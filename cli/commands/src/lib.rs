@@ -2,7 +2,11 @@
 //! done by `kraft-admin`, `kraft-local`, `kraft-page` and `kraft-check`.
 
 #![warn(unreachable_pub)]
-#![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
+#![allow(
+    rustdoc::broken_intra_doc_links,
+    rustdoc::bare_urls,
+    reason = "comments are the text of --help"
+)]
 
 pub mod acls;
 pub mod balance;
