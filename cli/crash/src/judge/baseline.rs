@@ -5,7 +5,6 @@
 //! The others, such as timestamps and random ids, vary by themselves.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::fields::Field;
 use super::id::IdRule;
@@ -154,7 +153,7 @@ impl Agreement {
     /// Whether no two results are the same in their stable fields.
     fn has_distinct_results(&self) -> bool {
         let mut seen = BTreeSet::new();
-        self.results.iter().all(|result| seen.insert(fingerprint(&self.project(result))))
+        self.results.iter().all(|result| seen.insert(self.project(result)))
     }
 
     fn has_as_many_results_as(&self, runs: &[&[Record]]) -> bool {
@@ -223,11 +222,6 @@ fn is_ignored(name: &str, ignored: &[String]) -> bool {
     rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// A set of these takes a small part of the memory that a set of the fields would.
-fn fingerprint(fields: &Projection<'_>) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(fields)
-}
-
 fn has_field(records: &[Record], name: &str) -> bool {
     records.iter().any(|record| record.field(name).is_some())
 }
@@ -238,10 +232,10 @@ fn agree_together(runs: &[Vec<&Record>], names: &[&str]) -> bool {
     wanted.extend(names.iter().copied());
     let mut combinations_of_runs = Vec::new();
     for run in runs {
-        let mut combinations = BTreeSet::new();
+        let mut combinations = BTreeSet::<Projection<'_>>::new();
         for result in run {
             let fields = result.fields().iter().filter(|field| wanted.contains(field.name));
-            combinations.insert(fingerprint(&fields.collect()));
+            combinations.insert(fields.collect());
         }
         combinations_of_runs.push(combinations);
     }
