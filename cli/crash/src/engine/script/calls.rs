@@ -58,7 +58,12 @@ impl Script<'_> {
             }
             match self.catch_call(step * calls / steps, fate).await? {
                 Trap::Sprung => has_caught_any = true,
-                Trap::WithoutReply | Trap::AwaitsReply => continue,
+                Trap::WithoutReply => continue,
+                Trap::AwaitsReply => {
+                    let note = "a call has got no reply in time, and so was not disturbed after its effect";
+                    self.trial.run.notes.push(note.to_owned());
+                    continue;
+                }
                 Trap::Set { .. } | Trap::Off => {
                     self.unreached =
                         Some(format!("call {step} of a record has not come; more input may help"));
@@ -80,7 +85,7 @@ impl Script<'_> {
             }
         }
         self.calls.has_killed_before_each |= fate == CallFate::Held;
-        if !has_caught_any && !is_last_enough {
+        if !has_caught_any {
             self.unreached = Some("its calls have no replies".to_owned());
         }
         Ok(())
