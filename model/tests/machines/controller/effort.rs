@@ -15,9 +15,12 @@ use kraft_model::{ClusterId, Epoch, Incarnation, NodeId, Offset, TopicId, TopicP
 
 const TOPICS: u128 = 10_000;
 const BROKERS: i32 = 50;
-/// A request may take this many times as long as the reference. Work without a limit takes hundreds
-/// of times as long.
-const MAX_RATIO: u64 = 5;
+/// A request may take this many times as long as the reference. The slowest takes up to 7 times as
+/// long, depending on the processor, and has 31 times the work without its limit.
+const MAX_RATIO: u64 = 20;
+/// A virtual machine charges a thread for its host's pauses, too. Those hit one round, and work
+/// without a limit is slow in all.
+const ROUNDS: usize = 5;
 
 const LIST: &str = "follower.replication.throttled.replicas";
 
@@ -178,15 +181,22 @@ fn hostile() -> Vec<(&'static str, Request)> {
     ]
 }
 
-#[test]
-fn no_request_of_64_kib_takes_much_longer_than_the_largest_valid_one() {
+/// Sends each hostile request to a new controller, and describes the first that takes too long.
+fn first_slow_request() -> Option<String> {
     let mut loaded = LoadedController::new();
     let largest = (0..2).map(|n| new_topic(format!("largest{n}"), 4_990, 3));
     let reference = loaded.cost(create(largest, false));
     assert!(loaded.controller.latest().end > Offset(MAX_RECORDS_PER_BATCH as i64), "it is done");
-    for (what, request) in hostile() {
+    hostile().into_iter().find_map(|(what, request)| {
         let cost = loaded.cost(request);
         println!("{what}: {:.2} of the largest", cost as f64 / reference as f64);
-        assert!(cost < MAX_RATIO * reference, "{what}: {cost} ns, the largest {reference} ns");
-    }
+        let is_slow = cost >= MAX_RATIO * reference;
+        is_slow.then(|| format!("{what}: {cost} ns, the largest {reference} ns"))
+    })
+}
+
+#[test]
+fn no_request_of_64_kib_takes_much_longer_than_the_largest_valid_one() {
+    let slow_rounds: Vec<String> = (0..ROUNDS).map_while(|_| first_slow_request()).collect();
+    assert!(slow_rounds.len() < ROUNDS, "{slow_rounds:#?}");
 }
